@@ -20,6 +20,6 @@ files["lua/zklua/scheduler/ngx*.lua"] = { std = "ngx_lua" }
 files["lua/zklua/nginx"] = { std = "ngx_lua" }
 files["scripts/nginx"] = { std = "ngx_lua" }
 files["tests"] = { std = "max+busted" }
-files["tests/scheduler/ngx_cases.lua"] = { std = "+ngx_lua" }
+files["tests/lua/scheduler/ngx_cases.lua"] = { std = "+ngx_lua" }
 files["bench"] = { std = "max" }
 files["tools"] = { std = "max" }

@@ -7,7 +7,7 @@
 --- The names in the real modules (found by introspection) are compared with those that
 --- lua/library/zklua.lua declares. A declaration whose comment ends in "Later version." must not
 --- be in the library yet: remove the mark when you add it. Examples are run by
---- tests/docs_spec.lua; here they are only parsed, so that this check needs no server.
+--- tests/docs/docs_spec.lua; here they are only parsed, so that this check needs no server.
 local check = {}
 
 local API_FILE = "lua/library/zklua.lua"

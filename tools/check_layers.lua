@@ -23,7 +23,6 @@ local C_LAYERS = {
   uv = { "base", "wire", "server", "ensemble", "store", "tls", "sasl", "http" },
   lua = { "base", "host", "wire", "client", "server", "ensemble", "tls", "sasl" },
   main = { "base", "host", "wire", "client", "server", "ensemble", "store", "tls", "sasl", "http", "uv", "lua" },
-  testing = { "base", "host", "wire", "client", "server", "ensemble", "store", "tls", "sasl", "http", "uv", "lua" },
 }
 
 -- Which folders below src/main each of them may include from. The files directly in src/main may be

@@ -10,7 +10,7 @@ jobs:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # tests/releases builds earlier releases from the history
+          fetch-depth: 0 # tests/package/releases builds earlier releases from the history
       - run: git config --global --add safe.directory "$PWD"
       - uses: mamba-org/setup-micromamba@v2 # .ci/run installs lua-language-server with micromamba
         with:

@@ -23,13 +23,13 @@ class Release:
 
 
 CURRENT = Release("zklua", ROOT)
-BASELINE_HELP = ("also measure an earlier release: a version of tests/releases/list.lua, which is built from the git "
-                 "history, or the directory of a source tree that has build/release; may be repeated")
+BASELINE_HELP = ("also measure an earlier release: a version of tests/package/releases/list.lua, which is built from "
+                 "the git history, or the directory of a source tree that has build/release; may be repeated")
 
 
 def baseline(text: str) -> Release:
     """The release that a --baseline option names. It is built if necessary."""
-    listed = (ROOT / "tests" / "releases" / "list.lua").read_text()
+    listed = (ROOT / "tests" / "package" / "releases" / "list.lua").read_text()
     commits = dict(re.findall(r'version = "([^"]+)", commit = "(\w+)"', listed))
     if text in commits:
         return Release(text, build_commit(commits[text]))

@@ -1,10 +1,10 @@
 /* Counting and failing: see allocator.h. */
-#include "testing/allocator.h"
+#include "binding/allocator.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "testing/records.h"
+#include "binding/records.h"
 
 static void *allocate(void *context, void *block, size_t old_size, size_t new_size)
 {

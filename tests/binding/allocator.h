@@ -3,7 +3,7 @@
 #ifndef ZKLUA_TESTING_ALLOCATOR_H
 #define ZKLUA_TESTING_ALLOCATOR_H
 
-#include "testing/testing.h"
+#include "binding/testing.h"
 #include "zklua/base.h"
 
 struct zkl_testing_allocator {

@@ -9,7 +9,7 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "base/random.h"
-#include "testing/objects.h"
+#include "binding/objects.h"
 
 /* --- buffer ----------------------------------------------------------------------------- */
 

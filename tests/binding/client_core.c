@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "client/internal.h"
-#include "testing/client_testing.h"
-#include "testing/objects.h"
-#include "testing/records.h"
+#include "binding/client_testing.h"
+#include "binding/objects.h"
+#include "binding/records.h"
 
 static const char METATABLE[] = "zklua.testing.client";
 

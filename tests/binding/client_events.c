@@ -1,7 +1,7 @@
 /* Events of the client core as tables. Everything is read before the table is returned, so
  * that a slice which points nowhere is found by the sanitizers. */
-#include "testing/client_testing.h"
-#include "testing/records.h"
+#include "binding/client_testing.h"
+#include "binding/records.h"
 
 static const char *const KINDS[] = { "none",  "connect", "disconnect", "state",
                                      "reply", "watch",   "end",        "login" };

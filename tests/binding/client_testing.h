@@ -2,7 +2,7 @@
 #ifndef ZKLUA_TESTING_CLIENT_H
 #define ZKLUA_TESTING_CLIENT_H
 
-#include "testing/testing.h"
+#include "binding/testing.h"
 #include "zklua/client.h"
 
 /* Pushes the table of an event; nil for NONE. */

@@ -1,7 +1,7 @@
 /* Decimal numbers as specs see them. */
 #include "base/decimal.h"
 
-#include "testing/testing.h"
+#include "binding/testing.h"
 
 /* canonical(text) -> the same number as it is written by us; nil: not a number of 64 bits */
 static int l_canonical(lua_State *L)

@@ -1,5 +1,5 @@
 /* The disk itself: see disk.h. disk_object.c makes it an object of Lua. */
-#include "testing/disk_model.h"
+#include "binding/disk_model.h"
 
 #include <errno.h>
 #include <stdio.h>

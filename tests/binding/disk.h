@@ -12,7 +12,7 @@
 #define ZKLUA_TESTING_DISK_H
 
 #include "store/file.h"
-#include "testing/testing.h"
+#include "binding/testing.h"
 
 struct zkl_disk;
 

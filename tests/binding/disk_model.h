@@ -3,7 +3,7 @@
 #define ZKLUA_TESTING_DISK_MODEL_H
 
 #include "base/random.h"
-#include "testing/disk.h"
+#include "binding/disk.h"
 
 enum {
     SECTOR = 512,

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "testing/disk_model.h"
-#include "testing/objects.h"
+#include "binding/disk_model.h"
+#include "binding/objects.h"
 
 #define METATABLE "zklua.testing.disk"
 

@@ -10,9 +10,9 @@
 #include <string.h>
 
 #include "ensemble/member.h"
-#include "testing/objects.h"
-#include "testing/records.h"
-#include "testing/server_testing.h"
+#include "binding/objects.h"
+#include "binding/records.h"
+#include "binding/server_testing.h"
 #include "uv/log.h"
 
 #define METATABLE "zklua.testing.durable"

@@ -1,5 +1,5 @@
 /* Values and fields of records from and to Lua. */
-#include "testing/records.h"
+#include "binding/records.h"
 
 struct zkl_slice zkl_testing_to_slice(lua_State *L, int index)
 {

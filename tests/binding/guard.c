@@ -5,7 +5,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "testing/testing.h"
+#include "binding/testing.h"
 
 enum { GUARDED_SIZE_MAX = 5 * 1024 * 1024 };
 

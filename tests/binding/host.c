@@ -5,7 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "testing/testing.h"
+#include "binding/testing.h"
 
 /* fork(fn): runs fn in a child, which ends without cleaning up; gives what fn returned, a string,
  * or the error it raised. */

@@ -1,7 +1,7 @@
 /* Requests of HTTP as specs see them: what comes in ends at a page that may not be touched. */
 #include "http/http.h"
 
-#include "testing/objects.h"
+#include "binding/objects.h"
 
 #define METATABLE "zklua.testing.http"
 

@@ -3,9 +3,9 @@
  * as in zklua/ensemble.h. */
 #include <string.h>
 
-#include "testing/objects.h"
-#include "testing/records.h"
-#include "testing/server_testing.h"
+#include "binding/objects.h"
+#include "binding/records.h"
+#include "binding/server_testing.h"
 #include "zklua/ensemble.h"
 
 #define METATABLE "zklua.testing.leading"

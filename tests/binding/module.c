@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "testing/testing.h"
+#include "binding/testing.h"
 #include "zklua/base.h"
 
 static const struct {

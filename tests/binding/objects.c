@@ -1,5 +1,5 @@
 /* What the objects of specs have in common: see objects.h. */
-#include "testing/objects.h"
+#include "binding/objects.h"
 
 int zkl_testing_push_object(lua_State *L, const char *metatable)
 {

@@ -3,7 +3,7 @@
 #ifndef ZKLUA_TESTING_OBJECTS_H
 #define ZKLUA_TESTING_OBJECTS_H
 
-#include "testing/allocator.h"
+#include "binding/allocator.h"
 
 /* The metatable of a kind of objects, once per Lua state. */
 void zkl_testing_define(lua_State *L, const char *metatable, const luaL_Reg *methods,

@@ -6,9 +6,9 @@
 #include "base/random.h"
 #include "server/requests/requests.h"
 #include "server/transactions/overlay.h"
-#include "testing/objects.h"
-#include "testing/records.h"
-#include "testing/server_testing.h"
+#include "binding/objects.h"
+#include "binding/records.h"
+#include "binding/server_testing.h"
 
 #define METATABLE "zklua.testing.prep"
 

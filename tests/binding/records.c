@@ -1,5 +1,5 @@
 /* Requests and results from and to Lua tables. */
-#include "testing/records.h"
+#include "binding/records.h"
 
 #include <string.h>
 

@@ -8,7 +8,7 @@
 #ifndef ZKLUA_TESTING_RECORDS_H
 #define ZKLUA_TESTING_RECORDS_H
 
-#include "testing/testing.h"
+#include "binding/testing.h"
 #include "wire/codec.h"
 
 /* From the table at `index`. Slices borrow from its strings; encoded vectors are left

@@ -1,10 +1,10 @@
 /* Who takes what a store recovers, for specs: see recovered.h. */
-#include "testing/recovered.h"
+#include "binding/recovered.h"
 
 #include <string.h>
 #include <zlib.h>
 
-#include "testing/records.h"
+#include "binding/records.h"
 #include "wire/bytes.h"
 
 uint64_t zkl_testing_chain(uint64_t chain, struct zkl_slice payload)

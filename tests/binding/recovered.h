@@ -5,7 +5,7 @@
 #define ZKLUA_TESTING_RECOVERED_H
 
 #include "store/internal.h"
-#include "testing/objects.h"
+#include "binding/objects.h"
 
 struct recovered {
     lua_State *L;

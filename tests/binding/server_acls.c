@@ -7,9 +7,9 @@
 #include "server/access/addresses.h"
 #include "server/access/schemes.h"
 #include "server/access/utf8.h"
-#include "testing/objects.h"
-#include "testing/records.h"
-#include "testing/server_testing.h"
+#include "binding/objects.h"
+#include "binding/records.h"
+#include "binding/server_testing.h"
 
 /* --- vectors ------------------------------------------------------------------------- */
 

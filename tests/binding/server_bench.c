@@ -4,8 +4,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "testing/server_testing.h"
-#include "testing/testing.h"
+#include "binding/server_testing.h"
+#include "binding/testing.h"
 #include "wire/codec.h"
 #include "zklua/server.h"
 

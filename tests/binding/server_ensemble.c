@@ -3,9 +3,9 @@
 #include <lauxlib.h>
 
 #include "server/state.h"
-#include "testing/records.h"
-#include "testing/server_testing.h"
-#include "testing/testing.h"
+#include "binding/records.h"
+#include "binding/server_testing.h"
+#include "binding/testing.h"
 #include "server/sync_rounds.h"
 
 /* serve("standalone" | "leader" | "follower" | "observer", epoch) */

@@ -2,9 +2,9 @@
  * testing/server.c. */
 #include <lauxlib.h>
 
-#include "testing/records.h"
-#include "testing/server_testing.h"
-#include "testing/testing.h"
+#include "binding/records.h"
+#include "binding/server_testing.h"
+#include "binding/testing.h"
 
 /* learn(payload): status, skipped */
 static int server_learn(lua_State *L)

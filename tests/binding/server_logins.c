@@ -1,7 +1,7 @@
 /* Logins by SASL as the host of a server core answers them. */
-#include "testing/objects.h"
-#include "testing/records.h"
-#include "testing/server_testing.h"
+#include "binding/objects.h"
+#include "binding/records.h"
+#include "binding/server_testing.h"
 
 /* next_login(): a connection and its token; nil: none */
 static int server_next_login(lua_State *L)

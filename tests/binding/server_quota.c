@@ -3,7 +3,7 @@
 
 #include "base/decimal.h"
 #include "server/transactions/prep.h"
-#include "testing/records.h"
+#include "binding/records.h"
 
 static void set_number(lua_State *L, const char *name, int64_t value)
 {

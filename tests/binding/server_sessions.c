@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "testing/objects.h"
-#include "testing/records.h"
-#include "testing/server_testing.h"
+#include "binding/objects.h"
+#include "binding/records.h"
+#include "binding/server_testing.h"
 
 struct sessions_object {
     struct zkl_testing_allocator allocator;

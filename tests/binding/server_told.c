@@ -1,9 +1,9 @@
 /* What a server tells over HTTP, and what its driver has told it for that, for specs: more methods of the
  * object of testing/server.c. */
 #include "base/buffer.h"
-#include "testing/objects.h"
-#include "testing/records.h"
-#include "testing/server_testing.h"
+#include "binding/objects.h"
+#include "binding/records.h"
+#include "binding/server_testing.h"
 
 /* report{ open_descriptors=, open_descriptors_max=, data_bytes=, log_bytes=, snapshot_zxid=, snapshot_s=,
  * quorum_size=, leader= } */

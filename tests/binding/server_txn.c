@@ -2,7 +2,7 @@
  * are hexadecimal text; a null vector is false. */
 #include "server/transactions/txn.h"
 
-#include "testing/records.h"
+#include "binding/records.h"
 
 static const struct zkl_testing_field HEADER[] = {
     ZKL_FIELD(zkl_txn_header, session_id), ZKL_FIELD(zkl_txn_header, cxid),

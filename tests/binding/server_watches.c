@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "testing/objects.h"
-#include "testing/records.h"
+#include "binding/objects.h"
+#include "binding/records.h"
 
 enum { CONNECTIONS = 64 };
 

@@ -6,11 +6,11 @@
 #include <string.h>
 #include <zlib.h>
 
-#include "testing/disk.h"
-#include "testing/objects.h"
-#include "testing/recovered.h"
-#include "testing/records.h"
-#include "testing/server_testing.h"
+#include "binding/disk.h"
+#include "binding/objects.h"
+#include "binding/recovered.h"
+#include "binding/records.h"
+#include "binding/server_testing.h"
 
 #define METATABLE "zklua.testing.store"
 

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "server/state.h"
-#include "testing/objects.h"
-#include "testing/records.h"
+#include "binding/objects.h"
+#include "binding/records.h"
 
 #define METATABLE "zklua.testing.tree"
 

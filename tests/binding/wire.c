@@ -1,6 +1,6 @@
 /* The codec as specs see it. All input lies against a guard page, and all output is
  * written against one. */
-#include "testing/records.h"
+#include "binding/records.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 -- A client with follow_config, and the checks of `zklua reconfig`, on an ensemble of real processes.
-local Processes = require("ensemble.processes")
+local Processes = require("c.ensemble.processes")
 local desks = require("support.shell")
 local patience = require("support.patience")
 local program = require("support.program")

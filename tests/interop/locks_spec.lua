@@ -4,7 +4,7 @@ local company = require("support.company")
 local java = require("support.java")
 local desks = require("support.shell")
 local lines = require("zklua.cli.verbs.held.lines")
-local pages = require("page.desk")
+local pages = require("cli.page.desk")
 local program = require("support.program")
 local uv = require("luv")
 

@@ -28,7 +28,7 @@ describe("CMake #once", function()
 
   it("gives libzklua through FetchContent, looks for no library, and leaves the parent project alone", function()
     succeeds([[
-      cmake -S "$1/tests/portability/consumer" -B build -DZKLUA_SOURCE="$1"
+      cmake -S "$1/tests/package/portability/consumer" -B build -DZKLUA_SOURCE="$1"
       cmake --build build
       cmake --install build --prefix prefix]], root)
     assert.equal("lock: unknown host, or out of memory\n", sh("prefix/bin/lock 0 127.0.0.1 no-such-port").stdout)

@@ -67,7 +67,7 @@ describe("the container #once", function()
   end)
 
   it("has what reads a key store with the older ciphers, and is healthy with TLS alone", function()
-    local store = host:file(files.read("tests/tls/stores/legacy.p12"))
+    local store = host:file(files.read("tests/c/tls/stores/legacy.p12"))
     host:sh('chown 1000 "$1" && chmod 600 "$1"', store)
     local container = host:run({ mounts = { ["/conf/store.p12"] = store }, env = {
       ZOO_SERVERS = "server.1=localhost:2888:3888",

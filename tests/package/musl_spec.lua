@@ -17,7 +17,7 @@ describe("on musl #once", function()
 
   setup(function()
     place = assert(uv.fs_mkdtemp(uv.os_tmpdir() .. "/zklua-musl-XXXXXX"))
-    sh(("\"$root/tests/host/musl/build.sh\" \"$root\" '%s'"):format(program.build()))
+    sh(("\"$root/tests/package/musl/build.sh\" \"$root\" '%s'"):format(program.build()))
   end)
 
   teardown(function()

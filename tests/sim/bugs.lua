@@ -93,7 +93,7 @@ local bugs = {
   {
     name = "watches-the-first",
     what = "a contender watches the first node in the wait queue instead of its predecessor",
-    unseen = "correct but slow: every release wakes all waiters. tests/recipes/lock_spec.lua "
+    unseen = "correct but slow: every release wakes all waiters. tests/lua/recipes/lock_spec.lua "
       .. "counts the requests of a hand-off",
     { file = "lua/zklua/contender/line.lua",
       from = "near = (not near or entry.distance > near.distance) and entry or near",

@@ -1,6 +1,6 @@
 --- A server whose nodes have counters as years of use would leave them. It starts from a snapshot made here.
-local checksum = require("server.checksum")
-local codec = require("wire.codec")
+local checksum = require("c.server.checksum")
+local codec = require("c.wire.codec")
 local files = require("support.file")
 
 local int = codec.int

@@ -122,11 +122,11 @@ function M.new()
   return self
 end
 
---- A folder with private copies of the stores in tests/tls/stores, which keytool wrote. It cannot issue certificates.
+--- A folder with private copies of the stores in tests/c/tls/stores, which keytool wrote. It cannot issue certificates.
 function M.keytool_stores()
   local self = setmetatable({ directory = assert(uv.fs_mkdtemp("/tmp/zklua-tls.XXXXXX")) }, Made)
-  for name in uv.fs_scandir_next, assert(uv.fs_scandir("tests/tls/stores")) do
-    assert(uv.fs_chmod(self:write(name, files.read("tests/tls/stores/" .. name)), tonumber("600", 8)))
+  for name in uv.fs_scandir_next, assert(uv.fs_scandir("tests/c/tls/stores")) do
+    assert(uv.fs_chmod(self:write(name, files.read("tests/c/tls/stores/" .. name)), tonumber("600", 8)))
   end
   return self
 end

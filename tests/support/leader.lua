@@ -4,7 +4,7 @@
 ---
 --- Zxids are numbers (epoch * 2^32 + counter), session ids and packet data are bytes. Where both Luas
 --- run this, epochs stay below 2^21.
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 
 local unpack = table.unpack or unpack
 

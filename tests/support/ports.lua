@@ -9,7 +9,7 @@ local ports = {}
 -- Not below TMPDIR: all checkouts and users have to agree on the file.
 local LOCK_FILE = "/tmp/zklua-test-ports.lock"
 -- Outside Linux's default ephemeral range (32768 to 60999), and outside 15000 to 32000, from which the specs of old
--- releases (tests/releases) take ports without a lock.
+-- releases (tests/package/releases) take ports without a lock.
 local LOW, HIGH = { 10000, 14999 }, { 61000, 65535 }
 -- `zklua server --ensemble` puts its quorum and election ports at these distances from the client ports.
 local QUORUM_OFFSET, ELECTION_OFFSET = 707, 1707

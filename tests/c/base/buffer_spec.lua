@@ -1,5 +1,5 @@
 local base = require("zklua_testing").base
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 
 local function text(n)
   return (("%07d"):format(n)):rep(3)

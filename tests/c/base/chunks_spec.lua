@@ -1,5 +1,5 @@
 local base = require("zklua_testing").base
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 
 describe("chunks", function()
   it("keep blocks where they are until they are given back, in any order", function()

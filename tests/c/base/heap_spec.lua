@@ -1,5 +1,5 @@
 local base = require("zklua_testing").base
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 
 describe("a heap", function()
   it("gives the earliest first, whatever is put in and taken out between", function()

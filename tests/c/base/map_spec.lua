@@ -1,5 +1,5 @@
 local base = require("zklua_testing").base
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 
 describe("a map", function()
   it("has what was put in and not taken out", function()

@@ -1,5 +1,5 @@
 local base = require("zklua_testing").base
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 
 local PAGE = 65536
 local BLOCK_MAX = 512

@@ -3,7 +3,7 @@
 ---
 --- It keeps sessions over links, sees to it that requests come in the order of their submission,
 --- and that nothing is written twice.
-local world = require("client.world")
+local world = require("c.client.world")
 
 local ensemble = {}
 ensemble.__index = ensemble

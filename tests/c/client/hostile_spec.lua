@@ -1,6 +1,6 @@
 --- Frames that no server sends. Each costs the link it came on and nothing else: the session
 --- goes on over the next one.
-local world = require("client.world")
+local world = require("c.client.world")
 
 local codec, op, kind = world.codec, world.op, world.kind
 local int, str = codec.int, codec.str

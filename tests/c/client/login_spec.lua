@@ -1,5 +1,5 @@
 -- A login by SASL: the core carries tokens, and keeps everything else back until both sides are content.
-local world = require("client.world")
+local world = require("c.client.world")
 
 local op = world.op
 

@@ -1,9 +1,9 @@
 --- Every allocation of a whole life failing in its turn: alone, and with all that follow. What
 --- was accepted is answered exactly once, nothing leaks, and where memory came back the session
 --- goes on.
-local ensemble = require("client.ensemble")
+local ensemble = require("c.client.ensemble")
 local testing = require("zklua_testing").client
-local world = require("client.world")
+local world = require("c.client.world")
 
 local op, kind = world.op, world.kind
 

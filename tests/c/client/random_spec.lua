@@ -2,9 +2,9 @@
 --- that are refused, reset, stalled, cut into pieces and fed garbage. world.lua checks every
 --- event, ensemble.lua every frame. A failure names its seed:
 ---
----     ZKLUA_SEED=17 busted tests/client/random_spec.lua
-local ensemble = require("client.ensemble")
-local world = require("client.world")
+---     ZKLUA_SEED=17 busted tests/c/client/random_spec.lua
+local ensemble = require("c.client.ensemble")
+local world = require("c.client.world")
 
 local op, kind = world.op, world.kind
 

@@ -1,6 +1,6 @@
 --- What is made of the stream of frames: in order, whatever the pieces it comes in, up to any
 --- byte at which it ends.
-local world = require("client.world")
+local world = require("c.client.world")
 
 local op = world.op
 local MULTI = {

@@ -1,4 +1,4 @@
-local world = require("client.world")
+local world = require("c.client.world")
 
 local op = world.op
 local ACL = world.OPEN_ACL

@@ -1,4 +1,4 @@
-local world = require("client.world")
+local world = require("c.client.world")
 
 local brief, op = world.brief, world.op
 

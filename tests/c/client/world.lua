@@ -2,7 +2,7 @@
 ---
 --- Every event passes through `check`, which knows what a client promises: specs need not
 --- repeat it, and cannot forget it.
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local testing = require("zklua_testing")
 local wire = testing.wire
 

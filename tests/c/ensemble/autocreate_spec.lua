@@ -1,5 +1,5 @@
 --- db.autocreate=false and the file `initialize`.
-local Processes = require("ensemble.processes")
+local Processes = require("c.ensemble.processes")
 local file = require("support.file")
 local uv = require("luv")
 

@@ -1,5 +1,5 @@
 --- The list of members as a text. What Apache's 3.8 sends stands here word for word.
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local election = require("zklua_testing").election
 
 local APACHE = "server.1=127.0.0.1:22381:22481:participant\n"

@@ -3,7 +3,7 @@
 local uv = require("luv")
 
 local apache = require("support.apache")
-local files = require("store.files")
+local files = require("c.store.files")
 local program = require("support.program")
 local read_file = require("support.file").read
 local store = require("zklua_testing").store

@@ -1,7 +1,7 @@
 --- A correct member that has followed a leader whose tree differs from its own.
-local Processes = require("ensemble.processes")
+local Processes = require("c.ensemble.processes")
 local file = require("support.file")
-local files = require("store.files")
+local files = require("c.store.files")
 local program = require("support.program")
 local store = require("zklua_testing").store
 

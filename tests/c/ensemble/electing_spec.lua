@@ -1,7 +1,7 @@
 --- Whole ensembles elect, in virtual time. One seed of the storm is told by
---- SEED=17 busted tests/ensemble/electing_spec.lua
-local codec = require("wire.codec")
-local electors = require("ensemble.electors")
+--- SEED=17 busted tests/c/ensemble/electing_spec.lua
+local codec = require("c.wire.codec")
+local electors = require("c.ensemble.electors")
 
 local FIRST, LAST = require("support.seeds")(40, 10)
 local HEALED = 15 -- seconds in which one leads all, at links of up to 0.3 s

@@ -1,5 +1,5 @@
 --- One member's election port, while the spec speaks for all others.
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local election = require("zklua_testing").election
 
 local NONE = "8000000000000000"

@@ -7,7 +7,7 @@
 ---
 --- Links behave as TCP does: what is sent into a broken network comes late, in order, and a
 --- connection that nobody has ended lives on.
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local election = require("zklua_testing").election
 local worlds = require("zklua.scheduler.sim_world")
 

@@ -1,6 +1,6 @@
 --- Several members (ensemble/host.lua) with reconfigEnabled=true, connected to each other in virtual time.
-local codec = require("wire.codec")
-local host = require("ensemble.host")
+local codec = require("c.wire.codec")
+local host = require("c.ensemble.host")
 local leaders = require("support.leader")
 
 local group = {}

@@ -1,6 +1,6 @@
 --- A member of an ensemble whose time, disk and channels are in the spec's hand. Its leader is a script
 --- (support/leader.lua).
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local core = require("zklua.core")
 local leaders = require("support.leader")
 

@@ -1,5 +1,5 @@
 --- The identity of an ensemble, with real processes.
-local Processes = require("ensemble.processes")
+local Processes = require("c.ensemble.processes")
 local apache = require("support.apache")
 local file = require("support.file")
 local program = require("support.program")

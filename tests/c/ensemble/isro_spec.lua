@@ -1,6 +1,6 @@
 --- The Java, C and kazoo clients leave a read-only server only when another one answers `isro` with "rw".
 local apache = require("support.apache")
-local processes = require("ensemble.processes")
+local processes = require("c.ensemble.processes")
 
 describe("isro outside the whitelist", function()
   local function ask(settings)

@@ -1,5 +1,5 @@
 -- The leader on the quorum port, in virtual time, with followers and observers by script.
-local led = require("ensemble.led")
+local led = require("c.ensemble.led")
 
 local zxid = led.zxid
 
@@ -418,7 +418,7 @@ describe("a learner", function()
   end)
 
   local info = (">i8i4i8"):pack(2, 0x10000, 0)
-  local packet = require("ensemble.learner").packet
+  local packet = require("c.ensemble.learner").packet
   for _, case in ipairs({
     { "another protocol", "GET / HTTP/1.1\r\nHost: zk1\r\n\r\n",
       "invalid handshake on the quorum port" },

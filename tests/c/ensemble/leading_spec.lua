@@ -1,7 +1,7 @@
 -- Any bytes from learners, and any failure of memory, while a member leads: alone, so that each costs a
 -- learner at most.
-local learners = require("ensemble.learner")
-local codec = require("wire.codec")
+local learners = require("c.ensemble.learner")
+local codec = require("c.wire.codec")
 local leading = require("zklua_testing").leading
 
 describe("while a member leads", function()

@@ -1,7 +1,7 @@
 -- A follower and an observer, with a leader by script. Each way of a sync, what is said before and after
 -- the disk has answered, and what becomes of them when the leader is lost at any point.
-local codec = require("wire.codec")
-local host = require("ensemble.host")
+local codec = require("c.wire.codec")
+local host = require("c.ensemble.host")
 local leaders = require("support.leader")
 
 local function both(name, check)

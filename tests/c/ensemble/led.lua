@@ -1,5 +1,5 @@
 --- A leader in virtual time, with learners by script: a member of ours for whom all others vote.
-local learners = require("ensemble.learner")
+local learners = require("c.ensemble.learner")
 local simulate = require("zklua.core").simulate
 
 local led = {}

@@ -1,9 +1,9 @@
 -- A member without reconfigEnabled, whose configured list (voters 1 and 2; it is 2) is replaced by a reconfig at a
 -- scripted Apache leader.
-local host = require("ensemble.host")
+local host = require("c.ensemble.host")
 local leaders = require("support.leader")
-local learners = require("ensemble.learner")
-local led = require("ensemble.led")
+local learners = require("c.ensemble.learner")
+local led = require("c.ensemble.led")
 
 local ONE = "server.1=one:2888:3888:participant;0.0.0.0:2181\n"
 local OLD = ONE .. "server.2=two:2888:3888:participant;0.0.0.0:2181\n"

@@ -1,5 +1,5 @@
 -- Two members with localSessionsEnabled, one zklua and one Apache ZooKeeper. Only the Apache member's are local.
-local Processes = require("ensemble.processes")
+local Processes = require("c.ensemble.processes")
 local java = require("support.java")
 local zk = require("zklua")
 

@@ -1,5 +1,5 @@
 --- What is said on the election port, byte for byte.
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local election = require("zklua_testing").election
 
 local unhex = codec.unhex

@@ -3,8 +3,8 @@
 local apache = require("support.apache")
 local certificates = require("support.certificates")
 local java = require("support.java")
-local learners = require("ensemble.learner")
-local processes = require("ensemble.processes")
+local learners = require("c.ensemble.learner")
+local processes = require("c.ensemble.processes")
 local program = require("support.program")
 local uv = require("luv")
 

@@ -1,6 +1,6 @@
 --- Real processes with groups, weights and server ids outside 1 to 254, beside an Apache server.
 local java = require("support.java")
-local processes = require("ensemble.processes")
+local processes = require("c.ensemble.processes")
 local apache = require("support.apache")
 
 describe("a mixed ensemble with groups and the server ids 0, 255 and 256", function()

@@ -1,6 +1,6 @@
 --- What monitoring and the command line see of a member in read-only mode. Sessions: tests/sim/read_only_spec.lua.
 local apache = require("support.apache")
-local processes = require("ensemble.processes")
+local processes = require("c.ensemble.processes")
 local program = require("support.program")
 
 describe("a member in read-only mode", function()

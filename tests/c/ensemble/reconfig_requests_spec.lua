@@ -1,6 +1,6 @@
 -- The answers to reconfig requests, from a zklua leader and, as a control, from an Apache ZooKeeper leader.
 -- The follower is of the other kind, and each request is sent to both members.
-local Processes = require("ensemble.processes")
+local Processes = require("c.ensemble.processes")
 local apache = require("support.apache")
 local java = require("support.java")
 local read = require("support.file").read

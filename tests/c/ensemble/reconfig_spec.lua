@@ -1,5 +1,5 @@
 -- Members with reconfigEnabled=true change their list while they run.
-local group = require("ensemble.group")
+local group = require("c.ensemble.group")
 local leaders = require("support.leader")
 
 local line, reconfig, create, codes = group.line, group.reconfig, group.create, group.codes

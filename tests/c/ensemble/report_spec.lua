@@ -1,5 +1,5 @@
 --- What the four-letter commands say of a member's ensemble, with real processes.
-local Processes = require("ensemble.processes")
+local Processes = require("c.ensemble.processes")
 local apache = require("support.apache")
 
 describe("mntr on a member #once", function()

@@ -1,7 +1,7 @@
 -- Clients of a follower and of an observer, whose leader is a script: what is answered here, what there, and
 -- that each request is, once. ZKLUA_REQUESTS says how many.
-local codec = require("wire.codec")
-local host = require("ensemble.host")
+local codec = require("c.wire.codec")
+local host = require("c.ensemble.host")
 local leaders = require("support.leader")
 
 local CREATE, DELETE, GET, SET, SYNC = 1, 2, 4, 5, 9

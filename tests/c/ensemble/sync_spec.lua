@@ -1,5 +1,5 @@
 -- A sync waits until a quorum has confirmed the leadership, in virtual time with scripted learners.
-local led = require("ensemble.led")
+local led = require("c.ensemble.led")
 
 local SYNC, EXISTS = 9, 3
 

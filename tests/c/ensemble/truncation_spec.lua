@@ -1,6 +1,6 @@
 --- The warning that a member logs when its leader makes it discard transactions.
-local Processes = require("ensemble.processes")
-local files = require("store.files")
+local Processes = require("c.ensemble.processes")
+local files = require("c.store.files")
 local program = require("support.program")
 local store = require("zklua_testing").store
 local zk = require("zklua")

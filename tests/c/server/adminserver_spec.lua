@@ -1,6 +1,6 @@
 --- The same facts as four-letter words, as members of JSON by Apache's names.
 local json = require("zklua.base.json")
-local host = require("server.host")
+local host = require("c.server.host")
 
 describe("a command of the AdminServer", function()
   local h, new = host.for_each(after_each, { commands = "*" })

@@ -1,7 +1,7 @@
 --- In a large tree, requests that come together are looked at before it is their turn. Nobody may
 --- notice: the answers are those of requests that come one by one, whatever stands behind them.
-local codec = require("wire.codec")
-local host = require("server.host")
+local codec = require("c.wire.codec")
+local host = require("c.server.host")
 
 local NODES = 5000 -- above ZKL_AHEAD_MIN
 local OPEN, PATHS_LONG = host.OPEN_ACL, ("/" .. ("x"):rep(100)):rep(4)

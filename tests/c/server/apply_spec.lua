@@ -1,5 +1,5 @@
 local unpack = table.unpack or unpack
-local prepared = require("server.prepared")
+local prepared = require("c.server.prepared")
 local wire = require("zklua_testing").wire
 
 local create, delete, set = prepared.create, prepared.delete, prepared.set

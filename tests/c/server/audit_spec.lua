@@ -1,7 +1,7 @@
 --- What the core tells the audit log: who has asked for which write, and what came of it. That these are
 --- Apache's lines is held against a real server's in tests/interop/audit_spec.lua.
-local ensemble = require("server.ensemble")
-local host = require("server.host")
+local ensemble = require("c.server.ensemble")
+local host = require("c.server.host")
 
 local op = host.op
 local ACL = host.OPEN_ACL

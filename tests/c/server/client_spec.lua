@@ -1,8 +1,8 @@
 --- Our client core against our server core, in memory: the driver is a loop in this file, the
 --- network a pair of strings per link, the disk a number of transactions that wait.
-local codec = require("wire.codec")
-local host = require("server.host")
-local world = require("client.world")
+local codec = require("c.wire.codec")
+local host = require("c.server.host")
+local world = require("c.client.world")
 
 local op, brief = host.op, world.brief
 

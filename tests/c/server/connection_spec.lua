@@ -1,4 +1,4 @@
-local host = require("server.host")
+local host = require("c.server.host")
 
 local MIB = 1024 * 1024
 

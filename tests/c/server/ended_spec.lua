@@ -1,6 +1,6 @@
 --- Who may end the session of somebody else, by deleting a path that stands for it, and what comes of that.
-local ensemble = require("server.ensemble")
-local host = require("server.host")
+local ensemble = require("c.server.ensemble")
+local host = require("c.server.host")
 
 local SUPER = "super:xQJmxLMiHGwaqBvst5y6rkB6HQs=" -- of super:admin
 

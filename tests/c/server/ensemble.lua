@@ -1,7 +1,7 @@
 --- Server cores that lead and learn, joined by what a member of an ensemble would send: transactions
 --- and commits one way, forwards and touched sessions the other. Each step is in the spec's hand, and
 --- so are the disks: `step` does one of what there is to do, `settle` does all.
-local host = require("server.host")
+local host = require("c.server.host")
 
 local ensemble = {}
 ensemble.__index = ensemble

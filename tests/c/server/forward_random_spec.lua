@@ -3,9 +3,9 @@
 --- of them), a session reads what it wrote, and in the end all servers hold the same. So it is where clients
 --- go from one server to another and leaders from one epoch to the next, except that what a connection has
 --- not answered when it ends is lost.
-local codec = require("wire.codec")
-local ensemble = require("server.ensemble")
-local host = require("server.host")
+local codec = require("c.wire.codec")
+local ensemble = require("c.server.ensemble")
+local host = require("c.server.host")
 
 local op = host.op
 local PING = -2 -- the xid of the answer

@@ -1,10 +1,10 @@
 --- What a client of a learner sees while its writes are judged by another server, and what the two
 --- servers say to each other for that.
-local codec = require("wire.codec")
-local ensemble = require("server.ensemble")
-local host = require("server.host")
+local codec = require("c.wire.codec")
+local ensemble = require("c.server.ensemble")
+local host = require("c.server.host")
 local txn = require("zklua_testing").txn
-local txn_golden = require("server.txn_golden")
+local txn_golden = require("c.server.txn_golden")
 
 local op = host.op
 

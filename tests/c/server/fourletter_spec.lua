@@ -1,5 +1,5 @@
-local codec = require("wire.codec")
-local host = require("server.host")
+local codec = require("c.wire.codec")
+local host = require("c.server.host")
 
 describe("four-letter words", function()
   local h, new = host.for_each(after_each)

@@ -1,6 +1,6 @@
 --- Random changes that are valid, made to a tree and to its model.
-local model = require("server.model")
-local codec = require("wire.codec")
+local model = require("c.server.model")
+local codec = require("c.wire.codec")
 
 local growth = {}
 growth.__index = growth

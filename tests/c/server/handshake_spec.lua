@@ -1,4 +1,4 @@
-local host = require("server.host")
+local host = require("c.server.host")
 local password_of = require("zklua_testing").sessions.password
 
 describe("the first frame", function()

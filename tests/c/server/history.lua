@@ -1,7 +1,7 @@
 --- Random requests to a server, and what they leave behind: the entries of its log, and its tree
 --- after each of them.
-local codec = require("wire.codec")
-local prepared = require("server.prepared")
+local codec = require("c.wire.codec")
+local prepared = require("c.server.prepared")
 
 local history = {}
 

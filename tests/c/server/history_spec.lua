@@ -1,7 +1,7 @@
 --- What is kept of transactions for learners: found by zxid, in order, from the oldest that is kept to
 --- the last that was prepared.
-local codec = require("wire.codec")
-local host = require("server.host")
+local codec = require("c.wire.codec")
+local host = require("c.server.host")
 local testing = require("zklua_testing")
 local txn = testing.txn
 

@@ -1,6 +1,6 @@
 --- A server core, the log behind it and clients on its connections, all in the spec's hand: the
 --- time, what is durable when, and in which pieces bytes arrive.
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local testing = require("zklua_testing")
 local wire = testing.wire
 

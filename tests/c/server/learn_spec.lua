@@ -1,9 +1,9 @@
 --- What a leader has decided, in a server that serves clients of its own or none yet: learned, given
 --- to the disk, and committed.
-local codec = require("wire.codec")
-local history = require("server.history")
+local codec = require("c.wire.codec")
+local history = require("c.server.history")
 local prep = require("zklua_testing").prep
-local prepared = require("server.prepared")
+local prepared = require("c.server.prepared")
 local txn = require("zklua_testing").txn
 
 local create, delete, set = prepared.create, prepared.delete, prepared.set

@@ -1,4 +1,4 @@
-local host = require("server.host")
+local host = require("c.server.host")
 
 describe("four-letter words that list", function()
   local h, new = host.for_each(after_each)

@@ -1,6 +1,6 @@
 -- A leader of learners that use local sessions, as Apache ZooKeeper's do with localSessionsEnabled.
-local codec = require("wire.codec")
-local host = require("server.host")
+local codec = require("c.wire.codec")
+local host = require("c.server.host")
 local txn = require("zklua_testing").txn
 
 local op = host.op

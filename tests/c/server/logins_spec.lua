@@ -1,7 +1,7 @@
 --- Logins by SASL as a server core knows them: tokens go to the host, whose answer may take its time.
-local ensemble = require("server.ensemble")
+local ensemble = require("c.server.ensemble")
 local frames = require("support.frames")
-local host = require("server.host")
+local host = require("c.server.host")
 
 local ADDRESS = "\10\1\2\3"
 

@@ -1,6 +1,6 @@
 --- The limit of memory: each kind of thing has its share, and a flood of one kind leaves the
 --- others alone.
-local host = require("server.host")
+local host = require("c.server.host")
 
 local MIB = 1024 * 1024
 

@@ -1,7 +1,7 @@
 --- What a tree of nodes must look like, kept in plain tables and by the rules as they are written
 --- down: no pools, no lists, no running sums. The digest is added up anew each time.
-local checksum = require("server.checksum")
-local codec = require("wire.codec")
+local checksum = require("c.server.checksum")
+local codec = require("c.wire.codec")
 
 local model = {}
 model.__index = model

@@ -1,5 +1,5 @@
 --- The word mntr: what is counted, and when it is counted anew.
-local host = require("server.host")
+local host = require("c.server.host")
 
 local RESET = { -- by srst
   "packets_received", "packets_sent", "bytes_received_count", "response_bytes", "watch_bytes",

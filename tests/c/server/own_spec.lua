@@ -1,4 +1,4 @@
-local host = require("server.host")
+local host = require("c.server.host")
 
 describe("what is the connection's own", function()
   local h, c

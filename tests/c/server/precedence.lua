@@ -1,7 +1,7 @@
 --- Which code wins when several things are wrong with a request. A row: the request, who sends it
 --- if not the first connection, the code; in the name stands what the row is for. The state is what
 --- `setup` makes.
-local prepared = require("server.prepared")
+local prepared = require("c.server.prepared")
 
 local create, delete, set = prepared.create, prepared.delete, prepared.set
 local set_acl, check, multi = prepared.set_acl, prepared.check, prepared.multi

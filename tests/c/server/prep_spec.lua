@@ -1,5 +1,5 @@
-local codec = require("wire.codec")
-local prepared = require("server.prepared")
+local codec = require("c.wire.codec")
+local prepared = require("c.server.prepared")
 
 local hex, unhex = codec.hex, codec.unhex
 local create, delete, set = prepared.create, prepared.delete, prepared.set

@@ -1,4 +1,4 @@
-local prepared = require("server.prepared")
+local prepared = require("c.server.prepared")
 
 local create, delete = prepared.create, prepared.delete
 local set, set_acl = prepared.set, prepared.set_acl

@@ -1,4 +1,4 @@
-local prepared = require("server.prepared")
+local prepared = require("c.server.prepared")
 
 local create, delete, multi = prepared.create, prepared.delete, prepared.multi
 

@@ -1,5 +1,5 @@
-local precedence = require("server.precedence")
-local prepared = require("server.prepared")
+local precedence = require("c.server.precedence")
+local prepared = require("c.server.prepared")
 
 local create, delete, set = prepared.create, prepared.delete, prepared.set
 local set_acl, check, multi = prepared.set_acl, prepared.check, prepared.multi

@@ -1,5 +1,5 @@
 --- What a server tells Prometheus: the facts of mntr, by the names and types that Apache's servers have there.
-local host = require("server.host")
+local host = require("c.server.host")
 local promtool = require("support.promtool")
 
 -- These count the word mntr itself.

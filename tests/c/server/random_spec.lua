@@ -1,8 +1,8 @@
 --- Several sessions at random: pipelines, a slow disk, clients that stop reading, lost and taken
 --- over connections, nonsense. Whatever happens, each connection's answers come in the order of
 --- its requests, a session reads what it wrote, and nothing is left behind.
-local codec = require("wire.codec")
-local host = require("server.host")
+local codec = require("c.wire.codec")
+local host = require("c.server.host")
 
 local op = host.op
 local SEEDS = 20

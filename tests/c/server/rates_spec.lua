@@ -1,5 +1,5 @@
 --- The word rate: who asks for what, and how often.
-local host = require("server.host")
+local host = require("c.server.host")
 
 describe("rates", function()
   local h, new = host.for_each(after_each, { commands = "*" })

@@ -1,4 +1,4 @@
-local host = require("server.host")
+local host = require("c.server.host")
 
 local ADMIN_ONLY = { { permissions = 16, scheme = "world", id = "anyone" } }
 local NOBODY = { { permissions = 31, scheme = "digest", id = "u:Jq7wMyA/w2Vd5WIDAKdu4OIIFEQ=" } }

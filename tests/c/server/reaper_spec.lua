@@ -1,4 +1,4 @@
-local prepared = require("server.prepared")
+local prepared = require("c.server.prepared")
 
 local create, delete, set = prepared.create, prepared.delete, prepared.set
 

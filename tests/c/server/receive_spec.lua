@@ -1,7 +1,7 @@
 --- A leader's tree on its way to a learner: what one server sends is what the other has then, in
 --- whichever pieces it comes.
-local codec = require("wire.codec")
-local host = require("server.host")
+local codec = require("c.wire.codec")
+local host = require("c.server.host")
 local testing = require("zklua_testing")
 
 local function empty(more)

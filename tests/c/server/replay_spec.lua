@@ -1,9 +1,9 @@
 local unpack = table.unpack or unpack
-local codec = require("wire.codec")
-local files = require("store.files")
-local history = require("server.history")
+local codec = require("c.wire.codec")
+local files = require("c.store.files")
+local history = require("c.server.history")
 local prep = require("zklua_testing").prep
-local prepared = require("server.prepared")
+local prepared = require("c.server.prepared")
 local txn = require("zklua_testing").txn
 
 local function fresh()

@@ -1,5 +1,5 @@
-local codec = require("wire.codec")
-local host = require("server.host")
+local codec = require("c.wire.codec")
+local host = require("c.server.host")
 
 local op = host.op
 

@@ -1,4 +1,4 @@
-local host = require("server.host")
+local host = require("c.server.host")
 local testing = require("zklua_testing")
 
 describe("the server core", function()

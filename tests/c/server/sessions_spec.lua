@@ -1,4 +1,4 @@
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local sessions = require("zklua_testing").sessions
 
 local TICK = 3000

@@ -1,5 +1,5 @@
 --- The word slow: requests whose answers took long.
-local host = require("server.host")
+local host = require("c.server.host")
 
 describe("slow requests", function()
   local c

@@ -1,6 +1,6 @@
 --- Reads a snapshot as Apache writes it, and knows nothing of who wrote it.
-local checksum = require("server.checksum")
-local codec = require("wire.codec")
+local checksum = require("c.server.checksum")
+local codec = require("c.wire.codec")
 
 local snapshot_file = {}
 

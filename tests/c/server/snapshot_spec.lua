@@ -1,7 +1,7 @@
-local codec = require("wire.codec")
-local growth = require("server.growth")
-local model = require("server.model")
-local snapshot_file = require("server.snapshot_file")
+local codec = require("c.wire.codec")
+local growth = require("c.server.growth")
+local model = require("c.server.model")
+local snapshot_file = require("c.server.snapshot_file")
 local tree_of = require("zklua_testing").tree
 
 local LEAST = 4096 -- ZKL_SNAPSHOT_SLICE_MIN

@@ -1,6 +1,6 @@
-local codec = require("wire.codec")
-local growth = require("server.growth")
-local model = require("server.model")
+local codec = require("c.wire.codec")
+local growth = require("c.server.growth")
+local model = require("c.server.model")
 local tree_of = require("zklua_testing").tree
 
 local CONTAINER = "0x8000000000000000"

@@ -1,6 +1,6 @@
 --- TTL nodes on a server whose settings do not enable them, as when Apache ZooKeeper had JVM flags for that.
 local prep = require("zklua_testing").prep
-local prepared = require("server.prepared")
+local prepared = require("c.server.prepared")
 
 local CREATE_TTL, CREATE_SESSION, CLOSE_SESSION, DELETE_CONTAINER, UNIMPLEMENTED = 21, -10, -11, 20, -6
 local NEWS_TTL, NEWS_TTL_353 = 16, 17

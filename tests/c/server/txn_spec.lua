@@ -1,5 +1,5 @@
-local codec = require("wire.codec")
-local golden = require("server.txn_golden")
+local codec = require("c.wire.codec")
+local golden = require("c.server.txn_golden")
 local txn = require("zklua_testing").txn
 
 local hex, unhex, int, str = codec.hex, codec.unhex, codec.int, codec.str

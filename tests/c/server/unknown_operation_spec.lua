@@ -1,5 +1,5 @@
 local uv = require("luv")
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local frames = require("support.frames")
 local talk = require("support.talk")
 local zkserver = require("support.zkserver")

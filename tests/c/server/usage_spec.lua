@@ -1,5 +1,5 @@
 local unpack = table.unpack or unpack
-local prepared = require("server.prepared")
+local prepared = require("c.server.prepared")
 
 local check, create, delete = prepared.check, prepared.create, prepared.delete
 local multi, set = prepared.multi, prepared.set

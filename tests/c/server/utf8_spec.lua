@@ -1,4 +1,4 @@
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local acls = require("zklua_testing").acls
 
 local hex, unhex = codec.hex, codec.unhex

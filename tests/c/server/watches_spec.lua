@@ -1,4 +1,4 @@
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local watches = require("zklua_testing").watches
 
 local DATA, CHILD, PERSISTENT, RECURSIVE = 1, 2, 4, 8

@@ -2,8 +2,8 @@
 --- when it loads them. A directory that ends in one is sound, and starts here, too; any other
 --- digest that disagrees is damage.
 local apache = require("support.apache")
-local codec = require("wire.codec")
-local files = require("store.files")
+local codec = require("c.wire.codec")
+local files = require("c.store.files")
 local frames = require("support.frames")
 local talk = require("support.talk")
 local testing = require("zklua_testing")

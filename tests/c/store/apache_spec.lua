@@ -1,8 +1,8 @@
 --- One data directory, served in turn by Apache ZooKeeper and by us, killed each time: what one
 --- acknowledged the other has, by zxid, by the number of nodes and by the digest of the tree.
 local apache = require("support.apache")
-local codec = require("wire.codec")
-local files = require("store.files")
+local codec = require("c.wire.codec")
+local files = require("c.store.files")
 local testing = require("zklua_testing")
 local uv = require("luv")
 local zkserver = require("support.zkserver")

@@ -1,4 +1,4 @@
-local files = require("store.files")
+local files = require("c.store.files")
 local store = require("zklua_testing").store
 
 local DIRECTORY, logs, put = files.DIRECTORY, files.logs, files.put

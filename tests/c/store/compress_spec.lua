@@ -1,5 +1,5 @@
 --- Snapshots that the store compresses. apache_flags_spec.lua gives them to Apache ZooKeeper.
-local files = require("store.files")
+local files = require("c.store.files")
 
 local DIRECTORY = files.DIRECTORY
 

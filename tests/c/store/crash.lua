@@ -4,9 +4,9 @@
 --- Each image must start (a crash is no damage), bring back every acknowledged write, and
 --- nothing that was not written, whatever was lost of the rest. Then the program goes on from
 --- there, and the power goes off again.
-local codec = require("wire.codec")
-local files = require("store.files")
-local member = require("store.crash_member")
+local codec = require("c.wire.codec")
+local files = require("c.store.files")
+local member = require("c.store.crash_member")
 local testing = require("zklua_testing")
 
 local disk_new, store = testing.disk.new, testing.store

@@ -3,7 +3,7 @@
 ---
 --- While one of these is on its way, more than one state is right behind a crash: `history` has
 --- all of the old one that may come back, and `renewed` the new one.
-local files = require("store.files")
+local files = require("c.store.files")
 
 local member = {}
 

@@ -1,9 +1,9 @@
 --- Every crash image starts and holds what was acknowledged.
 ---
---- ZKLUA_CRASH_IMAGES=200000 busted tests/store/crash_spec.lua makes that many,
+--- ZKLUA_CRASH_IMAGES=200000 busted tests/c/store/crash_spec.lua makes that many,
 --- a failure names its seed, and ZKLUA_CRASH_SEED begins there. A build with
 --- -DZKLUA_BUG_EARLY_ACK=ON or -DZKLUA_BUG_NO_DIRECTORY_SYNC=ON must be found out.
-local crash = require("store.crash")
+local crash = require("c.store.crash")
 local store = require("zklua_testing").store
 
 local IMAGES = tonumber(os.getenv("ZKLUA_CRASH_IMAGES") or 6000)

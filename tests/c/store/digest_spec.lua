@@ -1,5 +1,5 @@
 --- Digests in Apache's logs that are not those of its own tree.
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local testing = require("zklua_testing")
 
 -- What Apache 3.8.0 has written: node a; a multi that sets a and then fails, since it creates a node with a

@@ -1,6 +1,6 @@
 --- A data directory's files as a spec makes them, byte by byte (Apache's formats), so that the
 --- store is held against something that is not itself.
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local testing = require("zklua_testing")
 
 local store = testing.store

@@ -1,7 +1,7 @@
 --- Numbers that a log does not have. Apache 3.8 uses one up for a multi with a null path, and logs nothing.
-local codec = require("wire.codec")
-local files = require("store.files")
-local prepared = require("server.prepared")
+local codec = require("c.wire.codec")
+local files = require("c.store.files")
+local prepared = require("c.server.prepared")
 local testing = require("zklua_testing")
 
 -- What Apache 3.8.0 has written: nodes a and b, such a multi, which had zxid 4, a session, nodes c and d.

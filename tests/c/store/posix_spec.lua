@@ -1,5 +1,5 @@
 --- The store on real files: what the simulated disk cannot say of the machine.
-local files = require("store.files")
+local files = require("c.store.files")
 local store = require("zklua_testing").store
 local uv = require("luv")
 

@@ -1,6 +1,6 @@
 --- The power goes off behind every call that one operation makes of the disk, and each time a start
 --- has to make something right of what is left.
-local files = require("store.files")
+local files = require("c.store.files")
 
 local power = {}
 

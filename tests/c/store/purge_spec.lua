@@ -1,4 +1,4 @@
-local files = require("store.files")
+local files = require("c.store.files")
 local testing = require("zklua_testing")
 
 local store = testing.store

@@ -1,5 +1,5 @@
-local codec = require("wire.codec")
-local files = require("store.files")
+local codec = require("c.wire.codec")
+local files = require("c.store.files")
 
 local DIRECTORY, open, put = files.DIRECTORY, files.open, files.put
 

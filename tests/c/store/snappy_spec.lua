@@ -1,6 +1,6 @@
 --- Snapshots compressed by Snappy, built here element by element. apache_flags_spec.lua reads Apache's own.
-local codec = require("wire.codec")
-local files = require("store.files")
+local codec = require("c.wire.codec")
+local files = require("c.store.files")
 
 local HEADER = "\130SNAPPY\0" .. codec.int(1) .. codec.int(1)
 

@@ -1,5 +1,5 @@
-local codec = require("wire.codec")
-local files = require("store.files")
+local codec = require("c.wire.codec")
+local files = require("c.store.files")
 local store = require("zklua_testing").store
 
 local DIRECTORY, open = files.DIRECTORY, files.open

@@ -1,5 +1,5 @@
-local files = require("store.files")
-local power = require("store.power")
+local files = require("c.store.files")
+local power = require("c.store.power")
 
 local unpack = table.unpack or unpack
 local DIRECTORY = files.DIRECTORY

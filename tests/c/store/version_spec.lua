@@ -1,5 +1,5 @@
 -- A directory that another version has written is refused as it is, and so named.
-local files = require("store.files")
+local files = require("c.store.files")
 
 local DIRECTORY, open, put = files.DIRECTORY, files.open, files.put
 

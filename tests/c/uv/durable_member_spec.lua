@@ -1,6 +1,6 @@
 --- What a member asks of its disk, through the driver's threads: in order, and the member hears of each.
 local apache = require("support.apache")
-local files = require("store.files")
+local files = require("c.store.files")
 local testing = require("zklua_testing")
 local uv = require("luv")
 

@@ -1,4 +1,4 @@
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local wire = require("zklua_testing").wire
 
 local int, str = codec.int, codec.str

@@ -1,5 +1,5 @@
-local codec = require("wire.codec")
-local golden = require("wire.golden")
+local codec = require("c.wire.codec")
+local golden = require("c.wire.golden")
 local wire = require("zklua_testing").wire
 
 describe("bytes at random", function()

@@ -1,5 +1,5 @@
 -- Values that Apache ZooKeeper accepts although they are not plain: what they mean, and that the server says so.
--- tests/differential/config compares both servers on many more.
+-- tests/interop/differential/config compares both servers on many more.
 local file = require("support.file")
 local ports = require("support.ports")
 local program = require("support.program")

@@ -1,6 +1,6 @@
 -- The procedure "Add or remove a server" of docs/operating/membership.md, while a client writes at every server.
 -- ZKLUA_SPECS_APACHE_IDS=24 makes servers 2 and 4 Apache's.
-local Processes = require("ensemble.processes")
+local Processes = require("c.ensemble.processes")
 local java = require("support.java")
 local program = require("support.program")
 local write = require("support.file").write

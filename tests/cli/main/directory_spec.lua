@@ -1,6 +1,6 @@
--- `zklua server --check` and `--salvage`: the words for what the store finds (tests/store has it).
+-- `zklua server --check` and `--salvage`: the words for what the store finds (tests/c/store has it).
 local uv = require("luv")
-local files = require("store.files")
+local files = require("c.store.files")
 local program = require("support.program")
 local zkserver = require("support.zkserver")
 local read = require("support.file").read

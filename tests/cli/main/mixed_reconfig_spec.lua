@@ -1,5 +1,5 @@
 -- zklua and Apache ZooKeeper reconfigure one ensemble, and hand the leadership to each other.
-local Processes = require("ensemble.processes")
+local Processes = require("c.ensemble.processes")
 local apache = require("support.apache")
 local java = require("support.java")
 

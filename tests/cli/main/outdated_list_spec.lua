@@ -1,5 +1,5 @@
 -- Two zklua voters without reconfigEnabled beside an Apache leader that is reconfigured from three voters to four.
-local Processes = require("ensemble.processes")
+local Processes = require("c.ensemble.processes")
 local file = require("support.file")
 local java = require("support.java")
 local program = require("support.program")

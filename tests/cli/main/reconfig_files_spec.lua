@@ -157,7 +157,7 @@ describe("a reconfig #once", function()
       names[i] = place .. "/zoo.cfg"
     end
     local read = program.run({ "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", java.class_path(),
-      "tests/main/ReadConfig.java", unpack(names) }, { env = { LD_PRELOAD = false } })
+      "tests/cli/main/ReadConfig.java", unpack(names) }, { env = { LD_PRELOAD = false } })
     assert.equal(0, read.code, read.stderr)
     for size in read.stdout:gmatch(ports[1] .. " (%d)\n") do
       sizes[#sizes + 1] = size

@@ -53,7 +53,7 @@ describe("the keys of zoo.cfg", function()
 
   it("include every name of Apache's guide and source, with and without the prefix", function()
     local names = {}
-    for name in file.read("tests/main/apache_keys.txt"):gsub("#[^\n]*", ""):gmatch("%S+") do
+    for name in file.read("tests/cli/main/apache_keys.txt"):gsub("#[^\n]*", ""):gmatch("%S+") do
       names[#names + 1] = name
     end
     assert.is_true(#names > 250)

@@ -1,6 +1,6 @@
 -- What the page's view of all that is held is given. tests/interop/locks_spec.lua has holders of kazoo and Curator.
 local apache = require "support.apache"
-local desks = require "page.desk"
+local desks = require "cli.page.desk"
 local zk = require "zklua"
 local zkserver = require "support.zkserver"
 

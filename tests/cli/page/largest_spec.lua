@@ -1,5 +1,5 @@
 -- What is large and what is busy, as the page is told it.
-local desks = require "page.desk"
+local desks = require "cli.page.desk"
 local zk = require "zklua"
 local zkserver = require "support.zkserver"
 

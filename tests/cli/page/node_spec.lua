@@ -1,6 +1,6 @@
 -- One node as the page's view of it is given: bytes that anybody may have written, and what changes while one looks.
 local core = require "zklua.core"
-local desks = require "page.desk"
+local desks = require "cli.page.desk"
 local view = require "zklua.cli.page.views.node"
 local zk = require "zklua"
 

@@ -1,5 +1,5 @@
 -- How the servers are, now and in the last hour, and who is connected: what the page's views of them are given.
-local desks = require "page.desk"
+local desks = require "cli.page.desk"
 local json = require "zklua.cli.display.json"
 local series = require "zklua.cli.page.series"
 local zk = require "zklua"

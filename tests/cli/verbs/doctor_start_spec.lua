@@ -2,7 +2,7 @@
 local files = require "support.file"
 local json = require "zklua.base.json"
 local program = require "support.program"
-local records = require "store.files"
+local records = require "c.store.files"
 local uv = require "luv"
 
 local function log(first, last)

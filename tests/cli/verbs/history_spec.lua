@@ -2,9 +2,9 @@
 local apache = require "support.apache"
 local base64 = require "zklua.cli.display.base64"
 local cjson = require "cjson"
-local codec = require "wire.codec"
+local codec = require "c.wire.codec"
 local files = require "support.file"
-local formats = require "store.files"
+local formats = require "c.store.files"
 local program = require "support.program"
 local uv = require "luv"
 local zk = require "zklua"
@@ -281,7 +281,7 @@ describe("history, of a directory #once", function()
   end)
 
   it("names what an Apache learner received in a snapshot instead of logging it", function()
-    local made = require "store.files"
+    local made = require "c.store.files"
     os.execute(("rm %s/log.*"):format(inner))
     files.write(inner .. "/snapshot.7", made.snapshot({}))
     files.write(inner .. "/log.1", made.log({ made.create(1, "/before", ""), made.create(8, "/after", "") }))

@@ -1,6 +1,6 @@
 -- Never two at once, whatever is killed, stopped or cut off: see hold_storm.lua. ZKLUA_SEEDS=1000 is
 -- ten storms in place of one.
-local storm = require("verbs.hold_storm")
+local storm = require("cli.verbs.hold_storm")
 
 local FIRST, LAST = require("support.seeds")(100, 1 / 100)
 

@@ -1,9 +1,9 @@
 --- What was, out of the files of real servers, by the program itself: it has what reads them.
 local apache = require "support.apache"
-local codec = require "wire.codec"
+local codec = require "c.wire.codec"
 local desks = require "support.shell"
 local files = require "support.file"
-local formats = require "store.files"
+local formats = require "c.store.files"
 local program = require "support.program"
 local uv = require "luv"
 local zk = require "zklua"

@@ -1,7 +1,7 @@
 --- What the requests of a sequence are made of: paths, ACLs, versions, data, ttls; right ones and
 --- wrong ones. `g` is the state of the generator: random, model, root; `bad`, the percent of
 --- arguments that are to be wrong; `careful` when none is to be.
-local model = require("differential.model")
+local model = require("interop.differential.model")
 
 local arguments = {}
 

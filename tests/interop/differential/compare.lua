@@ -4,9 +4,9 @@
 --- exist that keeps their order. So too for session ids, which stand for the sequence's sessions.
 --- Of times only whether they are set counts. Names of children, ephemeral paths and a
 --- connection's identities are compared as sets, for servers give them in any order.
-local codec = require("wire.codec")
-local malformed = require("differential.malformed")
-local words = require("differential.words")
+local codec = require("c.wire.codec")
+local malformed = require("interop.differential.malformed")
+local words = require("interop.differential.words")
 local wire = require("zklua_testing").wire
 
 local compare = {}

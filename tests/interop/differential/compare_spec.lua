@@ -1,4 +1,4 @@
-local compare = require("differential.compare")
+local compare = require("interop.differential.compare")
 local frames = require("support.frames")
 
 local i32, i64 = frames.i32, frames.i64

@@ -1,5 +1,5 @@
-local run = require("differential.run")
-local servers = require("differential.servers")
+local run = require("interop.differential.run")
+local servers = require("interop.differential.servers")
 
 -- All that was printed, for a failure's message.
 local function play(seed, count, words, kinds_max)

@@ -1,7 +1,7 @@
 --- One sequence on two servers at the same time, and the verdict: what differs and is not known.
-local compare = require("differential.compare")
-local known = require("differential.known")
-local player = require("differential.player")
+local compare = require("interop.differential.compare")
+local known = require("interop.differential.known")
+local player = require("interop.differential.player")
 local uv = require("luv")
 
 local duel = {}

@@ -5,7 +5,7 @@
 ---   { kind = "word", word =, text =, names =, sessions = }   an answer; names: of ports, and the
 ---                                                sequence's names of sessions by their hex ids
 ---   { kind = "silence", missing = 1 }            connections that have gone stay counted
-local link = require("differential.link")
+local link = require("interop.differential.link")
 local uv = require("luv")
 
 local errands = {}

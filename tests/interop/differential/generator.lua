@@ -16,13 +16,13 @@
 --- to, `tail` adds bytes behind the record, `answers` says that a frame is answered, `unanswered`
 --- that a request need not be. Numbers of connections and sessions begin at 1 and are never given
 --- twice.
-local lives = require("differential.lives")
-local malformed = require("differential.malformed")
-local model = require("differential.model")
-local random = require("differential.random")
-local requests = require("differential.requests")
-local themes = require("differential.themes")
-local words = require("differential.words")
+local lives = require("interop.differential.lives")
+local malformed = require("interop.differential.malformed")
+local model = require("interop.differential.model")
+local random = require("interop.differential.random")
+local requests = require("interop.differential.requests")
+local themes = require("interop.differential.themes")
+local words = require("interop.differential.words")
 
 local generator = {}
 

@@ -1,6 +1,6 @@
-local generator = require("differential.generator")
-local hits = require("differential.hits")
-local words = require("differential.words")
+local generator = require("interop.differential.generator")
+local hits = require("interop.differential.hits")
+local words = require("interop.differential.words")
 
 local SEEDS = 600
 local SEQUENTIAL = { [2] = true, [3] = true, [6] = true }

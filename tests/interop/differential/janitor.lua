@@ -1,6 +1,6 @@
 --- A connection above all ACLs, beside those of a sequence: makes the root, looks at what is there,
 --- reads what was left and takes it away. What it is told is compared where the player says so.
-local peer = require("differential.peer")
+local peer = require("interop.differential.peer")
 local wire = require("zklua_testing").wire
 
 local janitor = {}

@@ -6,10 +6,10 @@
 --- is the request's. context.known_zxid(zxid) tells whether a zxid is one that replies have named,
 --- context.connections how many there were, context.observer whether the right server is one,
 --- context.at_least(version) whether the left server is that release or a later one.
-local compare = require("differential.compare")
-local malformed = require("differential.malformed")
-local model = require("differential.model")
-local words = require("differential.words")
+local compare = require("interop.differential.compare")
+local malformed = require("interop.differential.malformed")
+local model = require("interop.differential.model")
+local words = require("interop.differential.words")
 
 local known = {}
 

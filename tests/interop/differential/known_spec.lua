@@ -1,4 +1,4 @@
-local known = require("differential.known")
+local known = require("interop.differential.known")
 
 local NO_ZXID = "0xffffffffffffffff"
 local CONTEXT = { known_zxid = function(zxid) return zxid == "0x7" end, connections = 2 }

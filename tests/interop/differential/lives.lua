@@ -4,7 +4,7 @@
 --- Each of these is followed by a wait until it has happened, and nothing else is asked meanwhile:
 --- when exactly it happens is no server's fault. `state` is the generator's; see generator.lua for
 --- its steps and errands.lua for `await`.
-local arguments = require("differential.arguments")
+local arguments = require("interop.differential.arguments")
 
 local lives = {}
 

@@ -1,5 +1,5 @@
 --- The command line of tools/differential.
-local run = require("differential.run")
+local run = require("interop.differential.run")
 
 local function usage()
   io.stderr:write("usage: tools/differential SEED COUNT [--servers LEFT,RIGHT]\n")

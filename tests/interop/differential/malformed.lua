@@ -1,6 +1,6 @@
 --- Bytes that are no request: records that end early, lengths that lie, multis that are none, and
 --- frames after which a server closes the connection.
-local codec = require("wire.codec")
+local codec = require("c.wire.codec")
 local wire = require("zklua_testing").wire
 
 local int, str = codec.int, codec.str

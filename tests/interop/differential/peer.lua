@@ -1,7 +1,7 @@
 --- One connection of a player: sends requests, and writes what comes back into its stream
 --- (player.lua names the items). All methods that wait run inside a coroutine.
-local codec = require("wire.codec")
-local link = require("differential.link")
+local codec = require("c.wire.codec")
+local link = require("interop.differential.link")
 local wire = require("zklua_testing").wire
 
 local peer = {}

@@ -12,9 +12,9 @@
 --- errands.lua brings home, and in `late` the answers that a server may give or not.
 ---
 --- All methods that talk run inside a coroutine.
-local errands = require("differential.errands")
-local janitor = require("differential.janitor")
-local peer = require("differential.peer")
+local errands = require("interop.differential.errands")
+local janitor = require("interop.differential.janitor")
+local peer = require("interop.differential.peer")
 local uv = require("luv")
 local wire = require("zklua_testing").wire
 

@@ -1,7 +1,7 @@
 --- The requests of a sequence that change no node: reads, watches and what belongs to a connection.
 --- See requests.lua.
-local arguments = require("differential.arguments")
-local model = require("differential.model")
+local arguments = require("interop.differential.arguments")
+local model = require("interop.differential.model")
 
 local reads = {}
 

@@ -6,9 +6,9 @@
 --- What is left out is left out for one of two reasons, named where it happens: it would stop an
 --- Apache server from starting again, or 3.8 and 3.9 would from there on hold different trees or
 --- watches, so that nothing that follows could be compared.
-local arguments = require("differential.arguments")
-local model = require("differential.model")
-local reads = require("differential.reads")
+local arguments = require("interop.differential.arguments")
+local model = require("interop.differential.model")
+local reads = require("interop.differential.reads")
 
 local requests = {}
 

@@ -1,10 +1,10 @@
 --- A run: sequences from consecutive seeds on two servers, and the report.
-local compare = require("differential.compare")
-local duel = require("differential.duel")
-local generator = require("differential.generator")
-local hits = require("differential.hits")
-local servers = require("differential.servers")
-local shrink = require("differential.shrink")
+local compare = require("interop.differential.compare")
+local duel = require("interop.differential.duel")
+local generator = require("interop.differential.generator")
+local hits = require("interop.differential.hits")
+local servers = require("interop.differential.servers")
+local shrink = require("interop.differential.shrink")
 local uv = require("luv")
 
 local run = {}

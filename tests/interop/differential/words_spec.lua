@@ -1,4 +1,4 @@
-local words = require("differential.words")
+local words = require("interop.differential.words")
 
 local NAMES = { [4001] = "connection 1", [4002] = "asker", [4003] = "janitor" }
 local SESSIONS = { ["0x10a"] = "session 1" }

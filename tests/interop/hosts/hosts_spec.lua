@@ -2,7 +2,7 @@
 local child = require("support.child")
 local nginx = require("support.nginx")
 local program = require("support.program")
-local recipes = require("hosts.recipes")
+local recipes = require("interop.hosts.recipes")
 local sim = require("zklua.sim")
 local zkserver = require("support.zkserver")
 
@@ -11,7 +11,7 @@ local LIMIT = 60 -- seconds, for all cases in one host
 --- Programs for the interpreter that runs this: each plays the cases, and prints what comes of them.
 local PROGRAMS = {
   ["a program without a loop"] = [[
-    require("hosts.play")(require("zklua"), nil, print)
+    require("interop.hosts.play")(require("zklua"), nil, print)
   ]],
 
   ["a program that runs luv"] = [[
@@ -21,7 +21,7 @@ local PROGRAMS = {
     timer:start(1, 1, function() ticks = ticks + 1 end)
     zk.spawn(function()
       local before = ticks
-      require("hosts.play")(zk, nil, print)
+      require("interop.hosts.play")(zk, nil, print)
       assert(ticks > before, "the program's own timer stood still")
       timer:close()
     end)
@@ -29,7 +29,7 @@ local PROGRAMS = {
   ]],
 
   ["a program with cqueues, but no loop"] = [[
-    require("hosts.play")(require("zklua.cqueues"), nil, print)
+    require("interop.hosts.play")(require("zklua.cqueues"), nil, print)
   ]],
 
   ["a program that runs cqueues"] = [[
@@ -42,7 +42,7 @@ local PROGRAMS = {
       end
     end)
     controller:wrap(function()
-      require("hosts.play")(require("zklua.cqueues"), nil, print)
+      require("interop.hosts.play")(require("zklua.cqueues"), nil, print)
       assert(ticks > 0, "the program's own coroutine stood still")
       over = true
     end)
@@ -55,7 +55,7 @@ local HOSTS = {
   ["the simulator"] = function()
     local lines = {}
     assert(sim.run({ processes = 1, faults = false, main = function(zk)
-      require("hosts.play")(zk, nil, function(line)
+      require("interop.hosts.play")(zk, nil, function(line)
         lines[#lines + 1] = line .. "\n"
       end)
     end }))
@@ -75,7 +75,7 @@ local HOSTS = {
         content_by_lua_block {
           local scheduler = require("zklua.scheduler.ngx").new()
           local zk = require("zklua.facade").new(require("zklua.runtime").new({ scheduler = scheduler }))
-          require("hosts.play")(zk, "%s", ngx.say)
+          require("interop.hosts.play")(zk, "%s", ngx.say)
         }
       }]]):format(servers) }, function(server)
       said = server:get("/play")

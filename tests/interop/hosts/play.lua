@@ -1,6 +1,6 @@
 --- Plays the cases of recipes.lua in the host that this runs in, one after the other, and says a line
 --- for each: its name, and "ok" or what went wrong.
-local recipes = require "hosts.recipes"
+local recipes = require "interop.hosts.recipes"
 
 ---@param zk zklua  of this host
 ---@param servers string|nil  what zk.connect() takes

@@ -1,10 +1,10 @@
 --- What nginx with resty.zklua has to bear: calls, lost connections, reloads and a server that is killed, all under
 --- load. Each part takes how much of it there is to be, and returns figures; what must not happen is in `failures`.
 --- A spec runs a little of it, bench/nginx/endure a lot.
-local load = require("resty.load")
+local load = require("interop.resty.load")
 local proxy = require("support.proxy")
 local uv = require("luv")
-local workers = require("resty.workers")
+local workers = require("interop.resty.workers")
 local zkserver = require("support.zkserver")
 
 --- Requests at any time.

@@ -1,5 +1,5 @@
 -- A little of what bench/nginx/endure does a lot of.
-local endurance = require("resty.endurance")
+local endurance = require("interop.resty.endurance")
 
 --- kB of Lua that calls may leave: what the last requests hold, and tables that have grown once.
 local KEPT_MAX = 150

@@ -1,5 +1,5 @@
 -- A large cache is loaded in steps of bounded work, and is read correctly meanwhile.
-local workers = require("resty.workers")
+local workers = require("interop.resty.workers")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
 

@@ -1,6 +1,6 @@
 -- resty.zklua on a server without create2, multiRead and persistent watches.
 local old_server = require("support.old_server")
-local workers = require("resty.workers")
+local workers = require("interop.resty.workers")
 local zk = require("zklua")
 
 describe("nginx on ZooKeeper 3.4 #once", function()

@@ -1,6 +1,6 @@
 -- What the workers of nginx read from memory: in every phase, the same in all, while ZooKeeper is away as well.
 local uv = require("luv")
-local workers = require("resty.workers")
+local workers = require("interop.resty.workers")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
 

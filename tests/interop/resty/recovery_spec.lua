@@ -1,5 +1,5 @@
 -- The caches of nginx's workers after failures that the reader has to recover from.
-local workers = require("resty.workers")
+local workers = require("interop.resty.workers")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
 

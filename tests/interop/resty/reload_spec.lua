@@ -2,7 +2,7 @@
 local apache = require("support.apache")
 local proxy = require("support.proxy")
 local uv = require("luv")
-local workers = require("resty.workers")
+local workers = require("interop.resty.workers")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
 

@@ -8,7 +8,7 @@ local zk = require("zklua")
 local zkserver = require("support.zkserver")
 
 if not nginx.has_stream_lua() then
-  pending("skipped: package stream-lua-nginx-module is not installed, so tests/resty/stream_spec.lua did not run")
+  pending("skipped: package stream-lua-nginx-module is not installed, so stream_spec.lua did not run")
   return
 end
 

@@ -1,5 +1,5 @@
 -- Work that a worker of nginx does beside its requests: it is waited for as long as it takes.
-local workers = require("resty.workers")
+local workers = require("interop.resty.workers")
 local zkserver = require("support.zkserver")
 
 -- Waits longer than a call does that nobody has told how long.

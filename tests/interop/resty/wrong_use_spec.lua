@@ -1,6 +1,6 @@
 -- What resty.zklua says where it is used wrongly or nginx is not set up for it; and requests that fail.
 local apache = require("support.apache")
-local workers = require("resty.workers")
+local workers = require("interop.resty.workers")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
 

@@ -1,4 +1,4 @@
--- The operations: what the programs of tests/api do not show. Wrong use, cancellation of every
+-- The operations: what the programs of tests/lua/api do not show. Wrong use, cancellation of every
 -- waiting call, modes, views, batches.
 local chroot = require("support.chroot")
 local patience = require("support.patience")

@@ -1,4 +1,4 @@
--- Who is there. tests/recipes/member_spec.lua has what one member does.
+-- Who is there. tests/lua/recipes/member_spec.lua has what one member does.
 local zk = require("zklua")
 
 -- A periodic recheck within a wait would hide a lost watch event. busted loads the module anew for each file.

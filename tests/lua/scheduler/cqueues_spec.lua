@@ -1,9 +1,9 @@
 -- The scheduler inside cqueues meets the contract, on the main thread and in a program's coroutine.
 local condition = require("cqueues.condition")
-local contract = require("scheduler.contract")
+local contract = require("lua.scheduler.contract")
 local cqueues = require("cqueues")
-local listen = require("scheduler.listen")
-local run = require("scheduler.run")
+local listen = require("lua.scheduler.listen")
+local run = require("lua.scheduler.run")
 local schedulers = require("zklua.scheduler.cqueues")
 
 -- Runs fn as a coroutine of a controller, to the end of all that are in it.

@@ -1,6 +1,6 @@
 --- The contract's cases, run by a handler in nginx.
-local contract = require("scheduler.contract")
-local run = require("scheduler.run")
+local contract = require("lua.scheduler.contract")
+local run = require("lua.scheduler.run")
 local schedulers = require("zklua.scheduler.ngx")
 
 -- nginx does not listen for a program. The spec does, at a port that it tells whoever connects to `control`;

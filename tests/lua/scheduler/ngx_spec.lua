@@ -1,6 +1,6 @@
 -- The scheduler in a real nginx: it meets the contract, in a handler, and sessions live as long as they are needed.
-local contract = require("scheduler.contract")
-local listen = require("scheduler.listen")
+local contract = require("lua.scheduler.contract")
+local listen = require("lua.scheduler.listen")
 local nginx = require("support.nginx")
 local program = require("support.program")
 local uv = require("luv")
@@ -36,7 +36,7 @@ describe("in nginx #once", function()
     server = nginx.start({ server = ([[
     location /case {
       content_by_lua_block {
-        local ok, failure = pcall(require("scheduler.ngx_cases"), tonumber(ngx.var.arg_number), %d)
+        local ok, failure = pcall(require("lua.scheduler.ngx_cases"), tonumber(ngx.var.arg_number), %d)
         ngx.print(ok and "passed" or tostring(failure))
       }
     }]]):format(control:getsockname().port) })

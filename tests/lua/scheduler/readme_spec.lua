@@ -1,8 +1,8 @@
 -- The adapter that lua/README.md shows meets the contract, as it stands there.
 local check = dofile("tools/check_docs.lua")
-local contract = require("scheduler.contract")
-local listen = require("scheduler.listen")
-local run = require("scheduler.run")
+local contract = require("lua.scheduler.contract")
+local listen = require("lua.scheduler.listen")
+local run = require("lua.scheduler.run")
 local socket = require("socket")
 
 local schedulers
@@ -20,7 +20,7 @@ describe("the scheduler of lua/README.md", function()
   it("is enough for the recipes", function()
     local zk = require("zklua.facade").new(require("zklua.runtime").new({ schedulers = schedulers }))
     zk.runtime.log_hook = function() end
-    require("hosts.play")(zk, "memory:", function(line)
+    require("interop.hosts.play")(zk, "memory:", function(line)
       assert.matches(": ok$", line)
     end)
   end)

@@ -1,7 +1,7 @@
 -- The scheduler of virtual time meets the contract.
-local contract = require("scheduler.contract")
+local contract = require("lua.scheduler.contract")
 local net = require("zklua.scheduler.sim_net")
-local run = require("scheduler.run")
+local run = require("lua.scheduler.run")
 local schedulers = require("zklua.scheduler.sim")
 
 local function listen(scheduler)

@@ -1,10 +1,10 @@
 -- The scheduler over libuv meets the contract, and lives with whatever else uses the loop.
 local child = require("support.child")
 local uv = require("luv")
-local listen = require("scheduler.listen")
+local listen = require("lua.scheduler.listen")
 local program = require("support.program")
-local contract = require("scheduler.contract")
-local run = require("scheduler.run")
+local contract = require("lua.scheduler.contract")
+local run = require("lua.scheduler.run")
 local schedulers = require("zklua.scheduler.uv")
 
 contract(describe, it, assert, {

@@ -1,4 +1,4 @@
-local bank = require "users.bank"
+local bank = require "lua.users.bank"
 local patience = require "support.patience"
 local zk = require "zklua"
 

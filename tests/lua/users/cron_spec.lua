@@ -1,4 +1,4 @@
-local cron = require "users.cron"
+local cron = require "lua.users.cron"
 local patience = require "support.patience"
 local zk = require "zklua"
 

@@ -1,4 +1,4 @@
-local jobs = require "users.jobs"
+local jobs = require "lua.users.jobs"
 local patience = require "support.patience"
 local zk = require "zklua"
 

@@ -1,4 +1,4 @@
-local mailer = require "users.mailer"
+local mailer = require "lua.users.mailer"
 local patience = require "support.patience"
 local zk = require "zklua"
 

@@ -1,4 +1,4 @@
-local monitor = require "users.monitor"
+local monitor = require "lua.users.monitor"
 local patience = require "support.patience"
 local zk = require "zklua"
 

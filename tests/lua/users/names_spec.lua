@@ -1,4 +1,4 @@
-local names = require "users.names"
+local names = require "lua.users.names"
 local patience = require "support.patience"
 local zk = require "zklua"
 

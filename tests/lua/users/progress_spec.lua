@@ -1,5 +1,5 @@
 local patience = require "support.patience"
-local progress = require "users.progress"
+local progress = require "lua.users.progress"
 local zk = require "zklua"
 
 -- A periodic recheck within a wait would hide a lost watch event. busted loads the module anew for each file.

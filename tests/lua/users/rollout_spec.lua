@@ -1,5 +1,5 @@
 local patience = require "support.patience"
-local rollout = require "users.rollout"
+local rollout = require "lua.users.rollout"
 local zk = require "zklua"
 
 -- A periodic recheck within a wait would hide a lost watch event. busted loads the module anew for each file.

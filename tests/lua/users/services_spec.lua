@@ -1,5 +1,5 @@
 local patience = require "support.patience"
-local services = require "users.services"
+local services = require "lua.users.services"
 local zk = require "zklua"
 
 -- A periodic recheck within a wait would hide a lost watch event. busted loads the module anew for each file.

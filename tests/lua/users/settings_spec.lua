@@ -1,5 +1,5 @@
 local patience = require "support.patience"
-local settings = require "users.settings"
+local settings = require "lua.users.settings"
 local zk = require "zklua"
 
 -- A periodic recheck within a wait would hide a lost watch event. busted loads the module anew for each file.

@@ -1,4 +1,4 @@
-local stock = require "users.stock"
+local stock = require "lua.users.stock"
 local patience = require "support.patience"
 local zk = require "zklua"
 

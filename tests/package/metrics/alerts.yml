@@ -1,5 +1,5 @@
 # `promtool test rules`: what happens to the servers, and which alerts that causes.
-rule_files: [../../docs/metrics/alerts.yml]
+rule_files: [../../../docs/metrics/alerts.yml]
 evaluation_interval: 1m
 tests:
   - name: an ensemble that is well, but for a follower from the 10th minute on

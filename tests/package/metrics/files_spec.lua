@@ -55,7 +55,7 @@ end
 describe("docs/metrics", function()
   it("has rules that fire when they should", function()
     promtool.run({ "check", "rules", ALERTS })
-    promtool.run({ "test", "rules", "tests/metrics/alerts.yml" })
+    promtool.run({ "test", "rules", "tests/package/metrics/alerts.yml" })
   end)
 
   it("has a dashboard in Prometheus' language", function()

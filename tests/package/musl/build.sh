@@ -26,7 +26,7 @@ convert() {
     done
 }
 for name in lua luv uv; do convert "$(library $name)" $name; done
-musl-gcc -Iinclude -Wl,-E -o lua "$root/tests/host/musl/lua.c" "$root/tests/host/musl/glibc.c" \
+musl-gcc -Iinclude -Wl,-E -o lua "$root/tests/package/musl/lua.c" "$root/tests/package/musl/glibc.c" \
     -Wl,--whole-archive lib/lua.a -Wl,--no-whole-archive lib/luv.a lib/uv.a
 
 # The sans-I/O core calls only mem* and str* (tools/check_purity), so it is not compiled again.

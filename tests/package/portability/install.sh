@@ -6,7 +6,7 @@ platform=$1 method=$2
 shift 2
 cd ~/zklua
 mkdir ~/check
-cp tools/share_check.lua tests/portability/{share.sh,nginx_lua.sh,nginx.conf} ~/check
+cp tools/share_check.lua tests/package/portability/{share.sh,nginx_lua.sh,nginx.conf} ~/check
 
 MUSL=/var/cache/tester/musl
 CMAKE_OPTIONS=(-DCMAKE_BUILD_TYPE=None -DCMAKE_INSTALL_PREFIX="$HOME/.local")
@@ -43,7 +43,7 @@ install_rock() {
 
 # Builds the example lock.c as another CMake project would, and installs it as ~/.local/bin/lock.
 build_consumer() {
-    cmake -S tests/portability/consumer -B build.consumer "${CMAKE_OPTIONS[@]}" "$@"
+    cmake -S tests/package/portability/consumer -B build.consumer "${CMAKE_OPTIONS[@]}" "$@"
     cmake --build build.consumer
     cmake --install build.consumer
 }

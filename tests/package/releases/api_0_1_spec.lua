@@ -2,9 +2,9 @@
 local files = require("support.file")
 local nginx = require("support.nginx")
 local program = require("support.program")
-local programs = require("releases.programs_0_1")
+local programs = require("package.releases.programs_0_1")
 
-local PLAY = 'require("releases.programs_0_1").play(%s)'
+local PLAY = 'require("package.releases.programs_0_1").play(%s)'
 
 local function run(argv, api)
   return program.run(argv, { env = { ZKLUA_API = api or false, ZKLUA_SERVER = "memory:", LUA_PATH = package.path,

@@ -2,10 +2,10 @@
 -- data that it wrote opens whole. Releases come from git history; tools/build_release caches them in build/releases.
 local files = require("support.file")
 local program = require("support.program")
-local programs_0_1 = require("releases.programs_0_1")
-local stored = require("releases.stored")
+local programs_0_1 = require("package.releases.programs_0_1")
+local stored = require("package.releases.stored")
 local uv = require("luv")
-local wording = require("releases.wording")
+local wording = require("package.releases.wording")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
 
@@ -97,7 +97,7 @@ describe("release #slow #once", function()
   local releases = {}
 
   -- A source archive or a shallow clone lacks them; tools/test prints these lines.
-  for _, release in ipairs(require("releases.list")) do
+  for _, release in ipairs(require("package.releases.list")) do
     if program.run({ "git", "cat-file", "-e", release.commit .. "^{commit}" }).code == 0 then
       releases[#releases + 1] = release
     else
@@ -176,7 +176,7 @@ describe("release #slow #once", function()
           local c, kept = assert(zk.connect({ id = "writer", session_timeout = 900 })), {}
           for _, name in ipairs(arg) do
             assert(c:ensure("/stored/" .. name))
-            kept[name] = require("releases.stored")[name].write(c:at("/stored/" .. name), zk)
+            kept[name] = require("package.releases.stored")[name].write(c:at("/stored/" .. name), zk)
           end
           print("written")
           io.stdout:flush()
@@ -232,7 +232,7 @@ describe("release #slow #once", function()
 
       if release.version == "0.1" then
         it("passes the programs that define ZKLUA_API=0.1", function()
-          local said = "\n" .. run({ old, "-e", 'require("releases.programs_0_1").play(zk, print)' },
+          local said = "\n" .. run({ old, "-e", 'require("package.releases.programs_0_1").play(zk, print)' },
             { env = { LUA_PATH = TESTS } })
           for _, one in ipairs(programs_0_1) do
             assert(said:find("\n" .. one.name .. ": ok\n", 1, true), said)

@@ -32,8 +32,8 @@ function M.apply(version, root)
     local path = root .. "/" .. entry.file
     local text, count = files.read(path):gsub(entry.old:gsub("%p", "%%%0"), (entry.new:gsub("%%", "%%%%")))
     if count ~= 1 then
-      error(("tests/releases/wording.lua: expected %q once in %s of release %s, found it %d times"):format(entry.old,
-        entry.file, version, count), 0)
+      error(("tests/package/releases/wording.lua: expected %q once in %s of release %s, found it %d times")
+        :format(entry.old, entry.file, version, count), 0)
     end
     files.write(path, text)
   end

@@ -45,7 +45,7 @@ return {
   {
     name = "commit-forgotten", apache = "4394",
     what = "commits between NEWLEADER and UPTODATE are dropped; zklua leaders send none there",
-    spec = "tests/ensemble/learner_spec.lua", -- by one of Apache's leaders: ours send nothing there
+    spec = "tests/c/ensemble/learner_spec.lua", -- by one of Apache's leaders: ours send nothing there
     { file = "src/ensemble/broadcast.c",
       from = "    if (zxid > zkl_server_last_zxid(member->server)) {",
       to = "    if (member->learner->phase == ZKL_HOLDING) return;\n"
@@ -62,7 +62,7 @@ return {
       from = "    if (zxid == last + 1) return true;", to = "    if (zxid > last) return true;" },
   },
   {
-    name = "half-a-tree", spec = "tests/ensemble/learner_spec.lua", apache = "3642",
+    name = "half-a-tree", spec = "tests/c/ensemble/learner_spec.lua", apache = "3642",
     what = "a member keeps a partial snapshot when its leader dies during the transfer",
     { file = "src/ensemble/learner.c",
       from = "        member->reload = true; /* until all of it is on disk */\n", to = "" },
@@ -76,7 +76,7 @@ return {
       to = "    if (member->reload) {" },
   },
   {
-    name = "newer-tree-survives", spec = "tests/store/truncate_spec.lua", apache = "4837",
+    name = "newer-tree-survives", spec = "tests/c/store/truncate_spec.lua", apache = "4837",
     what = "a snapshot that is newer than the truncated log survives the truncation",
     { file = "src/store/truncate.c",
       from = "    if (status == 0) status = cut_snapshots(&store->held, last, spared);\n", to = "    (void)spared;\n" },
@@ -111,7 +111,7 @@ return {
       from = "    if (zxid == last + 1) return true;", to = "    if (zxid > last) return true;" },
   },
   {
-    name = "epoch-behind-the-log", spec = "tests/store/epochs_spec.lua", apache = "2307, 2354",
+    name = "epoch-behind-the-log", spec = "tests/c/store/epochs_spec.lua", apache = "2307, 2354",
     what = "after a power loss, a member votes with an epoch file that is older than its log",
     { file = "src/store/held.c",
       from = "held->current_epoch = later(files.current_epoch, files.zxid >> 32);",
@@ -144,7 +144,7 @@ return {
       to = "current_epoch = self.current_epoch, zxid = 0 }" },
   },
   {
-    name = "session-is-stolen", spec = "tests/server/forward_spec.lua", apache = "2886",
+    name = "session-is-stolen", spec = "tests/c/server/forward_spec.lua", apache = "2886",
     what = "a request is executed although its session has moved to another member",
     { file = "src/server/requests/forwarded.c",
       from = "    if (session->askers != learner) return refuse(server, forward, ZKL_CODE_SESSIONMOVED);\n",

@@ -2,7 +2,7 @@
 --- whatever a page is made to ask for, no command runs, no Lua, no file is read or written, and nobody at the terminal
 --- is asked. What writes also needs `zklua page --write`.
 ---
---- A verb that stands in neither list may not run; tests/page/rules_spec.lua wants each in one of them.
+--- A verb that stands in neither list may not run; tests/cli/page/rules_spec.lua wants each in one of them.
 local verbs = require "zklua.cli.shell.verb"
 
 local M = {}

@@ -1,5 +1,5 @@
 --- What zkCli prints, letter by letter: for `--compat`, and for who has scripts that read it.
---- tests/verbs/compat_spec.lua compares all of it with zkCli itself.
+--- tests/cli/verbs/compat_spec.lua compares all of it with zkCli itself.
 local core = require "zklua.core"
 
 local M = {}

@@ -1,5 +1,5 @@
 --- Splits lines and reads options as Apache's zkCli does, for the program name zkCli.sh.
---- tests/verbs/zkcli_parsing_spec.lua compares the results with zkCli itself.
+--- tests/cli/verbs/zkcli_parsing_spec.lua compares the results with zkCli itself.
 local M = {}
 
 -- Returns the word that starts exactly at `at`, with its quotes, or nil.

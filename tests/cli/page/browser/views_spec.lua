@@ -34,7 +34,7 @@ describe("in a browser #once", function()
     browser, server = browsers.start(), zkserver.start()
     local options = { env = { ZKLUA_SERVER = server.connect_string, NAME = HOSTILE } }
     programs = {
-      program.start({ program.zklua(), "tests/page/town.lua" }, options),
+      program.start({ program.zklua(), "tests/cli/page/town.lua" }, options),
       program.start({ program.zklua(), "-e", STRANGER }, options),
     }
     for _, one in ipairs(programs) do

@@ -1,5 +1,5 @@
 -- A sample of `tools/differential --config`.
-local run = require("differential.config.run")
+local run = require("interop.differential.config.run")
 
 describe("generated configurations #once", function()
   it("start zklua if they start Apache ZooKeeper, with the same conf", function()

@@ -1,7 +1,7 @@
 --- Generates a zoo.cfg and its companion files from a seed: a working configuration with a few unusual values.
 ---
 --- The server is standalone, or the only voter that counts, so that it serves without other processes.
-local random = require("differential.random")
+local random = require("interop.differential.random")
 
 local generator = {}
 

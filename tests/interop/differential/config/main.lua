@@ -1,5 +1,5 @@
 --- The command line of `tools/differential --config`.
-local run = require("differential.config.run")
+local run = require("interop.differential.config.run")
 
 local first, count = tonumber(arg[1]), tonumber(arg[2])
 local options = { write = function(text) io.stdout:write(text) end, verbose = count == 1 }

@@ -2,7 +2,7 @@
 --- serve, and what `conf` reports.
 local apache = require("support.apache")
 local file = require("support.file")
-local generator = require("differential.config.generator")
+local generator = require("interop.differential.config.generator")
 local java = require("support.java")
 local ports = require("support.ports")
 local program = require("support.program")
