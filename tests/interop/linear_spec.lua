@@ -191,7 +191,7 @@ describe("the checker of linearizability", function()
   end
 
   it("agrees with a search through every order", function()
-    local seed = os.time()
+    local seed = require("support.seeds")(1)
     math.randomseed(seed)
     local right, wrong = 0, 0
     for i = 1, 2000 do

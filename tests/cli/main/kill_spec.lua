@@ -321,7 +321,7 @@ describe("zklua server under kill -9 #once", function()
 
   it(("loses nothing that was acknowledged in %d cycles"):format(CYCLES), function()
     local began = uv.hrtime()
-    math.randomseed(os.time())
+    math.randomseed((require("support.seeds")(1)))
     -- A busy machine answers less in a cycle, and gets more of them.
     while counts.cycles < CYCLES or counts.answered <= WRITES and counts.cycles < 4 * CYCLES do
       run_directory(math.min(CYCLES_PER_DIRECTORY, math.max(CYCLES - counts.cycles, 1)))
