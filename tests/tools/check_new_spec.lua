@@ -59,8 +59,10 @@ describe("tools/check_new #once", function()
 
     for _, mistake in ipairs(MISTAKES) do
       local checker, name, report = mistake[1], mistake[2], mistake[4]
-      local case = (HAS_LUALS or checker ~= "lua-language-server") and it or pending
-      case(("has %s report %s in %s"):format(checker, report, name), function()
+      it(("has %s report %s in %s"):format(checker, report, name), function()
+        if checker == "lua-language-server" and not HAS_LUALS then
+          pending("lua-language-server is not installed")
+        end
         if not result then -- one run serves all cases
           plant()
           result = check("tools/check_new")
