@@ -6,6 +6,7 @@ local HAS_LUALS = uv.fs_stat("build/luals") ~= nil
 local WRONG_LUA = "---@param n integer\n---@return string\nreturn function(n)\n  return n\nend\n"
 local WRONG_JS = "/** @type {string} */\nexport const name = 1;\n"
 local WRONG_PYTHON = 'count: int = "one"\n'
+local WRONG_SHELL = "echo $1\n"
 
 -- The checker, a file, its text, and a part of the report.
 local MISTAKES = {
@@ -13,6 +14,11 @@ local MISTAKES = {
   { "lua-language-server", "tools/lua_script", "#!/usr/bin/env lua5.4\nprnt(1)\n", "undefined-global" },
   { "lua-language-server", "lua/partial.lua", "---@param a string\nreturn function(a, b)\n  print(a, b)\nend\n",
     "incomplete-signature-doc" },
+  { "luacheck", "tools/lua_tool", "#!/usr/bin/lua5.4\nlocal unused\n", "W211" },
+  { "shellcheck", "tests/a/b/c/make", "#!/bin/sh -e\n" .. WRONG_SHELL, "SC2086" },
+  { "shellcheck", "tests/support/lua5.4", "#!/usr/bin/env bash\n" .. WRONG_SHELL, "SC2086" },
+  { "shellcheck", "docs/sourced.sh", "# shellcheck shell=sh\n" .. WRONG_SHELL, "SC2086" },
+  { "shellcheck", "packaging/sourced.bash", WRONG_SHELL, "SC2086" },
   { "eslint", "page/unused.js", "const unused = 1;\nexport {};\n", "no-unused-vars" },
   { "eslint", "tests/undefined.js", "missing();\n", "no-undef" },
   { "tsc", "page/wrong.js", WRONG_JS, "TS2322" },
@@ -87,6 +93,21 @@ describe("tools/check_new #once", function()
     write("tests/types.lua", WRONG_LUA)
     write("tests/types.js", WRONG_JS)
     write("tests/types.py", WRONG_PYTHON)
+    local result = check("tools/check_new")
+    assert.equal(0, result.code, result.stdout .. result.stderr)
+  end)
+
+  it("has luacheck report on a *.lua file in any folder, even an exempt one", function()
+    write("tools/checks/exempt.txt", "cmake/old.lua\n")
+    write("cmake/old.lua", "local unused\n")
+    local result = check("tools/check_new")
+    assert.equal(1, result.code)
+    assert.matches("cmake/old.lua:1:7: (W211)", result.stdout, 1, true)
+  end)
+
+  it("ignores build directories", function()
+    write("build/wrong.bash", WRONG_SHELL)
+    write("build.luarocks/wrong.bash", WRONG_SHELL)
     local result = check("tools/check_new")
     assert.equal(0, result.code, result.stdout .. result.stderr)
   end)
