@@ -5,6 +5,7 @@
 
 int __fprintf_chk(FILE *stream, int flag, const char *format, ...)
 {
+    (void)flag;
     va_list values;
     va_start(values, format);
     int count = vfprintf(stream, format, values);
@@ -14,6 +15,8 @@ int __fprintf_chk(FILE *stream, int flag, const char *format, ...)
 
 int __snprintf_chk(char *text, size_t size, int flag, size_t room, const char *format, ...)
 {
+    (void)flag;
+    (void)room;
     va_list values;
     va_start(values, format);
     int count = vsnprintf(text, size, format, values);
@@ -23,6 +26,8 @@ int __snprintf_chk(char *text, size_t size, int flag, size_t room, const char *f
 
 int __sprintf_chk(char *text, int flag, size_t room, const char *format, ...)
 {
+    (void)flag;
+    (void)room;
     va_list values;
     va_start(values, format);
     int count = vsprintf(text, format, values);
