@@ -7,6 +7,7 @@ local WRONG_LUA = "---@param n integer\n---@return string\nreturn function(n)\n 
 local WRONG_JS = "/** @type {string} */\nexport const name = 1;\n"
 local WRONG_PYTHON = 'count: int = "one"\n'
 local WRONG_SHELL = "echo $1\n"
+local WRONG_C = "int same(int n);\nint same(int n) { return n == n; }\n"
 
 -- The checker, a file, its text, and a part of the report.
 local MISTAKES = {
@@ -83,6 +84,50 @@ describe("tools/check_new #once", function()
         assert.truthy(found, result.stdout)
       end)
     end
+  end)
+
+  describe("--clang-tidy", function()
+    local function tidy()
+      return program.run({ "tools/check_new", "--clang-tidy", root }, { env = { LD_PRELOAD = false } })
+    end
+
+    before_each(function()
+      file.write(root .. "/.clang-tidy", file.read(".clang-tidy"))
+      write("src/include/api.h", "int api(void);\n")
+      write("src/built.c", "int own = OWN_FLAG;\n")
+      write("build/release/compile_commands.json", (([=[[
+        { "directory": "ROOT", "file": "ROOT/src/other.c", "command": "cc -IROOT/src/include -c ROOT/src/other.c" },
+        { "directory": "ROOT", "file": "ROOT/src/built.c", "command": "cc -DOWN_FLAG=1 -c ROOT/src/built.c" }
+      ]]=]):gsub("ROOT", root)))
+    end)
+
+    it("reports on every new C file, whether the release build compiles it or not", function()
+      local names = { "src/other.c", "tests/fuzz/new_fuzz.c", "bench/new.c", "scripts/c/new.c" }
+      for _, name in ipairs(names) do
+        write(name, WRONG_C)
+      end
+      local result = tidy()
+      assert.equal(1, result.code, result.stderr)
+      for _, name in ipairs(names) do
+        assert.matches(name .. ":2:%d+: error: [^\n]*misc%-redundant%-expression", result.stdout)
+      end
+    end)
+
+    it("passes exempt files, and finds the headers of a file that the release build does not compile", function()
+      write("tools/checks/exempt.txt", "bench/old.c\n")
+      write("bench/old.c", WRONG_C)
+      write("bench/shared/measure.h", "int measure(void);\n")
+      write("bench/server/new.c", '#include "api.h"\n#include "measure.h"\n')
+      local result = tidy()
+      assert.equal(0, result.code, result.stdout .. result.stderr)
+    end)
+
+    it("fails without a release build", function()
+      assert(os.remove(root .. "/build/release/compile_commands.json"))
+      local result = tidy()
+      assert.equal(1, result.code)
+      assert.matches("compile_commands.json is missing: run tools/build", result.stdout, 1, true)
+    end)
   end)
 
   it("passes the same mistakes in exempt files, also where new files import them, and types in tests", function()
