@@ -155,6 +155,9 @@ local function returned(proxy, ...)
   return ...
 end
 
+---@param proxy zklua.Proxy
+---@param key any
+---@return any
 function Proxy.__index(proxy, key)
   local value = proxy._target[key]
   if key == "lost" then
@@ -178,6 +181,9 @@ function Proxy.__index(proxy, key)
   return method
 end
 
+---@param proxy zklua.Proxy
+---@param key any
+---@param value any
 function Proxy.__newindex(proxy, key, value)
   if type(value) == "function" then -- the program's own method expects the proxy
     rawset(proxy, key, value)
@@ -186,10 +192,13 @@ function Proxy.__newindex(proxy, key, value)
   end
 end
 
+---@param proxy zklua.Proxy
+---@return any
 function Proxy.__call(proxy)
   return (proxy:next())
 end
 
+---@param proxy zklua.Proxy
 function Proxy.__close(proxy)
   local close = getmetatable(proxy._target).__close
   if not close then
@@ -198,6 +207,8 @@ function Proxy.__close(proxy)
   close(proxy._target)
 end
 
+---@param proxy zklua.Proxy
+---@return string
 function Proxy.__tostring(proxy)
   return tostring(proxy._target)
 end
@@ -303,6 +314,9 @@ Transaction.set, Transaction.delete = returns(Transaction, "set"), returns(Trans
 Transaction.check = returns(Transaction, "check")
 Election.changes, Queue.take = returns(Leaders, "changes"), returns(Held, "take")
 
+---@param server table
+---@param options any
+---@return any ...
 function Server.client(_, server, options)
   return own_client(server:client(options))
 end
@@ -310,12 +324,21 @@ end
 local REASONS = { ["connection lost"] = "driver", ["no answer"] = "timeout",
   ["no server heard in time"] = "expired_here" }
 
+---@param client table
+---@param event string
+---@param fn any
+---@return any ...
 function Client.on(_, client, event, fn)
   return client:on(event, event == "state" and type(fn) == "function" and function(state, reason)
     return fn(state, REASONS[reason] or reason)
   end or fn)
 end
 
+---@param client table
+---@param path string
+---@param kind any
+---@param watch any
+---@return any
 function Client.unwatch(_, client, path, kind, watch)
   return (watch ~= nil or kind ~= nil and type(kind) ~= "string") and client:unwatch(path, kind, watch)
 end
@@ -329,12 +352,19 @@ for _, name in ipairs({ "get", "children" }) do
   end
 end
 
+---@param proxy zklua.Proxy
+---@param client table
+---@param ... any
+---@return any ...
 function Client.lock(proxy, client, ...)
   local lock = client:lock(...)
   lock._line.ignores = is_unknown
   return wrap(proxy._family, Lock, lock)
 end
 
+---@param client table
+---@param locks any
+---@return any ...
 function Client.multilock(_, client, locks)
   local targets = type(locks) == "table" and {}
   for i, lock in ipairs(targets and locks or {}) do
@@ -343,12 +373,21 @@ function Client.multilock(_, client, locks)
   return client:multilock(targets or locks)
 end
 
+---@param proxy zklua.Proxy
+---@param client table
+---@param ... any
+---@return any ...
 function Client.election(proxy, client, ...)
   local election = client:election(...)
   election._seats.ignores, election._seats.waits_for_any_node = is_unknown, true
   return wrap(proxy._family, Election, election)
 end
 
+---@param proxy zklua.Proxy
+---@param client table
+---@param path string
+---@param options any
+---@return any ...
 function Client.queue(proxy, client, path, options)
   local queue = client:queue(path, whole_limit(options))
   queue._supply.ignores_foreign = true
@@ -356,6 +395,12 @@ function Client.queue(proxy, client, path, options)
 end
 
 -- A time limits the call, but does not make it wait for a name that is taken.
+---@param proxy zklua.Proxy
+---@param client table
+---@param path string
+---@param data any
+---@param options any
+---@return any ...
 function Client.member(proxy, client, path, data, options)
   local replaces = type(options) == "table" and options.replaces
   local seconds = client:deadline(replaces and changed(options, { replaces = false }) or options) - client.runtime:now()
@@ -366,6 +411,9 @@ function Client.member(proxy, client, path, data, options)
     client, "member", path, data, replaces and { replaces = replaces } or nil))
 end
 
+---@param member table
+---@param data any
+---@return true|nil, string|nil, string|nil
 function Member.set(_, member, data)
   local ok, message, code = member:set(data)
   if ok or code == "CLOSED" and member._closed then
@@ -374,6 +422,8 @@ function Member.set(_, member, data)
   return ok, message, code
 end
 
+---@param ... any
+---@return table self
 function Transaction:create(...)
   create(self, ...)
   return self
@@ -398,6 +448,9 @@ function Held.done(_, item)
   return item:done()
 end
 
+---@param held table
+---@param options any
+---@return any ...
 function Held.valid(_, held, options)
   return held:valid(type(options) == "table" and { strict = not not options.strict } or options)
 end
@@ -422,6 +475,9 @@ local function acquired(self, lock, ...)
   return wrap(self._family, Held, held, message, code)
 end
 
+---@param lock table
+---@param options any
+---@return any ...
 function Lock:acquire(lock, options)
   return acquired(self, lock, "acquire", options)
 end
@@ -437,6 +493,10 @@ local function given_proxy(proxy, class, fn)
   end or fn
 end
 
+---@param lock table
+---@param options any
+---@param fn any
+---@return any, any ...
 function Lock:with(lock, options, fn)
   if fn == nil then
     options, fn = nil, options
@@ -453,32 +513,54 @@ function Lock:with(lock, options, fn)
   return bare(outcome)
 end
 
+---@param lock table
+---@param options any
+---@return any ...
 function Lock.contenders(_, lock, options)
   return each_since_in_milliseconds(lock:contenders(options))
 end
 
+---@param election table
+---@param fn any
+---@return any ...
 function Election:campaign(election, fn)
   return bare(run_opaque(election._client.runtime, given_proxy(self, Held, fn), function(body)
     return election:campaign(body)
   end))
 end
 
+---@param proxy zklua.Proxy
+---@param election table
+---@param options any
+---@return any ...
 function Election.latch(proxy, election, options)
   return wrap(proxy._family, Held, on_one_session(election._client:present_session(), election, "latch", options))
 end
 
+---@param election table
+---@param options any
+---@return any ...
 function Election.leader(_, election, options)
   return since_in_milliseconds(election:leader(options))
 end
 
+---@param election table
+---@param options any
+---@return any ...
 function Election.candidates(_, election, options)
   return each_since_in_milliseconds(election:candidates(options))
 end
 
+---@param stream table
+---@param seconds number|nil
+---@return any ...
 function Leaders.next(_, stream, seconds)
   return since_in_milliseconds(stream:next(seconds))
 end
 
+---@param stream table
+---@param fn function
+---@return any ...
 function Leaders.each(_, stream, fn)
   check.value(fn, "function", "fn")
   return stream:each(function(leader)

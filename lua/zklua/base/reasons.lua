@@ -1,5 +1,6 @@
 --- Failure reasons that one module reports and another one tests for. Both use these constants, so that rewording a
 --- reason cannot change behaviour.
+---@type table<string, string>
 return {
   PEER_CLOSED = "closed by peer",
   PEER_RESET = "connection reset by peer",

@@ -5,6 +5,8 @@ local when = require "zklua.cli.display.when"
 return {
   {
     name = "coverage", fine = "all nodes were checked",
+    ---@param nodes table
+    ---@param tell fun(severity: string, what: string, advice: string)
     look = function(nodes, tell)
       if nodes.failure then
         tell("soon", "the nodes were not checked: " .. nodes.failure, "run doctor again, or with -q to skip the nodes")

@@ -30,6 +30,8 @@ end
 --- The check for an ensemble; see report.lua.
 M.ensemble_check = {
   name = "maxbuffer", fine = "no server is known to have a different jute.maxbuffer", needs = { "together" },
+  ---@param ensemble table
+  ---@param tell fun(severity: string, what: string, advice: string, where: string)
   look = function(ensemble, tell)
     local largest, owner = 0, nil
     for _, server in ipairs(ensemble.servers) do

@@ -128,10 +128,15 @@ the ensemble. `ok`, `info` and `warning` do not prevent the switch. --accept tur
 The exit status is 0 if the switch is safe, and 1 if a finding is `differs`, `unsafe` or `refused`.
 With --json the last object has the keys `safe` and `counts`.]],
 
+  ---@param words string[]
+  ---@return string[]
   words = function(words)
     return repeated.join(words, SEPARATORS)
   end,
 
+  ---@param sh zklua.Shell
+  ---@param args table
+  ---@return true|nil, string|nil, string|nil
   run = function(sh, args)
     if args.env_file and args.env_file:find("\n") then
       return nil, "preflight: give --env-file only once; that file can source others", "USAGE"
@@ -153,6 +158,9 @@ With --json the last object has the keys `safe` and `counts`.]],
     return safe or nil, "", "UNSAFE"
   end,
 
+  ---@param record zklua.preflight.Finding
+  ---@param sh zklua.Shell
+  ---@return string
   text = function(record, _, sh)
     local subject = record.check .. (record.value and "=" .. record.value or "")
       .. (record.where and " (" .. record.where .. ")" or "")
