@@ -8,6 +8,7 @@ local WRONG_JS = "/** @type {string} */\nexport const name = 1;\n"
 local WRONG_PYTHON = 'count: int = "one"\n'
 local WRONG_SHELL = "echo $1\n"
 local WRONG_C = "int same(int n);\nint same(int n) { return n == n; }\n"
+local UNTYPED = "missing-local-export-doc"
 
 -- The checker, a file, its text, and a part of the report.
 local MISTAKES = {
@@ -15,6 +16,18 @@ local MISTAKES = {
   { "lua-language-server", "tools/lua_script", "#!/usr/bin/env lua5.4\nprnt(1)\n", "undefined-global" },
   { "lua-language-server", "lua/partial.lua", "---@param a string\nreturn function(a, b)\n  print(a, b)\nend\n",
     "incomplete-signature-doc" },
+  { "lua-language-server", "lua/data.lua", "--- A comment.\nreturn { 1 }\n", "no annotation" },
+  { "lua-language-server", "lua/returned.lua", "return function(a) print(a) end\n", "parameter `a`" },
+  { "lua-language-server", "lua/local.lua", "local function f(a) print(a) end\nreturn { f = f }\n", "parameter `a`" },
+  { "lua-language-server", "lua/nested.lua", "---@type table\nreturn { { f = function(a) print(a) end } }\n", UNTYPED },
+  { "lua-language-server", "lua/field.lua", "---@class A\nlocal M = {}\nfunction M.f(a) print(a) end\nreturn M\n",
+    UNTYPED },
+  { "lua-language-server", "lua/assigned.lua", "local M = {}\nM.f = function(...) print(...) end\nreturn M\n",
+    "parameter `...`" },
+  { "lua-language-server", "lua/method.lua", "local C = {}\nfunction C:f(a) self.a = a end\n"
+    .. "---@return table\nreturn function() return setmetatable({}, { __index = C }) end\n", UNTYPED },
+  { "lua-language-server", "lua/callable.lua", "return setmetatable({}, { __call = function(_, a) print(a) end })\n",
+    "parameter `a`" },
   { "luacheck", "tools/lua_tool", "#!/usr/bin/lua5.4\nlocal unused\n", "W211" },
   { "shellcheck", "tests/a/b/c/make", "#!/bin/sh -e\n" .. WRONG_SHELL, "SC2086" },
   { "shellcheck", "tests/support/lua5.4", "#!/usr/bin/env bash\n" .. WRONG_SHELL, "SC2086" },
@@ -132,12 +145,36 @@ describe("tools/check_new #once", function()
 
   it("passes the same mistakes in exempt files, also where new files import them, and types in tests", function()
     write("tools/checks/exempt.txt", "# a comment\n" .. table.concat(plant(), "  # split from another\n") .. "\n")
-    write("lua/new.lua", 'return require("wrong")(1):upper()\n')
+    write("lua/new.lua", '---@type string\nreturn require("wrong")(1):upper()\n')
     write("page/new.js", 'import { name } from "./wrong.js";\ndocument.title = name;\n')
     write("tools/new.py", "import wrong\n\nprint(wrong.count + 1)\n")
     write("tests/types.lua", WRONG_LUA)
     write("tests/types.js", WRONG_JS)
     write("tests/types.py", WRONG_PYTHON)
+    local result = check("tools/check_new")
+    assert.equal(0, result.code, result.stdout .. result.stderr)
+  end)
+
+  it("passes annotated modules, their private functions, and scripts", function()
+    if not HAS_LUALS then
+      pending("lua-language-server is not installed")
+    end
+    write("lua/data.lua", "---@type integer[]\nreturn { 1 }\n")
+    write("lua/typed.lua", "---@type { f: fun(a: string) }\nreturn { f = function(a) print(a) end }\n")
+    write("scripts/script.lua", "local function show(a) print(a) end\nshow(1)\n")
+    write("tools/testing/timer.lua", [[
+local uv = require("luv")
+local M = {}
+local function private(a) return a end
+---@param delay integer
+---@return uv.uv_timer_t
+function M.start(delay)
+  local timer = assert(uv.new_timer())
+  timer:start(private(delay), 0, function() timer:close() end)
+  return timer
+end
+return M
+]])
     local result = check("tools/check_new")
     assert.equal(0, result.code, result.stdout .. result.stderr)
   end)
