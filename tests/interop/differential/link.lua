@@ -139,6 +139,16 @@ function Link:write(bytes)
   end
 end
 
+--- Closes this end, discards what still arrives, and waits until the server has closed its end too.
+function Link:hang_up()
+  if not self.closed then
+    self.on_frame = function() end
+    self._socket:shutdown()
+    self:wait(function() return false end)
+  end
+  self:close()
+end
+
 function Link:close()
   self.closed = true
   if not self._socket:is_closing() then

@@ -85,9 +85,11 @@ function steps.send(_, run, step)
   end
 end
 
+-- If a session reconnects while Apache ZooKeeper still closes its old connection, the server can forget the new one,
+-- and then leaves it open when the session expires.
 function steps.drop(_, run, step)
   local gone = run.peers[step.connection]
-  gone.link:close()
+  gone.link:hang_up()
   gone:note_end()
 end
 
