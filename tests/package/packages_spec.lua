@@ -67,12 +67,13 @@ describe("the package #once", function()
 
   for interpreter, version in pairs({ ["lua5.4"] = "5.4", luajit = "5.1" }) do
     it("lua-zklua has the library for " .. interpreter, function()
-      root:add("/usr/bin/" .. interpreter)
+      local executable = interpreter == "luajit" and require("support.unpacked").luajit() or "/usr/bin/" .. interpreter
+      root:add(executable)
       sh('root=$1; shift; for file; do mkdir -p "$root${file%/*}"; cp -L "$file" "$root$file"; done',
         root.path, (package.searchpath("luv", package.cpath):gsub("/5%.%d/", "/" .. version .. "/")))
       root:add("/lib/x86_64-linux-gnu/libuv.so.1")
       install("lua-zklua")
-      local result = root:run(interpreter, "-e", [[
+      local result = root:run(executable, "-e", [[
         local zk = require "zklua"
         local c = assert(zk.connect("memory:"))
         print((c:create("/a", "x")))

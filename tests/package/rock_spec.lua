@@ -1,5 +1,6 @@
 local places = require("support.local")
 local program = require("support.program")
+local unpacked = require("support.unpacked")
 local uv = require("luv")
 
 -- An ordinary user installs the rock from a copy of the source tree. The copy is deleted before the library is used.
@@ -50,7 +51,10 @@ describe("the rock #once", function()
       cp tools/source_rock tools/git_rockspec "$1/source/tools"
       cp tools/share_check.lua "$1"
       cp "$2" tests/support/caching_cc.sh "$1/programs"
-      [ "$(id -u)" != 0 ] || chown -R 65534:65534 "$1"]], "sh", home, program.zklua() })
+      cp "$3" "$1/programs/luajit"
+      cp -R "$4/usr/include/luajit-2.1" "$1"
+      [ "$(id -u)" != 0 ] || chown -R 65534:65534 "$1"]], "sh", home, program.zklua(), unpacked.luajit(),
+      unpacked.root("luajit") })
     assert.equal(0, result.code, result.stderr)
   end)
 
@@ -103,7 +107,7 @@ describe("the rock #once", function()
       cp "$(cc -print-file-name=libdeflate.so.0)" deflate/lib
       ln -s libdeflate.so.0 deflate/lib/libdeflate.so
       cp -R source clone
-      (cd clone && install_for 5.1 make LUA_INCDIR=/usr/include/luajit-2.1 DEFLATE_DIR="$HOME/deflate" \
+      (cd clone && install_for 5.1 make LUA_INCDIR="$HOME/luajit-2.1" DEFLATE_DIR="$HOME/deflate" \
         LDFLAGS=-Wl,-soname,from-ldflags)
       rm -r clone
       test -e .luarocks/share/lua/5.1/resty/zklua.lua]])

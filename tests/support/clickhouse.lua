@@ -1,11 +1,12 @@
 --- Real ClickHouse servers for specs, as Debian has them, on loopback: the cluster `both`, and replicas of one table.
 local apache = require("support.apache")
 local program = require("support.program")
+local unpacked = require("support.unpacked")
 local uv = require("luv")
 
 local clickhouse = {}
 
-local SERVER = "/usr/sbin/clickhouse-server"
+local SERVER = unpacked.root("clickhouse") .. "/usr/sbin/clickhouse-server"
 local START_TIMEOUT = 30 -- seconds
 
 local CONFIG = [[
@@ -38,7 +39,7 @@ local USERS = [[
 </yandex>
 ]]
 
---- Whether the server is installed. Debian 13 has no package for it.
+--- Whether the server is unpacked or installed. Debian 13 has no package for it.
 clickhouse.INSTALLED = uv.fs_stat(SERVER) ~= nil
 
 local function write(name, text)

@@ -4,12 +4,15 @@
 local apache = require("support.apache")
 local files = require("support.file")
 local program = require("support.program")
+local unpacked = require("support.unpacked")
 local uv = require("luv")
 local unpack = table.unpack or unpack
 
 local M = {}
 
 M.REALM = "ZKLUA.TEST"
+
+local ROOT = unpacked.root("kerberos")
 
 local Kdc = {}
 Kdc.__index = Kdc
@@ -25,8 +28,9 @@ function Kdc:file(name)
   return self.directory .. "/" .. name
 end
 
+--- Runs a Kerberos program, given by the path that it has when it is installed.
 function Kdc:run(command)
-  local result = program.run(command, { env = self.env })
+  local result = program.run({ ROOT .. command[1], unpack(command, 2) }, { env = self.env })
   assert(result.code == 0, table.concat(command, " ") .. ": " .. result.stdout .. result.stderr)
   return result.stdout
 end
@@ -74,8 +78,8 @@ function Kdc:stop()
 end
 
 function Kdc:start()
-  self.process = program.start({ "setpriv", "--pdeathsig", "KILL", "/usr/sbin/krb5kdc", "-n", unpack(self.realms) },
-    { env = self.env })
+  self.process = program.start({ "setpriv", "--pdeathsig", "KILL", ROOT .. "/usr/sbin/krb5kdc", "-n",
+    unpack(self.realms) }, { env = self.env })
   self.process:says("starting", "stderr")
 end
 
@@ -96,6 +100,7 @@ function Kdc:trust(realm)
 end
 
 function M.new()
+  local plugins = program.run({ "sh", "-c", 'printf %s "$0"/usr/lib/*/krb5/plugins/kdb', ROOT }).stdout
   local directory = assert(uv.fs_mkdtemp("/tmp/zklua-kdc.XXXXXX"))
   local port = apache.unused_port()
   local self = setmetatable({ directory = directory, port = port, before = {}, realms = { "-r", M.REALM } }, Kdc)
@@ -123,9 +128,11 @@ function M.new()
     database_name = %s/principal
     key_stash_file = %s/stash
   }
+[dbmodules]
+  db_module_dir = %s
 [logging]
   kdc = FILE:%s/log
-]]):format(port, port, M.REALM, directory, directory, directory))
+]]):format(port, port, M.REALM, directory, directory, plugins, directory))
   self.env = { KRB5_CONFIG = self:file("krb5.conf"), KRB5_KDC_PROFILE = self:file("kdc.conf") }
   for _, name in ipairs({ "KRB5_CONFIG", "KRB5CCNAME" }) do
     self.before[name] = uv.os_getenv(name) or false

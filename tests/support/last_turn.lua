@@ -16,6 +16,14 @@ busted.subscribe({ "suite", "start" }, function()
   return nil, true
 end)
 
+-- Specs and their child processes start `luajit` through PATH. A sanitizer's wrapper scripts stay first.
+local luajit = require("support.unpacked").root("luajit")
+if luajit ~= "" then
+  local path = os.getenv("PATH")
+  local wrappers = path:match("^[^:]*/tests/support/[^:]*:") or ""
+  uv.os_setenv("PATH", wrappers .. luajit .. "/usr/bin:" .. path:sub(#wrappers + 1))
+end
+
 -- zkServer.sh, `zklua server` and `zklua preflight` read these, so a machine's own values would change their results.
 for name in ([[JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS JAVA_OPTS KAFKA_OPTS JVMFLAGS SERVER_JVMFLAGS
   CLIENT_JVMFLAGS ZOOCFGDIR ZOOCFG ZOOPIDFILE ZOO_LOG_DIR ZOO_DATADIR_AUTOCREATE_DISABLE]]):gmatch("%S+") do

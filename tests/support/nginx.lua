@@ -5,7 +5,7 @@
 ---     assert.equal("1\n", server:get("/x"))
 ---   end)
 ---
---- Three variables select another nginx than the installed one:
+--- Three variables select another nginx than the one that `tools/setup nginx` unpacks:
 ---
 ---   ZKLUA_SPECS_NGINX          its executable
 ---   ZKLUA_SPECS_NGINX_MODULES  the directory of its dynamic modules; those that are not there must be built in
@@ -16,13 +16,16 @@ local program = require("support.program")
 
 local nginx = {}
 
-local MODULES = os.getenv("ZKLUA_SPECS_NGINX_MODULES") or "/usr/lib/nginx/modules"
+-- The specs of earlier releases run a copy of this file in a directory whose `lua` is a link into this clone.
+local ROOT = os.getenv("ZKLUA_SPECS_NGINX") and "" or dofile("lua/../tests/support/unpacked.lua").root("nginx")
 
-nginx.EXECUTABLE = os.getenv("ZKLUA_SPECS_NGINX") or "/usr/sbin/nginx"
+local MODULES = os.getenv("ZKLUA_SPECS_NGINX_MODULES") or ROOT .. "/usr/lib/nginx/modules"
+local LUALIB = os.getenv("ZKLUA_SPECS_NGINX_LUALIB") or ROOT .. "/usr/share/lua/5.1"
+
+nginx.EXECUTABLE = os.getenv("ZKLUA_SPECS_NGINX") or ROOT .. "/usr/sbin/nginx"
 
 --- The end of a lua_package_path: lua-resty-core, and the system's modules.
-nginx.SYSTEM_PATH = (os.getenv("ZKLUA_SPECS_NGINX_LUALIB") or "/usr/share/lua/5.1")
-  .. "/?.lua;/usr/share/lua/5.1/?.lua;;"
+nginx.SYSTEM_PATH = LUALIB .. "/?.lua;/usr/share/lua/5.1/?.lua;;"
 
 local START_ATTEMPTS = 3 -- another program may take a chosen port first
 
@@ -99,6 +102,9 @@ local function write_configuration(self)
   end
   local path = options.path or ("%s/lua/?.lua;%s/lua/?/init.lua;%s/tests/?.lua;%s"):format(root, root, root,
     nginx.SYSTEM_PATH)
+  if options.path and ROOT ~= "" then -- the Lua module does not start without its own lua-resty-core
+    path = LUALIB .. "/?.lua;" .. path
+  end
   local cpath = options.cpath or program.build() .. "/luajit/?.so;;"
   local modules = load_modules({ "ndk_http", "ngx_http_lua" })
     .. load_modules(options.stream and { "ngx_stream", "ngx_stream_lua" } or {})

@@ -1,18 +1,18 @@
 --- Prometheus' own checks, of Debian's package `prometheus`, which tools/setup unpacks: installed it would start.
 local program = require("support.program")
+local unpacked = require("support.unpacked")
 
 local promtool = {}
 
--- Where it may be, as a shell says it.
-local PLACES = "/usr/local/src/zklua/prometheus/usr/bin:$HOME/.local/src/zklua/prometheus/usr/bin"
+local ROOT = unpacked.root("prometheus")
+local PROMTOOL = ROOT == "" and "promtool" or ROOT .. "/usr/bin/promtool"
 
 local STYLE = 3 -- its status for metrics that are well-formed, but called or built as they should not be
 
 local function run(words, options)
   options = options or {}
   options.env = { LD_PRELOAD = false }
-  return program.run({ "/bin/sh", "-c", 'PATH="$PATH:' .. PLACES .. '"; exec promtool "$@"', "sh",
-    (table.unpack or unpack)(words) }, options)
+  return program.run({ PROMTOOL, (table.unpack or unpack)(words) }, options)
 end
 
 --- Runs `promtool WORD...` and fails with what it has to complain about.
