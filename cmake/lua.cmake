@@ -1,5 +1,5 @@
-# Finds Lua 5.4 (LUA_INCLUDE_DIRS, LUA_LIBRARIES, LUA_LIBDIR) and, if it is installed, LuaJIT (LUAJIT_FOUND,
-# LUAJIT_INCLUDE_DIRS).
+# Finds Lua 5.4 (LUA_INCLUDE_DIRS, LUA_LIBRARIES, LUA_LIBDIR) and, if it is installed or tools/setup has unpacked it,
+# LuaJIT (LUAJIT_FOUND, LUAJIT_INCLUDE_DIRS).
 
 # Sets `result` to the pkg-config name of Lua 5.4, which differs between distributions, or to "".
 function(zklua_lua_name result)
@@ -58,9 +58,16 @@ if(ZKLUA_LUAJIT AND PKG_CONFIG_FOUND)
   unset(LUAJIT_FOUND)
   pkg_check_modules(LUAJIT QUIET ${ZKLUA_LUAJIT})
 endif()
+if(ZKLUA_LUAJIT STREQUAL "luajit" AND NOT LUAJIT_FOUND)
+  zklua_unpacked(luajit)
+  if(EXISTS ${ZKLUA_UNPACKED_luajit}/usr/include/luajit-2.1/luajit.h)
+    set(LUAJIT_FOUND TRUE)
+    set(LUAJIT_INCLUDE_DIRS ${ZKLUA_UNPACKED_luajit}/usr/include/luajit-2.1)
+  endif()
+endif()
 if(NOT ZKLUA_LUAJIT)
   message(NOTICE "zklua: the LuaJIT module is not built, because ZKLUA_LUAJIT is empty.")
 elseif(NOT LUAJIT_FOUND)
   message(NOTICE "zklua: the LuaJIT module is not built, because pkg-config did not find \"${ZKLUA_LUAJIT}\". "
-    "To use zklua in LuaJIT or nginx, install LuaJIT's headers (Debian 13: libluajit-5.1-dev; Debian 12: libluajit2-5.1-dev).")
+    "To use zklua in LuaJIT or nginx, install LuaJIT's headers (on Debian, run `tools/setup luajit`).")
 endif()
