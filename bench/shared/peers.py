@@ -18,6 +18,17 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 SAVE_TIMEOUT_S = 120
 
 
+def unpacked(name: str) -> str:
+    """The prefix of the paths of a program that tools/setup unpacks, or "" to select the installed program."""
+    folders = [os.path.expanduser(folder + name) for folder in ("/usr/local/src/zklua/", "~/.local/src/zklua/")]
+    return next(filter(os.path.isdir, folders), "")
+
+
+# The benchmarks and their child processes start these programs by name.
+os.environ["PATH"] = "".join(root + "/usr/bin:" for root in map(unpacked, ("luajit", "redis")) if root) \
+    + os.environ["PATH"]
+
+
 def die_with_parent():
     ctypes.CDLL(None).prctl(1, signal.SIGKILL)
 
