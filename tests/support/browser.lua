@@ -14,7 +14,7 @@ local uv = require("luv")
 local M = {}
 
 local LIMIT = 60 -- seconds; a spec that needs more has failed
-local AXE = "build/npm/node_modules/axe-core/axe.min.js" -- tools/setup --tests puts it there
+local AXE = "build/npm/node_modules/axe-core/axe.min.js" -- tools/setup browser puts it there
 
 -- Updates, accounts and the like would ask hosts of the internet. The pipe is what Chromium ends with when its driver
 -- is killed.
@@ -243,7 +243,7 @@ end
 --- What axe, a checker of accessibility, finds wrong on the page as it is: contrast, roles, names, order.
 ---@return string[]
 function Browser:audit()
-  local file = assert(io.open(AXE, "rb"), AXE .. " is missing: tools/setup --tests")
+  local file = assert(io.open(AXE, "rb"), AXE .. " is missing: tools/setup browser")
   local source = file:read("*a")
   file:close()
   return self:run(source .. [[

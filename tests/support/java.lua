@@ -1,7 +1,7 @@
 --- The builds of Apache ZooKeeper that tests run, and the class paths of Java programs that use them.
 ---
 --- `ZKLUA_SPECS_APACHE` selects the reference build: `3.8.0` for Debian 12's, or the class path of any other.
---- Without it the reference is Debian 13's 3.9, which `tools/setup --tests` unpacks into build/apache.
+--- Without it the reference is Debian 13's 3.9, which `tools/setup apache` unpacks into build/apache.
 local uv = require("luv")
 
 local java = {}
@@ -61,7 +61,7 @@ function java.class_path(names, build)
   -- Java skips a missing jar and would load Debian 12's build through Curator's manifest instead.
   for entry in build.class_path:gmatch("[^:]+") do
     if not uv.fs_stat((entry:gsub("%*$", ""))) then
-      error(("%s does not exist: run tools/setup --tests, or correct ZKLUA_SPECS_APACHE"):format(entry), 2)
+      error(("%s does not exist: run tools/setup apache, or correct ZKLUA_SPECS_APACHE"):format(entry), 2)
     end
   end
   local entries = { build.class_path }
