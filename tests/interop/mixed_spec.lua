@@ -2,6 +2,7 @@
 -- that there is, keep what was acknowledged, and forget what was not.
 local apache = require("support.apache")
 local deaths = require("interop.deaths")
+local capabilities = require("support.capabilities")
 local program = require("support.program")
 local raw = require("support.raw")
 local slow_disk = require("support.slow_disk")
@@ -24,7 +25,7 @@ describe("an ensemble of Apache's servers and ours #slow #once", function()
       ours = { true, true },
       around = function(id, of)
         if id == OURS then
-          small = uv.getuid() == 0 and small_disk(of .. "/data", "200m")
+          small = not capabilities.missing("mount_namespace") and small_disk(of .. "/data", "200m")
           return ("%s env LD_PRELOAD='%s' SLOW_DISK=%s"):format(small and small.enter or "",
             slow.env.LD_PRELOAD, slow.file)
         end
@@ -203,9 +204,7 @@ describe("an ensemble of Apache's servers and ours #slow #once", function()
   end)
 
   it("goes on without a leader whose disk is full", function()
-    if not small then
-      return pending("only root can make a small disk")
-    end
+    capabilities.need(pending, "mount_namespace")
     local leader = elect(OURS)
     small:fill()
     local client = start(leader, ("for i = 1, 100 do c:set('%s/full', ('x'):rep(100000), { create = true }) end")

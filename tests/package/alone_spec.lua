@@ -1,3 +1,4 @@
+local capabilities = require("support.capabilities")
 local program = require("support.program")
 local roots = require("support.root")
 local uv = require("luv")
@@ -19,19 +20,15 @@ describe("zklua alone #once", function()
     assert.equal("/\ntrue\t[1]\n", result.stdout, result.stderr)
   end)
 
-  if not roots.possible() then
-    pending("works in an empty root directory (only root can try)")
-    return
-  end
-
+  local it = capabilities.guard(it, pending, "mount_namespace", "chroot")
   local root, zklua
 
-  setup(function()
+  lazy_setup(function()
     root, zklua = roots.new(), program.zklua()
     root:add(zklua)
   end)
 
-  teardown(function()
+  lazy_teardown(function()
     root:remove()
   end)
 

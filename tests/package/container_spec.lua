@@ -1,7 +1,7 @@
 -- The image of docs/container, run without Docker (tests/support/containers.lua).
+local capabilities = require("support.capabilities")
 local containers = require("support.containers")
 local files = require("support.file")
-local roots = require("support.root")
 local uv = require("luv")
 
 local IMAGE_MAX = 30e6 -- bytes
@@ -9,14 +9,10 @@ local ANONYMOUS = ("0123456789abcdef"):rep(4) .. "/_data"
 local SPLIT_CFG = "dataDir=/data\ndataLogDir=/datalog\nclientPort=2181\n4lw.commands.whitelist=conf\n"
 
 describe("the container #once", function()
-  if not roots.possible() then
-    pending("is what its recipe says (only root can try)")
-    return
-  end
-
+  local it = capabilities.guard(it, pending, "mount_namespace", "network_namespace", "chroot", "change_user", "chown")
   local host, volume_count
 
-  setup(function()
+  lazy_setup(function()
     host, volume_count = containers.host(), 0
   end)
 
@@ -24,7 +20,7 @@ describe("the container #once", function()
     host:clear()
   end)
 
-  teardown(function()
+  lazy_teardown(function()
     host:close()
   end)
 

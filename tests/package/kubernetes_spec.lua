@@ -1,24 +1,20 @@
 -- The pods of docs/container/kubernetes.yml in network namespaces, with the manifest's command, environment, user,
 -- mounts and probes. No Kubernetes takes part: the test publishes the names and sends the probes.
+local capabilities = require("support.capabilities")
 local containers = require("support.containers")
 local files = require("support.file")
-local roots = require("support.root")
 
 describe("the StatefulSet #once", function()
-  if not roots.possible() then
-    pending("runs its pods (only root can try)")
-    return
-  end
-
+  local it = capabilities.guard(it, pending, "mount_namespace", "network_namespace", "chroot", "change_user", "chown")
   local manifest = files.read("docs/container/kubernetes.yml"):gsub("\n *#[^\n]*", "")
   local set = manifest:match("\nkind: StatefulSet\n.*")
   local host
 
-  setup(function()
+  lazy_setup(function()
     host = containers.host()
   end)
 
-  teardown(function()
+  lazy_teardown(function()
     host:close()
   end)
 

@@ -1,13 +1,10 @@
+local capabilities = require("support.capabilities")
 local program = require("support.program")
 local roots = require("support.root")
 
 -- The Debian packages, each unpacked into a root directory of its own beside what it depends on.
 describe("the package #once", function()
-  if not roots.possible() then
-    pending("works where nothing else is installed (only root can try)")
-    return
-  end
-
+  local it = capabilities.guard(it, pending, "mount_namespace", "chroot")
   local folder, root
 
   local function sh(script, ...)
@@ -16,12 +13,12 @@ describe("the package #once", function()
     return result.stdout
   end
 
-  setup(function()
+  lazy_setup(function()
     folder = sh("mktemp -d"):match("%S+")
     sh('tools/release --from "$1" --output "$2"', program.build(), folder)
   end)
 
-  teardown(function()
+  lazy_teardown(function()
     os.execute("rm -rf '" .. folder .. "'")
   end)
 

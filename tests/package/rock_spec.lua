@@ -1,3 +1,4 @@
+local capabilities = require("support.capabilities")
 local places = require("support.local")
 local program = require("support.program")
 local unpacked = require("support.unpacked")
@@ -6,7 +7,8 @@ local uv = require("luv")
 -- An ordinary user installs the rock from a copy of the source tree. The copy is deleted before the library is used.
 describe("the rock #once", function()
   local ROCKSPEC = io.popen("ls *.rockspec"):read("*a"):match("^(%S+)\n$")
-  local AS_USER = uv.getuid() == 0 and "setpriv --reuid=65534 --regid=65534 --clear-groups" or ""
+  local USER = capabilities.ORDINARY
+  local it = capabilities.guard(it, pending, "ordinary_user")
   local home
 
   -- Not program.run, whose time limit is too short for a build on a busy machine.
@@ -21,7 +23,7 @@ describe("the rock #once", function()
     ]], script, "\n")
     file:close()
     local output = io.popen(([[cd '%s' && chmod a+r script && %s env -i HOME="$PWD" USER=user OBJECTS="$PWD/objects" \
-      PATH="$PWD/programs:/usr/bin:/bin" sh -eu script 2>&1; echo "status $?"]]):format(home, AS_USER))
+      PATH="$PWD/programs:/usr/bin:/bin" sh -eu script 2>&1; echo "status $?"]]):format(home, USER.prefix))
     local text, status = output:read("*a"):match("^(.*)status (%d+)\n$")
     output:close()
     return text, tonumber(status)
@@ -36,14 +38,12 @@ describe("the rock #once", function()
   local function assert_shares(version, interpreter)
     local place = places.new()
     finally(function() place:remove() end)
-    if AS_USER ~= "" then
-      assert(uv.fs_chown(place.root, 65534, 65534))
-    end
+    assert(os.execute(("chown %s '%s'"):format(USER.owner, place.root)))
     local text = succeed(("use %s; %s share_check.lua '%s'"):format(version, interpreter, place.servers))
     assert.matches("two processes shared a lock and a queue\n", text, 1, true)
   end
 
-  setup(function()
+  lazy_setup(function()
     home = assert(uv.fs_mkdtemp((os.getenv("TMPDIR") or "/tmp") .. "/zklua-rock-XXXXXX"))
     local result = program.run({ "sh", "-euc", [[
       mkdir -p "$1/programs" "$1/source/tools"
@@ -53,12 +53,11 @@ describe("the rock #once", function()
       cp "$2" tests/support/caching_cc.sh "$1/programs"
       cp "$3" "$1/programs/luajit"
       cp -R "$4/usr/include/luajit-2.1" "$1"
-      [ "$(id -u)" != 0 ] || chown -R 65534:65534 "$1"]], "sh", home, program.zklua(), unpacked.luajit(),
-      unpacked.root("luajit") })
+      chown -R "$5" "$1"]], "sh", home, program.zklua(), unpacked.luajit(), unpacked.root("luajit"), USER.owner })
     assert.equal(0, result.code, result.stderr)
   end)
 
-  teardown(function()
+  lazy_teardown(function()
     os.execute("rm -rf '" .. home .. "'")
   end)
 

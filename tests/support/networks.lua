@@ -7,15 +7,8 @@ local program = require("support.program")
 
 local networks = {}
 
---- What runs a program where networks can be made.
+--- What runs a program where networks can be made. Needs the capability "user_network".
 networks.command = { "unshare", "--map-root-user", "--net" }
-
----@return boolean
-function networks.possible()
-  local argv = { "unshare", "--map-root-user", "--net", "sh", "-c", "ip link set lo up && ip rule add blackhole" }
-  local ok, result = pcall(program.run, argv, { env = { LD_PRELOAD = false } })
-  return ok and result.code == 0
-end
 
 local function sh(text, ...)
   local command = text:format(...)

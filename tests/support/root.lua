@@ -1,16 +1,11 @@
 --- A root directory with nothing in it but what a spec puts there: whoever runs in it finds nothing
---- else of this machine, except /proc. Only root can do that.
+--- else of this machine, except /proc. Needs the capabilities "mount_namespace" and "chroot".
 local program = require("support.program")
 
 local Root = {}
 Root.__index = Root
 
 local root = {}
-
---- Whether this user may run programs in one.
-function root.possible()
-  return io.popen("id -u"):read("*l") == "0"
-end
 
 local function sh(script, ...)
   local result = program.run({ "sh", "-euc", script, "sh", ... }, { env = { LD_PRELOAD = false } })

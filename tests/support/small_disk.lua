@@ -1,5 +1,5 @@
---- A file system of its own for a directory of a server, to be full when a spec wants that. Only root can
---- make one. Other processes do not see what is there; it goes with the one that holds it, and that with us.
+--- A file system of its own for a directory of a server, to be full when a spec wants that. Needs the capability
+--- "mount_namespace". Other processes do not see what is there; it goes with the one that holds it, and that with us.
 local program = require("support.program")
 
 local PLAIN = { env = { LD_PRELOAD = false } }

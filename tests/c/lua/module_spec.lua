@@ -1,3 +1,4 @@
+local capabilities = require("support.capabilities")
 local uv = require("luv")
 local core = require("zklua.core")
 local host = require("zklua_testing").host
@@ -194,14 +195,19 @@ describe("zklua.core", function()
       assert(uv.fs_chmod(name, tonumber(case[1], 8)))
       assert.equal(case[2], core.is_trusted(directory), case[1])
     end
-    assert(uv.fs_chmod(name, 448))
-    if uv.getuid() == 0 then
-      assert(uv.fs_chown(name, 65534, 65534))
-      assert.is_false(core.is_trusted(directory))
-    end
     uv.fs_close(directory)
     uv.fs_rmdir(name)
     assert.is_false(core.is_trusted(-1))
+  end)
+
+  it("does not trust another user's directory", function()
+    capabilities.need(pending, "chown")
+    local name = assert(uv.fs_mkdtemp((os.getenv("TMPDIR") or "/tmp") .. "/zklua-trust-XXXXXX"))
+    local directory = assert(uv.fs_open(name, "r", 0))
+    assert(uv.fs_chown(name, 65534, 65534))
+    assert.is_false(core.is_trusted(directory))
+    uv.fs_close(directory)
+    uv.fs_rmdir(name)
   end)
 
   it("has nothing that the contract does not name", function()

@@ -1,4 +1,5 @@
 --- The store on real files: what the simulated disk cannot say of the machine.
+local capabilities = require("support.capabilities")
 local files = require("c.store.files")
 local store = require("zklua_testing").store
 local uv = require("luv")
@@ -60,9 +61,7 @@ describe("the store on real files", function()
   end)
 
   it("leaves what root makes to the owner of the directory", function()
-    if uv.getuid() ~= 0 then
-      return pending("only root makes files for others")
-    end
+    capabilities.need(pending, "chown")
     local owner, group = 65534, 65533
     assert(uv.fs_mkdir(top .. "/a", 448))
     assert(uv.fs_mkdir(top .. "/a/b", 448))
@@ -194,13 +193,8 @@ describe("the store on real files", function()
   end)
 
   it("starts where not a byte is free, and loses nothing", function()
-    -- A file system of 600 KiB, where the system lets us have one.
-    local mounted = os.execute(("mkdir '%s/a' && mount -t tmpfs -o size=600k tmpfs '%s/a' "
-      .. "2>/dev/null"):format(top, top))
-    if mounted ~= true and mounted ~= 0 then
-      pending("no mount here")
-      return
-    end
+    capabilities.need(pending, "mount")
+    assert(os.execute(("mkdir '%s/a' && mount -t tmpfs -o size=600k tmpfs '%s/a'"):format(top, top)))
     finally(function()
       os.execute("umount '" .. top .. "/a'")
     end)

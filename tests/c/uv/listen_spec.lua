@@ -1,6 +1,7 @@
 -- Where clients connect, as a process shows it: places that cannot be had, and clients that
 -- cannot be taken for now.
 local uv = require("luv")
+local capabilities = require("support.capabilities")
 local program = require("support.program")
 local slow_disk = require("support.slow_disk")
 local talk = require("support.talk")
@@ -64,6 +65,9 @@ describe("the server's listeners", function()
       { name = "of every address that IPv6 needs", listen = "*:0", again = "[::1]:%d" },
     }) do
       it("refuse a port " .. case.name, function()
+        if case.name:find("IPv6") then
+          capabilities.need(pending, "ipv6")
+        end
         local server = serve("--memory", "--listen", case.listen, "--open")
         local address = case.again:format(server.port)
         refused(address, "error cannot listen at " .. (case.told or case.again):format(server.port):gsub("%p", "%%%0")

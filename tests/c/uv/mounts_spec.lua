@@ -1,6 +1,7 @@
 -- A server whose disk is in /etc/fstab and not mounted: it begins with nothing only where that is
 -- meant. In a mount namespace of its own, with an fstab of its own.
 local uv = require("luv")
+local capabilities = require("support.capabilities")
 local program = require("support.program")
 local write = require("support.file").write
 
@@ -22,7 +23,7 @@ describe("a server on a disk of /etc/fstab", function()
 
   -- Runs a server there after `command`, and ends it when it serves.
   local function run(command, ...)
-    local result = program.run({ "unshare", "--mount", "sh", "-c", [[
+    return program.run({ "unshare", "--mount", "sh", "-c", [[
       mount --bind "$0/fstab" /etc/fstab || exit 99
       cd "$0" && eval "$1" && shift
       "$@" 2>log & server=$!
@@ -31,7 +32,6 @@ describe("a server on a disk of /etc/fstab", function()
       wait $server; status=$?
       cat log >&2
       exit $status]], dir, command, ZKLUA, "server", "--listen", "127.0.0.1:0", ... })
-    return result, result.code == 99 or result.stderr:find("unshare", 1, true)
   end
 
   for _, case in ipairs({
@@ -46,11 +46,8 @@ describe("a server on a disk of /etc/fstab", function()
     { name = "serves beside it", data = "/disk2", command = ":", code = 0 },
   }) do
     it(case.name, function()
-      local result, impossible = run(case.command, unpack({ "--data", dir .. case.data }))
-      if impossible then
-        pending("no mounts here")
-        return
-      end
+      capabilities.need(pending, "mount_namespace")
+      local result = run(case.command, unpack({ "--data", dir .. case.data }))
       assert.equal(case.code, result.code, result.stderr)
       local text = case.code == 0 and "kept in " .. dir .. case.data .. ", which is new\n"
         or "the disk that /etc/fstab lists for " .. dir .. "/disk is not mounted"

@@ -1,6 +1,7 @@
 -- The start and the stop of a server where they are not free to go: a directory that is closed to
 -- it, a disk that hangs.
 local uv = require("luv")
+local capabilities = require("support.capabilities")
 local frames = require("support.frames")
 local program = require("support.program")
 local talk = require("support.talk")
@@ -11,7 +12,6 @@ local ZKLUA = program.zklua()
 local ANYWHERE = "127.0.0.1:0"
 local CREATE, GET, SET = 1, 4, 5
 local SAME_SIGNAL_MS = 100 -- as in serve.c
-local unpack = table.unpack or unpack
 
 -- A disk whose syncs wait while a file is there.
 local SLOW_DISK = [[
@@ -130,7 +130,11 @@ describe("a server's", function()
   describe("full disk", function()
     -- A file system of `size` for the data, which only the server and /proc/PID/root see.
     local function argv_on(size, ...)
-      return { "unshare", uv.getuid() == 0 and "-m" or "-rm", "sh", "-c", [[
+      local in_user_namespace = capabilities.missing("mount_namespace")
+      if in_user_namespace then
+        capabilities.need(pending, "user_mount")
+      end
+      return { "unshare", in_user_namespace and "-rm" or "-m", "sh", "-c", [[
         mkdir -p "$0/data" && mount -t tmpfs -o size=$1 tmpfs "$0/data" || exit 99
         shift
         eval "$1"
@@ -169,12 +173,10 @@ describe("a server's", function()
   end)
 
   describe("start without permission", function()
-    local as_nobody
+    local it = capabilities.guard(it, pending, "ordinary_user")
 
     -- A directory of another user's, root's where specs run as root, or one that was closed.
     before_each(function()
-      as_nobody = uv.getuid() == 0
-        and { "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", ZKLUA } or { ZKLUA }
       local server = serve()
       local link = talk.open(server.port)
       link:handshake()
@@ -211,15 +213,10 @@ describe("a server's", function()
         named = "version%-2/zklua.mark" },
     }) do
       it(case.name .. " is refused, and changes nothing", function()
-        if uv.getuid() == 0 then
-          assert(os.execute("chown -R 65534:65534 '" .. dir .. "/data'"))
-        end
+        assert(os.execute(("chown -R %s '%s/data'"):format(capabilities.ORDINARY.owner, dir)))
         assert(os.execute(("cd '%s' && chmod %s"):format(dir, case.mode)))
         local before = state()
-        local argv = { unpack(as_nobody) }
-        for _, word in ipairs({ "server", "--data", dir .. "/data", "--listen", ANYWHERE }) do
-          argv[#argv + 1] = word
-        end
+        local argv = capabilities.as_ordinary_user(ZKLUA, "server", "--data", dir .. "/data", "--listen", ANYWHERE)
         local result = program.run(argv)
         assert.equal(1, result.code, result.stderr)
         assert.truthy(result.stderr:find(case.named .. "[^\n]*: Permission denied\n"),

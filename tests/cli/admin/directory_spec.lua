@@ -1,4 +1,5 @@
 local apache = require "support.apache"
+local capabilities = require "support.capabilities"
 local desks = require "support.shell"
 local directory = require "zklua.cli.admin.directory"
 local uv = require "luv"
@@ -57,9 +58,7 @@ describe("the data directory", function()
   end)
 
   it("has the zoo.cfg that its owner's process names, and no other's", function()
-    if uv.getuid() ~= 0 then
-      return pending("only root starts processes of others")
-    end
+    capabilities.need(pending, "change_user")
     local function is_found(user)
       local process = assert(io.popen(("setpriv --reuid=%d --clear-groups tail -f %s/zoo.cfg >/dev/null 2>&1 & echo $!")
         :format(user, dir)))

@@ -1,8 +1,8 @@
 --- Who may come to a server that other machines reach, and files with secrets.
+local capabilities = require("support.capabilities")
 local certificates = require("support.certificates")
 local frames = require("support.frames")
 local program = require("support.program")
-local roots = require("support.root")
 local talk = require("support.talk")
 local uv = require("luv")
 local zk = require("zklua")
@@ -68,6 +68,7 @@ describe("a server that other machines reach", function()
   end)
 
   it("does not ask where it is for this machine alone, or was told", function()
+    capabilities.need(pending, "ipv6")
     serve("--memory", "--listen", "127.0.0.2:0,[::1]:0,localhost:0,unix:" .. dir .. "/s")
     server:stop("sigkill")
     assert.equal("OK", code_of(serve("--memory", "--listen", "*:0", "--open")))
@@ -158,9 +159,7 @@ describe("a server that other machines reach", function()
 
   -- Mode 0644, links, and no chmod: the mount is read-only.
   it("takes secrets as Kubernetes hands them to a container", function()
-    if not roots.possible() then
-      return pending("needs root, for a mount")
-    end
+    capabilities.need(pending, "mount_namespace")
     local made = certificates.new()
     finally(function() made:remove() end)
     made:issue("server", { hosts = "DNS:localhost" })

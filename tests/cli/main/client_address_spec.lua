@@ -1,16 +1,9 @@
 -- Where the server listens when clientPort, clientPortAddress and its line server.N each say something.
 local apache = require("support.apache")
+local capabilities = require("support.capabilities")
 local program = require("support.program")
 local uv = require("luv")
 local write = require("support.file").write
-
-local function has_ipv6()
-  local socket = uv.new_tcp()
-  local bound = socket:bind("::1", 0)
-  socket:close()
-  uv.run("nowait")
-  return bound ~= nil
-end
 
 describe("the client address #once", function()
   local dir, process
@@ -55,9 +48,12 @@ describe("the client address #once", function()
       { "<1>", "clientPortAddress=127.0.0.1", "127.0.0.1:<1>" },
       { ":<1>", "", "127.0.0.1:<1>" },
       { "127.0.0.1:<1>", "clientPort=<6>", "127.0.0.1:<6>", note = "port <1> of server.1 is ignored" },
-      has_ipv6() and { "[::1]:<1>", "clientPort=<1>", "[::1]:<1>" } or nil,
+      { "[::1]:<1>", "clientPort=<1>", "[::1]:<1>", needs = "ipv6" },
     }) do
       it(("of %s with ;%s and {%s} is %s"):format(kind[1], case[1], case[2]:gsub("\n", " "), case[3]), function()
+        if case.needs then
+          capabilities.need(pending, case.needs)
+        end
         local fill = start(case[1], case[2])
         assert.equal(fill(case[3]), process:says(kind.announces .. " at ([^\n]-%d)[ \n]", "stderr"))
         local _, notes = process.stderr:gsub(fill(case.note or "note:"), "")

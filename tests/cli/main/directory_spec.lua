@@ -1,6 +1,7 @@
 -- `zklua server --check` and `--salvage`: the words for what the store finds (tests/c/store has it).
 local uv = require("luv")
 local files = require("c.store.files")
+local capabilities = require("support.capabilities")
 local program = require("support.program")
 local zkserver = require("support.zkserver")
 local read = require("support.file").read
@@ -333,6 +334,7 @@ describe("zklua server", function()
   end)
 
   it("reads a disk that is read-only", function()
+    capabilities.need(pending, "mount_namespace")
     for _, case in ipairs({
       { "--check", "data" }, { "--salvage", "data", "out" },
       { "--to-ensemble", "zk1,zk2,zk3", "data", "ensemble" },
@@ -340,10 +342,6 @@ describe("zklua server", function()
       local result = program.run({ "unshare", "--mount", "sh", "-c", [[
         cd "$0" && mount --bind data data && mount -o remount,ro,bind data || exit 99
         ! touch data/x 2>/dev/null && exec "$@"]], dir, ZKLUA, "server", unpack(case) })
-      if result.code == 99 or result.stderr:find("unshare", 1, true) then
-        pending("no mounts here")
-        return
-      end
       assert.equal(0, result.code, result.stderr)
       assert.truthy(result.stdout:find("zxid 0xca", 1, true), result.stdout)
     end

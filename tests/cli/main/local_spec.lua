@@ -1,6 +1,7 @@
 -- `zklua server --local`: the helper process of `local:`, as whoever starts it and whoever connects
 -- to it see it (src/main/server/local.h).
 local uv = require("luv")
+local capabilities = require("support.capabilities")
 local frames = require("support.frames")
 local program = require("support.program")
 local talk = require("support.talk")
@@ -13,7 +14,6 @@ local LUA = "/usr/bin/lua5.4"
 local CREATE, EXISTS, PING, CLOSE = 1, 3, 11, -11
 local EPHEMERAL, OPEN = 1, 0
 local CREATED, DELETED = 1, 2
-local IS_ROOT = uv.getuid() == 0
 local unpack = table.unpack or unpack
 
 local function mode_of(name)
@@ -223,12 +223,10 @@ describe("the helper of local:", function()
     end)
 
     it("where it is told to be by the user's state directory", function()
-      local as_nobody = IS_ROOT and { "setpriv", "--reuid=65534", "--clear-groups", ZKLUA }
-        or { ZKLUA }
+      capabilities.need(pending, "ordinary_user")
       assert(succeeds("chmod 777 '" .. top .. "'"))
-      as_nobody[#as_nobody + 1] = "server"
-      as_nobody[#as_nobody + 1] = "--local"
-      local started = start(as_nobody, { env = { XDG_STATE_HOME = top .. "/state" } })
+      local argv = capabilities.as_ordinary_user(ZKLUA, "server", "--local")
+      local started = start(argv, { env = { XDG_STATE_HOME = top .. "/state" } })
       started:says("^%+")
       dir = top .. "/state/zklua/data"
       assert.truthy(uv.fs_stat(dir .. "/version-2"))
@@ -460,23 +458,21 @@ print(s.recv(1000).decode(), flush=True)
     end
 
     it("the directory is another user's", function()
-      if not IS_ROOT then
-        return pending("only root can give one away")
-      end
+      capabilities.need(pending, "chown")
       assert(succeeds(("mkdir -m 700 '%s' && chown 12345 '%s'"):format(dir, dir)))
       refused(dir, " belongs to user id 12345, but this process runs as user id 0")
     end)
 
     it("the directory may not be made or written", function()
-      local argv = IS_ROOT and { "setpriv", "--reuid=65534", "--clear-groups", ZKLUA } or { ZKLUA }
-      argv[#argv + 1], argv[#argv + 2], argv[#argv + 3] = "server", "--local", top .. "/none"
+      capabilities.need(pending, "ordinary_user")
+      local argv = capabilities.as_ordinary_user(ZKLUA, "server", "--local", top .. "/none")
       assert(succeeds(("chmod 555 '%s'"):format(top)))
       local result = program.run(argv)
       assert.equal(1, result.code)
       assert.truthy(result.stderr:find("/none cannot be created: Permission denied", 1, true),
         result.stderr)
-      assert(succeeds(("chmod 755 '%s'; mkdir -m 500 '%s'; %s"):format(top, dir,
-        IS_ROOT and ("chown 65534 '%s'"):format(dir) or ":")))
+      assert(succeeds(("chmod 755 '%s'; mkdir -m 500 '%s'; chown %s '%s'"):format(top, dir,
+        capabilities.ORDINARY.owner, dir)))
       argv[#argv] = dir
       result = program.run(argv)
       assert.equal(1, result.code)
@@ -485,11 +481,9 @@ print(s.recv(1000).decode(), flush=True)
     end)
 
     it("there is no file system to write to, or it is full", function()
+      capabilities.need(pending, "mount")
       assert(uv.fs_mkdir(dir, 448))
-      if not succeeds(("mount -t tmpfs -o size=64k,mode=700 tmpfs '%s' 2>/dev/null")
-        :format(dir)) then
-        return pending("no mount here")
-      end
+      assert(succeeds(("mount -t tmpfs -o size=64k,mode=700 tmpfs '%s'"):format(dir)))
       finally(function() os.execute("umount '" .. dir .. "'") end)
       assert(succeeds(("mkdir -m 700 '%s/full' && ! head -c 100000 /dev/zero >'%s/filler' "
         .. "2>/dev/null"):format(dir, dir)))
@@ -567,9 +561,7 @@ print(s.recv(1000).decode(), flush=True)
     end
 
     it("no other user, whoever opens the way", function()
-      if not IS_ROOT then
-        return pending("only root can be another user")
-      end
+      capabilities.need(pending, "change_user")
       local started = serving()
       assert(succeeds(("cd '%s' && chmod 755 . && chmod 711 local && chmod 666 local/sock")
         :format(top)))
@@ -583,9 +575,7 @@ print(s.recv(1000).decode(), flush=True)
     end)
 
     it("not even root, where it is another's", function()
-      if not IS_ROOT then
-        return pending("only root is root")
-      end
+      capabilities.need(pending, "change_user", "chown")
       assert(succeeds(("cd '%s' && chmod 755 . && mkdir -m 700 local && chown 65534 local")
         :format(top)))
       local started = start({ "setpriv", "--reuid=65534", "--clear-groups", ZKLUA, "server",

@@ -1,5 +1,6 @@
 -- What a reconfig does to a server's files and sockets. One voter is enough: the other members are absent observers.
 local apache = require("support.apache")
+local capabilities = require("support.capabilities")
 local certificates = require("support.certificates")
 local file = require("support.file")
 local java = require("support.java")
@@ -92,10 +93,9 @@ describe("a reconfig #once", function()
     return result == "connected"
   end
 
-  it("rewrites zoo.cfg, and keeps its other lines, its mode, its owner and a link to it", function()
+  local function assert_rewrites(owner)
     local before = ("clientPort=%d\n%s%s\npeerType=participant\nmaxCnxns=99"):format(ports[1], settings, own())
     local target = file.write(dir .. "/real.cfg", before)
-    local owner = uv.getuid() == 0 and 12345 or uv.getuid()
     assert(uv.fs_chown(target, owner, uv.getgid()) and uv.fs_chmod(target, tonumber("640", 8)))
     assert(os.remove(config) and uv.fs_symlink(target, config))
     start("conf/zoo.cfg", { cwd = dir })
@@ -112,6 +112,15 @@ describe("a reconfig #once", function()
     for _, name in ipairs({ target, dynamic, config .. ".bak" }) do
       assert.same({ owner, "100640" }, { uv.fs_stat(name).uid, ("%o"):format(uv.fs_stat(name).mode) })
     end
+  end
+
+  it("rewrites zoo.cfg, and keeps its other lines, its mode and a link to it", function()
+    assert_rewrites(uv.getuid())
+  end)
+
+  it("keeps the owner of another user's zoo.cfg", function()
+    capabilities.need(pending, "chown")
+    assert_rewrites(12345)
   end)
 
   it("keeps the newest 10 versioned files", function()
@@ -189,11 +198,10 @@ describe("a reconfig #once", function()
   end)
 
   it("survives a restart with a read-only configuration directory, and the log says where the list is", function()
+    capabilities.need(pending, "ordinary_user")
     local before = file.read(config)
-    local argv = { program.zklua(), "server", config }
-    if uv.getuid() == 0 then
-      argv = { "setpriv", "--bounding-set=-dac_override", "--inh-caps=-dac_override", unpack(argv) }
-    end
+    local argv = capabilities.as_ordinary_user(program.zklua(), "server", config)
+    assert(os.execute(("chown -R %s '%s'"):format(capabilities.ORDINARY.owner, dir)))
     assert(uv.fs_chmod(conf, tonumber("555", 8)))
     local server, version = launch(argv), nil
     for round = 1, 2 do

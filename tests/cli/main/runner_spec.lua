@@ -1,4 +1,5 @@
 local apache = require("support.apache")
+local capabilities = require("support.capabilities")
 local places = require("support.local")
 local program = require("support.program")
 local uv = require("luv")
@@ -178,6 +179,7 @@ describe("zklua", function()
 
   -- As a user who is not root, for whom the directory follows from the environment.
   describe("that is given no server", function()
+    local it = capabilities.guard(it, pending, "ordinary_user")
     local place, command
 
     before_each(function()
@@ -185,11 +187,8 @@ describe("zklua", function()
       -- The build may lie where another user cannot go.
       assert(os.execute(("cp '%s' '%s/zklua' && chmod a+rx '%s'")
         :format(ZKLUA, place.root, place.root)))
-      command = { place.root .. "/zklua" }
-      if uv.getuid() == 0 then
-        assert(uv.fs_chown(place.root, 65534, 65534))
-        command = { "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", command[1] }
-      end
+      assert(os.execute(("chown %s '%s'"):format(capabilities.ORDINARY.owner, place.root)))
+      command = capabilities.as_ordinary_user(place.root .. "/zklua")
     end)
 
     after_each(function()

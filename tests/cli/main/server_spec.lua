@@ -1,5 +1,6 @@
 -- `zklua server` as a process: start, stop, limits, and clients that behave badly.
 local uv = require("luv")
+local capabilities = require("support.capabilities")
 local frames = require("support.frames")
 local program = require("support.program")
 local talk = require("support.talk")
@@ -115,13 +116,9 @@ describe("zklua server", function()
 
     it("in this user's state directory, and says where", function()
       -- root's is the machine's own, which no spec should touch.
-      local as_nobody = uv.getuid() == 0
-        and { "setpriv", "--reuid=65534", "--clear-groups", ZKLUA } or { ZKLUA }
+      capabilities.need(pending, "ordinary_user")
       assert(os.execute("chmod 777 '" .. dir .. "'"))
-      local argv = as_nobody
-      for _, word in ipairs({ "server", "--listen", ANYWHERE }) do
-        argv[#argv + 1] = word
-      end
+      local argv = capabilities.as_ordinary_user(ZKLUA, "server", "--listen", ANYWHERE)
       for _, case in ipairs({
         { env = { XDG_STATE_HOME = dir .. "/state" }, place = dir .. "/state/zklua/data" },
         { env = { XDG_STATE_HOME = "relative", HOME = dir },
@@ -137,6 +134,7 @@ describe("zklua server", function()
     end)
 
     it("on several addresses, of both families", function()
+      capabilities.need(pending, "ipv6")
       local server = serve({ "--memory", "--listen", ANYWHERE .. ",[::1]:0,unix:" .. dir .. "/s" })
       local v4, v6 = server:logs("serving at 127.0.0.1:(%d+), %[::1%]:(%d+), unix:")
       create(server, "/a", "data")
@@ -152,6 +150,7 @@ describe("zklua server", function()
     end)
 
     it("on every address where none is named", function()
+      capabilities.need(pending, "ipv6")
       local server = serve({ "--memory", "--listen", "*:0", "--open" })
       local port = server:logs("serving at %[::%]:(%d+)")
       open(tonumber(port)):handshake()

@@ -1,4 +1,5 @@
 local apache = require("support.apache")
+local capabilities = require("support.capabilities")
 local certificates = require("support.certificates")
 local files = require("support.file")
 local ports = require("support.ports")
@@ -158,19 +159,16 @@ describe("zkServer.sh in an Apache installation #once", function()
     end
   end)
 
-  -- Runs shell commands with mounts and a network of their own; nil where that is not allowed.
+  -- Runs shell commands with mounts and a network of their own.
   local function isolated(commands)
-    local result = program.run({ "unshare", "--mount", "--net", "bash", "-c",
+    capabilities.need(pending, "mount_namespace", "network_namespace")
+    return program.run({ "unshare", "--mount", "--net", "bash", "-c",
       "mount -t tmpfs none /var/lib || exit 99\n" .. commands }, { cwd = root })
-    return result.code ~= 99 and not result.stderr:find("unshare", 1, true) and result or nil
   end
 
   it("refuses an environment file by name where there is no shell", function()
     write("conf/java.env", "JVMFLAGS=" .. DEMAND)
     local result = isolated("mount --bind /dev/null /bin/sh && exec bin/zkServer.sh start-foreground")
-    if not result then
-      return pending("this machine allows no mount namespace")
-    end
     assert.equal(2, result.code)
     assert.matches("cannot source .*/conf/java.env: /bin/sh: ", result.stderr)
   end)
@@ -183,9 +181,6 @@ describe("zkServer.sh in an Apache installation #once", function()
       touch /etc/zookeeper/conf/zoo.cfg; try
       rm /etc/zookeeper/conf/zoo.cfg; try
       touch /etc/zookeeper/conf/zoo.cfg; try]])
-    if not result then
-      return pending("this machine allows no mount namespace")
-    end
     assert.equal("Starting zookeeper ... FAILED TO START\n"
       .. ("Starting zookeeper ... STARTED\nStopping zookeeper ... STOPPED\n"):rep(2), result.stdout)
     assert.matches("use --config /etc/zookeeper/conf", result.stderr, 1, true)

@@ -1,3 +1,4 @@
+local capabilities = require("support.capabilities")
 local ports = require("support.ports")
 local program = require("support.program")
 local uv = require("luv")
@@ -96,9 +97,7 @@ describe("zkServer.sh #once", function()
   end)
 
   it("as root gives a new log and pid file to the directory's owner, and no other file", function()
-    if uv.getuid() ~= 0 then
-      return pending("only root can change a file's owner")
-    end
+    capabilities.need(pending, "chown")
     local config, log = folder .. "/zoo.cfg", folder .. "/data/zookeeper.log"
     assert(os.execute(("install -d -o 65534 '%s/data'"):format(folder)))
     assert.equal(0, run("start", config).code)

@@ -1,4 +1,5 @@
 -- A zoo.cfg as `zklua server` reads it: what it refuses, what it passes over, what it takes.
+local capabilities = require("support.capabilities")
 local program = require("support.program")
 local zkserver = require("support.zkserver")
 local write = require("support.file").write
@@ -298,6 +299,9 @@ describe("zoo.cfg", function()
   -- So does the file that Apache ZooKeeper's container image writes.
   for _, client in ipairs({ "0", "127.0.0.1:0", "[::1]:0" }) do
     it("may have the port behind the one server: " .. client, function()
+      if client ~= "127.0.0.1:0" then
+        capabilities.need(pending, "ipv6")
+      end
       local server = zkserver.serve({ ZKLUA, "server", write(dir .. "/zoo.cfg",
         ("dataDir=%s/image\nserver.1=localhost:2888:3888;%s\n"):format(dir, client)) })
       local address = client:match("^(.*):0$") or "[::]"

@@ -1,6 +1,7 @@
 -- Who may ask `zklua page` for something: the process, and whoever can reach it. A browser's own requests are here as
 -- those that pass; all others must not.
 local apache = require("support.apache")
+local capabilities = require("support.capabilities")
 local talk = require("support.talk")
 local uv = require("luv")
 local visitors = require("support.visitor")
@@ -30,6 +31,7 @@ describe("zklua page #once", function()
   end)
 
   it("leaves the same port of IPv6 to nobody, who would be told the secret by `localhost`", function()
+    capabilities.need(pending, "ipv6")
     local connection = talk.open(visitor.port, { host = "::1" })
     connection:write(visitor:request("GET", "api/page"))
     talk.wait_until("an answer", function() return connection.input:find("^HTTP/1.1 200") end)

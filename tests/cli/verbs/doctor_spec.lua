@@ -3,6 +3,7 @@ local files = require "support.file"
 local json = require "zklua.base.json"
 local limits = require "zklua.cli.admin.doctor.limits"
 local look_through = require "zklua.cli.verbs.ensemble.doctor.look_through"
+local capabilities = require("support.capabilities")
 local new_place = require("support.local").new
 local program = require "support.program"
 local uv = require "luv"
@@ -143,13 +144,9 @@ describe("doctor, of a directory #once", function()
   end)
 
   it("tells that its disk is full", function()
-    -- A file system of 1 MB, where the system lets us have one.
+    capabilities.need(pending, "mount")
     local disk = server.dir .. "/disk"
-    local mounted = os.execute(("mkdir '%s' && mount -t tmpfs -o size=1m tmpfs '%s' 2>/dev/null"):format(disk, disk))
-    if mounted ~= true and mounted ~= 0 then
-      pending("no mount here")
-      return
-    end
+    assert(os.execute(("mkdir '%s' && mount -t tmpfs -o size=1m tmpfs '%s'"):format(disk, disk)))
     finally(function()
       os.execute("umount '" .. disk .. "'")
     end)

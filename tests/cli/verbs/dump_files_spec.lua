@@ -1,12 +1,10 @@
 -- The files of dump and load: what kind of file a dump is written to, and how other tools may have reformatted it.
+local capabilities = require("support.capabilities")
 local desks = require("support.shell")
 local files = require("support.file")
 local program = require("support.program")
 local uv = require("luv")
 local zk = require("zklua")
-
-local IS_ROOT = uv.getuid() == 0
-local as_root = IS_ROOT and it or pending
 
 describe("the file of a dump", function()
   local folder, desk, client
@@ -47,13 +45,15 @@ describe("the file of a dump", function()
       assert.equal("400\nmine\nprivate\nprivate.part\n", (shell("stat -c %a private; cat private.part; ls -A")))
     end)
 
-    as_root("keeps its owner and group", function()
+    it("keeps its owner and group", function()
+      capabilities.need(pending, "chown")
       shell("echo old >theirs; chown 1234:5678 theirs; chmod 640 theirs")
       assert(dump("theirs"))
       assert.equal("1234:5678 640\n", (shell("stat -c '%u:%g %a' theirs")))
     end)
 
-    as_root("can be written by a user who owns neither it nor its directory #once", function()
+    it("can be written by a user who owns neither it nor its directory #once", function()
+      capabilities.need(pending, "change_user", "chown")
       assert(dump("plain"))
       local said = shell([[cp "$0" zklua; chmod 755 .; mkdir own; chown 1234 own
         echo old | tee shared own/shared >own/readonly; chmod 666 shared own/shared; chmod 644 own/readonly plain
@@ -83,7 +83,8 @@ describe("the file of a dump", function()
       assert.equal("one\ntwo\n", (shell("ls -A")))
     end)
 
-    as_root("stays a device, whose errors are reported", function()
+    it("stays a device, whose errors are reported", function()
+      capabilities.need(pending, "device")
       shell("mknod null c 1 3; mknod full c 1 7")
       assert(desk:run("dump /app " .. folder .. "/null"))
       assert.matches("cannot write .*full: No space left", (select(2, dump("full"))))
@@ -110,7 +111,8 @@ describe("the file of a dump", function()
       assert.equal("before\n" .. plain, read("three"))
     end)
 
-    as_root("survives a full disk #once", function()
+    it("survives a full disk #once", function()
+      capabilities.need(pending, "mount_namespace")
       assert(client:create("/app/large", ("x"):rep(150000)))
       assert(dump("large"))
       -- With 256 KiB there is room for one copy: for the temporary file, but not for the linked file as well.

@@ -1,5 +1,6 @@
 -- The processes around a command under something held: which signals go where, who is ended with the
 -- command, and who cannot be. #once
+local capabilities = require("support.capabilities")
 local file = require("support.file")
 local places = require("support.local")
 local program = require("support.program")
@@ -269,11 +270,8 @@ describe("the processes of a command under a lock #once", function()
     proxy:stop()
   end)
 
-  if program.run({ "unshare", "--mount", "--pid", "--fork", "true" }).code ~= 0 then
-    return -- the rest needs root, and what many containers do not have
-  end
-
   it("run no command where they cannot see what it starts", function()
+    capabilities.need(pending, "mount_namespace", "pid_namespace")
     for _, place in ipairs({
       { "--mount", "sh", "-c", 'mount -t tmpfs none /proc && exec "$0" "$@"' },
       { "--pid", "--fork" }, -- /proc shows the processes outside
@@ -287,6 +285,7 @@ describe("the processes of a command under a lock #once", function()
 
   -- Programs that run as another user do not appear in /proc then.
   it("find what is hidden from them", function()
+    capabilities.need(pending, "mount_namespace", "change_user", "setuid")
     os.execute(("cp $(command -v sleep) '%s/hidden'; chmod 4755 '%s/hidden'"):format(dir, dir))
     local result = program.run(join({ "unshare", "--mount", "sh", "-c",
       'mount -t proc -o hidepid=2 proc /proc && exec "$@"', "sh" }, AS_NOBODY, { ZKLUA, "-s",
@@ -297,9 +296,10 @@ describe("the processes of a command under a lock #once", function()
   end)
 
   describe("when the command has become another user", function()
+    local it = capabilities.guard(it, pending, "change_user", "setuid")
     local command
 
-    setup(function()
+    lazy_setup(function()
       os.execute(("cp $(command -v setpriv) '%s/become'; chmod 4755 '%s/become'"):format(dir, dir))
       command = { dir .. "/become", "--reuid=0", "--regid=0", "--clear-groups", "sh", "-c",
         "echo $$ begun; read x; echo it has ended; exit 3" }

@@ -1,5 +1,6 @@
 -- A file that is written as a whole, in a folder that others may write to.
 local file = require("zklua.base.file")
+local capabilities = require("support.capabilities")
 local files = require("support.file")
 local uv = require("luv")
 
@@ -45,9 +46,8 @@ describe("a whole file", function()
     assert.equal("ours", files.read(folder .. "/target"))
   end)
 
-  local as_root = uv.getuid() == 0 and it or pending
-
-  as_root("does not follow a link, or take the owner of a file, that another user left in a public folder", function()
+  it("does not follow a link, or take the owner of a file, that another user left in a public folder", function()
+    capabilities.need(pending, "chown")
     assert(uv.fs_chmod(folder, 511)) -- 0777
     files.write(folder .. "/target", "precious")
     assert(uv.fs_symlink("target", folder .. "/link"))

@@ -1,5 +1,6 @@
 -- `local:`, with the helper that users have: started on demand, shared, killed, in the way.
 local facades = require("zklua.facade")
+local capabilities = require("support.capabilities")
 local places = require("support.local")
 local program = require("support.program")
 local runtimes = require("zklua.runtime")
@@ -398,7 +399,8 @@ describe("local:", function()
 
     it("names a directory of somebody else", function()
       local directory = "/" -- root's, when we are somebody else
-      if uv.getuid() == 0 then
+      if uv.fs_stat(directory).uid == uv.getuid() then
+        capabilities.need(pending, "chown")
         directory = place.directory
         assert(uv.fs_mkdir(directory, 448))
         assert(uv.fs_chown(directory, 65534, 65534))
@@ -407,9 +409,7 @@ describe("local:", function()
     end)
 
     it("names a directory of somebody else whose server waits there", function()
-      if uv.getuid() ~= 0 then
-        return pending("only root can be another user")
-      end
+      capabilities.need(pending, "change_user", "chown")
       assert(uv.fs_chmod(place.root, 493))
       assert(uv.fs_mkdir(place.directory, 448))
       assert(uv.fs_chown(place.directory, 65534, 65534))
