@@ -1,15 +1,12 @@
 -- What c:inspect says of the nodes that a real ClickHouse makes: one table on two servers. neighbours_spec.lua has what
 -- other versions write.
 local apache = require("support.apache")
+local capabilities = require("support.capabilities")
 local clickhouse = require("support.clickhouse")
 local zk = require("zklua")
 
-if not clickhouse.INSTALLED then
-  pending("skipped: package clickhouse-server is not installed, so tests/interop/clickhouse_spec.lua did not run")
-  return
-end
-
 it("tells the replicas of ClickHouse and who of them leads #once", function()
+  capabilities.need(pending, "clickhouse")
   local zookeeper = apache.shared()
   local servers = clickhouse.start(zookeeper.port)
   local c = assert(zk.connect(zookeeper.connect_string))

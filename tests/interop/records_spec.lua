@@ -2,6 +2,7 @@
 --- in `history` and `restore`. workload.lua has what is written.
 local apache = require("support.apache")
 local check = dofile("tools/check_docs.lua")
+local capabilities = require("support.capabilities")
 local files = require("support.file")
 local frames = require("support.frames")
 local java = require("support.java")
@@ -106,6 +107,8 @@ describe("the workload", function()
     end
   end)
 end)
+
+describe("Apache 3.8.0 #once", function() capabilities.need(pending, "apache_3_8") end)
 
 for _, build in ipairs(java.BUILDS) do
   local voters = build == java.REFERENCE and 3 or 1

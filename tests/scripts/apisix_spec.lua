@@ -1,6 +1,7 @@
 -- The discovery module of scripts/nginx/apisix in a real nginx. APISIX is not packaged, so its configuration and its
 -- resolver are replaced here; its own checks of nodes are in its schema_def.lua.
 local json = require("zklua.base.json")
+local capabilities = require("support.capabilities")
 local nginx = require("support.nginx")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
@@ -109,17 +110,17 @@ describe("scripts/nginx/apisix #once", function()
     server:logs("zklua discovery cannot start")
   end)
 
-  if nginx.has_stream_lua() then
-    it("works in stream {} too", function()
-      local port = require("support.ports").reserve(1)[1]
-      start({ http = "lua_shared_dict zklua 1m;", stream = "lua_shared_dict zklua_stream 1m;"
-        .. LUA:format(zookeeper.connect_string) .. ([[
-        server {
-          listen 127.0.0.1:%d;
-          preread_by_lua_block { ngx.ctx.nodes = nodes("names") }
-          content_by_lua_block { ngx.req.socket():receiveuntil("\r\n\r\n")() ngx.say(ngx.ctx.nodes) }
-        }]]):format(port) })
-      assert.same(json.decode((server:get("/nodes?names"))), json.decode(server:request("/", nil, port):says("(.*)\n")))
-    end)
-  end
+  local it_in_stream = capabilities.guard(it, pending, "nginx_stream")
+
+  it_in_stream("works in stream {} too", function()
+    local port = require("support.ports").reserve(1)[1]
+    start({ http = "lua_shared_dict zklua 1m;", stream = "lua_shared_dict zklua_stream 1m;"
+      .. LUA:format(zookeeper.connect_string) .. ([[
+      server {
+        listen 127.0.0.1:%d;
+        preread_by_lua_block { ngx.ctx.nodes = nodes("names") }
+        content_by_lua_block { ngx.req.socket():receiveuntil("\r\n\r\n")() ngx.say(ngx.ctx.nodes) }
+      }]]):format(port) })
+    assert.same(json.decode((server:get("/nodes?names"))), json.decode(server:request("/", nil, port):says("(.*)\n")))
+  end)
 end)

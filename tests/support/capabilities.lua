@@ -44,17 +44,30 @@ local function binds_ipv6()
   return bound ~= nil
 end
 
+local function has_apache_3_4()
+  return uv.fs_stat(require("support.java").V3_4.class_path) ~= nil
+end
+
+local function has_apache_3_8()
+  local java = require("support.java")
+  return java.BUILDS[#java.BUILDS] == java.OLDEST
+end
+
 -- By name: the reason for a skip, and the probe.
 local PROBES = {
+  apache_3_4 = { "Apache ZooKeeper 3.4.13 is not installed", has_apache_3_4 },
+  apache_3_8 = { "Apache ZooKeeper 3.8.0 is not installed", has_apache_3_8 },
   change_user = { "cannot change the user", shell(AS_NOBODY .. " true") },
   chown = { "cannot change the owner of a file", shell("touch file; chown 12345:12345 file; chmod 600 file") },
   chroot = { "cannot change the root directory", shell("PATH=$PATH:/usr/sbin; chroot / true") },
+  clickhouse = { "ClickHouse is not installed", function() return require("support.clickhouse").INSTALLED end },
   device = { "cannot create a device file", shell("mknod null c 1 3; echo >null") },
   ipv6 = { "cannot listen on the IPv6 loopback address", binds_ipv6 },
   mount = { "cannot mount a file system", shell("mkdir disk; mount -t tmpfs none disk; umount disk") },
   mount_namespace = { "cannot create a mount namespace",
     shell("mkdir disk; unshare --mount sh -ec 'mount -t tmpfs none disk; mount -t proc proc disk'") },
   network_namespace = { "cannot create a network namespace", shell("unshare --net ip link set lo up") },
+  nginx_stream = { "nginx has no stream Lua module", function() return require("support.nginx").has_stream_lua() end },
   ordinary_user = { "cannot run as an ordinary user",
     shell(("chown %s .; %s true"):format(capabilities.ORDINARY.owner, capabilities.ORDINARY.prefix)) },
   pid_namespace = { "cannot create a PID namespace", shell("unshare --pid --fork true") },

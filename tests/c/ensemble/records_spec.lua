@@ -1,7 +1,10 @@
 --- The transactions of a zklua leader, as each version of Apache ZooKeeper applies and answers them.
 local apache = require("support.apache")
+local capabilities = require("support.capabilities")
 local java = require("support.java")
 local zk = require("zklua")
+
+describe("Apache 3.8.0 #once", function() capabilities.need(pending, "apache_3_8") end)
 
 for _, build in ipairs(java.BUILDS) do
   describe(("an Apache %s follower of a zklua leader #once"):format(build.name), function()

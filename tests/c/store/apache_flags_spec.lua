@@ -1,6 +1,7 @@
 --- Data directories of Apache ZooKeeper that ran with JVM flags which change what it stores. zklua is told none of
 --- them, as after a migration that copies zoo.cfg.
 local apache = require("support.apache")
+local capabilities = require("support.capabilities")
 local files = require("support.file")
 local frames = require("support.frames")
 local java = require("support.java")
@@ -50,6 +51,8 @@ local function write_nodes(server, root)
   end
   c:close()
 end
+
+describe("Apache 3.8.0 #once", function() capabilities.need(pending, "apache_3_8") end)
 
 for _, build in ipairs(java.BUILDS) do
   describe("a directory of Apache " .. build.name .. " #once", function()

@@ -1,5 +1,6 @@
 -- Two zklua voters without reconfigEnabled beside an Apache leader that is reconfigured from three voters to four.
 local Processes = require("c.ensemble.processes")
+local capabilities = require("support.capabilities")
 local file = require("support.file")
 local java = require("support.java")
 local program = require("support.program")
@@ -20,6 +21,7 @@ describe("a member list that a reconfig has replaced #once", function()
     members:close()
   end)
 
+  capabilities.need(pending, "apache_3_8")
   for _, build in ipairs(java.BUILDS) do
     it("elects nobody until zoo.cfg is corrected, beside Apache " .. build.name, function()
       members:start(3, OLD, { apache = build, more = ENABLED })

@@ -1,15 +1,15 @@
 -- Recipes on imitations of ZooKeeper 3.5, 3.4 and ClickHouse Keeper, and on the real 3.4.
 local apache = require("support.apache")
 local cases = require("interop.old_servers.recipe_cases")
-local java = require("support.java")
+local capabilities = require("support.capabilities")
 local old_server = require("support.old_server")
-local uv = require("luv")
 local zk = require("zklua")
 
 local eventually, result = cases.eventually, cases.result
 
-local function on_server(title, kind, start)
+local function on_server(title, kind, start, needs)
   describe("on " .. title .. " #once", function()
+    local it = capabilities.guard(it, pending, needs)
     local server, ann, bob, root, changes
 
     local function connect(id)
@@ -132,9 +132,5 @@ for _, kind in ipairs(old_server.KINDS) do
 end
 
 if os.getenv("ZKLUA_SPECS_SERVER") ~= "zklua" then
-  if uv.fs_stat(java.V3_4.class_path) then
-    on_server("Apache ZooKeeper 3.4.13", "3.4", old_server.start_real_3_4)
-  else
-    pending("skipped: package zookeeper 3.4.13 is not installed (tools/setup --tests), so its recipe tests did not run")
-  end
+  on_server("Apache ZooKeeper 3.4.13", "3.4", old_server.start_real_3_4, "apache_3_4")
 end

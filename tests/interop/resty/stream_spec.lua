@@ -1,16 +1,12 @@
 -- resty.zklua in stream {}, beside http {} in the same workers. It needs an nginx with stream-lua-nginx-module, which
 -- Debian does not have: support/nginx.lua explains how to select another one.
+local capabilities = require("support.capabilities")
 local files = require("support.file")
 local http = dofile("scripts/http.lua")
 local nginx = require("support.nginx")
 local ports = require("support.ports")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
-
-if not nginx.has_stream_lua() then
-  pending("skipped: package stream-lua-nginx-module is not installed, so stream_spec.lua did not run")
-  return
-end
 
 local START = [[ init_worker_by_lua_block {
   require("resty.zklua").start{ servers = "%s", cache = { "/flags" }, timeout = 20, %s }
@@ -53,9 +49,10 @@ local SERVER = [[
   }]]
 
 describe("resty.zklua in stream {} #once", function()
+  local it = capabilities.guard(it, pending, "nginx_stream")
   local zookeeper, client, server, port
 
-  setup(function()
+  lazy_setup(function()
     zookeeper = zkserver.start()
     client = assert(zk.connect(zookeeper.connect_string))
     port = ports.reserve(1)[1]
@@ -65,7 +62,7 @@ describe("resty.zklua in stream {} #once", function()
     server:stop()
   end)
 
-  teardown(function()
+  lazy_teardown(function()
     client:close()
     zookeeper:stop()
   end)
