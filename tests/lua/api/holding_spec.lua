@@ -1,5 +1,5 @@
 -- Programs that hold something: locks and elections.
-local program = require("lua.api.program")(it, pending)
+local program = require("lua.api.program")(it)
 
 describe("a program", function()
   program("works through a list under a lock, each write guarded", function(servers, zk)

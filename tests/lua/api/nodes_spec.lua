@@ -1,5 +1,5 @@
 -- Programs that read and write nodes.
-local program, _, apart = require("lua.api.program")(it, pending)
+local program, apart = require("lua.api.program")(it)
 local apache = require("support.apache")
 
 describe("a program", function()

@@ -4,8 +4,7 @@
 ---
 --- `program(name, fn)` gives `fn` the connect string of a real server with a chroot of its own,
 --- and every wait of it ends after DEADLINE. `apart(name, fn)` is a program that does something to
---- that server, which "memory:" has not. `later(name, part, fn)` is a program that needs a
---- part of the contract which is not in this version: written out, not run, pending.
+--- that server, which "memory:" has not.
 local chroot = require("support.chroot")
 local facades = require("zklua.facade")
 local runtimes = require("zklua.runtime")
@@ -47,11 +46,9 @@ local function run_in_memory(fn)
 end
 
 ---@param it function  busted's, which only the spec file sees
----@param pending function  busted's: a test that is not run
 ---@return fun(name: string, fn: fun(servers: string, zk: zklua)) program
----@return fun(name: string, part: string, fn: function) later
 ---@return fun(name: string, fn: fun(servers: string, zk: zklua)) apart
-return function(it, pending)
+return function(it)
   local function apart(name, fn)
     it(name .. " (main thread)", function()
       local zk = require("zklua")
@@ -74,9 +71,5 @@ return function(it, pending)
     end)
   end
 
-  local function later(name, part, fn)
-    pending(name .. " (not in this version: " .. part .. ")", fn)
-  end
-
-  return program, later, apart
+  return program, apart
 end

@@ -1,6 +1,6 @@
 -- Programs that do several things at a time, and programs whose session has bad luck.
 local patience = require("support.patience")
-local program = require("lua.api.program")(it, pending)
+local program = require("lua.api.program")(it)
 local apache = require("support.apache")
 
 -- Ends a client's session as an expiry would: another connection to the same session closes it.

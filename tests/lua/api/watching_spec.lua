@@ -1,5 +1,5 @@
 -- Programs that follow what others do.
-local program = require("lua.api.program")(it, pending)
+local program = require("lua.api.program")(it)
 
 describe("a program", function()
   program("is woken by the first change", function(servers, zk)

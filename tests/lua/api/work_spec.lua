@@ -1,6 +1,6 @@
 -- Programs that share work: queues, barriers, members.
 local patience = require("support.patience")
-local program = require("lua.api.program")(it, pending)
+local program = require("lua.api.program")(it)
 
 describe("a program", function()
   program("works through a queue, each item until it is done", function(servers, zk)
