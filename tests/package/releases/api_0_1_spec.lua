@@ -1,4 +1,4 @@
--- ZKLUA_API: which programs it affects, and in which hosts. releases_spec.lua runs the same programs on 0.1 itself.
+-- ZKLUA_API: which programs it affects, and in which hosts. checks.lua runs the same programs on 0.1 itself.
 local files = require("support.file")
 local nginx = require("support.nginx")
 local program = require("support.program")

@@ -1,5 +1,7 @@
--- The two compatibility promises, for each release in list.lua: its programs run on the current library, and the
--- data that it wrote opens whole. Releases come from git history; tools/build_release caches them in build/releases.
+--- The two compatibility promises, for one release of list.lua: its programs run on the current library, and the
+--- data that it wrote opens whole. Releases come from git history; tools/build_release caches them in build/releases.
+local assert = require("luassert")
+local busted = require("busted")
 local files = require("support.file")
 local program = require("support.program")
 local programs_0_1 = require("package.releases.programs_0_1")
@@ -9,7 +11,7 @@ local wording = require("package.releases.wording")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
 
-local AT_ONCE = 5 -- child processes; most of them wait more than they compute
+local AT_ONCE = 3 -- child processes for each release; most of them wait more than they compute
 local LIMIT = 900 -- seconds for a build or a spec file, on a busy machine
 local TESTS = uv.cwd() .. "/tests/?.lua;;"
 
@@ -92,193 +94,186 @@ end
 
 local FLAG = "[%s%[|](%-%-?%a[%w-]*)"
 
-describe("release #slow #once", function()
-  local results
-  local releases = {}
-
-  -- A source archive or a shallow clone lacks them; tools/test prints these lines.
-  for _, release in ipairs(require("package.releases.list")) do
-    if program.run({ "git", "cat-file", "-e", release.commit .. "^{commit}" }).code == 0 then
-      releases[#releases + 1] = release
-    else
-      pending(("skipped: release %s is not in the git history; use a full clone"):format(release.version))
+-- Builds the release, and runs its own specs on the current library. Returns the results by name.
+local function build_and_run(release)
+  local root, specs = root_of(release), {}
+  run({ "tools/build_release", release.commit, "--no-build" })
+  -- The copy is cached, so first undo the rewording of the previous run.
+  run({ "cp", "-R", "source/docs", "source/tests", "current" }, { cwd = root })
+  wording.apply(release.version, root .. "/current")
+  for i, one in ipairs(spec_runs(release)) do
+    specs[i] = { name = one.name, argv = { "lua5.4", "/usr/bin/busted", (table.unpack or unpack)(one) },
+      options = { cwd = root .. "/current", env = { ZKLUA_API = release.api or false,
+        ZKLUA_SPECS_SERVER = "zklua", LUA_PATH = false, LUA_CPATH = false,
+        SHLVL = "1" } } } -- or `bash -c` with a socket as its input reads the user's ~/.bashrc
+  end
+  local results = run_all({ { name = "build", argv = { "tools/build_release", release.commit } },
+    (table.unpack or unpack)(specs) })
+  -- Released specs cannot be corrected, and some assume a fast machine: one that failed runs once more, alone.
+  for _, job in ipairs(specs) do
+    if results[job.name].code ~= 0 then
+      results[job.name] = run_all({ job })[job.name]
     end
   end
+  return results
+end
 
-  setup(function()
-    local jobs, specs = {}, {}
-    for _, release in ipairs(releases) do
-      run({ "tools/build_release", release.commit, "--no-build" })
-      -- The copy is cached, so first undo the rewording of the previous run.
-      run({ "cp", "-R", "source/docs", "source/tests", "current" }, { cwd = root_of(release) })
-      wording.apply(release.version, root_of(release) .. "/current")
-      jobs[#jobs + 1] = { name = release.version, argv = { "tools/build_release", release.commit } }
-      for _, one in ipairs(spec_runs(release)) do
-        specs[#specs + 1] = { name = release.version .. one.name,
-          argv = { "lua5.4", "/usr/bin/busted", (table.unpack or unpack)(one) },
-          options = { cwd = root_of(release) .. "/current", env = { ZKLUA_API = release.api or false,
-            ZKLUA_SPECS_SERVER = "zklua", LUA_PATH = false, LUA_CPATH = false,
-            SHLVL = "1" } } } -- or `bash -c` with a socket as its input reads the user's ~/.bashrc
-      end
+local function define_tests(release)
+  local source = root_of(release) .. "/source/"
+  local old = source .. "build/zklua"
+  local results
+  local directory, processes
+
+  -- A source archive or a shallow clone lacks the commit.
+  local it = program.run({ "git", "cat-file", "-e", release.commit .. "^{commit}" }).code == 0 and busted.it
+    or function() busted.pending("the release is not in the git history") end
+
+  busted.lazy_setup(function()
+    results = build_and_run(release)
+  end)
+
+  busted.before_each(function()
+    succeeded(results.build)
+    directory, processes = assert(uv.fs_mkdtemp((os.getenv("TMPDIR") or "/tmp") .. "/zklua-release-XXXXXX")), {}
+  end)
+
+  busted.after_each(function()
+    for _, process in ipairs(processes or {}) do
+      process:kill("sigkill")
+      process:finish()
     end
-    for _, job in ipairs(specs) do
-      jobs[#jobs + 1] = job
-    end
-    results = run_all(jobs)
-    -- Released specs cannot be corrected, and some assume a fast machine: one that failed runs once more, alone.
-    for _, job in ipairs(specs) do
-      if results[job.name].code ~= 0 then
-        results[job.name] = run_all({ job })[job.name]
+    run({ "rm", "-rf", directory })
+  end)
+
+  local function serve(zklua, ...)
+    local server = zkserver.serve({ zklua, "server", ... })
+    processes[#processes + 1] = server.process
+    return server
+  end
+
+  local function serve_memory()
+    return serve(program.zklua(), "--memory", "--listen", "127.0.0.1:0")
+  end
+
+  -- Sessions must outlast the test, and a snapshot must be taken between the writes.
+  local function serve_data(zklua)
+    return serve(zklua, files.write(directory .. "/zoo.cfg", ("dataDir=%s/data\nclientPort=0\n"
+      .. "clientPortAddress=127.0.0.1\nmaxSessionTimeout=900000\nsnapCount=20\nextendedTypesEnabled=true\n")
+      :format(directory)))
+  end
+
+  -- Has the release write its recipes' nodes. The writer is killed, so its ephemeral nodes stay.
+  local function write(server)
+    local writer = program.start({ old, "-s", server.connect_string, "-e", [[
+      local c, kept = assert(zk.connect({ id = "writer", session_timeout = 900 })), {}
+      for _, name in ipairs(arg) do
+        assert(c:ensure("/stored/" .. name))
+        kept[name] = require("package.releases.stored")[name].write(c:at("/stored/" .. name), zk)
       end
+      print("written")
+      io.stdout:flush()
+      zk.sleep(900)]], (table.unpack or unpack)(release.recipes) }, { env = { LUA_PATH = TESTS } })
+    processes[#processes + 1] = writer
+    writer:says("written")
+    writer:kill("sigkill")
+  end
+
+  for _, one in ipairs(spec_runs(release)) do
+    it("the current library passes its " .. one.name, function()
+      assert.matches("\n[1-9]%d* success", succeeded(results[one.name]))
+    end)
+  end
+
+  it("the reference keeps every function and field", function()
+    local before, now = files.read(source .. "lua/library/zklua.lua"), files.read("lua/library/zklua.lua")
+    assert.is_true(keeps_all("\nfunction ([%w_.:]+)", before, now) > 100)
+    assert.is_true(keeps_all("@field ([%w_]+)", before, now) > 100)
+  end)
+
+  it("the executable keeps every command and flag", function()
+    local topics = { { "--help" }, { "server", "--help" } }
+    if release.commands then
+      for command in files.read(source .. "docs/verbs.md"):gmatch("\n### `?([%w_]+)") do
+        topics[#topics + 1] = { "help", command }
+      end
+      assert.is_true(#topics > 40)
+    end
+    for _, topic in ipairs(topics) do
+      keeps_all(FLAG, run({ old, topic[1], topic[2] }), run({ program.zklua(), topic[1], topic[2] }))
     end
   end)
 
-  for _, release in ipairs(releases) do
-    local source = root_of(release) .. "/source/"
-    local old = source .. "build/zklua"
-
-    describe(release.version .. ":", function()
-      local directory, processes
-
-      before_each(function()
-        succeeded(results[release.version])
-        directory, processes = assert(uv.fs_mkdtemp((os.getenv("TMPDIR") or "/tmp") .. "/zklua-release-XXXXXX")), {}
-      end)
-
-      after_each(function()
-        for _, process in ipairs(processes or {}) do
-          process:kill("sigkill")
-          process:finish()
+  for _, signal in ipairs({ "sigterm", "sigkill" }) do
+    it("its data directory and recipe nodes open whole after " .. signal, function()
+      local server = serve_data(old)
+      write(server)
+      local before = tree_of(server.connect_string)
+      server:stop(signal)
+      run({ program.zklua(), "server", "--check", directory .. "/data" })
+      server = serve_data(program.zklua())
+      assert.same(before, tree_of(server.connect_string))
+      zk.test(function()
+        local c = assert(zk.connect(server.connect_string))
+        for _, name in ipairs(release.recipes) do
+          local ok, message = pcall(stored[name].read, c:at("/stored/" .. name), zk)
+          assert(ok, name .. ": " .. tostring(message))
         end
-        run({ "rm", "-rf", directory })
-      end)
+      end, { timeout = 120 })()
+    end)
+  end
 
-      local function serve(zklua, ...)
-        local server = zkserver.serve({ zklua, "server", ... })
-        processes[#processes + 1] = server.process
-        return server
-      end
-
-      local function serve_memory()
-        return serve(program.zklua(), "--memory", "--listen", "127.0.0.1:0")
-      end
-
-      -- Sessions must outlast the test, and a snapshot must be taken between the writes.
-      local function serve_data(zklua)
-        return serve(zklua, files.write(directory .. "/zoo.cfg", ("dataDir=%s/data\nclientPort=0\n"
-          .. "clientPortAddress=127.0.0.1\nmaxSessionTimeout=900000\nsnapCount=20\nextendedTypesEnabled=true\n")
-          :format(directory)))
-      end
-
-      -- Has the release write its recipes' nodes. The writer is killed, so its ephemeral nodes stay.
-      local function write(server)
-        local writer = program.start({ old, "-s", server.connect_string, "-e", [[
-          local c, kept = assert(zk.connect({ id = "writer", session_timeout = 900 })), {}
-          for _, name in ipairs(arg) do
-            assert(c:ensure("/stored/" .. name))
-            kept[name] = require("package.releases.stored")[name].write(c:at("/stored/" .. name), zk)
-          end
-          print("written")
-          io.stdout:flush()
-          zk.sleep(900)]], (table.unpack or unpack)(release.recipes) }, { env = { LUA_PATH = TESTS } })
-        processes[#processes + 1] = writer
-        writer:says("written")
-        writer:kill("sigkill")
-      end
-
-      for _, one in ipairs(spec_runs(release)) do
-        it("the current library passes its " .. one.name, function()
-          assert.matches("\n[1-9]%d* success", succeeded(results[release.version .. one.name]))
-        end)
-      end
-
-      it("the reference keeps every function and field", function()
-        local before, now = files.read(source .. "lua/library/zklua.lua"), files.read("lua/library/zklua.lua")
-        assert.is_true(keeps_all("\nfunction ([%w_.:]+)", before, now) > 100)
-        assert.is_true(keeps_all("@field ([%w_]+)", before, now) > 100)
-      end)
-
-      it("the executable keeps every command and flag", function()
-        local topics = { { "--help" }, { "server", "--help" } }
-        if release.commands then
-          for command in files.read(source .. "docs/verbs.md"):gmatch("\n### `?([%w_]+)") do
-            topics[#topics + 1] = { "help", command }
-          end
-          assert.is_true(#topics > 40)
-        end
-        for _, topic in ipairs(topics) do
-          keeps_all(FLAG, run({ old, topic[1], topic[2] }), run({ program.zklua(), topic[1], topic[2] }))
-        end
-      end)
-
-      for _, signal in ipairs({ "sigterm", "sigkill" }) do
-        it("its data directory and recipe nodes open whole after " .. signal, function()
-          local server = serve_data(old)
-          write(server)
-          local before = tree_of(server.connect_string)
-          server:stop(signal)
-          run({ program.zklua(), "server", "--check", directory .. "/data" })
-          server = serve_data(program.zklua())
-          assert.same(before, tree_of(server.connect_string))
-          zk.test(function()
-            local c = assert(zk.connect(server.connect_string))
-            for _, name in ipairs(release.recipes) do
-              local ok, message = pcall(stored[name].read, c:at("/stored/" .. name), zk)
-              assert(ok, name .. ": " .. tostring(message))
-            end
-          end, { timeout = 120 })()
-        end)
-      end
-
-      if release.version == "0.1" then
-        it("passes the programs that define ZKLUA_API=0.1", function()
-          local said = "\n" .. run({ old, "-e", 'require("package.releases.programs_0_1").play(zk, print)' },
-            { env = { LUA_PATH = TESTS } })
-          for _, one in ipairs(programs_0_1) do
-            assert(said:find("\n" .. one.name .. ": ok\n", 1, true), said)
-          end
-        end)
-      end
-
-      if release.commands then
-        it("its dump file loads whole", function()
-          local from, to, dump = serve_data(old), serve_memory(), directory .. "/dump.jsonl"
-          write(from)
-          run({ old, "-s", from.connect_string, "dump", "/stored", dump })
-          run({ program.zklua(), "-s", to.connect_string, "load", dump })
-          local function contents(server)
-            local nodes = {}
-            for path, node in pairs(tree_of(server.connect_string)) do
-              nodes[path] = not node.stat.ephemeral_owner and { node.data, node.acl, node.stat.null } or nil
-            end
-            return nodes
-          end
-          assert.same(contents(from), contents(to))
-        end)
-      end
-
-      if release.c_example then
-        -- Built with its own headers, it also tests the ABI of the shared library.
-        for name, headers in pairs({ ["the current"] = "src/include", ["its own"] = source .. "src/include" }) do
-          it(("its C example, built with %s headers, runs on the current libzklua"):format(name), function()
-            local server, library = serve_memory(), uv.cwd() .. "/build/release"
-            run({ "cc", "-Wall", "-Werror", "-I", headers, source .. release.c_example, "-o", directory .. "/example",
-              "-L", library, "-lzklua", "-Wl,-rpath," .. library })
-            assert.equal("inside\noutside\n", run({ directory .. "/example", "0", "127.0.0.1", tostring(server.port) }))
-          end)
-        end
-
-        it("libzklua keeps every symbol", function()
-          assert.is_true(keeps_all("zkl_[%w_]+", files.read(source .. "cmake/client.map"),
-            run({ "nm", "-D", "--defined-only", "build/release/libzklua.so" })) > 10)
-        end)
+  if release.version == "0.1" then
+    it("passes the programs that define ZKLUA_API=0.1", function()
+      local said = "\n" .. run({ old, "-e", 'require("package.releases.programs_0_1").play(zk, print)' },
+        { env = { LUA_PATH = TESTS } })
+      for _, one in ipairs(programs_0_1) do
+        assert(said:find("\n" .. one.name .. ": ok\n", 1, true), said)
       end
     end)
   end
 
-  it("that is missing from the history is a clear error", function()
-    local result = program.run({ "tools/build_release", "0000000000" })
-    assert.equal(1, result.code)
-    assert.matches("is not in the git history.*git fetch %-%-unshallow", result.stderr)
-  end)
-end)
+  if release.commands then
+    it("its dump file loads whole", function()
+      local from, to, dump = serve_data(old), serve_memory(), directory .. "/dump.jsonl"
+      write(from)
+      run({ old, "-s", from.connect_string, "dump", "/stored", dump })
+      run({ program.zklua(), "-s", to.connect_string, "load", dump })
+      local function contents(server)
+        local nodes = {}
+        for path, node in pairs(tree_of(server.connect_string)) do
+          nodes[path] = not node.stat.ephemeral_owner and { node.data, node.acl, node.stat.null } or nil
+        end
+        return nodes
+      end
+      assert.same(contents(from), contents(to))
+    end)
+  end
+
+  if release.c_example then
+    -- Built with its own headers, it also tests the ABI of the shared library.
+    for name, headers in pairs({ ["the current"] = "src/include", ["its own"] = source .. "src/include" }) do
+      it(("its C example, built with %s headers, runs on the current libzklua"):format(name), function()
+        local server, library = serve_memory(), uv.cwd() .. "/build/release"
+        run({ "cc", "-Wall", "-Werror", "-I", headers, source .. release.c_example, "-o", directory .. "/example",
+          "-L", library, "-lzklua", "-Wl,-rpath," .. library })
+        assert.equal("inside\noutside\n", run({ directory .. "/example", "0", "127.0.0.1", tostring(server.port) }))
+      end)
+    end
+
+    it("libzklua keeps every symbol", function()
+      assert.is_true(keeps_all("zkl_[%w_]+", files.read(source .. "cmake/client.map"),
+        run({ "nm", "-D", "--defined-only", "build/release/libzklua.so" })) > 10)
+    end)
+  end
+end
+
+--- Defines the tests of a release. Each release has its own spec file, so that they can run in parallel.
+---@param version string
+return function(version)
+  for _, release in ipairs(require("package.releases.list")) do
+    if release.version == version then
+      return busted.describe(("release %s #slow #once"):format(version), function() define_tests(release) end)
+    end
+  end
+  error(("release %s is not in tests/package/releases/list.lua"):format(version), 2)
+end

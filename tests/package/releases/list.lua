@@ -1,4 +1,5 @@
---- The releases whose programs and stored data must keep working. Add each new release at the end.
+--- The releases whose programs and stored data must keep working. Add each new release at the end, and give it a
+--- spec file beside this one.
 
 ---@class tests.Release
 ---@field version string
