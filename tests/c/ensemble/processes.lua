@@ -53,8 +53,8 @@ end
 --- Starts or restarts a member.
 ---@param id integer
 ---@param voters integer[]
----@param options { apache: table|nil, more: string|nil, java: string[]|nil }|nil  a build of support/java.lua; more
----  lines for zoo.cfg; flags for the JVM
+---@param options { apache: table|nil, more: string|nil, java: string[]|nil, executable: string|nil }|nil  a build of
+---  support/java.lua; more lines for zoo.cfg; flags for the JVM; another zklua than the one under test
 ---@return tests.Program
 function Processes:start(id, voters, options)
   options = options or {}
@@ -72,7 +72,7 @@ function Processes:start(id, voters, options)
     "java", "-Xmx96m", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-XX:TieredStopAtLevel=1",
     "-Dzookeeper.fastleader.maxNotificationInterval=1000", "-cp", java.class_path("netty-codec", options.apache),
     "org.apache.zookeeper.server.quorum.QuorumPeerMain", config,
-  } or { program.zklua(), "server", config }
+  } or { options.executable or program.zklua(), "server", config }
   for _, flag in ipairs(options.apache and options.java or {}) do
     table.insert(command, 2, flag)
   end

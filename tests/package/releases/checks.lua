@@ -1,5 +1,6 @@
 --- The two compatibility promises, for one release of list.lua: its programs run on the current library, and the
 --- data that it wrote opens whole. Releases come from git history; tools/build_release caches them in build/releases.
+local Processes = require("c.ensemble.processes")
 local assert = require("luassert")
 local busted = require("busted")
 local files = require("support.file")
@@ -105,6 +106,7 @@ local function build_and_run(release)
     specs[i] = { name = one.name, argv = { "lua5.4", "/usr/bin/busted", (table.unpack or unpack)(one) },
       options = { cwd = root .. "/current", env = { ZKLUA_API = release.api or false,
         ZKLUA_SPECS_SERVER = "zklua", LUA_PATH = false, LUA_CPATH = false,
+        ZKLUA_SPECS_APACHE = "/dev/null", -- 0.4 checks that this class path exists, but these specs start no JVM
         SHLVL = "1" } } } -- or `bash -c` with a socket as its input reads the user's ~/.bashrc
   end
   local results = run_all({ { name = "build", argv = { "tools/build_release", release.commit } },
@@ -122,7 +124,7 @@ local function define_tests(release)
   local source = root_of(release) .. "/source/"
   local old = source .. "build/zklua"
   local results
-  local directory, processes
+  local directory, processes, members
 
   -- A source archive or a shallow clone lacks the commit.
   local it = program.run({ "git", "cat-file", "-e", release.commit .. "^{commit}" }).code == 0 and busted.it
@@ -141,6 +143,10 @@ local function define_tests(release)
     for _, process in ipairs(processes or {}) do
       process:kill("sigkill")
       process:finish()
+    end
+    if members then
+      members:close()
+      members = nil
     end
     run({ "rm", "-rf", directory })
   end)
@@ -178,6 +184,17 @@ local function define_tests(release)
     writer:kill("sigkill")
   end
 
+  -- Has the current library use those nodes.
+  local function read(server)
+    zk.test(function()
+      local c = assert(zk.connect(server.connect_string))
+      for _, name in ipairs(release.recipes) do
+        local ok, message = pcall(stored[name].read, c:at("/stored/" .. name), zk)
+        assert(ok, name .. ": " .. tostring(message))
+      end
+    end, { timeout = 120 })()
+  end
+
   for _, one in ipairs(spec_runs(release)) do
     it("the current library passes its " .. one.name, function()
       assert.matches("\n[1-9]%d* success", succeeded(results[one.name]))
@@ -193,7 +210,7 @@ local function define_tests(release)
   it("the executable keeps every command and flag", function()
     local topics = { { "--help" }, { "server", "--help" } }
     if release.commands then
-      for command in files.read(source .. "docs/verbs.md"):gmatch("\n### `?([%w_]+)") do
+      for command in files.read(source .. release.commands):gmatch("\n### `?([%w_]+)") do
         topics[#topics + 1] = { "help", command }
       end
       assert.is_true(#topics > 40)
@@ -212,13 +229,55 @@ local function define_tests(release)
       run({ program.zklua(), "server", "--check", directory .. "/data" })
       server = serve_data(program.zklua())
       assert.same(before, tree_of(server.connect_string))
-      zk.test(function()
-        local c = assert(zk.connect(server.connect_string))
-        for _, name in ipairs(release.recipes) do
-          local ok, message = pcall(stored[name].read, c:at("/stored/" .. name), zk)
-          assert(ok, name .. ": " .. tostring(message))
-        end
-      end, { timeout = 120 })()
+      read(server)
+    end)
+  end
+
+  if release.ensemble_files then
+    it("its ensemble's directories open whole, with their identity and member list", function()
+      members = Processes.new("reconfigEnabled=true\nmaxSessionTimeout=900000\nsnapCount=20\n"
+        .. "extendedTypesEnabled=true\nDigestAuthenticationProvider.superDigest=" .. zk.acl.digest("super", "word").id)
+      local first = { connect_string = members:address(1) }
+      local function identity_of(id)
+        return members.running[id]:says("data belongs to ensemble (%x+)", "stderr")
+      end
+      local function command(zklua, id, ...)
+        return run({ zklua, "-s", members:address(id), "--auth", "digest:super:word", ... })
+      end
+
+      for id = 1, 3 do
+        members:start(id, { 1, 2, 3 }, { executable = old })
+      end
+      members:leader({ 1, 2, 3 })
+      local identity = identity_of(1)
+      assert.same({ identity, identity }, { identity_of(2), identity_of(3) })
+      command(old, 1, "reconfig", "--force", "--remove", "3")
+      members:stop(3)
+      members:leader({ 1, 2 })
+      write(first)
+      local tree, list = tree_of(first.connect_string), command(old, 1, "config")
+      assert.not_matches("server.3=", list, 1, true)
+      members:stop(1)
+      members:stop(2, "sigkill")
+      for id = 1, 2 do
+        run({ program.zklua(), "server", "--check", ("%s/%d"):format(members.directory, id) })
+      end
+
+      -- Member 2 gets its first zoo.cfg back, so only its data directory has the new list.
+      members:start(2, { 1, 2, 3 }):says("the configured server.N lines are ignored", "stderr")
+      members.running[1] = program.start({ program.zklua(), "server", members.directory .. "/1/zoo.cfg" })
+      members:leader({ 1, 2 })
+      for id = 1, 2 do
+        assert.equal(list, command(program.zklua(), id, "config"))
+        assert.same(tree, tree_of(members:address(id)))
+      end
+      read(first)
+
+      -- A new member gets its identity from the leader, which has read it from the release's file.
+      members:start(4, { 1, 2, 4 })
+      members:await(4, "Mode: ")
+      command(program.zklua(), 1, "reconfig", "--force", "--add", members:line(4))
+      assert.equal(identity, identity_of(4))
     end)
   end
 

@@ -8,10 +8,13 @@
 ---@field specs string[]  its own spec files that run its scripts
 ---@field pages string[]|nil  its pages whose shell examples are run; not those with `sh clone`, which rebuild
 ---@field recipes string[]  entries of stored.lua that it can write
----@field commands boolean|nil  it has commands such as `dump` and `help`
+---@field commands string|nil  the page that lists its commands, such as `dump` and `help`, if it has any
 ---@field c_example string|nil  a program on libzklua that takes SECONDS HOST PORT
+---@field ensemble_files boolean|nil  its members store the identity of their ensemble and its member list
 
 local RECIPES_0_1 = { "nodes", "lock", "election", "queue", "barrier", "member" }
+local RECIPES_0_3 = { "queue_order", "rwlock", "semaphore", "multilock", "gate", "countdown", "counter", "ids", "group",
+  "discovery", "settings", "share", "tasks", "once", "journal", "partition", (table.unpack or unpack)(RECIPES_0_1) }
 
 ---@type tests.Release[]
 return {
@@ -21,13 +24,24 @@ return {
     recipes = RECIPES_0_1,
   },
   {
-    version = "0.3", commit = "e195223c", commands = true, c_example = "scripts/c/lock.c",
+    version = "0.3", commit = "e195223c", commands = "docs/verbs.md", c_example = "scripts/c/lock.c",
     specs = { "tests/scripts/scripts_spec.lua", "tests/scripts/sharing_spec.lua", "tests/scripts/search_spec.lua",
       "tests/scripts/tasks_spec.lua", "tests/scripts/nginx_spec.lua", "tests/scripts/locks_spec.lua",
       "tests/scripts/watching_spec.lua" },
     pages = { "how-to/console", "how-to/cron", "how-to/from-zkcli", "how-to/undelete", "zh/patterns" },
-    recipes = { "queue_order", "rwlock", "semaphore", "multilock", "gate", "countdown", "counter", "ids", "group",
-      "discovery", "settings", "share", "tasks", "once", "journal", "partition",
-      (table.unpack or unpack)(RECIPES_0_1) },
+    recipes = RECIPES_0_3,
+  },
+  {
+    version = "0.4", commit = "abc57fac", commands = "docs/reference/commands.md", c_example = "scripts/c/lock.c",
+    ensemble_files = true,
+    specs = { "tests/scripts/scripts_spec.lua", "tests/scripts/sharing_spec.lua", "tests/scripts/search_spec.lua",
+      "tests/scripts/tasks_spec.lua", "tests/scripts/nginx_spec.lua", "tests/scripts/locks_spec.lua",
+      "tests/scripts/watching_spec.lua", "tests/scripts/apisix_spec.lua", "tests/scripts/textbook_spec.lua" },
+    pages = { "developing/cron-jobs", "developing/openresty", "developing/write-your-own-recipe",
+      "getting-started/console", "getting-started/from-zkcli", "operating/acls", "operating/authentication",
+      "operating/dump-and-load", "operating/ensemble", "operating/monitoring", "operating/point-in-time-restore",
+      "operating/server", "operating/tls", "operating/troubleshooting", "operating/web-ui", "reference/api-0.1",
+      "reference/http-api", "zh/patterns" },
+    recipes = RECIPES_0_3,
   },
 }
