@@ -20,7 +20,7 @@ describe("zklua alone #once", function()
     assert.equal("/\ntrue\t[1]\n", result.stdout, result.stderr)
   end)
 
-  local it = capabilities.guard(it, pending, "mount_namespace", "chroot")
+  local it = capabilities.guard("mount_namespace", "chroot")
   local root, zklua
 
   lazy_setup(function()

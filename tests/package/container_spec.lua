@@ -9,7 +9,7 @@ local ANONYMOUS = ("0123456789abcdef"):rep(4) .. "/_data"
 local SPLIT_CFG = "dataDir=/data\ndataLogDir=/datalog\nclientPort=2181\n4lw.commands.whitelist=conf\n"
 
 describe("the container #once", function()
-  local it = capabilities.guard(it, pending, "mount_namespace", "network_namespace", "chroot", "change_user", "chown")
+  local it = capabilities.guard("mount_namespace", "network_namespace", "chroot", "change_user", "chown")
   local host, volume_count
 
   lazy_setup(function()

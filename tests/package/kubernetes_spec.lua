@@ -5,7 +5,7 @@ local containers = require("support.containers")
 local files = require("support.file")
 
 describe("the StatefulSet #once", function()
-  local it = capabilities.guard(it, pending, "mount_namespace", "network_namespace", "chroot", "change_user", "chown")
+  local it = capabilities.guard("mount_namespace", "network_namespace", "chroot", "change_user", "chown")
   local manifest = files.read("docs/container/kubernetes.yml"):gsub("\n *#[^\n]*", "")
   local set = manifest:match("\nkind: StatefulSet\n.*")
   local host

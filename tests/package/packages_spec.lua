@@ -4,7 +4,7 @@ local roots = require("support.root")
 
 -- The Debian packages, each unpacked into a root directory of its own beside what it depends on.
 describe("the package #once", function()
-  local it = capabilities.guard(it, pending, "mount_namespace", "chroot")
+  local it = capabilities.guard("mount_namespace", "chroot")
   local folder, root
 
   local function sh(script, ...)

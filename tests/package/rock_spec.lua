@@ -8,7 +8,7 @@ local uv = require("luv")
 describe("the rock #once", function()
   local ROCKSPEC = io.popen("ls *.rockspec"):read("*a"):match("^(%S+)\n$")
   local USER = capabilities.ORDINARY
-  local it = capabilities.guard(it, pending, "ordinary_user")
+  local it = capabilities.guard("ordinary_user")
   local home
 
   -- Not program.run, whose time limit is too short for a build on a busy machine.

@@ -110,7 +110,7 @@ describe("scripts/nginx/apisix #once", function()
     server:logs("zklua discovery cannot start")
   end)
 
-  local it_in_stream = capabilities.guard(it, pending, "nginx_stream")
+  local it_in_stream = capabilities.guard("nginx_stream")
 
   it_in_stream("works in stream {} too", function()
     local port = require("support.ports").reserve(1)[1]

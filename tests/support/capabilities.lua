@@ -1,5 +1,6 @@
 --- What this machine lets a test do. Each capability is probed by trying it, because the user id does not decide it:
 --- root in an unprivileged container cannot create a namespace. A skip has the fixed reason of what is missing.
+local busted = require("busted")
 local program = require("support.program")
 local uv = require("luv")
 
@@ -108,14 +109,20 @@ function capabilities.need(pending, ...)
   end
 end
 
---- Returns an `it` for tests that all need the capabilities. A skipped one runs no `before_each` and no `lazy_setup`.
----@param it fun(name: string, test: function)  busted's
----@param pending fun(reason: string)  busted's
+--- Returns an `it` that skips its tests if there is a reason. A skipped test runs no `before_each` or `lazy_setup`.
+---@param reason string|nil
+---@return fun(name: string, test: function)
+function capabilities.it_unless(reason)
+  return not reason and busted.it or function(name)
+    busted.describe(name, function() busted.pending(reason) end) -- the block keeps the test's name and tags
+  end
+end
+
+--- Returns an `it` for tests that all need the capabilities.
 ---@param ... string
 ---@return fun(name: string, test: function)
-function capabilities.guard(it, pending, ...)
-  local reason = capabilities.missing(...)
-  return reason and function() pending(reason) end or it
+function capabilities.guard(...)
+  return capabilities.it_unless(capabilities.missing(...))
 end
 
 return capabilities

@@ -173,7 +173,7 @@ describe("a server's", function()
   end)
 
   describe("start without permission", function()
-    local it = capabilities.guard(it, pending, "ordinary_user")
+    local it = capabilities.guard("ordinary_user")
 
     -- A directory of another user's, root's where specs run as root, or one that was closed.
     before_each(function()

@@ -179,7 +179,7 @@ describe("zklua", function()
 
   -- As a user who is not root, for whom the directory follows from the environment.
   describe("that is given no server", function()
-    local it = capabilities.guard(it, pending, "ordinary_user")
+    local it = capabilities.guard("ordinary_user")
     local place, command
 
     before_each(function()

@@ -296,7 +296,7 @@ describe("the processes of a command under a lock #once", function()
   end)
 
   describe("when the command has become another user", function()
-    local it = capabilities.guard(it, pending, "change_user", "setuid")
+    local it = capabilities.guard("change_user", "setuid")
     local command
 
     lazy_setup(function()

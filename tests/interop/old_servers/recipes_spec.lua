@@ -9,7 +9,7 @@ local eventually, result = cases.eventually, cases.result
 
 local function on_server(title, kind, start, needs)
   describe("on " .. title .. " #once", function()
-    local it = capabilities.guard(it, pending, needs)
+    local it = capabilities.guard(needs)
     local server, ann, bob, root, changes
 
     local function connect(id)

@@ -49,7 +49,7 @@ local SERVER = [[
   }]]
 
 describe("resty.zklua in stream {} #once", function()
-  local it = capabilities.guard(it, pending, "nginx_stream")
+  local it = capabilities.guard("nginx_stream")
   local zookeeper, client, server, port
 
   lazy_setup(function()

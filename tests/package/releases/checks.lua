@@ -3,6 +3,7 @@
 local Processes = require("c.ensemble.processes")
 local assert = require("luassert")
 local busted = require("busted")
+local capabilities = require("support.capabilities")
 local files = require("support.file")
 local program = require("support.program")
 local programs_0_1 = require("package.releases.programs_0_1")
@@ -127,8 +128,8 @@ local function define_tests(release)
   local directory, processes, members
 
   -- A source archive or a shallow clone lacks the commit.
-  local it = program.run({ "git", "cat-file", "-e", release.commit .. "^{commit}" }).code == 0 and busted.it
-    or function() busted.pending("the release is not in the git history") end
+  local is_missing = program.run({ "git", "cat-file", "-e", release.commit .. "^{commit}" }).code ~= 0
+  local it = capabilities.it_unless(is_missing and "the release is not in the git history" or nil)
 
   busted.lazy_setup(function()
     results = build_and_run(release)
