@@ -102,6 +102,9 @@ local function build_and_run(release)
   run({ "tools/build_release", release.commit, "--no-build" })
   -- The copy is cached, so first undo the rewording of the previous run.
   run({ "cp", "-R", "source/docs", "source/tests", "current" }, { cwd = root })
+  -- The releases expect nginx and promtool where an older tools/setup put them.
+  run({ "cp", "tests/support/nginx.lua", "tests/support/promtool.lua", "tests/support/unpacked.lua",
+    root .. "/current/tests/support" })
   wording.apply(release.version, root .. "/current")
   for i, one in ipairs(spec_runs(release)) do
     specs[i] = { name = one.name, argv = { "lua5.4", "/usr/bin/busted", (table.unpack or unpack)(one) },
