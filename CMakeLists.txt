@@ -43,6 +43,7 @@ option(ZKLUA_STATIC "Link dependencies statically where static libraries exist" 
 option(ZKLUA_DEVELOPER "Treat warnings as errors, and load Lua files from the source tree" OFF)
 
 option(ZKLUA_SANITIZE "AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
+option(ZKLUA_SANITIZE_THREADS "ThreadSanitizer, which cannot be combined with ZKLUA_SANITIZE" OFF)
 option(ZKLUA_TESTS "Build the test-only module that gives tests access to C internals" OFF)
 
 include(cmake/linker.cmake)
@@ -60,6 +61,10 @@ if(ZKLUA_SANITIZE)
   target_compile_options(zklua_options INTERFACE
     -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer)
   target_link_options(zklua_options INTERFACE -fsanitize=address,undefined)
+endif()
+if(ZKLUA_SANITIZE_THREADS)
+  target_compile_options(zklua_options INTERFACE -fsanitize=thread)
+  target_link_options(zklua_options INTERFACE -fsanitize=thread)
 endif()
 
 # The cores: no I/O, no clock, no allocator of their own. That of a client is a library, too.

@@ -54,3 +54,7 @@ endif()
 target_link_libraries(zklua PRIVATE zklua_binding zklua_platform zklua_uv zklua_core zklua_options
   zklua::luv zklua::cjson zklua::lua zklua::crypto zklua::zlib)
 zklua_link_executable(zklua)
+if(ZKLUA_SANITIZE_THREADS)
+  target_sources(zklua PRIVATE tests/support/threads/visible_close.c)
+  target_link_options(zklua PRIVATE -Wl,--wrap=syscall)
+endif()

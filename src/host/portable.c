@@ -171,15 +171,15 @@ bool zkl_start_thread(void *(*run)(void *), void *argument)
 }
 
 /* nginx may have its own OpenSSL, whose symbols take precedence in libraries that are opened later.
- * RTLD_DEEPBIND prevents that. AddressSanitizer rejects the flag. */
-#if defined(__SANITIZE_ADDRESS__)
-#define USE_ASAN 1
+ * RTLD_DEEPBIND prevents that. AddressSanitizer and ThreadSanitizer reject the flag. */
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#define USE_SANITIZER 1
 #elif defined(__has_feature)
-#define USE_ASAN __has_feature(address_sanitizer)
+#define USE_SANITIZER (__has_feature(address_sanitizer) || __has_feature(thread_sanitizer))
 #else
-#define USE_ASAN 0
+#define USE_SANITIZER 0
 #endif
-#if USE_LINUX && defined(RTLD_DEEPBIND) && !USE_ASAN
+#if USE_LINUX && defined(RTLD_DEEPBIND) && !USE_SANITIZER
 enum { OWN_SYMBOLS_FIRST = RTLD_DEEPBIND };
 #else
 enum { OWN_SYMBOLS_FIRST = 0 };
