@@ -158,7 +158,8 @@ describe("the HTTP of a server", function()
     end
   end)
 
-  it("keeps long answers that nobody reads for few, who came last", function()
+  -- Under ThreadSanitizer, collecting these megabytes in Lua strings takes longer than the time limit.
+  it("keeps long answers that nobody reads for few, who came last #bulk", function()
     local holder = program.start({ ZKLUA, "-s", server.connect_string, "-e", [[
       local c = assert(zk.connect())
       for i = 1, 440 do assert(c:create("/" .. ("n"):rep(10000) .. i, "", { ephemeral = true })) end
