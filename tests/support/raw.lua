@@ -1,5 +1,5 @@
 --- A second way to a server for specs: what zklua wrote is read by other eyes, and a session is
---- ended behind its owner's back. Each call is one short process (raw.py), so it blocks and
+--- ended behind its owner's back. Each call is one short process (raw_client.lua), so it blocks and
 --- turns no loop. Failures are `nil, text`, where the text is the server's error number.
 local raw = {}
 
@@ -10,8 +10,8 @@ local function quote(text)
 end
 
 local function run(server, ...)
-  -- Without a sanitizer that the specs may run under: in Python it costs half a second.
-  local words = { "unset LD_PRELOAD; exec /usr/bin/python3", quote(SUPPORT .. "/raw.py"),
+  -- Without a sanitizer that the specs may run under.
+  local words = { "unset LD_PRELOAD; exec /usr/bin/lua5.4 -E", quote(SUPPORT .. "/raw_client.lua"),
     quote(server.connect_string) }
   for i = 1, select("#", ...) do
     words[#words + 1] = quote((select(i, ...)))
@@ -19,7 +19,7 @@ local function run(server, ...)
   local pipe = assert(io.popen(table.concat(words, " ")))
   local text = pipe:read("*a")
   pipe:close()
-  return assert((loadstring or load)(text, "=raw.py"))()
+  return assert((loadstring or load)(text, "=raw_client.lua"))()
 end
 
 --- A node as the server shows it: { data =, stat =, acl =, children = }.
