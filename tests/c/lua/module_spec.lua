@@ -226,7 +226,7 @@ describe("zklua.core", function()
 end)
 
 describe("a module that was built for another Lua #once", function()
-  it("is named as the cause", function()
+  it("is named as the cause #extra", function()
     local program = require("support.program")
     local result = program.run({ "luajit", "-l", "zklua", "-e", "" }, { env = { LD_PRELOAD = false,
       LUA_PATH = "lua/?.lua;lua/?/init.lua", LUA_CPATH = "build/release/lua5.4/?.so" } })

@@ -63,7 +63,7 @@ describe("the text for Prometheus", function()
     assert.are.equal(1, samples.election_time_count)
   end)
 
-  it("can be read by Prometheus, which objects to Apache's names alone", function()
+  it("can be read by Prometheus, which objects to Apache's names alone #extra", function()
     for complaint in promtool.complaints(h.server:metrics()):gmatch("[^\n]+") do
       assert.truthy(complaint:find('counter metrics should have "_total" suffix', 1, true)
         or complaint:find('should not have "_count" suffix', 1, true)

@@ -204,7 +204,7 @@ describe("a server that other machines reach", function()
     assert.equal("OK", code_of(address, { { "digest", "app:secret-word" } }))
   end)
 
-  it("takes a certificate for a password only by an authority that is named", function()
+  it("takes a certificate for a password only by an authority that is named #extra", function()
     local made = certificates.new()
     finally(function() made:remove() end)
     made:issue("server", { hosts = "DNS:localhost" })

@@ -267,7 +267,7 @@ describe("the helper of local:", function()
       stop(started)
     end)
 
-    it("and tells no service manager, which waits for somebody else", function()
+    it("and tells no service manager, which waits for somebody else #extra", function()
       local manager = start({ "/usr/bin/python3", "-c", [[
 import socket, sys
 s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)

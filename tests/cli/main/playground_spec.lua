@@ -156,7 +156,7 @@ describe("zklua server --ensemble #once", function()
     process:says("server 1  no leader yet: 1 of 3 servers reachable; server 2: [%l ,]+; server 3: [%l ,]+\n")
   end)
 
-  it("goes on in the background, where what is typed is for the shell", function()
+  it("goes on in the background, where what is typed is for the shell #extra", function()
     local shell = terminal.start({ "/bin/bash", "--norc", "-i" }, { columns = 100 })
     shell:type(("%s server --ensemble 1 '%s' --port %d &\r"):format(program.zklua(), dir .. "/play\\tag",
       ports.reserve_playground(1)))

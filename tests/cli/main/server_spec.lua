@@ -158,7 +158,7 @@ describe("zklua server", function()
       stop(server)
     end)
 
-    it("and tells the service manager when it serves, and when it stops", function()
+    it("and tells the service manager when it serves, and when it stops #extra", function()
       local manager = program.start({ "/usr/bin/python3", "-c", [[
 import socket, sys
 s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)

@@ -115,7 +115,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.matches("-dzookeeper.x is not a JVM option", refused({ JVMFLAGS = "-dzookeeper.x=1" }, "start"), 1, true)
   end)
 
-  it("enforces authentication that java.env demands in bash syntax", function()
+  it("enforces authentication that java.env demands in bash syntax #extra", function()
     write("conf/java.env", ('declare -a more=(%s)\n[[ -n $ZOOCFGDIR ]] && SERVER_JVMFLAGS+=" ${more[*]}"\n'
       .. "exec 9>lock\n[ -f /none ] && exit 1\n"):format(DEMAND))
     serve({ SERVER_JVMFLAGS = "-Djava.security.auth.login.config=jaas" })
@@ -229,7 +229,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.is_nil(uv.fs_stat(root .. "/data"))
   end)
 
-  it("reports the status of a server that accepts only TLS", function()
+  it("reports the status of a server that accepts only TLS #extra", function()
     local made = certificates.new()
     made:authority("clients")
     made:issue("server"):issue("client", { by = "clients" })
@@ -289,7 +289,7 @@ describe("zkServer.sh in an Apache installation #once", function()
       return { program.zklua(), "server", ... }
     end
 
-    it("takes JVM options before the zoo.cfg, and hides their secrets", function()
+    it("takes JVM options before the zoo.cfg, and hides their secrets #extra", function()
       serve({ KAFKA_OPTS = DEMAND }, server("-Xmx1g", DEMAND, "-Djava.security.auth.login.config=jaas",
         "-Dzookeeper.DigestAuthenticationProvider.superDigest=super:hunter2", "conf/zoo.cfg"))
       assert.is_false(anonymous_write())

@@ -194,7 +194,7 @@ describe("the keys of zoo.cfg", function()
     has(messages(("a=1\n"):rep(10000)), "too many settings: the limit is 10000")
   end)
 
-  it("name the JAAS file in each of Java's ways", function()
+  it("name the JAAS file in each of Java's ways #extra", function()
     local jaas = file.write(dir .. "/jaas", 'Server { x required user_bob="1"; };')
     assert(uv.fs_chmod(jaas, tonumber("600", 8)))
     for _, form in ipairs({ "=", "file:", "=file://" }) do
@@ -234,7 +234,7 @@ describe("the keys of zoo.cfg", function()
     has(messages("admin.needClientAuth=true\nadmin.forceHttps=true\n" .. admin), "set ssl.quorum.trustStore.location")
   end)
 
-  it("notes a snapshot compression that it cannot do, and only that", function()
+  it("notes a snapshot compression that it cannot do, and only that #extra", function()
     assert.equal("", messages("snapshot.compression.method=GZ") .. messages("snapshot.compression.method=snappy"))
     has(messages("snapshot.compression.method=gzip"), "the methods are gz and snappy, not 'gzip'")
     file.write(dir .. "/libsnappy.so.1", "")

@@ -113,7 +113,7 @@ describe("zklua page #once", function()
     process:finish()
   end)
 
-  it("works in the console, which goes on behind it", function()
+  it("works in the console, which goes on behind it #extra", function()
     local terminal = terminals.start({ program.zklua(), "-s", "memory:" })
     terminal:shows(">$")
     terminal:type("page -n\r")

@@ -144,7 +144,7 @@ print(%s)']]):format(expression)
       ["numbers in quotes"] = [[sed -E 's/(version|nodes|format)":([0-9]+)/\1":"\2"/']],
       ["floats and no final newline"] = [[sed -E 's/(version|nodes|format)":[0-9]+/&.0/' | head -c -1]],
     }) do
-      it("may have " .. name, function()
+      it("may have " .. name .. (filter:find("^python") and " #extra" or ""), function()
         assert(dump("plain"))
         assert.same({ "", 0 }, { shell(("cat plain | %s >other"):format(filter)) })
         assert.equal("", (desk:run(("diff /app @%s/other"):format(folder))))

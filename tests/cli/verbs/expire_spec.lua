@@ -85,7 +85,7 @@ describe("expire", function()
     assert.same({ 0, "false\n" }, { result.code, result.stdout })
   end)
 
-  it("is nothing that Apache's servers can do #once", function()
+  it("is nothing that Apache's servers can do #once #extra", function()
     server = apache.start()
     at(assert(zk.connect(server.connect_string)))
     local _, message, code = desk:run("expire --yes " .. ann:session().id)

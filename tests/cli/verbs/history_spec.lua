@@ -288,7 +288,7 @@ describe("history, of a directory #once", function()
     assert.matches("/before.*missing: zxids 0x2 to 0x7; log.1 skips them.*/after", history(data, { "/", "-r" }).stdout)
   end)
 
-  it("says which version, and which snapshot, it does not read", function()
+  it("says which version, and which snapshot, it does not read #extra", function()
     os.execute(("cd %s && rm log.* && mv snapshot.0 snapshot.1.snappy"):format(inner))
     local result = history(data, { "/a" })
     assert.same({ 0, "" }, { result.code, result.stdout })

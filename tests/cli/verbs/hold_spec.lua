@@ -223,7 +223,7 @@ describe("a command under a lock #once", function()
     assert.equal("", command and command:read("*a") or "") -- or nobody has waited for it yet
   end)
 
-  it("is a job as any other at a terminal, and still has the lock while it is stopped", function()
+  it("is a job as any other at a terminal, and still has the lock while it is stopped #extra", function()
     local shell = terminal.start({ "bash", "--norc", "--noprofile", "-i" }, { env = { PS1 = "> ",
       ZKLUA_SERVER = server.connect_string, HISTFILE = "/dev/null", Z = ZKLUA, P = path } })
     shell:shows(">")

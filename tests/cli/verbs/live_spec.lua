@@ -26,7 +26,7 @@ describe("a live view #once", function()
     server:stop()
   end)
 
-  it("goes on in its place, follows the terminal's size, and leaves what it showed last", function()
+  it("goes on in its place, follows the terminal's size, and leaves what it showed last #extra", function()
     local terminal = terminals.start({ "sh", "-c",
       ("echo before; %s -s %s top -d 1; echo status $?"):format(ZKLUA, server.connect_string) })
     terminal:shows("^1 of 1 server serving.*\nreq/s.*\n +%d+ .*127%.0%.0%.1:%d+ +/who%-I%-am\n.*\nq quit")
@@ -43,7 +43,7 @@ describe("a live view #once", function()
     assert.equal(0, terminal:finish())
   end)
 
-  it("ends by Ctrl-C in the console, which goes on", function()
+  it("ends by Ctrl-C in the console, which goes on #extra", function()
     local terminal = terminals.start({ ZKLUA, "-s", server.connect_string })
     terminal:shows(">$")
     terminal:type("status -w\r")

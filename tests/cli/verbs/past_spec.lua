@@ -225,7 +225,7 @@ for name, support in pairs({ ["Apache ZooKeeper"] = apache, ["zklua server"] = z
       sh("rm -r " .. fuzzy)
     end)
 
-    it("is read from a snapshot that gzip has packed, and not from a corrupt one", function()
+    it("is read from a snapshot that gzip has packed, and not from a corrupt one #extra", function()
       local packed = copy(server)
       for _, snapshot in ipairs(files.names(packed .. "/version-2", "^snapshot%.%x+$")) do
         sh(("gzip %s/version-2/%s"):format(packed, snapshot))

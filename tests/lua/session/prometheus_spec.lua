@@ -24,7 +24,7 @@ describe("zk.prometheus()", function()
     end
   end
 
-  it("is what promtool accepts, from the first moment on", function()
+  it("is what promtool accepts, from the first moment on #extra", function()
     promtool.check_metrics(facades.new(runtimes.new()).prometheus())
     assert(c:ensure("/locks"))
     assert(c:lock('/locks/a "quoted\\" one'):with(function() end))
