@@ -71,7 +71,7 @@ function OldServer:stop()
   os.remove(self._log)
 end
 
---- Starts the real Apache ZooKeeper 3.4.13, which `tools/setup --tests` unpacks.
+--- Starts the real Apache ZooKeeper 3.4.13, which `tools/setup apache` unpacks.
 ---@return tests.ApacheServer
 function old_server.start_real_3_4()
   return apache.start({ tick_time = 200, session_min = 400, command = function(dir)
