@@ -56,9 +56,6 @@ local SIZES = {
 
 local CHAINS = 100 -- cells at least
 
--- With ZKLUA_TURN, a number, every third cell: those of another third with the next number.
-local TURN = tonumber(os.getenv("ZKLUA_TURN"))
-
 local function told(failures)
   local lines = {}
   for _, failure in ipairs(failures) do
@@ -84,7 +81,7 @@ describe("the matrix of waits #slow #once", function()
         local cells = 0
         local _, failures, points = matrix.run(name, function()
           cells = cells + 1
-          return not TURN or (cells + TURN) % 3 == 0
+          return true
         end)
         assert.equal("", told(failures))
         assert.same(SIZES[name], { points, cells })
