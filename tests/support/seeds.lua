@@ -1,5 +1,5 @@
---- Which seeds a search takes: ZKLUA_SEEDS says how many from 1 on, "15", or which, "16-21". tools/test gives
---- each of its runs others, and prints them.
+--- Which seeds a search takes: ZKLUA_SEEDS says how many from 1 on, "15", or which, "16-21". tests/jobs.lua
+--- sets it for each job.
 
 --- The first and the last.
 ---@param default integer  how many without ZKLUA_SEEDS

@@ -1,0 +1,234 @@
+local files = require("support.file")
+local new_tree = require("support.test_runner")
+local program = require("support.program")
+local uv = require("luv")
+
+local PASSES = 'it("passes", function() assert.equal(1, 1) end)\n'
+local FAILS = 'it("fails", function() assert.equal("expected", "actual") end)\n'
+
+-- Every run also counts its build as one passed test.
+local JOBS = [[
+  local seed = ...
+  return {
+    { name = "core", about = "the default", without = "extra" },
+    { name = "quick", about = "a part", without = "extra,slow", optional = true, part_of = "core" },
+    { name = "system", about = "another" },
+    { name = "again", about = "a repeat", repeats = true, env = { ZKLUA_SEEDS = "7-8" } },
+    { name = "search", about = "new seeds", optional = true, checks = { fuzz = "echo tried " .. seed .. "; false" } },
+    %s
+  }, { %s }
+]]
+
+describe("tools/test", function()
+  local tree
+
+  local function define(rows, jobs)
+    tree:write("jobs.lua", JOBS:format(jobs or "", rows))
+  end
+
+  local function ends(result, code, last)
+    assert.same({ code, last }, { result.code, result.last }, result.stdout .. result.stderr)
+    return result.stdout
+  end
+
+  -- A case that writes its process id to NAME, and then never ends.
+  local function hangs(name)
+    return ([[it("hangs", function()
+      assert(os.execute("echo $PPID >%s/%s.new && mv %s/%s.new %s/%s"))
+      require("luv").sleep(600000)
+    end)]]):format(tree.path, name, tree.path, name, tree.path, name)
+  end
+
+  before_each(function()
+    tree = new_tree()
+    tree:write("a/one_spec.lua", PASSES)
+    tree:write("b/two_spec.lua", PASSES .. PASSES)
+    define('{ "a", "*", "core again" }, { "b", "two", "system" }')
+  end)
+
+  after_each(function()
+    tree:remove()
+  end)
+
+  it("runs the core job, the named jobs, or all but the optional ones", function()
+    ends(tree:run("tools/test"), 0, "2 passed, 0 failed, 0 skipped")
+    ends(tree:run("tools/test --job system"), 0, "3 passed, 0 failed, 0 skipped")
+    ends(tree:run("tools/test --job=system --offline --job again"), 0, "4 passed, 0 failed, 0 skipped")
+    assert.matches("\n4 distinct", ends(tree:run("tools/test --all"), 0, "5 passed, 0 failed, 0 skipped"))
+  end)
+
+  it("runs each file that matches a pattern once", function()
+    ends(tree:run("tools/test 'a/(one|three)'"), 0, "2 passed, 0 failed, 0 skipped")
+    ends(tree:run("tools/test --offline a/one b/two"), 0, "4 passed, 0 failed, 0 skipped")
+    ends(tree:run("tools/test --all a/one"), 0, "3 passed, 0 failed, 0 skipped")
+  end)
+
+  it("leaves the slow cases out of --quick", function()
+    tree:write("a/long_spec.lua", FAILS:gsub("fails", "fails #slow"))
+    ends(tree:run("tools/test --quick"), 0, "2 passed, 0 failed, 0 skipped")
+    ends(tree:run("tools/test"), 1, "2 passed, 1 failed, 0 skipped")
+  end)
+
+  it("runs the extra cases of a core file in the system job", function()
+    tree:write("b/two_spec.lua", PASSES .. FAILS:gsub("fails", "fails #" .. "extra"))
+    define('{ "a", "*", "core" }, { "b", "two", "core system" }')
+    ends(tree:run("tools/test"), 0, "3 passed, 0 failed, 0 skipped")
+    ends(tree:run("tools/test --job system"), 1, "1 passed, 1 failed, 0 skipped")
+    ends(tree:run("tools/test b/two"), 1, "2 passed, 1 failed, 0 skipped")
+    define('{ "a", "*", "core" }, { "b", "two", "core again" }')
+    assert.matches("two_spec.lua has #%a+ cases, which core leaves out",
+      ends(tree:run("tools/test"), 1, "3 passed, 1 failed, 0 skipped"))
+  end)
+
+  it("prints a failure, and a command that repeats it", function()
+    tree:write("b/two_spec.lua", PASSES .. FAILS)
+    local output = ends(tree:run("tools/test --all"), 1, "4 passed, 1 failed, 0 skipped")
+    assert.matches("FAILED  system: [^\n]*two_spec.lua: fails\n.*'actual'", output)
+    ends(tree:run(output:match("to repeat what failed:\n%s*([^\n]*)")), 1, "2 passed, 1 failed, 0 skipped")
+  end)
+
+  for what, text in pairs({
+    ["exits before its last case"] = 'it("exits", function() os.exit(0) end)' .. PASSES,
+    ["is killed"] = 'it("dies", function() os.execute("kill -9 $PPID") end)',
+    ["does not compile"] = "it(",
+    ["has no case"] = "",
+  }) do
+    it("fails for a file that " .. what, function()
+      tree:write("a/one_spec.lua", text)
+      ends(tree:run("tools/test"), 1, "1 passed, 1 failed, 0 skipped")
+    end)
+  end
+
+  it("fails for a status after the last case, as a leak report causes", function()
+    tree:write("a/one_spec.lua", PASSES .. "debug.getregistry().kept = setmetatable({}, "
+      .. "{ __gc = function() io.stdout:flush() os.exit(23) end })")
+    assert.matches("failed after its last case", ends(tree:run("tools/test"), 1, "2 passed, 1 failed, 0 skipped"))
+  end)
+
+  it("counts skips by reason, and in --all fails for one that is not allowed", function()
+    local skips = 'it("skips", function() pending("%s") end)\n'
+    tree:write("a/one_spec.lua", skips:format("an allowed reason") .. skips:format("# a comment")
+      .. 'describe("a block", function() pending("an allowed reason") end)')
+    define('{ "a", "*", "core" }, { "b", "two", "system" }',
+      '{ name = "lint", checks = { types = "echo skipped: no checker" } }')
+    assert.matches("\nskipped 1: # a comment\nskipped 2: an allowed reason\n1 passed",
+      ends(tree:run("tools/test"), 0, "1 passed, 0 failed, 3 skipped"))
+    ends(tree:run("tools/test --strict"), 1, "1 passed, 1 failed, 2 skipped")
+    assert.matches("does not list: no checker\n",
+      ends(tree:run("tools/test --all"), 1, "4 passed, 2 failed, 2 skipped"))
+  end)
+
+  it("skips a job that this machine cannot run", function()
+    define('{ "a", "*", "core old" }, { "b", "two", "system" }',
+      '{ name = "old", repeats = true, obstacle = function() return "no such server" end }')
+    ends(tree:run("tools/test --job old"), 0, "1 passed, 0 failed, 1 skipped")
+    ends(tree:run("tools/test --all"), 1, "4 passed, 1 failed, 0 skipped")
+  end)
+
+  it("fails at its time limit, and lists what did not run", function()
+    for i = 1, 40 do -- more than run at once
+      tree:write(("a/hangs_%d_spec.lua"):format(i), hangs("pid" .. i))
+    end
+    local result = tree:run("tools/test --all", { ZKLUA_TIME_LIMIT = "3" })
+    assert.equal(1, result.code)
+    assert.matches("\ndid not run, because the run reached its time limit of 3 s:\n.*  system: [^\n]*two_spec.lua\n",
+      result.stdout)
+    assert.matches("^[01] passed, 8[34] failed, 0 skipped$", result.last) -- on a busy machine, the build is too late
+  end)
+
+  it("stops its tests when it is interrupted", function()
+    tree:write("a/one_spec.lua", hangs("pid"))
+    local run = tree:start("tools/test")
+    assert(require("support.apache").wait_for(60, function() return uv.fs_stat(tree.path .. "/pid") end))
+    run:kill("sigint")
+    local result = run:finish()
+    assert.equal(1, result.code)
+    assert.matches("was stopped, because the run received SIGINT.*\n1 passed, 1 failed, 0 skipped\n$", result.stdout)
+    assert.is_nil(uv.fs_stat("/proc/" .. files.read(tree.path .. "/pid"):match("%d+") .. "/cwd"))
+  end)
+
+  it("lists the files that a failed build or set-up keeps from running", function()
+    define('{ "a", "*", "core broken" }, { "b", "two", "system" }', '{ name = "broken", build = "no-such-preset" }')
+    assert.matches("did not run, because tools/build no%-such%-preset failed:\n  broken: [^\n]*one_spec.lua\n",
+      ends(tree:run("tools/test --job broken"), 1, "1 passed, 2 failed, 0 skipped"))
+    define('{ "a", "*", "core" }, { "b", "two", "system", "no-such-group" }')
+    assert.matches("did not run, because tools/setup failed:\n.*  system: [^\n]*two_spec.lua\n",
+      ends(tree:run("tools/test b/two", { ZKLUA_OFFLINE = false }), 1, "0 passed, 2 failed, 0 skipped"))
+    ends(tree:run("tools/test a/one"), 0, "2 passed, 0 failed, 0 skipped") -- it does not ask for that group
+  end)
+
+  for problem, rows in pairs({
+    ["b/two_spec.lua is in no job"] = '{ "a", "*", "core" }',
+    ["b/two_spec.lua is only in jobs that repeat"] = '{ "a", "*", "core" }, { "b", "*", "again search" }',
+    ["b/two_spec.lua names the unknown job sytem"] = '{ "a", "*", "core" }, { "b", "*", "sytem" }',
+    ["b/three matches no spec file"] = '{ "a", "*", "core" }, { "b", "two three", "system" }',
+    ["b/two is in two rows"] = '{ "a", "*", "core" }, { "b", "two", "system" }, { "b", "two", "system" }',
+  }) do
+    it("fails when " .. problem, function()
+      define(rows)
+      assert.matches(problem, ends(tree:run("tools/test"), 1, "2 passed, 1 failed, 0 skipped"), 1, true)
+    end)
+  end
+
+  it("gives a job its seeds, unless the user has set them", function()
+    tree:write("a/one_spec.lua", 'it("skips", function() pending("seeds " .. tostring(os.getenv("ZKLUA_SEEDS"))) end)')
+    assert.matches("\nskipped 1: seeds 7%-8\n", tree:run("tools/test --job again").stdout)
+    assert.matches("\nskipped 1: seeds 99\n", tree:run("tools/test --job again", { ZKLUA_SEEDS = "99" }).stdout)
+  end)
+
+  it("searches with a new seed each time, and prints how to repeat a failure", function()
+    local function search(line)
+      local output = ends(tree:run(line), 1, "1 passed, 1 failed, 0 skipped")
+      return output:match("tried (%d+)"), output:match("to repeat what failed:\n%s*([^\n]*)")
+    end
+    local seed, again = search("tools/test --job search")
+    assert.is_string(seed)
+    assert.equal(seed, (search(again)))
+    assert.is_true(seed ~= search("tools/test --job search") or seed ~= search("tools/test --job search"))
+  end)
+
+  for line, message in pairs({
+    ["tools/test --job nope"] = "unknown job 'nope'",
+    ["tools/test --job"] = "--job needs a name",
+    ["tools/test --al"] = "unknown option --al",
+    ["tools/test --all --quick"] = "use only one of",
+    ["tools/test --seed 5"] = "--seed applies only to --job search",
+    ["tools/test --job search --seed x"] = "--seed needs a number",
+    ["tools/test a/one nothing"] = "no spec file matches nothing",
+    ["env ZKLUA_TIME_LIMIT=soon tools/test"] = "ZKLUA_TIME_LIMIT must be a positive number of seconds, not 'soon'",
+  }) do
+    it("rejects " .. line, function()
+      local result = tree:run(line)
+      assert.same({ 2, "" }, { result.code, result.stdout })
+      assert.matches(message, result.stderr, 1, true)
+    end)
+  end
+end)
+
+describe("tests/jobs.lua", function()
+  local jobs, rows = assert(loadfile("tests/jobs.lua"))(1)
+
+  it("names only package groups that tools/setup has", function()
+    local groups, needs = "\n" .. program.run({ "tools/setup", "--list" }).stdout, {}
+    for _, list in ipairs({ jobs, rows }) do
+      for _, entry in ipairs(list) do
+        needs[#needs + 1] = entry.needs or entry[4]
+      end
+    end
+    assert.is_true(#needs > 0)
+    for group in table.concat(needs, " "):gmatch("%S+") do
+      assert.matches("\n" .. group .. "\n", groups, 1, true)
+    end
+  end)
+
+  it("has the jobs of the GitHub workflow", function()
+    local in_all, in_workflow = {}, {}
+    for _, job in ipairs(jobs) do
+      in_all[#in_all + 1] = not job.optional and job.name or nil
+    end
+    for name in files.read(".github/workflows/test.yml"):match("job: (%b[])"):gmatch("[%w.-]+") do
+      in_workflow[#in_workflow + 1] = name
+    end
+    assert.same(in_all, in_workflow)
+  end)
+end)

@@ -1,0 +1,71 @@
+--- The runner behind tools/test. It starts in the root of the source tree.
+---
+--- ZKLUA_SPECS_DIR replaces `tests`, so that the runner's own tests can run it on a few spec files.
+package.path = "tools/?.lua;" .. package.path
+local catalog = require("testing.catalog")
+local plan = require("testing.plan")
+local pool = require("testing.pool")
+local results = require("testing.results")
+local uv = require("luv")
+
+---@generic T
+---@param value T|nil
+---@param message string|nil
+---@return T
+local function or_usage_error(value, message)
+  if not value then
+    io.stderr:write("test: ", message, "\n")
+    os.exit(2)
+  end
+  return value
+end
+
+io.stdout:setvbuf("line")
+local options = or_usage_error(require("testing.options").parse(arg))
+local root = os.getenv("ZKLUA_SPECS_DIR")
+local logs = root and root .. "/logs" or "build/test"
+local known = catalog.load(root or "tests", options.seed)
+if options.list then
+  for _, job in ipairs(known.jobs) do
+    print(("%-12s %s%s"):format(job.name, job.about, job.optional and " (not in --all)" or ""))
+  end
+  os.exit(0)
+end
+
+local planned, message = plan.make(known, options, logs)
+-- A pattern for a file that is in no job matches nothing; the mistake in the table is the better message.
+planned = or_usage_error(planned or known.problems[1] and { tasks = {}, groups = {} }, message)
+local run = results.new(options, known.allowed_skips, planned.tasks)
+for _, problem in ipairs(known.problems) do
+  run:fail("jobs.lua", problem)
+end
+if options.seed then
+  print(("search: seed %d; `tools/test --job search --seed %d` repeats this run"):format(options.seed, options.seed))
+end
+local groups = table.concat(planned.groups, " ")
+if (os.getenv("ZKLUA_SPECS_APACHE") or "") ~= "" and not groups:find("apache") then
+  print("note: ZKLUA_SPECS_APACHE has no effect, because these tests use zklua server; add --job apache")
+end
+
+uv.os_setenv("logs", logs)
+assert(os.execute('rm -rf "$logs" && mkdir -p "$logs"'))
+uv.os_unsetenv("logs")
+local is_set_up = not planned.tasks[1] or os.execute("tools/setup " .. groups)
+local runnable = {}
+for _, task in ipairs(planned.tasks) do
+  local obstacle = (known.by_name[task.job] or {}).obstacle
+  local reason = obstacle and obstacle()
+  if not is_set_up then
+    run:add(task, { stopped = "tools/setup failed" })
+  elseif reason then
+    run:add(task, { skipped = reason })
+  else
+    uv.fs_mkdir(task.log:match("^(.*)/"), tonumber("777", 8))
+    runnable[#runnable + 1] = task
+  end
+end
+pool.run(runnable, options.time_limit, function(task, outcome)
+  run:add(task, outcome)
+end)
+run:write_times(logs .. "/files")
+os.exit(run:finish())

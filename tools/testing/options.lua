@@ -1,0 +1,73 @@
+--- The command line of tools/test, whose header describes it.
+local options = {}
+
+local TIME_LIMIT = 4800 -- seconds; a run that hangs reports before CI's 90 minutes are over
+local SEED_MAX = 10000000
+
+---@class testing.Options
+---@field jobs string[]       the names after --job
+---@field patterns string[]
+---@field all boolean|nil
+---@field quick boolean|nil
+---@field list boolean|nil
+---@field strict boolean|nil
+---@field seed integer|nil    set exactly when the search job is selected
+---@field time_limit integer  seconds
+
+---@param text string|nil
+---@return integer|nil
+local function positive(text)
+  return math.tointeger(tonumber((text or ""):match("^[1-9]%d*$") or "") or 0.5)
+end
+
+--- Returns the options, or nil and what is wrong with the command line.
+---@param words string[]
+---@return testing.Options|nil, string|nil
+function options.parse(words)
+  local limit = os.getenv("ZKLUA_TIME_LIMIT") or ""
+  local time_limit = limit == "" and TIME_LIMIT or positive(limit)
+  if not time_limit then
+    return nil, ("ZKLUA_TIME_LIMIT must be a positive number of seconds, not '%s'"):format(limit)
+  end
+  ---@type testing.Options
+  local parsed = { jobs = {}, patterns = {}, time_limit = time_limit }
+  local search, i = false, 1
+  while words[i] do
+    local word, value = words[i]:match("^(%-%-%a+)=(.*)$")
+    word = word or words[i]
+    if word == "--job" or word == "--seed" then
+      if not value then
+        i = i + 1
+        value = words[i]
+      end
+      if word == "--seed" then
+        parsed.seed = positive(value)
+        if not parsed.seed or parsed.seed > SEED_MAX then
+          return nil, ("--seed needs a number from 1 to %d"):format(SEED_MAX)
+        end
+      elseif not value then
+        return nil, "--job needs a name; tools/test --list prints the names"
+      else
+        parsed.jobs[#parsed.jobs + 1] = value
+        search = search or value == "search"
+      end
+    elseif not value and (word == "--all" or word == "--quick" or word == "--list" or word == "--strict") then
+      parsed[word:sub(3)] = true
+    elseif word:find("^%-") and words[i] ~= "--offline" then
+      return nil, ("unknown option %s; see tools/test --help"):format(words[i])
+    elseif word ~= "--offline" and word ~= "" then
+      parsed.patterns[#parsed.patterns + 1] = word
+    end
+    i = i + 1
+  end
+  if (parsed.all and 1 or 0) + (parsed.quick and 1 or 0) + (parsed.jobs[1] and 1 or 0) > 1 then
+    return nil, "use only one of --quick, --all and --job"
+  elseif parsed.seed and not search then
+    return nil, "--seed applies only to --job search; set ZKLUA_SEEDS to select the seeds of another job"
+  end
+  parsed.strict = parsed.strict or parsed.all
+  parsed.seed = parsed.seed or search and math.random(1000, SEED_MAX) or nil
+  return parsed
+end
+
+return options

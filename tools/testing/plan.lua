@@ -1,0 +1,194 @@
+--- Turns the options and the table of jobs into the tasks of a run, and the packages that they need.
+local uv = require("luv")
+
+local plan = {}
+
+--- One child process: a build, a check, or busted on one spec file.
+---@class testing.Task
+---@field job string
+---@field name string               a spec file's path, or the name of a build or check
+---@field argv string[]
+---@field env table<string, string>
+---@field after testing.Task[]      it starts when these have succeeded
+---@field log string
+---@field spec testing.Spec|nil
+---@field only_extra boolean|nil    it runs only the file's #extra cases
+---@field may_be_empty boolean|nil  it does not fail if its tags exclude every case
+
+---@class testing.Plan
+---@field tasks testing.Task[]
+---@field groups string[]  package groups of tools/setup
+
+---@param text string
+---@return string
+local function quote(text)
+  return "'" .. text:gsub("'", "'\\''") .. "'"
+end
+
+--- Returns the names that match an extended regular expression, as a set.
+---@param pattern string
+---@param names string[]
+---@return table<string, boolean>
+local function matching(pattern, names)
+  local path, found = os.tmpname(), {}
+  assert(assert(io.open(path, "w")):write(table.concat(names, "\n"), "\n")):close()
+  local pipe <close> = assert(io.popen(("grep -Ee %s %s"):format(quote(pattern), quote(path))))
+  for name in pipe:lines() do
+    found[name] = true
+  end
+  os.remove(path)
+  return found
+end
+
+--- Returns the jobs that the options select, in the order of the table.
+---@param catalog testing.Catalog
+---@param options testing.Options
+---@return testing.Job[]|nil, string|nil
+local function select_jobs(catalog, options)
+  local named, jobs = {}, {}
+  for _, name in ipairs(options.jobs) do
+    if not catalog.by_name[name] then
+      return nil, ("unknown job '%s'; tools/test --list prints the names"):format(name)
+    end
+    named[name] = true
+  end
+  local every = options.all or options.patterns[1] and not options.quick and not options.jobs[1]
+  if not every and not options.jobs[1] then
+    named[options.quick and "quick" or "core"] = true
+  end
+  for _, job in ipairs(catalog.jobs) do
+    jobs[#jobs + 1] = (named[job.name] or every and not job.optional) and job or nil
+  end
+  return jobs
+end
+
+--- Returns the jobs in which a pattern alone runs a file: the fewest that have all its cases, and LuaJIT's.
+---@param spec testing.Spec
+---@param jobs testing.Job[]
+---@return table<string, boolean>
+local function usual_jobs(spec, jobs)
+  local names = { luajit = spec.jobs.luajit }
+  for _, job in ipairs(jobs) do
+    if spec.jobs[job.name] and not job.repeats then
+      names[job.name] = true
+      if job.name ~= "core" or not spec.extra then
+        break
+      end
+    end
+  end
+  return names
+end
+
+--- Returns busted's task for a file, and the package groups that it needs.
+---@param job testing.Job
+---@param spec testing.Spec
+---@return table, string
+local function spec_task(job, spec)
+  local without_extra = ("," .. (job.without or "") .. ","):find(",extra,", 1, true)
+  local needs = (job.needs or "") .. " " .. (without_extra and "" or spec.needs)
+  local task = { name = spec.path, spec = spec, env = {}, may_be_empty = job.part_of ~= nil,
+    only_extra = spec.jobs.core and spec.extra and job.name == "system",
+    argv = { "lua5.4", "/usr/bin/busted", "--output=tests/support/report.lua",
+      "--run=" .. (job.profile or "default"), spec.path } }
+  task.argv[#task.argv + 1] = job.without and "--exclude-tags=" .. job.without
+  task.argv[#task.argv + 1] = task.only_extra and "--tags=extra" or nil
+  task.env.ZKLUA_SPECS_SERVER = not needs:find("%f[%S]apache%f[%s\0]") and "zklua" or nil
+  for name, value in pairs(job.env or {}) do
+    task.env[name] = name == "ZKLUA_SEEDS" and os.getenv(name) or value
+  end
+  return task, needs
+end
+
+--- The core job runs first. After that the longest tasks start first, as far as can be told, so that few run alone.
+---@param a testing.Task
+---@param b testing.Task
+---@return boolean
+local function starts_before(a, b)
+  local first, second = a.spec or { slow = true, size = math.huge }, b.spec or { slow = true, size = math.huge }
+  if (a.job == "core") ~= (b.job == "core") then
+    return a.job == "core"
+  elseif first.slow ~= second.slow then
+    return first.slow
+  elseif first.size ~= second.size then
+    return first.size > second.size
+  end
+  return a.log < b.log
+end
+
+--- Returns the plan, or nil and what is wrong with the options.
+---@param catalog testing.Catalog
+---@param options testing.Options
+---@param logs string  a directory
+---@return testing.Plan|nil, string|nil
+function plan.make(catalog, options, logs)
+  local jobs, message = select_jobs(catalog, options)
+  if not jobs then
+    return nil, message
+  end
+  local patterns_alone = options.patterns[1] and not (options.all or options.quick or options.jobs[1])
+
+  local candidates, names = {}, {}
+  for _, job in ipairs(jobs) do
+    for name, command in pairs(not patterns_alone and job.checks or {}) do
+      candidates[#candidates + 1] = { job, { name = name, argv = { "sh", "-c", command }, env = {} }, job.needs or "" }
+    end
+    for _, spec in ipairs(catalog.specs) do
+      if (patterns_alone and usual_jobs(spec, jobs) or spec.jobs)[job.part_of or job.name] then
+        candidates[#candidates + 1] = { job, spec_task(job, spec) }
+      end
+    end
+  end
+  for i, candidate in ipairs(candidates) do
+    names[i] = candidate[2].name
+  end
+  local wanted = {}
+  for _, pattern in ipairs(options.patterns) do
+    local found = matching(pattern, names)
+    if not next(found) then
+      return nil, ("no spec file%s matches %s"):format(patterns_alone and "" or " or check of these jobs", pattern)
+    end
+    for name in pairs(found) do
+      wanted[name] = true
+    end
+  end
+
+  local tasks, groups, seen, steps = {}, { "busted" }, { busted = true }, {}
+  ---@param task testing.Task
+  ---@param job string
+  local function add(task, job)
+    task.job, task.after = job, task.after or {}
+    task.log = ("%s/%s/%s.log"):format(logs, job, task.name:gsub("^tests/", ""):gsub("%.lua$", ""):gsub("[/ ]", "-"))
+    tasks[#tasks + 1] = task
+  end
+  --- Returns the one task of a command that other tasks wait for.
+  ---@param ... string
+  ---@return testing.Task
+  local function step(...)
+    local name = table.concat({ ... }, " ")
+    if not steps[name] then
+      steps[name] = { name = name, argv = { ... }, env = {}, after = { steps["tools/build release"] } }
+      add(steps[name], "build")
+    end
+    return steps[name]
+  end
+
+  for _, candidate in ipairs(candidates) do
+    local job, task, needs = table.unpack(candidate)
+    if wanted[task.name] or not options.patterns[1] then
+      task.after = { step("tools/build", "release") }
+      task.after[2] = task.spec and job.build and step("tools/build", job.build)
+      for group in needs:gmatch("%S+") do
+        groups[#groups + 1], seen[group] = not seen[group] and group or nil, true
+        if group == "apache" and not options.patterns[1] then -- for a few files, the archive costs more than it saves
+          task.after[#task.after + 1] = step("tools/java_archive")
+          task.env.PATH = uv.cwd() .. "/build/java:" .. os.getenv("PATH")
+        end
+      end
+      add(task, job.name)
+    end
+  end
+  table.sort(tasks, starts_before)
+  return { tasks = tasks, groups = groups }
+end
+
+return plan
