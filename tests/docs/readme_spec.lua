@@ -2,6 +2,7 @@
 -- here by the executable.
 local apache = require("support.apache")
 local check = dofile("tools/check_docs.lua")
+local new_tree = require("support.test_runner")
 local places = require("support.local")
 local program = require("support.program")
 
@@ -17,11 +18,30 @@ local function commands()
   return list
 end
 
--- Commands that must not be run as they stand, by how they begin, and what is run in their place.
--- What names no server would use this user's own: it gets one of the test's.
-local INSTEAD = {
-  { "tools/test", "tools/test --help" }, -- this test is part of it
-}
+-- This test is part of tools/test, so the README's lines run the real jobs core and system on one spec file each.
+local JOBS = [[
+  local jobs = {}
+  for _, job in ipairs((assert(loadfile("tests/jobs.lua"))(...))) do
+    jobs[#jobs + 1] = (job.name == "core" or job.name == "system") and job or nil
+  end
+  return jobs, { { "sample", "first", "core" }, { "sample", "second", "system" } }
+]]
+
+local function check_test_command(tree, line)
+  tree:write("jobs.lua", JOBS)
+  tree:write("sample/first_spec.lua", check.read_file("tests/lua/recipes/closing_spec.lua"))
+  tree:write("sample/second_spec.lua", check.read_file("tests/c/base/hash_spec.lua"))
+  local result = tree:run(line)
+  assert.equal(0, result.code, result.stdout .. result.stderr)
+  assert.matches("^%d+ passed, 0 failed, 0 skipped$", result.last)
+  assert.matches("first_spec.lua\n", result.stdout)
+  assert.equal(line:find("%-%-all%s+#") ~= nil, result.stdout:find("second_spec.lua\n") ~= nil)
+
+  tree:write("sample/first_spec.lua", 'it("fails", function() assert.equal(1, 2) end)')
+  result = tree:run(line)
+  assert.equal(1, result.code)
+  assert.matches("^%d+ passed, 1 failed, 0 skipped$", result.last)
+end
 
 describe("the README #slow #once", function()
   local place
@@ -36,18 +56,16 @@ describe("the README #slow #once", function()
 
   for _, line in ipairs(commands()) do
     it("prints a command that works: " .. line, function()
-      local command = line
-      for _, pair in ipairs(INSTEAD) do
-        if line:sub(1, #pair[1]) == pair[1] then
-          command = pair[2]
-        end
+      if line:find("^tools/test") then
+        local tree = new_tree()
+        finally(function() tree:remove() end)
+        return check_test_command(tree, line)
       end
-      -- Programs that go on for long are asked to end after a while, as a user would do it.
-      local result = program.run({ "timeout", "--signal=INT", "12", "bash", "-c",
-        "exec " .. command }, { env = {
-          ZKLUA_SERVER = place.servers, PATH = program.build() .. ":" .. os.getenv("PATH"),
-        } })
-      assert.is_true(result.code == 0 or result.code == 124, result.code .. ": " .. result.stderr)
+      -- A command that names no server would use this user's own. One that does not exit by itself fails.
+      local result = program.run({ "bash", "-c", "exec " .. line }, { env = {
+        ZKLUA_SERVER = place.servers, PATH = program.build() .. ":" .. os.getenv("PATH"),
+      } })
+      assert.same({ 0, 0 }, { result.code, result.signal }, result.stderr)
       assert.equal("", result.stderr)
       assert.truthy(result.stdout:find("%S"), "it says nothing")
     end)
