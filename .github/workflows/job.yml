@@ -1,0 +1,38 @@
+name: one job of tools/test
+on:
+  workflow_call:
+    inputs:
+      job:
+        type: string
+        required: true
+
+jobs:
+  run:
+    runs-on: ubuntu-latest
+    container:
+      image: debian:12
+      # Tests create namespaces and mount file systems; without that they skip, and --strict fails.
+      # --init reaps the processes that tests leave without a parent.
+      options: --privileged --init
+    timeout-minutes: 90
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # tests/package/releases builds earlier releases from the history
+      - run: git config --global --add safe.directory "$PWD"
+      - if: inputs.job == 'lint'
+        uses: mamba-org/setup-micromamba@v2 # tools/setup installs lua-language-server with micromamba
+        with:
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
+      - run: tools/test --strict --job "$JOB"
+        env:
+          JOB: ${{ inputs.job }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ inputs.job }}
+          path: |
+            build/test
+            build/fuzz/found

@@ -1,0 +1,11 @@
+name: search
+on:
+  schedule:
+    - cron: "17 3 * * *"
+  workflow_dispatch:
+
+jobs:
+  search:
+    uses: ./.github/workflows/job.yml
+    with:
+      job: search
