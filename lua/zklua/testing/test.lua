@@ -40,6 +40,7 @@ end
 
 -- Ends what the test has left: its tasks, which may need their sessions for that; those; servers.
 local function clean_up(runtime, before)
+  runtime:pause() -- a task is in runtime.tasks only after its first turn
   local left = {}
   for _, task in pairs(runtime.tasks) do
     if not before.tasks[task] and not task.background and not task:done() then
@@ -97,6 +98,10 @@ function M.new(runtime, fn, given)
     local ok, result, _, code, late, place
     local errors = listening(runtime, function()
       ok, result, _, code = pcall(task.wait, task, timeout)
+      if not task.co and not task:done() then -- the process stalled before the test's first turn
+        runtime:pause()
+        ok, result, _, code = pcall(task.wait, task, 0)
+      end
       late = ok and result == nil and code == "TIMEOUT" and not task:done()
       if late then
         place = runtime:place_of(task)

@@ -432,6 +432,22 @@ describe("zk.test", function()
     server:close()
   end)
 
+  it("leaves no task to the next test when its time is over before the task has started", function()
+    local ended = {}
+    local function sleep(name)
+      ended[name] = select(3, zk.sleep(60))
+    end
+    assert.error_matches(zk.test(function()
+      zk.spawn(sleep, "child")
+      sleep("body")
+    end, { timeout = 0 }), "did not finish within 0 s; it is waiting at ")
+    assert.same({ body = "CANCELLED", child = "CANCELLED" }, ended)
+    zk.test(function()
+      zk.spawn(sleep, "last")
+    end)()
+    assert.equal("CANCELLED", ended.last)
+  end)
+
   it("writes nothing about connections between the results", function()
     local plain = facades.new(runtimes.new())
     plain.test(function()
