@@ -161,7 +161,6 @@ local FILES = {
   { "lua/recipes", "*", "core luajit" },
   { "lua/recipes", "barrier closing countdown election exhausted expiry line lock member once queue",
     "core apache luajit" },
-  { "lua/recipes", "sayings", "core" },
   { "lua/recipes", "curator_discovery", "apache" },
   { "lua/recipes", "kazoo", "apache luajit", "apache utilities" },
   { "lua/scheduler", "*", "core luajit" },

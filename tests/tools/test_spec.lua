@@ -2,6 +2,7 @@ local files = require("support.file")
 local new_tree = require("support.test_runner")
 local program = require("support.program")
 local uv = require("luv")
+local wait_for = require("support.apache").wait_for
 
 local PASSES = 'it("passes", function() assert.equal(1, 1) end)\n'
 local FAILS = 'it("fails", function() assert.equal("expected", "actual") end)\n'
@@ -70,7 +71,7 @@ describe("tools/test", function()
   end)
 
   it("runs the extra cases of a core file in the system job", function()
-    tree:write("b/two_spec.lua", PASSES .. FAILS:gsub("fails", "fails #" .. "extra"))
+    tree:write("b/two_spec.lua", PASSES .. FAILS:gsub("fails", "fails (#extra)"))
     define('{ "a", "*", "core" }, { "b", "two", "core system" }')
     ends(tree:run("tools/test"), 0, "3 passed, 0 failed, 0 skipped")
     ends(tree:run("tools/test --job system"), 1, "1 passed, 1 failed, 0 skipped")
@@ -92,6 +93,7 @@ describe("tools/test", function()
     ["is killed"] = 'it("dies", function() os.execute("kill -9 $PPID") end)',
     ["does not compile"] = "it(",
     ["has no case"] = "",
+    ["garbles the line of a case"] = 'it("prints", function() io.write("text") end)',
   }) do
     it("fails for a file that " .. what, function()
       tree:write("a/one_spec.lua", text)
@@ -131,7 +133,7 @@ describe("tools/test", function()
     end
     local result = tree:run("tools/test --all", { ZKLUA_TIME_LIMIT = "3" })
     assert.equal(1, result.code)
-    assert.matches("\ndid not run, because the run reached its time limit of 3 s:\n.*  system: [^\n]*two_spec.lua\n",
+    assert.matches("\ndid not run, because the run reached its time limit:\n.*  system: [^\n]*two_spec.lua\n",
       result.stdout)
     assert.matches("^[01] passed, 8[34] failed, 0 skipped$", result.last) -- on a busy machine, the build is too late
   end)
@@ -139,12 +141,13 @@ describe("tools/test", function()
   it("stops its tests when it is interrupted", function()
     tree:write("a/one_spec.lua", hangs("pid"))
     local run = tree:start("tools/test")
-    assert(require("support.apache").wait_for(60, function() return uv.fs_stat(tree.path .. "/pid") end))
+    assert(wait_for(60, function() return uv.fs_stat(tree.path .. "/pid") end))
     run:kill("sigint")
     local result = run:finish()
     assert.equal(1, result.code)
     assert.matches("was stopped, because the run received SIGINT.*\n1 passed, 1 failed, 0 skipped\n$", result.stdout)
-    assert.is_nil(uv.fs_stat("/proc/" .. files.read(tree.path .. "/pid"):match("%d+") .. "/cwd"))
+    local pid = files.read(tree.path .. "/pid"):match("%d+")
+    assert(wait_for(60, function() return not uv.fs_stat("/proc/" .. pid .. "/cwd") end))
   end)
 
   it("lists the files that a failed build or set-up keeps from running", function()
@@ -173,7 +176,9 @@ describe("tools/test", function()
   it("gives a job its seeds, unless the user has set them", function()
     tree:write("a/one_spec.lua", 'it("skips", function() pending("seeds " .. tostring(os.getenv("ZKLUA_SEEDS"))) end)')
     assert.matches("\nskipped 1: seeds 7%-8\n", tree:run("tools/test --job again").stdout)
-    assert.matches("\nskipped 1: seeds 99\n", tree:run("tools/test --job again", { ZKLUA_SEEDS = "99" }).stdout)
+    assert.matches("\nskipped 1: seeds 7%-8\n", tree:run("tools/test --job again", { ZKLUA_SEEDS = "" }).stdout)
+    assert.matches("seeds 99\n.*\n  ZKLUA_SEEDS=99 tools/test %-%-job again %-%-strict ",
+      tree:run("tools/test --job again --strict", { ZKLUA_SEEDS = "99" }).stdout)
   end)
 
   it("searches with a new seed each time, and prints how to repeat a failure", function()
@@ -194,6 +199,8 @@ describe("tools/test", function()
     ["tools/test --all --quick"] = "use only one of",
     ["tools/test --seed 5"] = "--seed applies only to --job search",
     ["tools/test --job search --seed x"] = "--seed needs a number",
+    ["env ZKLUA_SEEDS=5 tools/test --job search"] = "unset ZKLUA_SEEDS",
+    ["env ZKLUA_SEEDS=few tools/test"] = "ZKLUA_SEEDS must be a count or a range",
     ["tools/test a/one nothing"] = "no spec file matches nothing",
     ["env ZKLUA_TIME_LIMIT=soon tools/test"] = "ZKLUA_TIME_LIMIT must be a positive number of seconds, not 'soon'",
   }) do
@@ -203,32 +210,4 @@ describe("tools/test", function()
       assert.matches(message, result.stderr, 1, true)
     end)
   end
-end)
-
-describe("tests/jobs.lua", function()
-  local jobs, rows = assert(loadfile("tests/jobs.lua"))(1)
-
-  it("names only package groups that tools/setup has", function()
-    local groups, needs = "\n" .. program.run({ "tools/setup", "--list" }).stdout, {}
-    for _, list in ipairs({ jobs, rows }) do
-      for _, entry in ipairs(list) do
-        needs[#needs + 1] = entry.needs or entry[4]
-      end
-    end
-    assert.is_true(#needs > 0)
-    for group in table.concat(needs, " "):gmatch("%S+") do
-      assert.matches("\n" .. group .. "\n", groups, 1, true)
-    end
-  end)
-
-  it("has the jobs of the GitHub workflow", function()
-    local in_all, in_workflow = {}, {}
-    for _, job in ipairs(jobs) do
-      in_all[#in_all + 1] = not job.optional and job.name or nil
-    end
-    for name in files.read(".github/workflows/test.yml"):match("job: (%b[])"):gmatch("[%w.-]+") do
-      in_workflow[#in_workflow + 1] = name
-    end
-    assert.same(in_all, in_workflow)
-  end)
 end)

@@ -118,7 +118,7 @@ function catalog.load(root, seed)
     local file <close> = assert(io.open(path))
     local row, text = by_key[key] or {}, file:read("a")
     specs[i] = { path = path, jobs = {}, needs = row[4] or "", size = #text,
-      extra = text:find("#extra[ \"']") ~= nil, slow = text:find("#slow[ \"']") ~= nil }
+      extra = text:find("#extra") ~= nil, slow = text:find("#slow") ~= nil }
     for name in (row[3] or ""):gmatch("%S+") do
       specs[i].jobs[name] = true
     end

@@ -46,17 +46,23 @@ local groups = table.concat(planned.groups, " ")
 if (os.getenv("ZKLUA_SPECS_APACHE") or "") ~= "" and not groups:find("apache") then
   print("note: ZKLUA_SPECS_APACHE has no effect, because these tests use zklua server; add --job apache")
 end
+if (os.getenv("ZKLUA_SPECS_SERVER") or "") ~= "" then
+  print("note: ZKLUA_SPECS_SERVER has no effect, because tests/jobs.lua selects the server for each file")
+end
 
 uv.os_setenv("logs", logs)
 assert(os.execute('rm -rf "$logs" && mkdir -p "$logs"'))
 uv.os_unsetenv("logs")
-local is_set_up = not planned.tasks[1] or os.execute("tools/setup " .. groups)
+local deadline = os.time() + options.time_limit
+local is_set_up = not planned.tasks[1]
+  or os.execute(("timeout --foreground %d tools/setup %s"):format(options.time_limit, groups))
+local setup_failure = os.time() >= deadline and "the run reached its time limit" or "tools/setup failed"
 local runnable = {}
 for _, task in ipairs(planned.tasks) do
   local obstacle = (known.by_name[task.job] or {}).obstacle
   local reason = obstacle and obstacle()
   if not is_set_up then
-    run:add(task, { stopped = "tools/setup failed" })
+    run:add(task, { stopped = setup_failure })
   elseif reason then
     run:add(task, { skipped = reason })
   else
@@ -64,7 +70,7 @@ for _, task in ipairs(planned.tasks) do
     runnable[#runnable + 1] = task
   end
 end
-pool.run(runnable, options.time_limit, function(task, outcome)
+pool.run(runnable, deadline - os.time(), function(task, outcome)
   run:add(task, outcome)
 end)
 run:write_times(logs .. "/files")

@@ -1,7 +1,7 @@
 --- The command line of tools/test, whose header describes it.
 local options = {}
 
-local TIME_LIMIT = 4800 -- seconds; a run that hangs reports before CI's 90 minutes are over
+local TIME_LIMIT = 3600 -- seconds
 local SEED_MAX = 10000000
 
 ---@class testing.Options
@@ -12,6 +12,7 @@ local SEED_MAX = 10000000
 ---@field list boolean|nil
 ---@field strict boolean|nil
 ---@field seed integer|nil    set exactly when the search job is selected
+---@field seeds string|nil    ZKLUA_SEEDS
 ---@field time_limit integer  seconds
 
 ---@param text string|nil
@@ -30,7 +31,8 @@ function options.parse(words)
     return nil, ("ZKLUA_TIME_LIMIT must be a positive number of seconds, not '%s'"):format(limit)
   end
   ---@type testing.Options
-  local parsed = { jobs = {}, patterns = {}, time_limit = time_limit }
+  local parsed = { jobs = {}, patterns = {}, time_limit = time_limit,
+    seeds = (os.getenv("ZKLUA_SEEDS") or ""):match(".+") }
   local search, i = false, 1
   while words[i] do
     local word, value = words[i]:match("^(%-%-%a+)=(.*)$")
@@ -64,6 +66,10 @@ function options.parse(words)
     return nil, "use only one of --quick, --all and --job"
   elseif parsed.seed and not search then
     return nil, "--seed applies only to --job search; set ZKLUA_SEEDS to select the seeds of another job"
+  elseif parsed.seeds and search then
+    return nil, "--job search takes its own seeds: unset ZKLUA_SEEDS, and use --seed N"
+  elseif parsed.seeds and not (parsed.seeds:find("^%d+$") or parsed.seeds:find("^%d+%-%d+$")) then
+    return nil, ("ZKLUA_SEEDS must be a count or a range such as 16-21, not '%s'"):format(parsed.seeds)
   end
   parsed.strict = parsed.strict or parsed.all
   parsed.seed = parsed.seed or search and math.random(1000, SEED_MAX) or nil

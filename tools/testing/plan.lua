@@ -1,7 +1,12 @@
 --- Turns the options and the table of jobs into the tasks of a run, and the packages that they need.
+---
+--- Four jobs have a meaning here: core is the default, quick is --quick, system runs the #extra cases that core
+--- leaves out, and luajit repeats the files that a pattern selects.
 local uv = require("luv")
 
 local plan = {}
+
+local SPEC_LIMIT = 1200 -- seconds for one spec file
 
 --- One child process: a build, a check, or busted on one spec file.
 ---@class testing.Task
@@ -11,6 +16,7 @@ local plan = {}
 ---@field env table<string, string>
 ---@field after testing.Task[]      it starts when these have succeeded
 ---@field log string
+---@field limit integer|nil        seconds
 ---@field spec testing.Spec|nil
 ---@field only_extra boolean|nil    it runs only the file's #extra cases
 ---@field may_be_empty boolean|nil  it does not fail if its tags exclude every case
@@ -82,20 +88,22 @@ end
 --- Returns busted's task for a file, and the package groups that it needs.
 ---@param job testing.Job
 ---@param spec testing.Spec
+---@param seeds string|nil  the user's
 ---@return table, string
-local function spec_task(job, spec)
+local function spec_task(job, spec, seeds)
   local without_extra = ("," .. (job.without or "") .. ","):find(",extra,", 1, true)
   local needs = (job.needs or "") .. " " .. (without_extra and "" or spec.needs)
-  local task = { name = spec.path, spec = spec, env = {}, may_be_empty = job.part_of ~= nil,
+  local task = { name = spec.path, spec = spec, env = {}, limit = SPEC_LIMIT, may_be_empty = job.part_of ~= nil,
     only_extra = spec.jobs.core and spec.extra and job.name == "system",
     argv = { "lua5.4", "/usr/bin/busted", "--output=tests/support/report.lua",
       "--run=" .. (job.profile or "default"), spec.path } }
   task.argv[#task.argv + 1] = job.without and "--exclude-tags=" .. job.without
   task.argv[#task.argv + 1] = task.only_extra and "--tags=extra" or nil
-  task.env.ZKLUA_SPECS_SERVER = not needs:find("%f[%S]apache%f[%s\0]") and "zklua" or nil
+  task.env.ZKLUA_SPECS_SERVER = (" " .. needs .. " "):find(" apache ") and "apache" or "zklua"
   for name, value in pairs(job.env or {}) do
-    task.env[name] = name == "ZKLUA_SEEDS" and os.getenv(name) or value
+    task.env[name] = value
   end
+  task.env.ZKLUA_SEEDS = seeds or task.env.ZKLUA_SEEDS
   return task, needs
 end
 
@@ -134,7 +142,7 @@ function plan.make(catalog, options, logs)
     end
     for _, spec in ipairs(catalog.specs) do
       if (patterns_alone and usual_jobs(spec, jobs) or spec.jobs)[job.part_of or job.name] then
-        candidates[#candidates + 1] = { job, spec_task(job, spec) }
+        candidates[#candidates + 1] = { job, spec_task(job, spec, options.seeds) }
       end
     end
   end

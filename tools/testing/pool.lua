@@ -8,7 +8,6 @@ local CORES = math.min(uv.available_parallelism(), 8)
 local ALWAYS, AT_MOST = CORES + 1, 4 * CORES
 local SAMPLE_MS = 250
 local IDLE_CORES = 0.4
-local SPEC_LIMIT = 1200 -- seconds for one spec file
 local GRACE = 10 -- seconds between SIGTERM and SIGKILL
 
 -- Runs under timeout(1), which gives a task its own process group and passes signals on to all of that group.
@@ -65,24 +64,23 @@ end
 --- Runs the tasks in their order, each once those in its `after` have succeeded. Calls `ended` exactly once for every
 --- task, also for one that never starts. SIGINT, SIGTERM and SIGHUP stop the run, as the time limit does.
 ---@param tasks testing.Task[]
----@param time_limit integer  seconds
+---@param seconds integer  the time that is left
 ---@param ended fun(task: testing.Task, outcome: testing.Outcome)
-function pool.run(tasks, time_limit, ended)
+function pool.run(tasks, seconds, ended)
   local waiting, running, count, succeeded = table.move(tasks, 1, #tasks, 1, {}), {}, 0, {}
-  local deadline, halted = now() + time_limit, nil
+  local deadline, halted = now() + seconds, nil
 
   ---@param task testing.Task
   local function start(task)
     local process = { started = now() }
-    local limit = task.spec and SPEC_LIMIT or 0
     process.handle, process.pid = assert(uv.spawn("nice", { -- builds and checks have no timeouts to meet
-      args = { task.spec and "-n0" or "-n3", "timeout", "--kill-after=" .. GRACE, tostring(limit),
+      args = { task.spec and "-n0" or "-n3", "timeout", "--kill-after=" .. GRACE, tostring(task.limit or 0),
         "sh", "-c", WRAPPER, task.log, table.unpack(task.argv) },
       env = environment(task),
     }, function(code, signal)
       uv.close(process.handle)
-      if task.spec and now() - process.started >= limit then
-        process.stopped = ("a spec file may take at most %d s"):format(limit)
+      if task.limit and now() - process.started >= task.limit then
+        process.stopped = ("it may take at most %d s"):format(task.limit)
       end
       if process.stopped then
         uv.kill(-process.pid, "sigkill")
@@ -142,7 +140,7 @@ function pool.run(tasks, time_limit, ended)
     end)
   end
   while waiting[1] or count > 0 do
-    halted = halted or now() >= deadline and ("the run reached its time limit of %d s"):format(time_limit) or nil
+    halted = halted or now() >= deadline and "the run reached its time limit" or nil
     for _, process in pairs(halted and running or {}) do
       process.stopped = halted
       uv.kill(process.pid, "sigterm") -- at every turn, because timeout(1) can lose a signal while it starts

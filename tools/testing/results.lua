@@ -130,7 +130,9 @@ function Results:repeat_command(task)
   if task.job == "build" then
     return task.name
   end
-  return ("tools/test --job %s%s%s %s"):format(task.job, task.job == "search" and " --seed " .. self.options.seed or "",
+  local seeds = self.options.seeds and ("ZKLUA_SEEDS=%s "):format(self.options.seeds) or ""
+  return ("%stools/test --job %s%s%s %s"):format(seeds, task.job,
+    task.job == "search" and " --seed " .. self.options.seed or "",
     self.options.strict and " --strict" or "", task.spec and task.name or "'^" .. task.name .. "$'")
 end
 

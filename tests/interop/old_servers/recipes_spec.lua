@@ -131,6 +131,4 @@ for _, kind in ipairs(old_server.KINDS) do
   on_server("an imitation of " .. kind, kind, function() return old_server.start(kind) end)
 end
 
-if os.getenv("ZKLUA_SPECS_SERVER") ~= "zklua" then
-  on_server("Apache ZooKeeper 3.4.13", "3.4", old_server.start_real_3_4, "apache_3_4")
-end
+on_server("Apache ZooKeeper 3.4.13", "3.4", old_server.start_real_3_4, "apache_3_4")

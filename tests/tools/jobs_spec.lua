@@ -1,0 +1,120 @@
+-- What the runner makes of the real tests/jobs.lua.
+package.path = "tools/?.lua;" .. package.path
+local catalog = require("testing.catalog").load("tests", 5000)
+local files = require("support.file")
+local plan = require("testing.plan")
+local program = require("support.program")
+
+local function planned(options)
+  options.jobs, options.patterns = options.jobs or {}, options.patterns or {}
+  return assert(plan.make(catalog, options, "logs"))
+end
+
+-- How each job runs the one file that matches: busted's options, the server, and further variables.
+local function runs(options)
+  local by_job = {}
+  for _, task in ipairs(planned(options).tasks) do
+    if task.spec then
+      local words = { task.env.ZKLUA_SPECS_SERVER }
+      for i = 4, #task.argv do
+        words[#words + 1] = task.argv[i] ~= task.name and task.argv[i] or nil
+      end
+      words[#words + 1] = task.after[2] and task.after[2].name
+      words[#words + 1] = task.env.ZKLUA_SEEDS
+      words[#words + 1] = task.env.ZKLUA_SPECS_APACHE
+      by_job[task.job] = table.concat(words, " ")
+    end
+  end
+  return by_job
+end
+
+describe("the plan of a run", function()
+  it("gives each job its server, interpreter, build and seeds", function()
+    assert.same({
+      core = "zklua --run=default --exclude-tags=extra 3",
+      apache = "apache --run=default",
+      luajit = "zklua --run=luajit --exclude-tags=once 46-51",
+      sanitize = "zklua --run=asan --exclude-tags=slow,once tools/build asan 52-55",
+    }, runs({ all = true, patterns = { "lua/client/client_spec" } }))
+    assert.same({ apache = "apache --run=default", ["apache-3.8"] = "apache --run=default 3.8.0" },
+      runs({ all = true, patterns = { "interop/mixed_spec" } }))
+    assert.same({ threads = "zklua --run=tsan --exclude-tags=slow,bulk tools/build tsan" },
+      runs({ jobs = { "threads" }, patterns = { "uv/standby_spec" } }))
+    assert.same({ search = "zklua --run=default 5000-5099" },
+      runs({ jobs = { "search" }, patterns = { "sim/patterns_spec" } }))
+  end)
+
+  it("runs every file of the two Apache jobs against Apache ZooKeeper", function()
+    local count = 0
+    for _, task in ipairs(planned({ jobs = { "apache", "apache-3.8" } }).tasks) do
+      if task.spec then
+        count = count + 1
+        assert.equal("apache", task.env.ZKLUA_SPECS_SERVER, task.name)
+      end
+    end
+    assert.is_true(count > 50)
+  end)
+
+  it("runs the files of a pattern on LuaJIT too", function()
+    assert.same({ core = "zklua --run=default --exclude-tags=extra 3",
+      luajit = "zklua --run=luajit --exclude-tags=once 46-51" }, runs({ patterns = { "recipes/lock_spec" } }))
+  end)
+
+  it("asks for the packages of the selected tests only", function()
+    assert.same({ "busted" }, planned({}).groups)
+    assert.same({ "busted" }, planned({ quick = true }).groups)
+    assert.same({ "busted" }, planned({ patterns = { "c/wire/" } }).groups)
+    assert.same({ "busted", "luajit" }, planned({ patterns = { "recipes/lock_spec" } }).groups)
+    assert.same({ "busted", "utilities", "sasl" }, planned({ patterns = { "ensemble/load_spec" } }).groups)
+    assert.same({ "busted", "clang" }, planned({ jobs = { "fuzz" } }).groups)
+  end)
+
+  it("has the checks of each job, and a time limit for each file", function()
+    local checks = {}
+    for _, task in ipairs(planned({ all = true }).tasks) do
+      assert.equal(task.spec and 1200, task.limit)
+      checks[#checks + 1] = not task.spec and task.job ~= "build" and task.job .. " " .. task.name or nil
+    end
+    table.sort(checks)
+    assert.same({ "core docs", "core layers", "fuzz fuzz", "lint clang-tidy", "lint cppcheck", "lint scripts",
+      "tools purity" }, checks)
+  end)
+end)
+
+describe("a task with a time limit", function()
+  it("is stopped at that limit", function()
+    local log, outcomes = os.tmpname(), {}
+    finally(function() os.remove(log) end)
+    require("testing.pool").run({ { argv = { "sleep", "600" }, env = {}, after = {}, log = log, limit = 1 } }, 60,
+      function(_, outcome) outcomes[#outcomes + 1] = outcome.stopped end)
+    assert.same({ "it may take at most 1 s" }, outcomes)
+  end)
+end)
+
+describe("tests/jobs.lua", function()
+  local jobs, rows = assert(loadfile("tests/jobs.lua"))(1)
+
+  it("names only package groups that tools/setup has", function()
+    local groups, needs = "\n" .. program.run({ "tools/setup", "--list" }).stdout, {}
+    for _, list in ipairs({ jobs, rows }) do
+      for _, entry in ipairs(list) do
+        needs[#needs + 1] = entry.needs or entry[4]
+      end
+    end
+    assert.is_true(#needs > 0)
+    for group in table.concat(needs, " "):gmatch("%S+") do
+      assert.matches("\n" .. group .. "\n", groups, 1, true)
+    end
+  end)
+
+  it("has the jobs of the GitHub workflow", function()
+    local in_all, in_workflow = {}, {}
+    for _, job in ipairs(jobs) do
+      in_all[#in_all + 1] = not job.optional and job.name or nil
+    end
+    for name in files.read(".github/workflows/test.yml"):match("job: (%b[])"):gmatch("[%w.-]+") do
+      in_workflow[#in_workflow + 1] = name
+    end
+    assert.same(in_all, in_workflow)
+  end)
+end)
