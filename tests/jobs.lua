@@ -17,7 +17,7 @@ local JOBS = {
     part_of = "core", without = "extra,slow,once", env = { ZKLUA_SEEDS = "3" }, checks = CORE_CHECKS },
   { name = "system", about = "TLS, SASL, terminals, and other cases that need a program or library of the system",
     needs = "utilities" },
-  { name = "simulation", about = "simulations with their default seeds, the matrix of waits, and the seeded Lua bugs" },
+  { name = "simulation", about = "simulations with more seeds, with every fault at every wait, and with seeded bugs" },
   { name = "apache", about = "Apache ZooKeeper, Curator and kazoo as peers, and the client against Apache ZooKeeper",
     needs = "apache utilities" },
   { name = "apache-3.8", about = "storage and mixed ensembles again, with the oldest supported Apache ZooKeeper",
@@ -49,9 +49,9 @@ local JOBS = {
       membership = ("tools/membership 40 --tick 300 --seed %d"):format(SEED) } },
 }
 
--- A folder, its spec files, their jobs, and any package groups of tools/setup that they need beyond those of a job.
--- "*" stands for the files of that folder that no other row names. Of a file that core runs, system runs only the
--- cases tagged #extra, which core leaves out.
+-- A folder, its spec files without "_spec.lua", their jobs, and any package groups of tools/setup that they need beyond
+-- those of a job. "*" stands for the files of that folder that no other row names. Of a file that core runs, system
+-- runs only the cases tagged #extra, which core leaves out.
 local FILES = {
   { "c/base", "*", "core sanitize" },
   { "c/client", "*", "core sanitize" },

@@ -36,6 +36,6 @@ end
 return function()
   local tree = setmetatable({ path = assert(uv.fs_mkdtemp((os.getenv("TMPDIR") or "/tmp") .. "/zklua-runner-XXXXXX")) },
     Tree)
-  tree:write("allowed_skips.txt", "# a comment\nan allowed reason\n")
+  tree:write("allowed_skips.txt", "# a comment\r\nan allowed reason \r\n")
   return tree
 end

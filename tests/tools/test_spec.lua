@@ -1,6 +1,5 @@
 local files = require("support.file")
 local new_tree = require("support.test_runner")
-local program = require("support.program")
 local uv = require("luv")
 local wait_for = require("support.apache").wait_for
 
@@ -91,15 +90,35 @@ describe("tools/test", function()
   for what, text in pairs({
     ["exits before its last case"] = 'it("exits", function() os.exit(0) end)' .. PASSES,
     ["is killed"] = 'it("dies", function() os.execute("kill -9 $PPID") end)',
-    ["does not compile"] = "it(",
     ["has no case"] = "",
-    ["garbles the line of a case"] = 'it("prints", function() io.write("text") end)',
+    ["reports another number of cases than it has"] = 'it("prints", function() print("ok 1 - no case") end)',
   }) do
     it("fails for a file that " .. what, function()
       tree:write("a/one_spec.lua", text)
-      ends(tree:run("tools/test"), 1, "1 passed, 1 failed, 0 skipped")
+      local result = tree:run("tools/test")
+      assert.equal(1, result.code)
+      assert.matches("^%d passed, 1 failed, 0 skipped$", result.last)
     end)
   end
+
+  it("prints a syntax error", function()
+    tree:write("a/one_spec.lua", "it(")
+    assert.matches("one_spec.lua:1: unexpected symbol",
+      ends(tree:run("tools/test"), 1, "1 passed, 1 failed, 0 skipped"))
+  end)
+
+  it("is not confused by a case's output, or by an editor's files", function()
+    tree:write("a/one_spec.lua", 'it("prints", function() io.write("text") end)')
+    tree:write("a/.#one_spec.lua", FAILS)
+    ends(tree:run("tools/test"), 0, "2 passed, 0 failed, 0 skipped")
+  end)
+
+  it("fails if no pattern matches, and otherwise names the one that does not", function()
+    assert.matches("no spec file matches nothing",
+      ends(tree:run("tools/test nothing"), 1, "0 passed, 1 failed, 0 skipped"))
+    assert.matches("note: no spec file matches nothing",
+      ends(tree:run("tools/test nothing ./a/one"), 0, "2 passed, 0 failed, 0 skipped"))
+  end)
 
   it("fails for a status after the last case, as a leak report causes", function()
     tree:write("a/one_spec.lua", PASSES .. "debug.getregistry().kept = setmetatable({}, "
@@ -146,6 +165,19 @@ describe("tools/test", function()
     local result = run:finish()
     assert.equal(1, result.code)
     assert.matches("was stopped, because the run received SIGINT.*\n1 passed, 1 failed, 0 skipped\n$", result.stdout)
+    local pid = files.read(tree.path .. "/pid"):match("%d+")
+    assert(wait_for(60, function() return not uv.fs_stat("/proc/" .. pid .. "/cwd") end))
+  end)
+
+  it("lets a second run wait, and leaves no test behind when it is killed", function()
+    tree:write("a/one_spec.lua", hangs("pid"))
+    local first = tree:start("tools/test")
+    assert(wait_for(60, function() return uv.fs_stat(tree.path .. "/pid") end))
+    local second = tree:start("tools/test b/two")
+    second:says("waiting for another run")
+    first:kill("sigkill")
+    first:finish()
+    assert.matches("\n3 passed, 0 failed, 0 skipped\n$", second:finish().stdout)
     local pid = files.read(tree.path .. "/pid"):match("%d+")
     assert(wait_for(60, function() return not uv.fs_stat("/proc/" .. pid .. "/cwd") end))
   end)
@@ -201,7 +233,6 @@ describe("tools/test", function()
     ["tools/test --job search --seed x"] = "--seed needs a number",
     ["env ZKLUA_SEEDS=5 tools/test --job search"] = "unset ZKLUA_SEEDS",
     ["env ZKLUA_SEEDS=few tools/test"] = "ZKLUA_SEEDS must be a count or a range",
-    ["tools/test a/one nothing"] = "no spec file matches nothing",
     ["env ZKLUA_TIME_LIMIT=soon tools/test"] = "ZKLUA_TIME_LIMIT must be a positive number of seconds, not 'soon'",
   }) do
     it("rejects " .. line, function()

@@ -40,7 +40,7 @@ local function find_specs(folder, found)
     local path = folder .. "/" .. name
     if (uv.fs_stat(path) or {}).type == "directory" then
       find_specs(path, found)
-    elseif name:find("_spec%.lua$") then
+    elseif name:find("^[^.].*_spec%.lua$") then
       found[#found + 1] = path
     end
   end
@@ -93,8 +93,9 @@ end
 ---@return table<string, boolean>
 local function read_reasons(path)
   local reasons = {}
-  for line in io.lines(path) do
-    reasons[line] = line:find("^[^#]") ~= nil
+  local file <close> = assert(io.open(path))
+  for line in file:read("a"):gmatch("[^\r\n]+") do
+    reasons[line:match("^%s*(.-)%s*$")] = not line:find("^#")
   end
   return reasons
 end
@@ -126,7 +127,8 @@ function catalog.load(root, seed)
     problems[#problems + 1] = problem and path .. " " .. problem
   end
   for key in pairs(by_key) do
-    problems[#problems + 1] = not used[key] and key .. " matches no spec file" or nil
+    problems[#problems + 1] = not used[key]
+      and key .. " matches no spec file (a row names a file without _spec.lua)" or nil
   end
   table.sort(problems)
   return { jobs = jobs, by_name = by_name, specs = specs, problems = problems,

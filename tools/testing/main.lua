@@ -1,7 +1,7 @@
 --- The runner behind tools/test. It starts in the root of the source tree.
 ---
 --- ZKLUA_SPECS_DIR replaces `tests`, so that the runner's own tests can run it on a few spec files.
-package.path = "tools/?.lua;" .. package.path
+package.path = "tools/?.lua;lua/?.lua;" .. package.path
 local catalog = require("testing.catalog")
 local plan = require("testing.plan")
 local pool = require("testing.pool")
@@ -22,7 +22,7 @@ end
 
 io.stdout:setvbuf("line")
 local options = or_usage_error(require("testing.options").parse(arg))
-local root = os.getenv("ZKLUA_SPECS_DIR")
+local root = (os.getenv("ZKLUA_SPECS_DIR") or ""):match(".+")
 local logs = root and root .. "/logs" or "build/test"
 local known = catalog.load(root or "tests", options.seed)
 if options.list then
@@ -32,12 +32,17 @@ if options.list then
   os.exit(0)
 end
 
-local planned, message = plan.make(known, options, logs)
--- A pattern for a file that is in no job matches nothing; the mistake in the table is the better message.
-planned = or_usage_error(planned or known.problems[1] and { tasks = {}, groups = {} }, message)
+local planned = or_usage_error(plan.make(known, options, logs))
 local run = results.new(options, known.allowed_skips, planned.tasks)
 for _, problem in ipairs(known.problems) do
   run:fail("jobs.lua", problem)
+end
+for _, message in ipairs(planned.unmatched) do
+  if planned.tasks[1] then
+    print("note: " .. message)
+  else
+    run:fail("pattern", message)
+  end
 end
 if options.seed then
   print(("search: seed %d; `tools/test --job search --seed %d` repeats this run"):format(options.seed, options.seed))
@@ -51,12 +56,18 @@ if (os.getenv("ZKLUA_SPECS_SERVER") or "") ~= "" then
 end
 
 uv.os_setenv("logs", logs)
-assert(os.execute('rm -rf "$logs" && mkdir -p "$logs"'))
+if not os.execute('rm -rf "$logs" && mkdir -p "$logs"') then
+  run:fail("logs", ("cannot empty %s; after a run as root, give the build directory back with chown -R"):format(logs))
+  os.exit(run:finish())
+end
 uv.os_unsetenv("logs")
 local deadline = os.time() + options.time_limit
 local is_set_up = not planned.tasks[1]
   or os.execute(("timeout --foreground %d tools/setup %s"):format(options.time_limit, groups))
 local setup_failure = os.time() >= deadline and "the run reached its time limit" or "tools/setup failed"
+if not is_set_up and options.patterns[1] and not options.jobs[1] then
+  print("note: `tools/test --job core PATTERN` runs the cases that need only the build packages and busted")
+end
 local runnable = {}
 for _, task in ipairs(planned.tasks) do
   local obstacle = (known.by_name[task.job] or {}).obstacle

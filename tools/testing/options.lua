@@ -1,4 +1,6 @@
 --- The command line of tools/test, whose header describes it.
+local uv = require("luv")
+
 local options = {}
 
 local TIME_LIMIT = 3600 -- seconds
@@ -58,7 +60,8 @@ function options.parse(words)
     elseif word:find("^%-") and words[i] ~= "--offline" then
       return nil, ("unknown option %s; see tools/test --help"):format(words[i])
     elseif word ~= "--offline" and word ~= "" then
-      parsed.patterns[#parsed.patterns + 1] = word
+      local cwd = uv.cwd() .. "/" -- a path may come from the shell's completion
+      parsed.patterns[#parsed.patterns + 1] = word:sub(1, #cwd) == cwd and word:sub(#cwd + 1) or word:gsub("^%./", "")
     end
     i = i + 1
   end

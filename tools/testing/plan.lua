@@ -24,6 +24,7 @@ local SPEC_LIMIT = 1200 -- seconds for one spec file
 ---@class testing.Plan
 ---@field tasks testing.Task[]
 ---@field groups string[]  package groups of tools/setup
+---@field unmatched string[]  a message for each pattern that selects nothing
 
 ---@param text string
 ---@return string
@@ -149,12 +150,11 @@ function plan.make(catalog, options, logs)
   for i, candidate in ipairs(candidates) do
     names[i] = candidate[2].name
   end
-  local wanted = {}
+  local wanted, unmatched = {}, {}
   for _, pattern in ipairs(options.patterns) do
     local found = matching(pattern, names)
-    if not next(found) then
-      return nil, ("no spec file%s matches %s"):format(patterns_alone and "" or " or check of these jobs", pattern)
-    end
+    unmatched[#unmatched + 1] = not next(found)
+      and ("no spec file%s matches %s"):format(patterns_alone and "" or " or check of these jobs", pattern) or nil
     for name in pairs(found) do
       wanted[name] = true
     end
@@ -196,7 +196,7 @@ function plan.make(catalog, options, logs)
     end
   end
   table.sort(tasks, starts_before)
-  return { tasks = tasks, groups = groups }
+  return { tasks = tasks, groups = groups, unmatched = unmatched }
 end
 
 return plan

@@ -12,7 +12,7 @@ local GRACE = 10 -- seconds between SIGTERM and SIGKILL
 
 -- Runs under timeout(1), which gives a task its own process group and passes signals on to all of that group.
 -- $0 is the log. The trap makes the shell wait for its command after SIGTERM, and `times` prints the CPU time.
-local WRAPPER = 'trap : TERM; exec >"$0" 2>&1 </dev/null; "$@"; status=$?; times >"$0.times"; exit $status'
+local WRAPPER = 'trap : TERM; exec >"$0" 2>&1 </dev/null 9<&-; "$@"; status=$?; times >"$0.times"; exit $status'
 
 ---@class testing.Outcome
 ---@field status integer|nil   the exit status; nil if the task did not start
@@ -74,7 +74,8 @@ function pool.run(tasks, seconds, ended)
   local function start(task)
     local process = { started = now() }
     process.handle, process.pid = assert(uv.spawn("nice", { -- builds and checks have no timeouts to meet
-      args = { task.spec and "-n0" or "-n3", "timeout", "--kill-after=" .. GRACE, tostring(task.limit or 0),
+      args = { task.spec and "-n0" or "-n3", "setpriv", "--pdeathsig", "TERM",
+        "timeout", "--kill-after=" .. GRACE, tostring(task.limit or 0),
         "sh", "-c", WRAPPER, task.log, table.unpack(task.argv) },
       env = environment(task),
     }, function(code, signal)

@@ -1,8 +1,11 @@
 --- Counts what the tasks of a run report, and prints failures, progress and the summary.
+local sorted_keys = require("zklua.base.sorted_keys")
+
 local results = {}
 
 local LOG_LINES = 40 -- shown of a failed task's log
 local SLOWEST = 10
+local PROGRESS = 60 -- seconds between two lines of progress
 
 ---@class testing.Counts
 ---@field passed integer
@@ -14,6 +17,8 @@ local SLOWEST = 10
 ---@field options testing.Options
 ---@field allowed_skips table<string, boolean>
 ---@field started integer
+---@field progress_at integer
+---@field left integer                    tasks that have not ended
 ---@field jobs table<string, testing.Counts>
 ---@field skips table<string, integer>     by reason
 ---@field not_run table<string, string[]>  by reason
@@ -29,7 +34,8 @@ Results.__index = Results
 ---@return testing.Results
 function results.new(options, allowed_skips, tasks)
   local self = setmetatable({ options = options, allowed_skips = allowed_skips, started = os.time(), jobs = {},
-    skips = {}, not_run = {}, cases = {}, times = {}, failed = {} }, Results)
+    skips = {}, not_run = {}, cases = {}, times = {}, failed = {}, progress_at = os.time() + PROGRESS,
+    left = #tasks }, Results)
   for _, task in ipairs(tasks) do
     self:counts(task.job).left = self:counts(task.job).left + 1
   end
@@ -95,7 +101,7 @@ function Results:read_tap(task, lines, status)
       while #comments < LOG_LINES and (lines[i + #comments + 1] or ""):find("^#") do
         comments[#comments + 1] = lines[i + #comments + 1]:sub(3)
       end
-      failed = failed + 1
+      failed, comments[#comments + 1] = failed + 1, "log: " .. task.log
       self:fail(task.job, task.name .. ": " .. failure, comments)
     elseif line:find("^ok %d+ %- ") then
       passed = passed + 1
@@ -161,22 +167,15 @@ function Results:add(task, outcome)
   else
     self:skip(task, outcome.skipped)
   end
-  counts.left = counts.left - 1
+  counts.left, self.left = counts.left - 1, self.left - 1
+  if os.time() >= self.progress_at then
+    self.progress_at = os.time() + PROGRESS
+    print(("        %d files and checks are left, after %d s"):format(self.left, os.time() - self.started))
+  end
   if counts.left == 0 then
     print(("%-7s %s: %d passed, %d failed, %d skipped, after %d s"):format(counts.failed == 0 and "ok" or "FAILED",
       task.job, counts.passed, counts.failed, counts.skipped, os.time() - self.started))
   end
-end
-
----@param map table<string, any>
----@return string[]
-local function sorted_keys(map)
-  local keys = {}
-  for key in pairs(map) do
-    keys[#keys + 1] = key
-  end
-  table.sort(keys)
-  return keys
 end
 
 --- Writes the time of every task to a file, and prints the longest.
