@@ -74,7 +74,9 @@ function M.host()
 end
 
 function Host:start(argv)
-  return program.start(append({ "nsenter", "--mount", "--net", "--target", tostring(self.holder.pid) }, argv), PLAIN)
+  -- Without --root, entering a mount namespace would leave a chroot in which the tests run.
+  return program.start(append({ "nsenter", "--mount", "--net", "--root", "--wd", "--target",
+    tostring(self.holder.pid) }, argv), PLAIN)
 end
 
 function Host:sh(script, ...)

@@ -35,6 +35,6 @@ return function(dir, size)
     exec sleep infinity]], dir, size }, PLAIN)
   holder:says("there")
   return setmetatable({
-    dir = dir, holder = holder, enter = ("nsenter --mount=/proc/%d/ns/mnt"):format(holder.pid),
+    dir = dir, holder = holder, enter = ("nsenter --mount --root --wd --target %d"):format(holder.pid),
   }, SmallDisk)
 end
