@@ -194,7 +194,7 @@ end
 function Browser:focus()
   local _, id = next(must(self, "GET", "/element/active"))
   return ("%s %s"):format(must(self, "GET", ("/element/%s/computedrole"):format(id)),
-    must(self, "GET", ("/element/%s/computedlabel"):format(id)))
+    (must(self, "GET", ("/element/%s/computedlabel"):format(id)):gsub(" +$", ""))) -- some versions keep a space
 end
 
 --- Opens a tab, and goes there; or goes to one that is there.
