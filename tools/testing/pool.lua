@@ -3,9 +3,19 @@ local uv = require("luv")
 
 local pool = {}
 
-local CORES = math.min(uv.available_parallelism(), 8)
--- Most specs wait for servers much of the time. Beyond ALWAYS, a task starts only while a core is idle.
-local ALWAYS, AT_MOST = CORES + 1, 4 * CORES
+--- Returns how many cores this process may use. Debian 12's libuv does not read a container's CPU quota.
+---@return integer
+local function usable_cores()
+  local file <close> = io.open("/sys/fs/cgroup/cpu.max")
+  local quota, period = (file and file:read("a") or ""):match("^(%d+) (%d+)")
+  return math.min(uv.available_parallelism(), quota and math.ceil(quota / period) or math.maxinteger)
+end
+
+-- Most specs wait for servers much of the time. Beyond ALWAYS, a task starts only while a core is idle. That says
+-- little if the run may use only some of the machine's cores, so it then starts fewer.
+local CORES = usable_cores()
+local ALWAYS = math.min(CORES, 8) + 1
+local AT_MOST = math.min(CORES, 8) * (CORES < #(uv.cpu_info() or {}) and 2 or 4)
 local SAMPLE_MS = 250
 local IDLE_CORES = 0.4
 local GRACE = 10 -- seconds between SIGTERM and SIGKILL
