@@ -36,3 +36,4 @@ jobs:
           path: |
             build/test
             build/fuzz/found
+            /tmp/zklua-membership-*
