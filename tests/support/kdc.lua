@@ -14,6 +14,10 @@ M.REALM = "ZKLUA.TEST"
 
 local ROOT = unpacked.root("kerberos")
 
+--- The directory of kinit.
+M.BIN = ROOT .. "/usr/bin"
+
+
 local Kdc = {}
 Kdc.__index = Kdc
 

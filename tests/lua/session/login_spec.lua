@@ -155,7 +155,8 @@ for _, servers in ipairs({ apache, zkserver }) do
           if block.fence == "sh kerberos" then
             local result = program.run({ "bash", "-ec", (block.code:gsub("zk1%.example%.com", address)) }, {
               cwd = kdc.directory,
-              env = { PATH = program.build() .. ":" .. os.getenv("PATH"), XDG_CONFIG_HOME = "/nowhere" },
+              env = { PATH = table.concat({ program.build(), kdcs.BIN, os.getenv("PATH") }, ":"),
+                XDG_CONFIG_HOME = "/nowhere" },
             })
             assert.equal(("ip:127.0.0.1\nsasl:app@%s\n"):format(kdcs.REALM):rep(2), result.stdout, result.stderr)
           end
