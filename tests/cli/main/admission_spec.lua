@@ -158,7 +158,7 @@ describe("a server that other machines reach", function()
   end)
 
   -- Mode 0644, links, and no chmod: the mount is read-only.
-  it("takes secrets as Kubernetes hands them to a container", function()
+  it("takes secrets as Kubernetes hands them to a container #extra", function()
     capabilities.need(pending, "mount_namespace")
     local made = certificates.new()
     finally(function() made:remove() end)

@@ -166,14 +166,14 @@ describe("zkServer.sh in an Apache installation #once", function()
       "mount -t tmpfs none /var/lib || exit 99\n" .. commands }, { cwd = root })
   end
 
-  it("refuses an environment file by name where there is no shell", function()
+  it("refuses an environment file by name where there is no shell #extra", function()
     write("conf/java.env", "JVMFLAGS=" .. DEMAND)
     local result = isolated("mount --bind /dev/null /bin/sh && exec bin/zkServer.sh start-foreground")
     assert.equal(2, result.code)
     assert.matches("cannot source .*/conf/java.env: /bin/sh: ", result.stderr)
   end)
 
-  it("starts the default server without a zoo.cfg, unless a packaged one would be passed over", function()
+  it("starts the default server without a zoo.cfg, unless a packaged one would be passed over #extra", function()
     os.remove(root .. "/conf/zoo.cfg")
     local result = isolated([[
       ip link set lo up && mount -t tmpfs none /etc && mkdir -p /etc/zookeeper/conf || exit 99
