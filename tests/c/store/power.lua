@@ -46,6 +46,7 @@ function power.fails_in(disk, options, act, judge, images, first)
       end
     end
     opened:close()
+    collectgarbage() -- the collector does not see the size of a disk's files
     if status == 0 then
       return call
     end
