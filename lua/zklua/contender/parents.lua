@@ -1,5 +1,5 @@
---- The parents of a recipe's ephemeral nodes. They are containers, which the server deletes when they are empty. On a
---- server without containers they are persistent nodes, and clients delete them.
+--- The parents of a recipe's nodes. They are containers, which the server deletes when they are empty, unless the recipe
+--- has `container = false`. On a server without containers they are persistent nodes, and clients delete them.
 ---
 --- Such a parent is created and set in one transaction. That marks it in its stat, so any client can tell it from a
 --- node that a user made or has written to since.
@@ -18,8 +18,26 @@ local parents = {}
 
 ---@param client table
 ---@return boolean
-local function lacks_containers(client)
-  return client.connection.server:lacks("containers")
+local function emulates_containers(client)
+  return not client.keeps_parents and client.connection.server:lacks("containers")
+end
+
+--- Returns the client that a recipe works with, given its option `container`. For false it is a view that creates
+--- persistent parents, so the recipe's parts need not pass the option on.
+---@param client table
+---@param container boolean|nil
+---@param dialect any  kazoo creates a path once and expects it to stay, so its dialects default to false
+---@return table client
+function parents.client_for(client, container, dialect)
+  if container == nil and (dialect == "kazoo" or dialect == "kazoo-locking") then
+    container = false
+  end
+  if container == nil or container == not client.keeps_parents then
+    return client
+  end
+  local view = client:at("/")
+  view.keeps_parents = not container
+  return view
 end
 
 ---@param client table
@@ -51,7 +69,7 @@ end
 ---@param deadline number|nil
 ---@return true|nil, string|nil message, string|nil code
 function parents.ensure(client, path, deadline)
-  if not lacks_containers(client) then
+  if not emulates_containers(client) then
     return retry.ensure(client, path, deadline)
   end
   return retry.persist(client, client:present_session(), "while creating " .. path, create_marked, client, path,
@@ -109,7 +127,7 @@ end
 ---@param path string
 function parents.child_deleted(client, path)
   local connection = client.connection
-  if not lacks_containers(client) or connection.closed then
+  if not emulates_containers(client) or connection.closed then
     return
   end
   local state = connection.empty_parents or { pending = {}, count = 0 }
@@ -158,7 +176,7 @@ end
 function parents.used(client)
   local connection = client.connection
   connection.after_close = connection.after_close or function(deadline)
-    if lacks_containers(client) then
+    if emulates_containers(client) then
       client.runtime:shield(delete_after_close, client, deadline)
     end
   end

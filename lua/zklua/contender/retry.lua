@@ -48,12 +48,12 @@ function retry.persist(client, session, where, step, ...)
   return answer, message, code
 end
 
---- Makes `path` and what is missing above it, as containers where the server knows them: they go
---- some time after their last child has gone.
+--- Creates `path` and its missing parents: as containers if the server supports them, and as persistent nodes for a
+--- client that keeps its parents (see parents.lua).
 ---@return true|nil, string|nil, string|nil
 function retry.ensure(client, path, deadline)
   return retry.persist(client, client:present_session(), "while creating " .. path, client.ensure,
-    client, path, { container = true, deadline = deadline })
+    client, path, { container = not client.keeps_parents, deadline = deadline })
 end
 
 --- Passes over the number that the server would give to the next sequential child. Where somebody has made a node of

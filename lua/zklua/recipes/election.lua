@@ -19,6 +19,7 @@ local changes = require "zklua.recipes.election.leaders"
 local colon = require "zklua.base.colon"
 local in_order = require "zklua.base.in_order"
 local check = require "zklua.base.check"
+local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local seat = require "zklua.contender.seat"
@@ -27,7 +28,7 @@ local wrong = require "zklua.base.wrong"
 
 local unpack = table.unpack or unpack
 local OPTIONS = { id = "string", data = "string", mode = "string", dialect = "string|table",
-  priority = "version", fallback = "string" }
+  priority = "version", fallback = "string", container = "boolean" }
 local MODES = { dynamic = "zklua.recipes.election.candidates", static = "zklua.contender.office" }
 
 -- After these nobody knows who leads.
@@ -39,6 +40,7 @@ Election.__index = Election
 local function new(client, path, options)
   paths.check(path, "path")
   options = check.options(options, OPTIONS)
+  client = parents.client_for(client, options.container, options.dialect)
   local mode = options.mode or "dynamic"
   local seats = MODES[mode]
     or wrong(("mode must be \"dynamic\" or \"static\", not %q"):format(mode))

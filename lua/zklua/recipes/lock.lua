@@ -15,12 +15,14 @@ local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local Held = require "zklua.contender.held"
 local Line = require "zklua.contender.line"
+local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local seat = require "zklua.contender.seat"
 local wrong = require "zklua.base.wrong"
 
-local OPTIONS = { id = "string", dialect = "string|table", sees = "table", reentrant = "boolean" }
+local OPTIONS = { id = "string", dialect = "string|table", sees = "table", reentrant = "boolean",
+  container = "boolean" }
 
 local Lock = {}
 Lock.__index = Lock
@@ -32,6 +34,7 @@ local M = {}
 function M.new(client, path, options, kind)
   paths.check(path, "path")
   options = check.options(options, OPTIONS)
+  client = parents.client_for(client, options.container, options.dialect)
   return setmetatable({
     _client = client,
     _line = Line.new(client, path, { what = kind and "rwlock" or "lock", id = options.id,
