@@ -390,7 +390,7 @@ end
 ---@return any ...
 function Client.queue(proxy, client, path, options)
   local queue = client:queue(path, whole_limit(options))
-  queue._supply.ignores_foreign = true
+  queue._source.ignores_foreign = true
   return wrap(proxy._family, Queue, queue)
 end
 

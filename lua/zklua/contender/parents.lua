@@ -1,4 +1,4 @@
---- The parents of a recipe's nodes. They are containers, which the server deletes when they are empty, unless the recipe
+--- The parents of a recipe's nodes. They are containers, which the server deletes when they are empty, unless a recipe
 --- has `container = false`. On a server without containers they are persistent nodes, and clients delete them.
 ---
 --- Such a parent is created and set in one transaction. That marks it in its stat, so any client can tell it from a
@@ -35,9 +35,7 @@ function parents.client_for(client, container, dialect)
   if container == nil or container == not client.keeps_parents then
     return client
   end
-  local view = client:at("/")
-  view.keeps_parents = not container
-  return view
+  return setmetatable({ keeps_parents = not container }, { __index = client })
 end
 
 ---@param client table

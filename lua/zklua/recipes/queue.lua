@@ -1,38 +1,38 @@
 --- By priority, then first in, first out; any number of producers and consumers.
 ---
 --- An item is a persistent sequential node `PATH/qn-SEQ`, or one in another program's layout (see
---- items.lua). Taking one makes an ephemeral claim of the same name in `PATH-claims`, so that both
---- modes, and a consumer of each, can work on one queue.
+--- items.lua). Taking one makes an ephemeral claim of the same name in `PATH-claims` (see claim.lua). All handles of a
+--- path on one client take through one consumer (see consumer.lua), so a handle has no state on the server.
 ---
 --- Lease (default): the item stays until `item:done()`; its claim goes with the worker's session,
---- and then another takes it. At least once: handling must bear a repetition. `lease = false`: the
---- claim is made in the transaction that deletes the item. At most once.
+--- and then another takes it. At least once: handling must bear a repetition. `lease = false`: `take`
+--- also deletes the item that it has claimed. At most once.
 ---
 --- Guarantees: no item is lost or taken by two at a time; none is taken before it is due by the
 --- server's clock; taken by priority, then in order of creation (completion is the consumers' affair; an
 --- item given back, and a more urgent one, come with the next reading of the list, see supply.lua).
---- Errors: EMPTY, FULL, CLOSED, NOAUTH, FOREIGN (see supply.lua). `put` with its reply lost:
+--- Errors: EMPTY, FULL, CLOSED, NOAUTH, FOREIGN (see reading.lua). `put` with its reply lost:
 --- CONNECTIONLOSS, may have been added; with `repeatable` it is added once. `take` with its reply
 --- lost: looked into, nothing is lost but without leases, when the session ends just then; that is
 --- told, SESSIONEXPIRED. Cancelled or timed out it has taken nothing. The limit is looked at before
 --- each `put`: producers at once can exceed it.
---- Nobody polls: an empty queue waits on watches, one task of each handle wakes, spread over JITTER. Requests: to
---- put 1, with a delay 2; to take and finish an item 3 and its share of a reading.
+--- Requests: to put 1, with a delay 2; to take a batch of items 2 and its share of a reading; to finish one 2.
 local aside = require "zklua.recipes.queue.aside"
-local claims = require "zklua.recipes.queue.claim"
 local colon = require "zklua.base.colon"
 local clock = require "zklua.recipes.queue.clock"
 local check = require "zklua.base.check"
+local consumers = require "zklua.recipes.queue.consumer"
 local contents = require "zklua.recipes.queue.contents"
 local exhausted = require "zklua.contender.exhausted"
+local flags = require "zklua.task.flag"
 local items = require "zklua.recipes.queue.items"
 local retry = require "zklua.contender.retry"
+local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
-local supply = require "zklua.recipes.queue.supply"
 local workers = require "zklua.recipes.queue.worker"
 local wrong = require "zklua.base.wrong"
 
-local OPTIONS = { lease = "boolean", limit = "limit", id = "string", dialect = "string|table" }
+local OPTIONS = { lease = "boolean", limit = "limit", id = "string", dialect = "string|table", container = "boolean" }
 local EACH = { tasks = "count", tries = "count", pause = "seconds", wait = "seconds" }
 local PUT = check.kinds({ repeatable = "boolean", priority = "version", delay = "seconds" })
 local SIZE = check.kinds({ state = "string" })
@@ -45,15 +45,25 @@ local function new(client, path, options)
   paths.check_below_root(path, "path")
   options = check.options(options, OPTIONS)
   local place = items.place(path, options.dialect)
-  return setmetatable({
+  local dialect = options.dialect or "apache"
+  client = parents.client_for(client, options.container == true)
+  local self = setmetatable({
     _client = client,
     _path = path,
     _place = place,
+    _source = { client = client, items = place.items, claims = place.claims, layout = place.layout },
+    _key = table.concat({ client.prefix or "", path, type(dialect) == "table" and "/" .. dialect.prefix or dialect,
+      tostring(client.keeps_parents) }, "\0"),
     _limit = options.limit,
     _lease = options.lease ~= false,
-    _claims = claims.new(client, place, options.lease ~= false, options.id),
-    _supply = supply.new(client, place),
+    _id = options.id or client.id,
+    _closed = flags.new(client.runtime),
   }, Queue)
+  function place.on_added(prefix)
+    local consumer = consumers.running(client, self._key) or self._consumer
+    return consumer and consumer.supply:added(paths.name(prefix))
+  end
+  return self
 end
 
 -- The path of new items, which the server completes.
@@ -89,9 +99,7 @@ local function add(self, list, options)
       transaction:create(path, items.pack(layout, data), { sequential = true })
     end
     local results, message, code = transaction:commit(write)
-    if options and options.priority then
-      self._supply:added(layout.read(layout.write(options.priority)))
-    end
+    self._place.on_added(path)
     if code == "NONODE" then
       results, message, code = retry.ensure(client, self._place.items, call.deadline)
     elseif results then
@@ -126,26 +134,39 @@ function Queue:put_all(list, options)
   return add(self, list, options)
 end
 
+-- The consumer for a take. A handle keeps its last one, so that its round outlasts a pause. A new handle begins at the
+-- front of the queue, also where another handle has given an item back.
+local function consumer_of(self)
+  local consumer = consumers.running(self._client, self._key) or self._consumer
+    or consumers.new(self._source, self._place, self._key)
+  if consumer.has_released and not self._consumer then
+    consumer.has_released = false
+    consumer.supply:reset()
+  end
+  self._consumer = consumer
+  return consumer
+end
+
 --- Takes the first item that is due and nobody works on, waiting at most `wait` seconds for one.
 function Queue:take(options)
   local client, deadline = self._client, self._client:deadline(options)
   local answered = client:answered(deadline)
-  local visit = self._supply:visit()
   local item, message, code
   repeat
-    local name, lost
-    name, message, code = visit:next(deadline, answered)
-    if name then
-      item, message, code, lost = self._claims:take(name, answered)
+    if self._closed.reason then
+      return nil, self._closed.reason, "CLOSED"
     end
-    if retry.PASSING[code] or retry.renewed(client, code) and not lost then
-      message, code = select(2, retry.pause(client))
+    item, message, code = client.connection:enter("take")
+    if item then
+      item, message, code = consumer_of(self):take(self._id, self._closed, deadline, answered)
+    end
+    if item then
+      item, message, code = item:_unpack()
+    end
+    if item and not self._lease then
+      item, message, code = item:_take_for_good()
     end
   until item or code
-  visit:leave()
-  if code == "TIMEOUT" and client.runtime:now() >= deadline then
-    message, code = "EMPTY: " .. message, "EMPTY" -- no answer in time is nothing in time
-  end
   if item then
     return item
   end
@@ -185,7 +206,7 @@ function Queue:size(options)
   if not call then
     return nil, message, code
   end
-  return contents.size(self._supply, state, call.deadline)
+  return contents.size(self._source, state, call.deadline)
 end
 
 -- An operator has one result, so a failure is raised. A program may have set its own `size` field on the handle.
@@ -200,7 +221,7 @@ function Queue:peek(options)
   if not call then
     return nil, message, code
   end
-  return contents.peek(self._supply, call.deadline)
+  return contents.peek(self._source, call.deadline)
 end
 
 --- What was put aside, oldest first.
@@ -210,17 +231,17 @@ end
 
 function Queue:__tostring()
   return ("queue %s%s%s"):format(self._path, self._lease and "" or ", without leases",
-    self._supply._closed and ", closed" or "")
+    self:_is_closed() and ", closed" or "")
 end
 
 --- Whether `close` was called.
 function Queue:_is_closed()
-  return self._supply._closed
+  return self._closed:is_set()
 end
 
 --- Wakes whoever takes from this handle with CLOSED; the queue and other handles go on.
 function Queue:close()
-  return self._supply:close()
+  return self._closed:set(("CLOSED: this handle of queue %s was closed"):format(self._place.items))
 end
 
 colon(Queue, "queue")

@@ -256,7 +256,8 @@ for title, start in pairs({ ["zklua server"] = zkserver.start, ["Apache ZooKeepe
         assert(c:queue("/reused-take"):put("first"))
         local relay = proxy.start(server)
         local unlucky = assert(zk.connect(relay.connect_string))
-        relay[fault](relay, "multi", 2) -- the first makes the claim
+        local marked = assert(c:exists("/reused-take")).version > 0
+        relay[fault](relay, "multi", marked and 2 or 3) -- after the mark and the claim
         local item, message = unlucky:queue("/reused-take", { lease = false }):take(30)
         unlucky:close()
         relay:stop()

@@ -92,7 +92,7 @@ describe("a queue", function()
       local queue, taken = filled(c, 200), {}
       each(zk, 50, function() taken[tonumber(assert(queue:take()).data)] = true end)
       assert.equal(50, #taken)
-      assert.equal(1 + 50, requests(c, "multi_read")) -- and one for the data of each item
+      assert.equal(1 + 2 + 1, requests(c, "multi_read")) -- and twice for its mark, and once for all data
     end)
   end)
 
@@ -102,6 +102,7 @@ describe("a queue", function()
       local tasks = zk.spawn(each, zk, 50, function()
         local item, _, code = queue:take(math.huge)
         codes[code or item.data] = (codes[code or item.data] or 0) + 1
+        return item and item:done()
       end)
       zk.sleep(1)
       local before = requests(c, "children")

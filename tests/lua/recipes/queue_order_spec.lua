@@ -119,7 +119,7 @@ describe("an item with a delay", function()
       world:run(4000)
       assert.equal(0, consumer.status, consumer.failure)
       assert.same({ "now 5", "sooner 60", "late 3600" }, taken)
-      assert.is_true(asked <= 9, asked) -- in an hour, with those that take and finish it
+      assert.is_true(asked <= 10, asked) -- in an hour, with those that take and finish it
     end)
   end
 

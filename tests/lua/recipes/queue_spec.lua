@@ -15,6 +15,8 @@ describe("a queue", function()
     return seen
   end
 
+  local CLAIM, DELETE = 2, 3 -- the transactions of a queue's first item; the first marks the queue
+
   for _, lease in ipairs({ true, false }) do
     local mode = lease and "leases" or "no leases"
 
@@ -92,24 +94,26 @@ describe("a queue", function()
       assert.same({ "a" }, drain(queue))
     end)
 
-    -- The transaction that takes an item, cut off before or after it was applied.
+    -- Each transaction of the first item, cut off before or after it was applied.
     for _, what in ipairs({ "lose_reply", "lose_request" }) do
-      it(("takes each item once when that meets %s, with %s"):format(what, mode), function()
-        local c, proxy = us:proxied()
-        local queue = c:queue("/q", { lease = lease })
-        assert(queue:put_all({ "a", "b", "c" }))
-        proxy[what](proxy, "multi")
-        assert.same({ "a", "b", "c" }, drain(queue))
-        assert.equal(1, proxy.hits)
-        assert.same({}, us:children("/q"))
-      end)
+      for nth, step in ipairs({ "mark", "claim", "delete" }) do
+        it(("takes each item once when its %s meets %s, with %s"):format(step, what, mode), function()
+          local c, proxy = us:proxied()
+          local queue = c:queue("/q", { lease = lease })
+          assert(queue:put_all({ "a", "b", "c" }))
+          proxy[what](proxy, "multi", nth)
+          assert.same({ "a", "b", "c" }, drain(queue))
+          assert.equal(1, proxy.hits)
+          assert.same({}, us:children("/q"))
+        end)
+      end
     end
 
     it("does not take another's claim for its own after a lost request, with " .. mode, function()
       local c, proxy = us:proxied()
       local queue, other = c:queue("/q", { lease = lease }), us:client():queue("/q")
       assert(queue:put("a"))
-      proxy:lose_request("multi")
+      proxy:lose_request("multi", CLAIM)
       local task = zk.spawn(function() return queue:take() end)
       us:eventually(function() return proxy.hits == 1 end)
       proxy:refuse()
@@ -129,20 +133,13 @@ describe("a queue", function()
         local c, proxy = us:proxied()
         local queue = c:queue("/q", { lease = lease })
         assert(queue:put("a"))
-        proxy["hold_" .. point](proxy, "multi")
+        proxy["hold_" .. point](proxy, "multi", CLAIM)
         local task = zk.spawn(function() return queue:take() end)
         us:eventually(function() return proxy.hits == 1 end)
         task:cancel()
-        if lease then
-          assert.equal("CANCELLED", select(3, task:wait(25)))
-          proxy:resume()
-          assert.equal("a", assert(us:client():queue("/q"):take({ wait = 25 })).data)
-        else -- on its way: waited for, because it cannot be undone
-          assert(zk.sleep(0.05))
-          assert.is_false(task:done())
-          proxy:resume()
-          assert.equal("a", select(2, assert(task:wait(25))).data)
-        end
+        assert.equal("CANCELLED", select(3, task:wait(25)))
+        proxy:resume()
+        assert.equal("a", assert(us:client():queue("/q"):take({ wait = 25 })).data)
       end)
     end
 
@@ -158,6 +155,22 @@ describe("a queue", function()
     end)
   end
 
+  for _, point in ipairs({ "request", "reply" }) do
+    it(("returns an item whose delete is on its way, although the task is cancelled at its %s"):format(point), function()
+      local c, proxy = us:proxied()
+      local queue = c:queue("/q", { lease = false })
+      assert(queue:put("a"))
+      proxy["hold_" .. point](proxy, "multi", DELETE)
+      local task = zk.spawn(function() return queue:take() end)
+      us:eventually(function() return proxy.hits == 1 end)
+      task:cancel()
+      assert(zk.sleep(0.05))
+      assert.is_false(task:done())
+      proxy:resume()
+      assert.equal("a", select(2, assert(task:wait(25))).data)
+    end)
+  end
+
   -- The transaction that takes an item for good, cut off before or after it was applied; then the
   -- session ends before anybody could ask.
   for _, what in ipairs({ "lose_reply", "lose_request" }) do
@@ -166,7 +179,7 @@ describe("a queue", function()
         local c, proxy = us:proxied()
         local queue = c:queue("/q", { lease = false })
         assert(queue:put("a"))
-        proxy[what](proxy, "multi")
+        proxy[what](proxy, "multi", DELETE)
         local task = zk.spawn(function() return queue:take({ wait = 25 }) end)
         us:eventually(function() return proxy.hits == 1 end)
         proxy:refuse()
@@ -291,7 +304,7 @@ describe("a queue", function()
       assert.is_true(item:done())
       assert.equal(1, proxy.hits)
       assert.same({}, us:children("/q"))
-      us:has_children("/q-claims", 1)
+      us:has_children("/q-claims", 0) -- the worker goes too, once it is idle
     end)
 
     it("gives an item back when that meets " .. what, function()

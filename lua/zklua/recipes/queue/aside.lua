@@ -37,17 +37,28 @@ function aside.list(client, place, deadline)
   if not ok then
     return nil, message, code
   end
-  return client:read_children(path, names, limit, function(at, data)
+  return client:read_children(path, names, limit, function(at, data, stat)
     local list, reason = items.unpack(place.layout, data), reason_of[at] -- nil: somebody has dealt with it just now
     return reason and setmetatable({ data = list and list[1] or data, reason = reason, path = at, _client = client,
-      _data = data, _path = at, _new_item = way_back(place, paths.name(at)) }, FailedItem)
+      _data = data, _path = at, _czxid = stat.czxid, _place = place,
+      _new_item = way_back(place, paths.name(at)) }, FailedItem)
   end)
+end
+
+local function gone(self)
+  return nil, ("LOST: %s was already requeued or deleted"):format(self._path), "LOST"
 end
 
 -- One attempt to take it away, and with `back` to put it into the queue in the same transaction: true; nil to
 -- make it again, or with message and code.
 local function try(self, back, limit)
   local client = self._client
+  local stat, why, what = client:exists(self._path, { deadline = limit.deadline })
+  if stat == nil then
+    return nil, why, what
+  elseif not stat or stat.czxid ~= self._czxid then -- a later dead letter can have the same name
+    return gone(self)
+  end
   local transaction = client:transaction():delete(self._path .. "/reason"):delete(self._path)
   if back then
     transaction:create(self._new_item, self._data, { sequential = true })
@@ -56,9 +67,11 @@ local function try(self, back, limit)
   if code == "NONODE" and index == 3 then
     return nil, select(2, retry.ensure(client, paths.parent(self._new_item), limit.deadline))
   elseif code == "NONODE" then
-    return nil, ("LOST: %s was already requeued or deleted"):format(self._path), "LOST"
+    return gone(self)
   elseif not ok then
     return exhausted.explain(client, paths.parent(self._new_item), limit.deadline, message, code)
+  elseif back then
+    self._place.on_added(self._new_item)
   end
   return true
 end

@@ -1,288 +1,258 @@
---- Who works on which item of a queue, and the item itself while it is worked on.
+--- Claims items of a queue for the tasks of one client.
 ---
---- A claim is an ephemeral node with the name of the item. The name is not unique in time: when a
---- claim has gone another may make one like it. So each carries a proof of its own as its data,
---- which answers a lost reply; and each worker has a unique ephemeral beside the claims, which
---- lives exactly as long as its claims can, and which guarded writes check together with the claim.
-local core = require "zklua.core"
-local Held = require "zklua.contender.held"
+--- A claim is an ephemeral node with the name of its item. That name is not unique in time, so each claim has a proof
+--- as its data, which settles a lost reply. The client also has one unique ephemeral node beside the claims, its
+--- worker. Every write checks the worker, so that nothing is done on a later session.
+---
+--- One attempt claims a batch of items in one transaction. Several attempts can be sent together, each starting one
+--- item later. They all count up the worker's version, so only the first that finds its items free succeeds. That
+--- keeps the order of the queue, and lets a consumer overtake faster ones that would always be one item ahead.
+local each = require "zklua.task.each"
 local ephemeral = require "zklua.contender.ephemeral"
-local handed_out = require "zklua.recipes.queue.item"
-local items = require "zklua.recipes.queue.items"
-local retry = require "zklua.contender.retry"
-local sequence = require "zklua.base.sequence"
-local stored = require "zklua.base.stored"
+local generations = require "zklua.recipes.queue.generation"
+local leases = require "zklua.recipes.queue.item"
 local paths = require "zklua.base.path"
+local retry = require "zklua.contender.retry"
 local uuid = require "zklua.base.uuid"
 
-local TRIES_MAX = 2 ^ 31 -- whatever somebody has written
+local GUARDS = 1 + generations.CHECKS -- operations before those of the first item
 
+---@class zklua.QueueClaims
+---@field client table
+---@field place zklua.QueuePlace
+---@field generation zklua.QueueGeneration|nil
+---@field attempts_max number  1 if the client's ACL forbids it to write its worker
+---@field private worker table|nil  a zklua.Ephemeral with `data` and `version`
+---@field private count integer  of calls to `make`
 local Claims = {}
 Claims.__index = Claims
 
+---@class zklua.ClaimOutcome
+---@field claims zklua.Ephemeral[]  that were made, one for each id from the first on
+---@field taken table<string, true>  names that another consumer has claimed or removed
+---@field is_stale boolean|nil  the queue was deleted, so the names are another queue's
+---@field unreadable string|nil  the name of an item whose ACL forbids reading it
+
 local M = {}
-local item_meta, Taken = handed_out.meta, handed_out.Taken
 
+---@param client table
 ---@param place zklua.QueuePlace
----@param lease boolean
----@param id string|nil  who we are to others
-function M.new(client, place, lease, id)
-  return setmetatable({
-    _client = client,
-    _items = place.items,
-    _claims = place.claims,
-    _failed = place.failed,
-    _tries = place.path .. "-tries",
-    _layout = place.layout,
-    _lease = lease,
-    _id = id or client.id,
-    _count = 0,
-  }, Claims)
+---@return zklua.QueueClaims
+function M.new(client, place)
+  return setmetatable({ client = client, place = place, count = 0, attempts_max = math.huge }, Claims)
 end
 
--- Taking ------------------------------------------------------------------------------------------
-
--- Our node among the claims, on the present session.
-local function worker_of(self, deadline)
-  local worker = self._worker
-  if worker and worker.session == self._client:present_session() and worker.session.alive then
-    return worker
-  end
-  local node, message, code = ephemeral.make(self._client, { parent = self._claims,
-    id = "_c_" .. uuid(true) .. "-worker", suffix = "", sequential = false,
-    data = self._id, shared = true }, deadline)
-  self._worker = node
-  return node, message, code
-end
-
-local function new_claim(self, worker, name)
-  self._count = self._count + 1
-  local claim = { parent = self._claims, id = name, name = name,
-    path = paths.child(self._claims, name), session = worker.session, unsure = false,
-    proof = ("%s %d"):format(worker.name, self._count) }
-  ephemeral.tie(self._client, claim)
-  return claim
-end
-
--- Whether `claim` is there and the one that we made; nil, message, code: not known. A claim that was made in advance
--- counts only once it has been written to: see `take_for_good`.
-local function is_ours(self, claim, limit)
-  local data, stat, code = self._client:get(claim.path,
-    { fresh = true, deadline = limit.deadline, fail_fast = limit.fail_fast })
-  if data and claim.in_advance and stat.version == 0 then
-    return false
-  elseif data then
-    return data == claim.proof and stat.ephemeral_owner == claim.session.id
-  elseif code == "NONODE" then
-    return false
-  end
-  return nil, stat, code
-end
-
--- How often an item was tried. Its czxid stands behind the number: a queue that was deleted and
--- begun anew has the same names again.
-local function tries_of(item, noted)
-  local count, czxid = stored.text(noted or ""):match("^(%d+)%s+(%S+)$")
-  return czxid == core.format_zxid(item.czxid) and math.min(tonumber(count), TRIES_MAX) or 0
-end
-
--- The item under our claim: an Item; nil when it was done before we claimed it.
-local function open_lease(self, worker, claim, deadline)
-  local path, tries = paths.child(self._items, claim.name), paths.child(self._tries, claim.name)
-  local results, message, code = self._client:read_parts(
-    { { "get", path }, { "get", claim.path }, { "get", tries } }, { deadline = deadline })
-  local read, mine = results and results[1], results and results[2]
-  if not results or read.op == "error" or mine.op == "error" then
-    ephemeral.sweep(self._client, claim)
-    if read and read.op == "error" and read.code ~= "NONODE" then
-      return nil, ("%s: cannot read item %s"):format(read.code, path), read.code
-    end
-    return nil, message, code
-  end
-  claim.czxid = mine.stat.czxid
-  local item = Held.new(self._client, claim, { what = "item", path = path, id = self._id }, {
-    meta = item_meta, guards = { worker.path, claim.path }, unwatched = true })
-  item.data, item.path = read.data, path -- the program's, which may put something else there
-  item.tries, item._czxid = tries_of(read.stat, results[3].data), read.stat.czxid
-  item._counted = results[3].data and tries
-  item._data, item._path, item._claims = read.data, path, self
-  return item
-end
-
--- Nothing is ever done on a later session: what we made there would not be ours to take away.
-local function session_gone(self)
-  self._worker = nil
-  return nil, "SESSIONEXPIRED: the session ended while taking an item", "SESSIONEXPIRED"
-end
-
--- Makes the claim if the item still exists: true, false (another was faster), or nil, message, code. Asks again for as
--- long as it is known that it did not happen.
-local function make_claim(self, worker, claim, deadline)
-  local limit, path = { deadline = deadline }, paths.child(self._items, claim.name)
-  while true do
-    if not claim.session.alive then
-      return session_gone(self)
-    end
-    local done, message, code, index = self._client:transaction():check(worker.path)
-      :create(claim.path, claim.proof, { ephemeral = true }):check(path):commit(limit)
-    if done then
-      return true
-    elseif code == "NODEEXISTS" or code == "NONODE" and index ~= 1 then
-      return false
-    elseif code == "NOAUTH" and index == 3 then
-      return nil, ("NOAUTH: cannot read item %s"):format(path), code
-    elseif code == "NONODE" then
-      return session_gone(self)
-    elseif retry.MAYBE[code] then
-      if retry.PASSING[code] then
-        done, message, code = is_ours(self, claim, limit)
-      end
-      if done then
-        return true
-      elseif done == nil then
-        ephemeral.sweep(self._client, claim)
-        return nil, message, code
-      end
-    else
+--- Makes sure that the worker and the generation are known. False: the queue has changed meanwhile.
+---@private
+---@param id string
+---@param name string  of an item
+---@return boolean|nil ready, string|nil message, string|nil code
+function Claims:prepare(id, name)
+  local client, worker = self.client, self.worker
+  if not (worker and worker.session == client:present_session() and worker.session.alive) then
+    local node, message, code = ephemeral.make(client, { parent = self.place.claims,
+      id = "_c_" .. uuid(true) .. "-worker", suffix = "", sequential = false, data = id }, client:never())
+    if not node then
       return nil, message, code
     end
-    done, message, code = retry.pause(self._client)
-    if not done then
+    node.data, node.version = id, 0
+    self.worker, self.generation = node, nil
+  end
+  if not self.generation or self.is_outdated then
+    local before = self.generation
+    local now, message, code = generations.read(client, self.place, paths.child(self.place.items, name), before)
+    if now == nil then
       return nil, message, code
     end
+    self.generation, self.is_outdated = now or nil, false
+    return now and (not before or before.czxid == now.czxid)
   end
+  return true
 end
 
-local function take_lease(self, worker, name, deadline)
-  local claim = new_claim(self, worker, name)
-  local done, message, code = make_claim(self, worker, claim, deadline)
-  if done then
-    local item
-    item, message, code = open_lease(self, worker, claim, deadline)
-    if item then
-      return item:_unpack()
-    end
-    return nil, message, code
-  end
-  ephemeral.untie(claim)
-  return nil, message, code
+--- The data of a claim: the worker's name, a count, and the consumer's id unless the worker has the same.
+---@private
+---@param id string|nil
+---@return string
+function Claims:proof(id)
+  local worker = self.worker --[[@as table]]
+  return ("%s %d%s"):format(worker.name, self.count, id and id ~= worker.data and " " .. id or "")
 end
 
--- Whether the item is there although the session has ended while our transaction was on its way.
--- That can take it no more once our worker has gone. nil: there is no session to ask with.
-local function is_left(self, worker, path, czxid, limit)
-  local client = self._client
-  while client:present_session().alive do
-    local ok, _, code = client:delete(worker.path,
-      { missing_ok = true, deadline = limit.deadline, fail_fast = false })
-    local stat
-    if ok then
-      stat, _, code = client:exists(path, limit)
-    end
-    if stat ~= nil then
-      return stat and stat.czxid == czxid
-    elseif not retry.PASSING[code] and code ~= "SESSIONEXPIRED" then
-      return nil
-    end
-    retry.pause(client)
-  end
+---@private
+---@param name string
+---@param proof string
+---@return zklua.Ephemeral
+function Claims:node(name, proof)
+  local path = paths.child(self.place.claims, name)
+  return { parent = self.place.claims, id = name, name = name, path = path, reusable = path,
+    session = self.worker.session, unsure = false, proof = proof }
 end
 
--- Deletes the item and makes the claim; true, false (another was faster) or nil, message, code, and
--- true if the item may be lost. Once it is on its way the answer is waited for, whatever the
--- caller's deadline.
-local function delete_and_claim(self, worker, path, czxid, claim)
-  local client = self._client
-  local limit = { deadline = client:never(), fail_fast = false }
-  local sent = false -- and not known to have failed
-  while claim.session.alive do
-    local done, message, code, index
-    if sent then
-      done, message, code = is_ours(self, claim, limit)
-      sent = done == nil
-    end
-    if not done and not sent then
-      local transaction = client:transaction():check(worker.path):delete(path)
-      if claim.in_advance then
-        transaction:set(claim.path, claim.proof)
-      else
-        transaction:create(claim.path, claim.proof, { ephemeral = true })
-      end
-      done, message, code, index = transaction:commit(limit)
-      sent = retry.MAYBE[code] or code == "SESSIONEXPIRED"
-    end
-    if done then
-      return true
-    elseif code == "NODEEXISTS" or code == "NONODE" and (index == 2 or claim.in_advance and index == 3) then
-      return false
-    elseif code == "NONODE" then
-      return session_gone(self)
-    elseif not retry.PASSING[code] and claim.session.alive then
-      return nil, message, code
-    end
-    retry.pause(client)
-  end
-  if not sent or is_left(self, worker, path, czxid, limit) then
-    return session_gone(self)
-  end
-  local code = claim.session.ended_code
-  return nil, ("%s: the session ended while taking item %s; the item may be lost"):format(code, path),
-    code, true
-end
-
--- Reads the item and deletes it: a Taken; false if it does not hold exactly one value; else as `Claims:take`.
-local function read_and_delete(self, worker, claim, deadline)
-  local client, path = self._client, paths.child(self._items, claim.name)
-  local data, stat, code = client:get(path, { deadline = deadline })
-  if not data then
-    return nil, stat, code ~= "NONODE" and code or nil
-  end
-  local list = items.unpack(self._layout, data)
-  if not list or #list ~= 1 then
-    return false
-  end
-  local _, done, why, what, lost = client.runtime:shield(delete_and_claim, self, worker, path, stat.czxid, claim)
-  if not done then
-    return nil, why, what, lost
-  end
-  return setmetatable({ data = list[1], path = path, tries = 0, _data = data, _path = path,
-    _claims = self, _client = client }, Taken)
-end
-
--- Below an exhausted counter, another consumer could take the item between our read and our delete, and a new item
--- get its name. There the claim is made in advance, which keeps other consumers away.
-local function take_for_good(self, worker, name, deadline)
-  local claim = new_claim(self, worker, name)
-  if sequence.is_exhausted(select(2, items.split(self._layout, name))) then
-    local made, message, code = make_claim(self, worker, claim, deadline)
-    if not made then
-      ephemeral.untie(claim)
-      return nil, message, code
-    end
-    claim.in_advance = true
-  end
-  local taken, message, code, lost = read_and_delete(self, worker, claim, deadline)
-  if taken then
-    ephemeral.sweep(self._client, claim)
-  elseif claim.in_advance then
-    ephemeral.remove(self._client, claim)
+--- Sends one attempt, for the names from `first` on.
+---@private
+---@param names string[]
+---@param ids string[]
+---@param first integer
+---@return { claims: zklua.Ephemeral[], message: string|nil, code: string|nil, index: integer|nil }
+function Claims:attempt(names, ids, first)
+  local client, worker, claims = self.client, self.worker --[[@as table]], {}
+  local transaction = client:transaction()
+  if #names > #ids then
+    transaction:set(worker.path, worker.data, { version = worker.version })
   else
-    ephemeral.untie(claim)
+    transaction:check(worker.path)
   end
-  if taken == false then
-    return take_lease(self, worker, name, deadline) -- which sets it right
+  generations.add_checks(transaction, self.place, self.generation)
+  for i, id in ipairs(ids) do
+    local claim = self:node(names[first + i - 1], self:proof(id))
+    transaction:create(claim.path, claim.proof, { ephemeral = true }):check(paths.child(self.place.items, claim.name))
+    claims[i] = claim
   end
-  return taken, message, code, lost
+  -- A later attempt must not wait for a connection: it would pass over the items of earlier ones that were lost.
+  local _, message, code, index = transaction:commit({ deadline = client:never(), repeatable = false,
+    fail_fast = first > 1 or nil })
+  return { claims = claims, message = message, code = code, index = index }
 end
 
---- Takes the item `name`; nil without a code when another was faster. A fourth result `true`: the
---- item may have gone with our session, and nobody has it.
-function Claims:take(name, deadline)
-  local worker, message, code = worker_of(self, deadline)
-  if not worker then
+--- Finds the claims that the last attempts have made, after a lost reply.
+---@private
+---@param names string[]
+---@return zklua.Ephemeral[]|nil claims, string|nil message, string|nil code
+function Claims:find(names)
+  local client, worker, proof = self.client, self.worker --[[@as table]], self:proof() .. " "
+  local limit = { deadline = client:never(), fail_fast = false }
+  local ok, message, code = client:sync(self.place.claims, limit)
+  if not ok then
     return nil, message, code
   end
-  return (self._lease and take_lease or take_for_good)(self, worker, name, deadline)
+  return client:read_children(self.place.claims, names, limit, function(path, data, stat)
+    local is_ours = (data .. " "):sub(1, #proof) == proof and stat.ephemeral_owner == worker.session.id
+    return is_ours and self:node(paths.name(path), data) or nil
+  end)
+end
+
+--- Notes what a failed attempt says about the items. False: the failure is the caller's to report.
+---@private
+---@param outcome zklua.ClaimOutcome
+---@param result table  of `attempt`
+---@return boolean understood
+function Claims:note_failure(outcome, result)
+  local code, index = result.code, result.index or 0
+  local claim = index > GUARDS and result.claims[math.ceil((index - GUARDS) / 2)]
+  if claim and (code == "NODEEXISTS" or code == "NONODE") then
+    outcome.taken[claim.name] = true
+  elseif claim and code == "NOAUTH" and (index - GUARDS) % 2 == 0 then
+    outcome.unreadable = outcome.unreadable or claim.name
+  elseif index == 1 and code == "NOAUTH" and self.attempts_max > 1 then
+    self.attempts_max = 1
+  elseif index == 1 and code == "BADVERSION" then -- written by another program
+    self.worker.version = self.worker.version + 1
+  elseif index == 1 and code == "NONODE" then
+    self.worker = nil
+  elseif index > 1 and not claim and (code == "BADVERSION" or code == "NONODE") then
+    self.is_outdated = true
+  else
+    return false
+  end
+  return true
+end
+
+--- Tries to claim one item for each of `ids`: the first consecutive free ones among `names`.
+---@param names string[]  in the order of the queue; each name beyond the number of ids costs one more request
+---@param ids string[]  of the consumers
+---@return zklua.ClaimOutcome|nil outcome, string|nil message, string|nil code
+function Claims:make(names, ids)
+  local outcome = { claims = {}, taken = {} }
+  local ready, message, code = self:prepare(ids[1], names[1])
+  if ready == nil then
+    return nil, message, code
+  elseif not ready or not self.worker.session.alive then
+    outcome.is_stale = true
+    return outcome
+  end
+  self.count = self.count + 1
+  local client, worker, results = self.client, self.worker --[[@as table]], nil
+  if #names == #ids then
+    results = { self:attempt(names, ids, 1) }
+  else
+    local firsts = {}
+    for i = 1, #names - #ids + 1 do
+      firsts[i] = i
+    end
+    results = assert(each(client.runtime, firsts, function(first) return self:attempt(names, ids, first) end))
+  end
+  local made, failure, is_unsure
+  for _, result in ipairs(results) do
+    is_unsure = is_unsure or retry.MAYBE[result.code]
+    if not result.code then
+      made = result.claims
+      break
+    elseif result.index == 1 and failure then
+      break
+    elseif not (self.worker and self:note_failure(outcome, result)) then
+      failure = failure or result
+    end
+  end
+  if is_unsure and not made then
+    self.worker = worker
+    made, message, code = retry.persist(client, worker.session, "while taking an item", self.find, self, names)
+    if not made then
+      return nil, message, code
+    end
+  end
+  if made and made[1] then
+    outcome.claims, worker.version = made, worker.version + (#results > 1 and 1 or 0)
+  elseif failure then
+    return nil, failure.message, failure.code
+  end
+  return outcome
+end
+
+--- Reads the items of new claims. Each result has a lease or an error, or is empty if the item has gone.
+---@param claims zklua.Ephemeral[]
+---@param ids string[]
+---@param on_end fun(item: zklua.Item)  called when a lease is finished, released or lost
+---@return { item: zklua.Item?, message: string?, code: string? }[]|nil results, string|nil message, string|nil code
+function Claims:open(claims, ids, on_end)
+  local client, place, reads, opened = self.client, self.place, {}, {}
+  for i, claim in ipairs(claims) do
+    reads[3 * i - 2] = { "get", paths.child(place.items, claim.name) }
+    reads[3 * i - 1] = { "get", claim.path }
+    reads[3 * i] = { "get", paths.child(place.tries, claim.name) }
+  end
+  local results, message, code = retry.persist(client, claims[1].session, "while taking an item",
+    client.read_parts, client, reads, { deadline = client:never(), fail_fast = false }, true)
+  for i, claim in ipairs(claims) do
+    local path, read, mine = reads[3 * i - 2][2], results and results[3 * i - 2], results and results[3 * i - 1]
+    if read and read.data and mine.data == claim.proof then
+      claim.czxid = mine.stat.czxid
+      opened[i] = { item = leases.new(client, place, { claim = claim, worker = self.worker.path, id = ids[i],
+        generation = self.generation, path = path, node = read, tries = results[3 * i].data, on_end = on_end }) }
+    else
+      ephemeral.sweep(client, claim)
+      opened[i] = read and read.code and read.code ~= "NONODE" and self:unreadable(claim.name, read.code) or {}
+    end
+  end
+  return results and opened, message, code
+end
+
+--- The error for an item that cannot be read.
+---@param name string
+---@param code string
+---@return { message: string, code: string }
+function Claims:unreadable(name, code)
+  local path = paths.child(self.place.items, name)
+  return { code = code, message = code == "NOAUTH" and "NOAUTH: cannot read item " .. path
+    or select(2, self.client.connection:failed(code, nil, "get", path)) }
+end
+
+--- Deletes the worker, in the background. The next claim creates another.
+function Claims:retire()
+  if self.worker then
+    ephemeral.sweep(self.client, self.worker)
+  end
+  self.worker = nil
 end
 
 return M

@@ -1,13 +1,22 @@
 --- An item that a consumer has taken from a queue, and the ways to finish it.
+---
+--- The names of an item and of its claim can come back. So both nodes are read and compared just before the item is
+--- deleted, and the transaction checks that the queue is still the same one (see generation.lua).
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local core = require "zklua.core"
+local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.exhausted"
+local generations = require "zklua.recipes.queue.generation"
 local Held = require "zklua.contender.held"
 local items = require "zklua.recipes.queue.items"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
+local stored = require "zklua.base.stored"
 local uuid = require "zklua.base.uuid"
+
+local TRIES_MAX = 2 ^ 31 -- whatever somebody has written
+local GUARDS = 1 + generations.CHECKS -- operations before those that finish an item
 
 local Item = {} -- of a lease: a Held
 local Taken = {} -- of `lease = false`: gone from the queue already
@@ -16,8 +25,65 @@ Taken.__tostring = function(taken)
   return ("item %s, %s"):format(taken._path, taken._over and "processed" or "removed from the queue")
 end
 
-local function add_failed(self, transaction, item, reason)
-  item._aside = item._aside or paths.child(self._failed, paths.name(item._path))
+local M = {}
+local meta = Held.extend(Item)
+
+-- How often an item was tried. Its czxid stands behind the number: a queue that was deleted and
+-- begun anew has the same names again.
+local function tries_of(item, noted)
+  local count, czxid = stored.text(noted or ""):match("^(%d+)%s+(%S+)$")
+  return czxid and czxid == core.format_zxid(item.czxid) and math.min(tonumber(count), TRIES_MAX) or 0
+end
+
+---@class zklua.QueueLease
+---@field claim zklua.Ephemeral
+---@field worker string  the path of the client's worker node
+---@field generation zklua.QueueGeneration  read before `node`
+---@field id string  of the consumer
+---@field path string  of the item
+---@field node { data: string, stat: zklua.Stat }  the item, as read under the claim
+---@field tries string|nil  the data of the node that counts its attempts
+---@field on_end fun(item: zklua.Item)  called once, when it is finished, released or lost
+
+---@param client table
+---@param place zklua.QueuePlace
+---@param lease zklua.QueueLease
+---@return zklua.Item
+function M.new(client, place, lease)
+  local path, node = lease.path, lease.node
+  local item = Held.new(client, lease.claim, { what = "item", path = path, id = lease.id },
+    { meta = meta, guards = { lease.worker, lease.claim.path } })
+  item.data, item.path = node.data, path -- the program's, which may put something else there
+  item.tries, item._czxid = tries_of(node.stat, lease.tries), node.stat.czxid
+  item._counted = lease.tries and paths.child(place.tries, lease.claim.name)
+  item._data, item._path, item._place, item._lease = node.data, path, place, lease
+  return item
+end
+
+function Item:_end()
+  if not self._over then
+    Held._end(self)
+    self._lease.on_end(self)
+  end
+end
+
+--- While a transaction that deletes the claim is unsettled, a missing claim is no loss: `finish` decides.
+---@param message string
+function Item:_lose(message)
+  if not self._over and not (self._is_unsure and self._node.session.alive) then
+    Held._lose(self, message)
+    self._lease.on_end(self)
+  end
+end
+
+--- Releases the item without waiting.
+function Item:_abandon()
+  self:_end()
+  ephemeral.sweep(self._client, self._node)
+end
+
+local function add_failed(transaction, item, reason)
+  item._aside = item._aside or paths.child(item._place.failed, paths.name(item._path))
   return transaction:create(item._aside, item._data):create(item._aside .. "/reason", reason)
 end
 
@@ -30,7 +96,7 @@ end
 --- Notes how often it was tried, through lost replies: while we hold it nobody else does.
 ---@return true|nil, string|nil message, string|nil code
 function Item:_count(tries)
-  local client, path = self._client, paths.child(self._claims._tries, paths.name(self._path))
+  local client, path = self._client, paths.child(self._place.tries, paths.name(self._path))
   local noted = ("%d %s"):format(tries, core.format_zxid(self._czxid))
   local limit = { deadline = client:never() }
   while true do
@@ -44,7 +110,7 @@ function Item:_count(tries)
       self._counted, code = path, nil
     elseif code == "NONODE" then
       self._counted = nil
-      ok, message, code = retry.ensure(client, self._claims._tries, limit.deadline)
+      ok, message, code = retry.ensure(client, self._place.tries, limit.deadline)
     elseif retry.PASSING[code] then
       ok, message, code = retry.pause(client)
     end
@@ -54,77 +120,191 @@ function Item:_count(tries)
   end
 end
 
--- Whether the item's node is known to be gone. A newer item may have its name.
-local function is_gone(item, limit)
-  local stat = item._client:sync(item._path, limit) and item._client:exists(item._path, limit)
-  return stat == false or stat and stat.czxid ~= item._czxid
+local function lose(item, reason)
+  item._is_unsure = item._is_unsure and not item._node.session.alive
+  item:_lose(("LOST: item %s is no longer held: %s"):format(item._path, reason))
+  ephemeral.sweep(item._client, item._node)
+  return item:_gone()
 end
 
--- Takes item and claim away in one transaction with what `more` adds, through lost replies. `requeues`: `more`
--- creates new items.
-local function finish(item, more, requeues)
-  local client, claims = item._client, item._claims
-  local limit = { deadline = client:never() }
-  while true do
-    local transaction = item:transaction()
-    transaction:delete(item._node.path):delete(item._path)
-    if item._counted then
-      transaction:delete(item._counted)
-    end
-    if more then
-      more(transaction)
-    end
-    local done, message, code, index = transaction:commit(limit)
-    if retry.PASSING[code] then
-      done, message, code = retry.pause(client)
-      if done and is_gone(item, limit) and client:present_session() == item._node.session then
-        item:_end() -- our claim has kept it from everybody else: it went in our transaction
-        return true
-      end
-    elseif done then
+-- Reads whether the claim and the item are still the nodes that were taken.
+local function compare(item, limit)
+  local client, claim = item._client, item._node
+  local results, message, code = true, nil, nil
+  if item._is_unsure then
+    results, message, code = client:sync(item._path, limit)
+  end
+  if results then
+    results, message, code = client:read_parts({ { "get", claim.path }, { "get", item._path } }, limit)
+  end
+  if not results then
+    return nil, message, code
+  end
+  local mine, node = results[1], results[2]
+  return { has_claim = mine.stat and mine.stat.czxid == claim.czxid and mine.stat.ephemeral_owner == claim.session.id,
+    has_item = node.code == "NOAUTH" or node.stat and node.stat.czxid == item._czxid }
+end
+
+-- Sends the transaction that deletes item and claim: true, or nil to compare and send again, or nil, message, code.
+local function delete(item, limit, more, requeues)
+  local client, place, lease = item._client, item._place, item._lease
+  local transaction = generations.add_checks(client:transaction():check(lease.worker), place, lease.generation)
+  transaction:delete(item._node.path):delete(item._path)
+  if item._counted then
+    transaction:delete(item._counted)
+  end
+  if more then
+    more(transaction)
+  end
+  item._is_unsure = true
+  local done, message, code, index = transaction:commit({ deadline = limit.deadline, repeatable = false })
+  item._is_unsure = retry.MAYBE[code] or code == "SESSIONEXPIRED"
+  if done or not index then
+    return done and true, message, code
+  elseif index == 1 and code == "NONODE" then
+    return lose(item, "its node " .. lease.worker .. " was deleted")
+  elseif index <= GUARDS and code == "BADVERSION" then
+    done, message, code = generations.read(client, place, item._path, lease.generation)
+    lease.generation = done or lease.generation
+  elseif code == "NONODE" and index <= GUARDS + 2 then
+    return nil
+  elseif code == "NONODE" and index == GUARDS + 3 and item._counted then
+    item._counted = nil
+    return nil
+  elseif code == "NONODE" then
+    message, code = select(2, retry.ensure(client, place.failed, limit.deadline))
+  elseif code == "NODEEXISTS" and requeues then
+    message, code = select(2, retry.pass_number(client, place.items, limit.deadline))
+  elseif code == "NODEEXISTS" then
+    rename_failed(item)
+    return nil
+  end
+  return nil, message, code
+end
+
+-- One step of `finish`.
+local function try(item, limit, needs_look, more, requeues)
+  local found, message, code = { has_claim = true, has_item = true }, nil, nil
+  if needs_look then
+    found, message, code = compare(item, limit)
+  end
+  if not item._node.session.alive then
+    return lose(item, "the session has ended")
+  elseif not found then
+    return nil, message, code
+  elseif not found.has_claim and item._is_unsure and not found.has_item then
+    return true -- both went in our transaction
+  elseif not found.has_claim then
+    return lose(item, "its node " .. item._node.path .. " was deleted")
+  end
+  item._is_unsure = false
+  if not found.has_item then
+    return false
+  end
+  return delete(item, limit, more, requeues)
+end
+
+-- Deletes item and claim in one transaction with what `more` adds, through lost replies. False: another client has
+-- deleted the item, and the claim was released. `requeues`: `more` creates new items. `is_new`: the item was just read.
+local function finish(item, more, requeues, is_new)
+  local client = item._client
+  local limit, needs_look = { deadline = client:never() }, not is_new
+  while not item._over do
+    local done, message, code = try(item, limit, needs_look, more, requeues)
+    if done then
+      item._is_removed = true
       item:_end()
       return true
-    elseif code == "NONODE" and index == 2 then
-      return item:release() -- somebody has deleted the item itself
-    elseif code == "NONODE" and index == 3 and item._counted then
-      item._counted, code = nil, nil
-    elseif code == "NONODE" then
-      done, message, code = retry.ensure(client, claims._failed, limit.deadline)
-    elseif code == "NODEEXISTS" and requeues then
-      done, message, code = retry.pass_number(client, paths.parent(item._path), limit.deadline)
-    elseif code == "NODEEXISTS" then
-      rename_failed(item)
-      code = nil
+    elseif done == false then
+      done, message, code = item:release()
+      return done and false, message, code
+    elseif retry.PASSING[code] then
+      message, code = select(2, retry.pause(client))
     end
-    if code then
+    if code and not item._over then
       return nil, message, code
     end
+    needs_look = true
   end
+  return item:_gone()
+end
+
+-- The result of `finish` for a caller to whom it is the same who has deleted the item.
+local function finished(done, message, code)
+  if done == nil then
+    return nil, message, code
+  end
+  return true
+end
+
+-- Whether the item is there although the session has ended while our transaction was on its way.
+-- That can take it no more once our worker has gone. nil: there is no session to ask with.
+local function is_left(item)
+  local client = item._client
+  local limit = { deadline = client:never(), fail_fast = false }
+  while client:present_session().alive do
+    local ok, _, code = client:delete(item._lease.worker,
+      { missing_ok = true, deadline = limit.deadline, fail_fast = false })
+    local stat
+    if ok then
+      stat, _, code = client:exists(item._path, limit)
+    end
+    if stat ~= nil then
+      return stat and stat.czxid == item._czxid
+    elseif not retry.PASSING[code] and code ~= "SESSIONEXPIRED" then
+      return nil
+    end
+    retry.pause(client)
+  end
+end
+
+local function take_for_good(item)
+  local done, message, code = finish(item, nil, false, true)
+  while code == "NOTCONNECTED" and item._is_unsure and retry.pause(item._client) do
+    done, message, code = finish(item)
+  end
+  local session = item._node.session
+  if done then
+    return setmetatable({ data = item.data, path = item._path, tries = 0, _data = item._data, _path = item._path,
+      _place = item._place, _client = item._client }, Taken)
+  elseif not session.alive and item._is_unsure and not is_left(item) then
+    return nil, ("%s: the session ended while taking item %s; the item may be lost"):format(session.ended_code,
+      item._path), session.ended_code
+  end
+  item:_abandon()
+  return nil, message, code ~= "LOST" and code or nil
+end
+
+--- Deletes the item, for `lease = false`; nil without a code if another consumer was faster. That cannot be undone, so
+--- the answer is waited for, whatever the caller's deadline.
+---@return table|nil taken, string|nil message, string|nil code
+function Item:_take_for_good()
+  return select(2, self._client.runtime:shield(take_for_good, self))
 end
 
 --- The item, its data unpacked. Of several in one node, as Curator puts them, each becomes an item of its
 --- own, behind the others of this priority; what does not parse goes aside, and so do too many for one
 --- request. Then nil, and a code only if that has failed.
 function Item:_unpack()
-  local claims, client = self._claims, self._client
-  local list = items.unpack(claims._layout, self._data)
+  local place, client = self._place, self._client
+  local list = items.unpack(place.layout, self._data)
   if list and #list == 1 then
     self.data = list[1]
     return self
   end
   local ok, message, code
   if list then
-    local path = items.split(claims._layout, self._path)
-    ok, message, code = finish(self, function(transaction)
+    local path = items.split(place.layout, self._path)
+    ok, message, code = finished(finish(self, function(transaction)
       for _, data in ipairs(list) do
-        transaction:create(path, items.pack(claims._layout, data), { sequential = true })
+        transaction:create(path, items.pack(place.layout, data), { sequential = true })
       end
-    end, true)
+    end, true))
   end
   if not list or code == "LIMIT" then
     local why = (list
       and "LIMIT: item %s is a batch too large to split, or the sequence counter is exhausted; it was moved to %s"
-      or "BADDATA: item %s cannot be parsed; it was moved to %s"):format(self._path, claims._failed)
+      or "BADDATA: item %s cannot be parsed; it was moved to %s"):format(self._path, place.failed)
     client.connection:log("warning", why)
     ok, message, code = self:fail(why)
   end
@@ -137,7 +317,7 @@ end
 --- Done with it: gone from the queue.
 ---@return true|nil, string|nil message, string|nil code
 function Item:done()
-  return finish(self)
+  return finished(finish(self))
 end
 
 --- Gives it back, to its place in the queue.
@@ -156,9 +336,9 @@ end
 ---@return true|nil, string|nil message, string|nil code
 function Item:fail(reason)
   check.value(reason, "string", "reason")
-  return finish(self, function(transaction)
-    add_failed(self._claims, transaction, self, reason)
-  end)
+  return finished(finish(self, function(transaction)
+    add_failed(transaction, self, reason)
+  end))
 end
 
 -- Each is dealt with once, by `step`: true, or nil, message, code.
@@ -166,7 +346,7 @@ local function finish_taken(taken, step)
   if taken._over then
     return nil, ("LOST: item %s was already processed"):format(taken._path), "LOST"
   end
-  local ok, message, code = step(taken._claims, taken._claims._client)
+  local ok, message, code = step(taken._place, taken._client)
   taken._over = ok and true
   return taken._over, message, code
 end
@@ -182,9 +362,10 @@ function Taken:release()
   if self._over then
     return true
   end
-  return finish_taken(self, function(claims, client)
-    local prefix = items.split(claims._layout, self._path)
+  return finish_taken(self, function(place, client)
+    local prefix = items.split(place.layout, self._path)
     local path, message, code = client:create(prefix, self._data, { sequential = true })
+    place.on_added(prefix)
     if not path then
       return exhausted.explain(client, paths.parent(prefix), nil, message, code)
     end
@@ -196,20 +377,20 @@ end
 ---@return true|nil, string|nil message, string|nil code
 function Taken:retry()
   check.value(self.data, "string", "item.data")
-  self._data = items.pack(self._claims._layout, self.data)
+  self._data = items.pack(self._place.layout, self.data)
   return self:release()
 end
 
 function Taken:fail(reason)
   check.value(reason, "string", "reason")
-  return finish_taken(self, function(claims, client)
-    local ok, message, code = retry.ensure(client, claims._failed, client:never())
+  return finish_taken(self, function(place, client)
+    local ok, message, code = retry.ensure(client, place.failed, client:never())
     if ok then
-      ok, message, code = add_failed(claims, client:transaction(), self, reason):commit()
+      ok, message, code = add_failed(client:transaction(), self, reason):commit()
     end
     if code == "NODEEXISTS" then
       rename_failed(self)
-      ok, message, code = add_failed(claims, client:transaction(), self, reason):commit()
+      ok, message, code = add_failed(client:transaction(), self, reason):commit()
     end
     return ok, message, code
   end)
@@ -218,4 +399,4 @@ end
 colon(Item, "item")
 colon(Taken, "item")
 
-return { meta = Held.extend(Item), Taken = Taken }
+return M

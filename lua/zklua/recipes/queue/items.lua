@@ -95,14 +95,16 @@ end
 ---@field items string   the parent of the items
 ---@field claims string  and of the claims
 ---@field failed string  of what was put aside
+---@field tries string   and of the counts of attempts
 ---@field layout table
+---@field on_added fun(prefix: string)|nil  set by the handle; called with the path of a new item, without its number
 
 ---@param dialect zklua.QueueDialect|nil
 ---@return zklua.QueuePlace
 function items.place(path, dialect)
   local layout = layout_of(dialect)
   return { path = path, items = path .. layout.items, claims = path .. layout.claims,
-    failed = path .. "-failed", layout = layout }
+    failed = path .. "-failed", tries = path .. "-tries", layout = layout }
 end
 
 --- The data of the items in a node: mostly one. nil: they do not parse.

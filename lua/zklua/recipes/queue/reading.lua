@@ -1,5 +1,8 @@
 --- One reading of a queue: lists its items and claims, and finds the first items that are due and not claimed.
 ---
+--- A child that may be an item of another program's queue is FOREIGN: it would wait for ever, and the queue would seem
+--- to be empty.
+---
 --- The listing is scanned in C. Only the first items, and names that the scan cannot order, become Lua tables.
 local clock = require "zklua.recipes.queue.clock"
 local exhausted = require "zklua.contender.exhausted"
@@ -24,6 +27,7 @@ local reading = {}
 ---@class zklua.QueueReading
 ---@field found { name: string, sequence: number, priority: number }[]
 ---@field is_sorted boolean|nil  whether `found` is in the order of `items.before`
+---@field claimed table<string, boolean>  the names below the parent of the claims
 ---@field size integer  the number of names that were listed
 ---@field next_at number|nil  when the next delayed item is due, on the runtime's clock
 
@@ -126,7 +130,7 @@ local function first_due(source, listing, claims, count, deadline)
       end
     end
     if has_times or not soonest then
-      return { found = due, is_sorted = not others[1], size = listing:count(),
+      return { found = due, is_sorted = not others[1], size = listing:count(), claimed = claimed,
         next_at = soonest and now_at + (soonest - now + 1) / 1000 }
     end
     has_times = true -- in a name that the scan could not order
@@ -144,7 +148,7 @@ function reading.read(source, count, deadline, watch)
   if not lists then
     return nil, message, code
   elseif not lists.items then
-    return { found = {}, size = 0 }
+    return { found = {}, size = 0, claimed = {} }
   end
   local result, why, what = first_due(source, lists.items, lists.claims and lists.claims:names() or {}, count, deadline)
   lists.items:release()

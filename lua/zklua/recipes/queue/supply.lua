@@ -1,42 +1,41 @@
---- Which items of a queue are due and nobody works on, in order, and the wait for one.
+--- The items of a queue that are due and were free at the last reading, in order.
 ---
---- A reading of the lists is shared by all tasks that take from one handle, so that many items
---- cost few readings; a name in it may be stale, which the claim finds out. It serves for a moment
---- only, since something more urgent may come; a long one for longer, lest workers read all the time.
---- What was handed out in this round, and is there again, lets the others go first, so that an item
---- which fails each time keeps nobody waiting; a round ends when all had their turn, or AT_ONCE.
----
---- A task that needs a reading while one is in flight waits for that one. If it finds nothing, one task
---- of the handle reads again with watches and waits for them, or until the first item is due; the other
---- tasks queue behind it. All handles that wait wake then, spread over JITTER.
----
---- A child that may be an item of another program's queue is FOREIGN: it would wait for ever, and
---- the queue would seem to be empty.
-local closing = require "zklua.base.closing"
-local flags = require "zklua.task.flag"
+--- One reading serves many takes. A name in it may be stale, which the claim finds out. A reading is used for a moment
+--- only, because a more urgent item may have come; that of a long queue for longer, since it costs more.
+--- An item that was handed out in this round and is free again lets the others go first, so that an item which always
+--- fails blocks no other. A round ends when every item had its turn, or after ROUND items.
+local exhausted = require "zklua.contender.exhausted"
 local items = require "zklua.recipes.queue.items"
-local mutex = require "zklua.task.mutex"
 local reading = require "zklua.recipes.queue.reading"
-local retry = require "zklua.contender.retry"
+local sequence = require "zklua.base.sequence"
 
-local JITTER = 0.01 -- seconds
-local AT_ONCE = 128 -- names kept from one reading
-local FRESH = 0.1 -- seconds for which they serve at least
+local ROUND = 128 -- items
+local KEPT_MIN, KEPT_MAX = 128, 16384 -- items kept from one reading; doubled while they do not last
+local FRESH = 0.1 -- seconds for which a reading is used at least
 local FRESH_EACH = 1e-4 -- and for so many for each name that was read
 local MISS = 1000 -- names that cost about as much to list as one claim that fails
+local CLAIMS_MAX = 1024 -- in all attempts that are sent together
 
+---@class zklua.QueueSupply
+---@field source zklua.QueueSource
+---@field private kept table[]  as in zklua.QueueReading; `is_used` marks those that are no longer offered
+---@field private next integer  the first of them that may not be used
+---@field private claimed table<string, boolean>  the names of the claims at the reading
+---@field private had table<string, true>  the items of this round
+---@field private misses integer  items that other consumers had taken, since the last claim or reading
+---@field private is_behind boolean|nil  other consumers were ahead at the last claim
+---@field private free integer|nil  how many items the last attempt found free, before one that was taken
+---@field losses integer  races lost in a row
 local Supply = {}
 Supply.__index = Supply
-local Visit = {}
-Visit.__index = Visit
 
 local M = {}
 
----@param place zklua.QueuePlace
-function M.new(client, place)
-  return setmetatable({ client = client, items = place.items, claims = place.claims, layout = place.layout,
-    _kept = {}, _next = 1, _size = 0, _stale_at = 0, _had = {}, _had_count = 0,
-    _watcher = mutex.new(client.runtime) }, Supply)
+---@param source zklua.QueueSource
+---@return zklua.QueueSupply
+function M.new(source)
+  return setmetatable({ source = source, kept = {}, next = 1, keeps = KEPT_MIN, size = 0, stale_at = 0, misses = 0,
+    losses = 0, claimed = {}, had = {}, had_count = 0 }, Supply)
 end
 
 -- Identifies an item in a round. Below an exhausted counter a new item can have the name of an earlier one.
@@ -47,20 +46,32 @@ end
 -- Those of `found` that were not handed out in this round; all of them, when that begins a new one.
 local function in_turn(self, found)
   local waiting = {}
-  for _, item in ipairs(found) do
-    waiting[#waiting + 1] = not self._had[key_of(item)] and item or nil
+  for _, item in ipairs(self.had_count < ROUND and found or {}) do
+    waiting[#waiting + 1] = not self.had[key_of(item)] and item or nil
   end
-  if waiting[1] and self._had_count < AT_ONCE then
+  if waiting[1] then
     return waiting
   end
-  self._had, self._had_count = {}, 0
+  self:reset()
   return found
 end
 
--- Whether there is anything, and if not when there will be; nil, message, code when that is not known.
-local function refill(self, deadline, watch)
+--- Discards the reading and begins a new round.
+function Supply:reset()
+  self.stale_at, self.had, self.had_count = 0, {}, 0
+end
+
+--- Reads the queue. Returns whether it has an item and, if not, when the next delayed one is due.
+---@param watch table|nil  an event that is set when the items or the claims change
+---@return boolean|nil found, number|string|nil next_at_or_message, string|nil code
+function Supply:refill(watch)
+  local client = self.source.client
+  local ran_out = client.runtime:now() < self.stale_at and #self.kept == self.keeps
+  self.keeps = math.max(KEPT_MIN, math.min(KEPT_MAX, ran_out and 2 * self.keeps or math.floor(self.keeps / 2)))
+  self.stale_at = 0
   -- Some of the first items may have had their turn.
-  local result, message, code = reading.read(self, AT_ONCE + math.min(self._had_count, AT_ONCE), deadline, watch)
+  local result, message, code =
+    reading.read(self.source, self.keeps + math.min(self.had_count, ROUND), client:never(), watch)
   if not result then
     return nil, message, code
   end
@@ -68,132 +79,113 @@ local function refill(self, deadline, watch)
   if not result.is_sorted then
     table.sort(found, items.before)
   end
-  for i = #found, AT_ONCE + 1, -1 do
+  for i = #found, self.keeps + 1, -1 do
     found[i] = nil
   end
-  self._kept, self._next, self._size = found, 1, result.size
-  self._stale_at = self.client.runtime:now() + math.max(FRESH, FRESH_EACH * result.size)
+  self.kept, self.next, self.size, self.claimed, self.misses = found, 1, result.size, result.claimed, 0
+  self.is_behind, self.free, self.losses = false, nil, found[1] and self.losses or 0
+  self.stale_at = client.runtime:now() + math.max(FRESH, FRESH_EACH * result.size)
   return found[1] ~= nil, result.next_at
 end
 
-local function has_item(self)
-  return self._kept[self._next] ~= nil and self.client.runtime:now() < self._stale_at
-end
-
--- As `refill`, for a reading that other tasks can wait for.
-local function refill_shared(self, deadline)
-  local runtime, off = self.client.runtime, nil
-  local flight = { landed = flags.new(runtime) }
-  function flight.close()
-    if off then
-      off()
+-- The first `count` items that are not used, as far as they have one priority; none if the reading is stale.
+local function first_items(self, count)
+  local kept, found = self.kept, {}
+  while kept[self.next] and kept[self.next].is_used do
+    self.next = self.next + 1
+  end
+  for i = self.next, self.source.client.runtime:now() < self.stale_at and #kept or 0 do
+    if #found == count or kept[i].priority ~= kept[self.next].priority then
+      break
     end
-    self._flight, flight.found = nil, has_item(self)
-    flight.landed:set()
+    found[#found + 1] = not kept[i].is_used and kept[i] or nil
   end
-  self._flight, off = flight, runtime:if_gone(flight.close)
-  return closing(flight, refill, self, deadline)
+  return found
 end
 
---- One search for an item; `leave` ends it.
-function Supply:visit()
-  return setmetatable({ _supply = self, _misses = -1 }, Visit)
-end
-
---- An item of this priority was added: the next take reads again if it may have to go first.
----@param priority number
-function Supply:added(priority)
-  local last = self._kept[#self._kept]
-  if last and priority < last.priority then
-    self._stale_at = 0
-  end
-end
-
-function Supply:close()
-  self._closed = true
-  if self._event then
-    self._event:set()
-  end
-  return true
-end
-
-local function take_off_watches(visit)
-  local supply = visit._supply
-  if visit._event then
-    supply.client:unwatch(supply.items, "child", visit._event)
-    supply.client:unwatch(supply.claims, "child", visit._event)
-  end
-end
-
--- Reads with watches until there is an item or the handle is closed: true; false at the deadline.
-local function watch(visit, deadline, answered)
-  local supply = visit._supply
-  local runtime = supply.client.runtime
-  while not supply._closed and not has_item(supply) do
-    take_off_watches(visit)
-    visit._event = visit._event or runtime:event()
-    supply._event = visit._event
-    local found, next_at, code = refill(supply, answered, visit._event)
-    if found ~= false then
-      return found, next_at, code
-    end
-    local at = math.min(deadline, next_at or deadline)
-    local woken, message, why = visit._event:wait_until(at)
-    if woken == false and at == deadline then
-      return false
-    elseif woken ~= nil and not supply._closed then
-      woken, message, why = runtime:sleep(retry.jitter(JITTER))
-    end
-    if woken == nil then
-      return nil, message, why
+-- Other consumers take items in order too, so they have every item of a priority up to the last claim that is newer
+-- than the reading. Passes over those; returns whether there were any.
+local function pass_claimed(self, first, claims)
+  for i = #claims, 1, -1 do
+    local last = not self.claimed[claims[i]] and items.read(self.source.layout, claims[i])
+    if last and last.priority == first.priority and not sequence.is_exhausted(last.sequence) then
+      local kept, from = self.kept, self.next
+      while kept[self.next] and kept[self.next].priority == last.priority
+        and not exhausted.before(last, kept[self.next]) do
+        self.next, self.misses = self.next + 1, 0
+      end
+      return self.next > from
     end
   end
-  return true
+  return false
 end
 
--- One attempt to get items: true or false to look at them, or nil, message, code.
-local function look(visit, deadline, answered)
-  local supply = visit._supply
-  local flight = supply._flight
-  if visit._found_none then
-    local found, message, code = supply._watcher:with(deadline, watch, visit, deadline, answered)
-    if found == false and not supply._closed then
-      return nil, ("EMPTY: no item arrived in queue %s before the timeout"):format(supply.items), "EMPTY"
-    end
-    return found, message, code
-  elseif flight and not visit._reads_itself then
-    local woken, message, code = flight.landed:wait(answered - supply.client.runtime:now())
-    visit._reads_itself = not flight.found -- that reading began before this take did
-    return woken, message, code
+--- Returns whether the reading still has an item to offer. While other consumers are ahead, it first lists the claims
+--- to see how far they are, which is cheap however long the queue is.
+---@return boolean|nil has_items, string|nil message, string|nil code
+function Supply:catch_up()
+  local source, first = self.source, first_items(self, 1)[1]
+  if not (first and self.is_behind) then
+    return first ~= nil
   end
-  local found, message, code = (flight and refill or refill_shared)(supply, answered)
-  visit._found_none = found == false
-  return found, message, code
+  local claims, message, code = source.client:names_below(source.claims, { deadline = source.client:never() })
+  if not claims then
+    return nil, message, code
+  end
+  self.is_behind = pass_claimed(self, first, claims)
+  return first_items(self, 1)[1] ~= nil
 end
 
---- The name of an item to try; nil, message, code: EMPTY, CLOSED, and a call's. It waits for one
---- until `deadline`; what there is is a question to the server, which has until `answered`.
-function Visit:next(deadline, answered)
-  local supply = self._supply
-  self._misses = self._misses + 1
-  if self._misses > 1 and self._misses * MISS > supply._size then -- other consumers are ahead of the kept items
-    self._misses, supply._stale_at = 0, 0
+--- Offers a batch of at most `wanted` items. After lost races it adds later ones, one for each further attempt.
+---@param wanted integer
+---@param attempts_max number
+---@return string[] names, integer batch_size
+function Supply:offer(wanted, attempts_max)
+  local size, names = math.min(wanted, self.free or wanted), {}
+  local attempts = math.min(math.floor(math.min(2 ^ self.losses, CLAIMS_MAX) / size), attempts_max)
+  self.offered = size > 0 and first_items(self, size + math.max(0, attempts - 1)) or {}
+  for i, item in ipairs(self.offered) do
+    names[i] = item.name
   end
-  while not supply._closed do
-    if has_item(supply) then
-      local item = supply._kept[supply._next]
-      supply._had[key_of(item)], supply._had_count = true, supply._had_count + 1
-      supply._next = supply._next + 1
-      return item.name
-    end
-    local found, message, code = look(self, deadline, answered)
-    if found == nil then
-      return nil, message, code
-    end
-  end
-  return nil, ("CLOSED: this handle of queue %s was closed"):format(supply.items), "CLOSED"
+  return names, math.min(size, #names)
 end
 
-Visit.leave = take_off_watches
+--- Notes what became of the last offer.
+---@param outcome zklua.ClaimOutcome
+function Supply:settle(outcome)
+  local ours, free = {}, nil
+  for _, claim in ipairs(outcome.claims) do
+    ours[claim.name] = true
+  end
+  for i, item in ipairs(self.offered) do
+    if ours[item.name] or i == 1 and outcome.unreadable == item.name and not outcome.claims[1] then
+      item.is_used, self.had[key_of(item)], self.had_count = true, true, self.had_count + 1
+    elseif outcome.taken[item.name] then
+      item.is_used, self.misses, free = true, self.misses + 1, free or i - 1
+    elseif outcome.unreadable == item.name then
+      free = free or i - 1
+    end
+  end
+  self.free = free ~= 0 and free or nil
+  if free then
+    self.is_behind, self.losses = free == 0, self.losses + 1
+  end
+  if outcome.claims[1] then
+    self.losses, self.misses = 0, 0
+  elseif outcome.is_stale then
+    self:reset()
+  elseif self.misses > 1 and self.misses * MISS > self.size then -- a reading is cheaper than more attempts
+    self.stale_at = 0
+  end
+end
+
+--- This client has added an item: the next take reads again if it may have to go first.
+---@param prefix string  its name without the number
+function Supply:added(prefix)
+  local last, item = self.kept[#self.kept], items.read(self.source.layout, prefix .. "0000000000")
+  if last and item and item.priority < last.priority then
+    self.stale_at = 0
+  end
+end
 
 return M

@@ -1,0 +1,288 @@
+--- Serves all takes from one queue on one client, whichever handles they come through.
+---
+--- The takes wait in order of arrival. One background task reads the queue, claims a batch of items for them, and hands
+--- these out, so the tasks of a process never compete with each other. A take that leaves early just drops out: an
+--- item that was claimed for it is released. While the queue is empty the task waits on watches. It ends, and deletes
+--- the client's worker node, when no take has waited and no item was held for IDLE seconds.
+local claims = require "zklua.recipes.queue.claim"
+local ephemeral = require "zklua.contender.ephemeral"
+local handlers = require "zklua.base.handlers"
+local retry = require "zklua.contender.retry"
+local supply = require "zklua.recipes.queue.supply"
+
+local IDLE = 1 -- seconds
+local JITTER = 0.01 -- seconds over which the consumers of all processes wake for a new item
+local BATCH_MAX = 64 -- items claimed in one transaction
+
+---@class zklua.QueueTake
+---@field number integer  in order of arrival
+---@field id string
+---@field answered table  an event
+---@field leave function
+---@field is_over boolean|nil
+---@field item zklua.Item|nil
+---@field message any
+---@field code string|nil  nil with a message: an error to raise
+
+---@class zklua.QueueConsumer
+---@field supply zklua.QueueSupply
+---@field has_released boolean|nil  an item was given back in this round
+---@field private client table
+---@field private key string
+---@field private claims zklua.QueueClaims
+---@field private waiting table  the takes, in order
+---@field private overdue zklua.QueueTake[]  those whose time is up, which wait for a reading to confirm EMPTY
+---@field private arrivals integer  the number of the newest take
+---@field private checked integer  the newest take for which a reading has found nothing
+---@field private held integer  items that were handed out and have not ended
+---@field private watch table|nil  the event that the watches set
+---@field private wake table|nil  the event that the task waits for
+local Consumer = {}
+Consumer.__index = Consumer
+
+local M = {}
+
+--- The consumer that is running for a queue, if any.
+---@param client table
+---@param key string  equal for handles that can share one
+---@return zklua.QueueConsumer|nil
+function M.running(client, key)
+  local consumers = client.connection.queue_consumers
+  return consumers and consumers[key]
+end
+
+---@param source zklua.QueueSource
+---@param place zklua.QueuePlace
+---@param key string
+---@return zklua.QueueConsumer
+function M.new(source, place, key)
+  local self = setmetatable({ client = source.client, key = key, supply = supply.new(source),
+    claims = claims.new(source.client, place), waiting = handlers.new(), overdue = {}, arrivals = 0, checked = 0,
+    held = 0 }, Consumer)
+  function self.item_ended(item)
+    self.held, self.has_released = self.held - 1, self.has_released or not item._is_removed
+    if self.held == 0 and self.waiting:empty() then
+      self:rouse()
+    end
+  end
+  return self
+end
+
+---@private
+function Consumer:rouse()
+  if self.wake then
+    self.wake:set()
+  end
+end
+
+---@private
+function Consumer:unwatch()
+  if self.watch then
+    self.client:unwatch(self.supply.source.items, "child", self.watch)
+    self.client:unwatch(self.supply.source.claims, "child", self.watch)
+  end
+end
+
+--- Ends a take, unless it has ended.
+---@private
+---@param take zklua.QueueTake
+---@param item zklua.Item|nil
+---@param message any
+---@param code string|nil
+function Consumer:answer(take, item, message, code)
+  if not take.is_over then
+    take.is_over, take.item, take.message, take.code = true, item, message, code
+    take.leave()
+    take.answered:set()
+    if self.waiting:empty() then
+      self:unwatch()
+      self:rouse()
+    end
+  elseif item then
+    item:_abandon()
+    self.supply:reset()
+  end
+end
+
+---@private
+---@param take zklua.QueueTake
+function Consumer:answer_empty(take)
+  self:answer(take, nil,
+    ("EMPTY: no item arrived in queue %s before the timeout"):format(self.supply.source.items), "EMPTY")
+end
+
+--- Reads the queue, and waits for a change if it has nothing for takes that have found it empty before.
+---@private
+---@return boolean|nil, any message, string|nil code
+function Consumer:look()
+  local runtime, newest = self.client.runtime, self.arrivals
+  self:unwatch()
+  self.watch = self.waiting:each()().number <= self.checked and runtime:event() or nil
+  local found, next_at, code = self.supply:refill(self.watch)
+  if found ~= false then
+    return found, next_at, code
+  end
+  local overdue = self.overdue
+  self.checked, self.overdue, self.has_released = newest, {}, false
+  for _, take in ipairs(overdue) do
+    if take.number <= newest then
+      self:answer_empty(take)
+    else
+      table.insert(self.overdue, take)
+    end
+  end
+  if self.watch and newest == self.arrivals and not self.waiting:empty() then
+    self.wake = self.watch
+    self.watch:wait_until(next_at --[[@as number|nil]])
+    self.wake = nil
+    if newest == self.arrivals and not self.waiting:empty() then
+      runtime:sleep(retry.jitter(JITTER))
+    end
+  end
+  return true
+end
+
+--- Tries to claim items for the first takes, and hands them out.
+---@private
+---@return boolean|nil, string|nil message, string|nil code
+function Consumer:serve()
+  local takes, ids = {}, {}
+  for take in self.waiting:each() do
+    takes[#takes + 1] = take
+    if #takes == BATCH_MAX then
+      break
+    end
+  end
+  local names, count = self.supply:offer(#takes, self.claims.attempts_max)
+  for i = 1, count do
+    ids[i] = takes[i].id
+  end
+  if not ids[1] then
+    return true
+  end
+  local outcome, message, code = self.claims:make(names, ids)
+  if not outcome then
+    return nil, message, code
+  end
+  self.supply:settle(outcome)
+  local results = { outcome.unreadable == names[1] and self.claims:unreadable(names[1], "NOAUTH") or nil }
+  if outcome.claims[1] then
+    results, message, code = self.claims:open(outcome.claims, ids, self.item_ended)
+  end
+  if not results then
+    self.supply:reset()
+    return nil, message, code
+  end
+  for i, result in ipairs(results) do
+    self.held = self.held + (result.item and 1 or 0)
+    if next(result) then
+      self:answer(takes[i], result.item, result.message, result.code)
+    end
+  end
+  return true
+end
+
+---@private
+---@return boolean|nil, any message, string|nil code
+function Consumer:step()
+  local has_items, message, code = self.supply:catch_up()
+  if has_items == nil then
+    return nil, message, code
+  elseif has_items then
+    return self:serve()
+  elseif self.waiting:empty() then
+    return true
+  end
+  return self:look()
+end
+
+--- The background task.
+---@private
+function Consumer:run()
+  local client = self.client
+  repeat
+    while not self.waiting:empty() do
+      local ran, ok, message, code = pcall(self.step, self)
+      if ran and not ok and retry.passes(client, code) then
+        retry.pause(client)
+      elseif not (ran and ok) then
+        for take in self.waiting:each() do
+          self:answer(take, nil, ran and message or ok, code)
+        end
+      end
+    end
+    self:unwatch()
+    self.watch, self.overdue, self.wake = nil, {}, client.runtime:event()
+    local woken = self.wake:wait(self.held == 0 and IDLE or nil)
+    self.wake = nil
+  until not woken and self.waiting:empty()
+  client.connection.queue_consumers[self.key] = nil
+  self.claims:retire()
+end
+
+--- Waits for the answer to a take.
+---@private
+---@param take zklua.QueueTake
+---@param deadline number
+---@param answered number
+function Consumer:await(take, deadline, answered)
+  local connection, path = self.client.connection, self.supply.source.items
+  local woken, message, code = take.answered:wait_until(deadline)
+  if woken == false and self.wake and self.wake == self.watch and take.number <= self.checked then
+    return self:answer_empty(take)
+  elseif woken == false then
+    table.insert(self.overdue, take)
+    woken, message, code = take.answered:wait_until(answered)
+  end
+  if woken == false and not connection.session.connected then
+    message, code = select(2, connection:failed("NOTCONNECTED", nil, "take", path))
+  elseif woken == false then
+    message, code = ("EMPTY: queue %s gave no item before the timeout: %s"):format(path, self.supply.losses > 0
+      and "contention with other consumers" or "the server has not answered"), "EMPTY"
+  end
+  self:answer(take, nil, message, code)
+end
+
+--- Leases the next item. It waits for one until `deadline`, and for the server until `answered`.
+---@param id string  of the consumer
+---@param closed table  a flag whose reason is the message for CLOSED
+---@param deadline number
+---@param answered number
+---@return zklua.Item|nil item, string|nil message, string|nil code
+function Consumer:take(id, closed, deadline, answered)
+  local client = self.client
+  local connection, runtime = client.connection, client.runtime
+  if connection.fail_fast and not connection.session.connected and not self.waiting:empty() then
+    return connection:failed("NOTCONNECTED", nil, "take", self.supply.source.items) -- the others wait on
+  end
+  self.arrivals = self.arrivals + 1
+  local take = { number = self.arrivals, id = id, answered = runtime:event() }
+  take.leave = self.waiting:add(take)
+  if not M.running(client, self.key) then
+    connection.queue_consumers = connection.queue_consumers or {}
+    connection.queue_consumers[self.key] = self
+    runtime:daemon(self.run, self)
+  end
+  self:rouse()
+  local off_closed = closed:on(function(reason)
+    self:answer(take, nil, reason, "CLOSED")
+  end)
+  local off_gone = runtime:if_gone(function()
+    off_closed()
+    self:answer(take, take.item, "CANCELLED: the request has ended", "CANCELLED")
+  end)
+  self:await(take, deadline, answered)
+  off_closed()
+  if off_gone then
+    off_gone()
+  end
+  if take.item then
+    ephemeral.tie(client, take.item._node)
+    return take.item
+  elseif not take.code then
+    error(take.message, 0)
+  end
+  return nil, take.message, take.code
+end
+
+return M
