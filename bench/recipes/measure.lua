@@ -63,14 +63,14 @@ function measure.contend(client, count, fn)
   end
 end
 
---- Puts `count` items into a queue, up to 1,000 in each transaction.
+--- Puts the items "1" to `count` into a queue, up to 1,000 in each transaction.
 ---@param queue any
 ---@param count integer
 function measure.fill(queue, count)
   for first = 1, count, 1000 do
     local batch = {}
     for i = 1, math.min(1000, count - first + 1) do
-      batch[i] = "item"
+      batch[i] = tostring(first + i - 1)
     end
     assert(queue:put_all(batch))
   end

@@ -1,7 +1,7 @@
 """The table that compares this checkout with the baselines of the same run."""
 from typing import Iterator, Optional
 
-from document import NAMES, floor_us, server_label
+from document import NAMES, contention_table, floor_us, server_label
 from results import Part, Results, number, table
 
 # Label, case, figure, and the peer that a second row divides by.
@@ -26,6 +26,9 @@ def rows_of(name: str, part: Part) -> Iterator[Row]:
     elif name == "locks":
         for count in part.settings["waiters"]:
             yield "hand-offs per second, %d waiters" % count, "handoff %d" % count, "rate", "kazoo"
+    elif name == "contention":
+        for row in part.settings["rows"]:
+            yield "%s, per second" % row["label"], row["name"], "rate", None
     elif name == "recipes":
         for workload in part.settings["workloads"]:
             for size in workload["sizes"]:
@@ -66,4 +69,7 @@ def render(results: Results) -> str:
                              *[""] * (1 + len(baselines))])
         if name == "recipes":
             rows += growth(part, baselines)
-    return table(["measurement", *baselines, "now", "range of rounds", *("now / " + name for name in baselines)], rows)
+    text = table(["measurement", *baselines, "now", "range of rounds", *("now / " + name for name in baselines)], rows)
+    if "contention" in results and results["contention"].baselines:
+        text += "\n\n" + contention_table(results["contention"], [*baselines, "zklua"])
+    return text

@@ -4,16 +4,24 @@ import re
 import textwrap
 from typing import Any
 
-from results import Part, Results, number, table
+from results import Figures, Part, Results, number, table
 
 NAMES = {"zklua": "zklua", "zklua-jit": "zklua on LuaJIT", "zklua-apart": "zklua, two sessions",
          "apache": "Apache ZooKeeper", "c_client": "Apache's C client", "kazoo": "kazoo", "curator": "Curator"}
 SERVERS = ["zklua", "apache"]
 CLIENTS = ["zklua", "zklua-jit", "c_client", "kazoo"]
 LOCKERS = ["zklua", "zklua-apart", "kazoo", "curator"]
+CONTENDERS = ["zklua", "kazoo", "curator"]
+# The heading of each part's section, in the order of the page.
+HEADINGS = {"server": "Standalone server", "ensemble": "Ensemble of three", "footprint": "Memory and restart time",
+            "clients": "Clients", "locks": "Locks", "contention": "Queues and counters under contention",
+            "recipes": "Recipes as they grow", "nginx": "Loading a cache in nginx"}
+NOT_AHEAD = "Where zklua is not ahead"
 # What each figure of a request benchmark is called, and whether more is better.
 FIGURES = {"rate": ("per second", True), "p50_us": ("p50 latency, µs", False), "p99_us": ("p99 latency, µs", False),
            "cpu_us": ("CPU per operation, µs", False), "rss_kb": ("peak memory, KiB", False)}
+CONTENTION_FIGURES = {"rate": ("per second", True), "slowest_ms": ("slowest call, ms", False),
+                      "share": ("smallest share", True), "requests": ("requests per item or add", False)}
 PHASES = {"start": "the first worker reads the nodes from ZooKeeper", "first": "a new worker makes its first read",
           "reload": "a new worker takes over the reading after a reload",
           "burst": "a fifth of the nodes change", "idle": "nothing changes"}
@@ -46,11 +54,56 @@ def recipe_cpu(recipes: Part, workload: dict[str, Any]) -> list[float]:
     return [recipes.median("%s %d" % (workload["name"], size), "zklua", "cpu_us") for size in workload["sizes"]]
 
 
+def contention_figures(part: Part, row: dict[str, Any], subject: str) -> Figures:
+    """The slowest call and the smallest share are the worst of all rounds. One process has no share."""
+    figures = {figure: part.median(row["name"], subject, figure) for figure in ("rate", "requests")}
+    figures["slowest_ms"] = max(part.values(row["name"], subject, "slowest_ms"))
+    if row["processes"] > 1:
+        figures["share"] = min(part.values(row["name"], subject, "share"))
+    alone = part.median(row["base"], subject, "rate")
+    if alone:
+        figures["ratio"] = figures["rate"] / alone
+    return figures
+
+
+def contention_table(part: Part, subjects: list[str]) -> str:
+    columns = [(figure, name) for figure, (name, _) in CONTENTION_FIGURES.items()]
+    columns.insert(1, ("ratio", "ratio to 1 worker"))
+    rows = []
+    for row, subject in itertools.product(part.settings["rows"], subjects):
+        if part.values(row["name"], subject, "rate"):
+            figures = contention_figures(part, row, subject)
+            rows.append([row["label"], NAMES.get(subject, subject),
+                         *(number(figures[figure]) if figure in figures else "-" for figure, _ in columns)])
+    return table(["workload", "client", *(name for _, name in columns)], rows)
+
+
+def hardware(part: Part) -> str:
+    return ("Clients and servers shared one {kind} and used loopback TCP: {cpus} CPUs ({processor}), {memory} of "
+            "memory, {system}, Linux {kernel}, data on {file_system}.").format(**part.machine)
+
+
 class Page:
     def __init__(self, results: Results, plots: bool) -> None:
         self.results, self.plots = results, plots
         self.blocks: list[str] = []
+        self.heading = ""
         self.behind: list[list[str]] = []
+        self.growing: list[str] = []
+
+    def section(self, name: str) -> None:
+        self.heading = HEADINGS[name]
+        self.blocks.append("## " + self.heading)
+        getattr(self, name)()
+
+    def keep(self, name: str, sections: dict[str, str]) -> None:
+        """Copies a part's section from an earlier page, with its entries in the last section."""
+        self.blocks.append(sections[HEADINGS[name]])
+        for line in sections[NOT_AHEAD].splitlines():
+            if line.startswith("| %s | " % HEADINGS[name]):
+                self.behind.append(line[2:-2].split(" | "))
+            elif line.startswith("* ") and name == "recipes":
+                self.growing.append(line)
 
     def text(self, paragraph: str) -> None:
         """Wraps a paragraph, but not inside a link or a code span."""
@@ -64,9 +117,9 @@ class Page:
     def judge(self, what: str, peer: str, own: float, other: float, more_is_better: bool) -> None:
         """Every comparison of the page comes through here, so that none is missing from the last section."""
         good, bad = (own, other) if more_is_better else (other, own)
-        if good < bad * MARGIN:
-            verdict = "level" if bad < good * MARGIN else "behind"
-            self.behind.append([what, NAMES[peer], number(own / other) if other else "-", verdict])
+        if good < bad * MARGIN or good == bad:
+            verdict = "level" if bad < good * MARGIN or good == bad else "behind"
+            self.behind.append([self.heading, what, NAMES[peer], number(own / other) if other else "-", verdict])
 
     def pair(self, part: Part, case: str, what: str, figure: str) -> list[float]:
         """A figure of zklua's server and of Apache's."""
@@ -104,15 +157,13 @@ class Page:
             section lists [where zklua is not ahead](#where-zklua-is-not-ahead). [More benchmarks](benchmarks.md) covers
             start-up, nginx requests, TLS and the tools.""")
         self.text("""`bench/report` measures everything on this page and writes it; run `tools/setup --bench` first.
-            Clients and servers shared one {kind} and used loopback TCP: {cpus} CPUs ({processor}), {memory} of memory,
-            {system}, Linux {kernel}, data on {file_system}.""".format(**parts[0].machine) + """
+            """ + hardware(parts[0]) + """
             The versions were zklua {zklua}, Apache ZooKeeper {apache} on Java {java}, Apache's multi-threaded C client
             {c_client}, kazoo {kazoo} and Curator {curator}. Other disks, more cores and a real network will give other
             figures and ratios.""".format(**versions))
 
     def server(self) -> None:
         part = self.results["server"]
-        self.blocks.append("## Standalone server")
         self.text("""One load generator in C drives both servers with {value_bytes}-byte values, over one connection
             unless a row gives a number of clients, each of which then has one request in flight. Every write is on
             disk before its reply, and no snapshot is taken. Apache ZooKeeper has a heap of up to {heap_mb:,} MiB and is
@@ -137,7 +188,6 @@ class Page:
 
     def ensemble(self) -> None:
         part = self.results["ensemble"]
-        self.blocks.append("## Ensemble of three")
         self.text("""The same load generator, with one connection and {value_bytes}-byte values. A write is acknowledged
             when two servers have it on disk. All three share the CPUs and the disk. Each Apache server has a heap of
             {heap_mb:,} MiB, and their ensemble is warmed up for {warm_up_s:g} s. {} of {seconds:g} s.
@@ -153,7 +203,6 @@ class Page:
 
     def footprint(self) -> None:
         part = self.results["footprint"]
-        self.blocks.append("## Memory and restart time")
         self.text("""One run on a new standalone server for each size, with {value_bytes}-byte values under one parent.
             The cost of a node, session or watch is the growth of resident memory for zklua, and the growth of the live
             heap after a full collection for Apache ZooKeeper, whose resident memory depends on its heap settings.
@@ -179,7 +228,6 @@ class Page:
 
     def clients(self) -> None:
         part = self.results["clients"]
-        self.blocks.append("## Clients")
         counts = [one["count"] for case in part.rounds.values() for subject in CLIENTS for one in case[subject]]
         self.text("""Each client reads a {value_bytes}-byte value over one session from `zklua server --memory`, which
             is faster than any of them. "zklua" is the library on Lua 5.4. {} of {:,.0f} to {:,.0f} requests.
@@ -191,7 +239,6 @@ class Page:
 
     def locks(self) -> None:
         part = self.results["locks"]
-        self.blocks.append("## Locks")
         self.text("""All clients use a standalone `zklua server` with durable writes. First, one client acquires and
             releases a free lock {count:,} times. {}.""".format(method(part.settings["rounds"]), **part.settings))
         figures = ["rate", "p50_us", "p99_us", "cpu_us"]
@@ -211,9 +258,28 @@ class Page:
                                         figures)]))
         self.plot("locks", "lock hand-offs per second of zklua, kazoo and Curator")
 
+    def contention(self) -> None:
+        part = self.results["contention"]
+        self.text("""Separate processes, each with its own session, share one queue or one counter on a standalone
+            `zklua server` with durable writes. A queue worker takes an item and acknowledges it at once; a counter
+            worker adds 1. A round lasts {seconds:g} s. The queue starts with {backlog:,} items, and its round ends
+            earlier when half of them are taken. The number of rounds is {rounds} for zklua and {peer_rounds} for each
+            peer. The slowest call and the smallest share are the worst of all rounds; the other figures are medians.
+            """.format(**part.settings))
+        self.text("""The ratio compares with one worker of the same library. The smallest share is what the least
+            successful process completed, divided by an equal share: 1 is fair, and 0 is starvation. kazoo's and
+            Curator's queues list all items repeatedly, so they are faster with a smaller backlog.
+            [More benchmarks](benchmarks.md#contention) describes the method and the peers' recipes.""")
+        self.blocks.append(contention_table(part, CONTENDERS))
+        for row, peer in itertools.product(part.settings["rows"], CONTENDERS[1:]):
+            if part.values(row["name"], peer, "rate"):
+                own, other = (contention_figures(part, row, subject) for subject in ("zklua", peer))
+                for figure, (name, more_is_better) in CONTENTION_FIGURES.items():
+                    if figure in own:
+                        self.judge("%s: %s" % (row["label"], name), peer, own[figure], other[figure], more_is_better)
+
     def recipes(self) -> None:
         part = self.results["recipes"]
-        self.blocks.append("## Recipes as they grow")
         self.text("""The client's CPU time per operation at two sizes, and its Lua heap after a collection. The client
             is one process, and the server is `zklua server --memory`. %s. A growth of 1 means that the cost does not
             depend on the size. `bench/recipes/run` has workloads for the other recipes too.
@@ -226,11 +292,12 @@ class Page:
             rows.append([title_of(workload), "{:,} / {:,}".format(*workload["sizes"]),
                          "%s / %s" % (number(small), number(large)), "%.1f" % (large / small),
                          "%.1f / %.1f" % tuple(heaps)])
+            if large > small * GROWTH_MAX:
+                self.growing.append("* " + title_of(workload))
         self.blocks.append(table(["workload", "sizes", "CPU, µs", "growth", "Lua heap, MiB"], rows))
 
     def nginx(self) -> None:
         part = self.results["nginx"]
-        self.blocks.append("## Loading a cache in nginx")
         self.text("""One run of `bench/nginx/loading`: one worker caches {nodes:,} nodes of {value_bytes} bytes, while
             one client reads a cached node in a loop. The worker's CPU time leaves out delays that other processes
             cause.""".format(**part.settings))
@@ -241,27 +308,40 @@ class Page:
              for phase in part.rounds]))
 
     def not_ahead(self) -> None:
-        self.blocks.append("## Where zklua is not ahead")
+        self.blocks.append("## " + NOT_AHEAD)
         lead = "%.0f%% better" % ((MARGIN - 1) * 100)
         if self.behind:
             self.text("These are all comparisons on this page in which zklua is not at least %s than a peer." % lead)
-            self.blocks.append(table(["measurement", "peer", "zklua's figure divided by the peer's", "zklua is"],
-                                     self.behind))
+            self.blocks.append(table(
+                ["section", "measurement", "peer", "zklua's figure divided by the peer's", "zklua is"], self.behind))
         else:
             self.text("In every comparison on this page zklua is at least %s than its peers." % lead)
-        part, growing = self.results["recipes"], []
-        for workload in part.settings["workloads"]:
-            small, large = recipe_cpu(part, workload)
-            if large > small * GROWTH_MAX:
-                growing.append("* " + title_of(workload))
-        if growing:
+        if self.growing:
             self.text("These operations cost more than %d times as much at the larger size:" % GROWTH_MAX)
-            self.blocks.append("\n".join(growing))
+            self.blocks.append("\n".join(self.growing))
 
 
-def render(results: Results, plots: bool) -> str:
-    page = Page(results, plots)
-    for section in (page.introduction, page.server, page.ensemble, page.footprint, page.clients, page.locks,
-                    page.recipes, page.nginx, page.not_ahead):
-        section()
+def sections_of(text: str) -> dict[str, str]:
+    """The sections of a page by heading. The introduction has the heading ""."""
+    introduction, *others = re.split(r"\n+(?=## )", text.rstrip("\n"))
+    return {"": introduction, **{section.split("\n")[0][3:]: section for section in others}}
+
+
+def is_from_same_machine(earlier: str, part: Part) -> bool:
+    return hardware(part) in " ".join(earlier.split())
+
+
+def render(results: Results, plots: bool, earlier: str = "") -> str:
+    """If a part has no results, its section and the introduction are copied from the `earlier` page."""
+    page, sections = Page(results, plots), sections_of(earlier)
+    if results.keys() >= HEADINGS.keys():
+        page.introduction()
+    else:
+        page.blocks.append(sections[""])
+    for name in HEADINGS:
+        if name in results:
+            page.section(name)
+        else:
+            page.keep(name, sections)
+    page.not_ahead()
     return "\n\n".join(page.blocks) + "\n"

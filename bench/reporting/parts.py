@@ -11,6 +11,7 @@ import time
 from types import ModuleType
 from typing import Any, Callable, Iterable
 
+import contention as contention_bench
 import machine
 import workloads
 from peers import ROOT, Apache, InMemory, Zklua, alternate, parse, run
@@ -36,18 +37,19 @@ WORKLOADS = ["lock", "semaphore", "barrier", "queue", "tasks", "group", "discove
 class Scale:
     rounds: int = 5
     slow_rounds: int = 3
-    long_rounds: int = 1  # hand-offs and recipes
+    long_rounds: int = 1  # hand-offs, recipes, and the peers under contention
     seconds: float = 0.4
+    contention_s: float = contention_bench.Settings.seconds
     warm_up_s: float = 20
     nodes: tuple[int, ...] = (20000, 200000)
     sessions: int = 5000
     waiters: tuple[int, ...] = (10, 100, 1000)
     cached_nodes: int = 100000
-    divisor: int = 1  # of request counts and recipe sizes
+    divisor: int = 1  # of request counts, recipe sizes and the backlog
 
 
 SMOKE = Scale(rounds=1, slow_rounds=1, seconds=0.05, warm_up_s=0.5, nodes=(1000, 5000), sessions=200, waiters=(100,),
-              cached_nodes=2000, divisor=20)
+              cached_nodes=2000, divisor=20, contention_s=0.2)
 
 
 def benchmark(name: str) -> ModuleType:
@@ -194,6 +196,17 @@ def locks(session: Session) -> None:
                             subject, "handoff", port, waiters, *(["apart"] if subject == "zklua-apart" else [])))
 
 
+def contention(session: Session) -> None:
+    scale = session.scale
+    session.part.versions.update(kazoo=machine.package_version("python3-kazoo"),
+                                 curator=machine.package_version("libcurator-recipes-java"))
+    settings = contention_bench.Settings(scale.slow_rounds, scale.long_rounds, scale.contention_s,
+                                         contention_bench.Settings.backlog // scale.divisor)
+    contention_bench.measure(session.part, session.stack,
+                             {name: one.executable for name, one in session.releases.items()},
+                             contention_bench.PEERS, settings)
+
+
 def recipes(session: Session) -> None:
     session.part.settings.update(workloads=[], rounds=session.scale.long_rounds)
     known = workloads.find()
@@ -218,4 +231,4 @@ def nginx(session: Session) -> None:
 
 
 PARTS: dict[str, Callable[[Session], None]] = {
-    part.__name__: part for part in (server, ensemble, footprint, clients, locks, recipes, nginx)}
+    part.__name__: part for part in (server, ensemble, footprint, clients, locks, contention, recipes, nginx)}

@@ -5,7 +5,7 @@ import matplotlib
 from matplotlib.figure import Figure
 
 from document import LOCKERS, NAMES, SERVERS, floor_us, server_label
-from results import Results, number
+from results import Part, Results, number
 
 INK = "#7d8590"
 COLORS = {"zklua": "#2f81f7", "zklua-apart": "#79b8ff", "apache": "#d9730d", "kazoo": "#2da44e", "curator": "#d9730d",
@@ -38,16 +38,25 @@ def bars(path: pathlib.Path, title: str, groups: dict[str, dict[str, float]], ea
     figure.savefig(path, transparent=True, metadata={"Date": None, "Creator": None})
 
 
+def draw_server(server: Part, directory: pathlib.Path) -> None:
+    bars(directory / "performance-throughput.svg", "Requests per second; each pair has its own scale", {
+        server_label(*case): {subject: server.median("%s %d %d" % tuple(case), subject, "rate")
+                              for subject in SERVERS} for case in server.settings["cases"]}, each_scaled=True)
+    bars(directory / "performance-latency.svg", "Median latency of one request, µs; shorter is better", {
+        label: {"floor": floor_us(server, operation),
+                **{subject: server.median(operation + " 1 1", subject, "p50_us") for subject in SERVERS}}
+        for operation, label in (("get", "get"), ("set", "durable set"))})
+
+
+def draw_locks(locks: Part, directory: pathlib.Path) -> None:
+    bars(directory / "performance-locks.svg", "Lock hand-offs per second", {
+        "{:,} waiters".format(count): {subject: locks.median("handoff %d" % count, subject, "rate")
+                                       for subject in LOCKERS} for count in locks.settings["waiters"]})
+
+
 def draw(results: Results, directory: pathlib.Path) -> None:
-    server, locks = results["server"], results["locks"]
+    """Draws the plots of those parts that have results."""
     with matplotlib.rc_context(STYLE):
-        bars(directory / "performance-throughput.svg", "Requests per second; each pair has its own scale", {
-            server_label(*case): {subject: server.median("%s %d %d" % tuple(case), subject, "rate")
-                                  for subject in SERVERS} for case in server.settings["cases"]}, each_scaled=True)
-        bars(directory / "performance-latency.svg", "Median latency of one request, µs; shorter is better", {
-            label: {"floor": floor_us(server, operation),
-                    **{subject: server.median(operation + " 1 1", subject, "p50_us") for subject in SERVERS}}
-            for operation, label in (("get", "get"), ("set", "durable set"))})
-        bars(directory / "performance-locks.svg", "Lock hand-offs per second", {
-            "{:,} waiters".format(count): {subject: locks.median("handoff %d" % count, subject, "rate")
-                                           for subject in LOCKERS} for count in locks.settings["waiters"]})
+        for name, draw_part in (("server", draw_server), ("locks", draw_locks)):
+            if name in results:
+                draw_part(results[name], directory)

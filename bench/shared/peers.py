@@ -16,6 +16,9 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 SAVE_TIMEOUT_S = 120
+CURATOR_CLASS_PATH = ":".join("/usr/share/java/%s.jar" % name for name in (
+    "slf4j-api slf4j-nop guava netty-all curator-client curator-framework curator-recipes zookeeper-jute zookeeper"
+).split())
 
 
 def unpacked(name: str) -> str:

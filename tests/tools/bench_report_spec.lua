@@ -3,10 +3,10 @@ local cjson = require("cjson")
 local uv = require("luv")
 local program = require("support.program")
 
-local MORE_IS_BETTER = { "rate" }
+local MORE_IS_BETTER = { "rate", "share" }
 local LESS_IS_BETTER = { "p50_us", "p99_us", "cpu_us", "rss_kb", "server_us", "first_ms", "data_bytes", "session_bytes",
   "watch_bytes", "restarted", "restart_s", "from_log_s", "memory_kb", "max_ms", "cpu_ms", "echo_p50_us",
-  "echo_p99_us", "sync_p50_us", "sync_p99_us", "count" }
+  "echo_p99_us", "sync_p50_us", "sync_p99_us", "count", "slowest_ms", "requests" }
 -- How many times worse than zklua each subject is, in every figure.
 local FACTORS = { zklua = 1, ["zklua-jit"] = 1, ["zklua-apart"] = 1, floor = 0.25, ["0.3"] = 7.77, apache = 2,
   c_client = 2, kazoo = 2, curator = 2 }
@@ -42,6 +42,10 @@ describe("bench/report --saved #once", function()
       footprint = part({ nodes = { 10 }, sessions = 10 }, { "nodes 10", "sessions" }),
       clients = part({ windows = { 1000 } }, { "get 1000" }),
       locks = part({ waiters = { 1000 }, count = 10, handoff_rounds = 1 }, { "free", "handoff 1000" }),
+      contention = part({ peer_rounds = 1, backlog = 20000, rows = {
+        { name = "queue", label = "queue, 1 worker", base = "queue", processes = 1 },
+        { name = "queue-8", label = "queue, 8 processes", base = "queue", processes = 8 },
+      } }, { "queue", "queue-8" }),
       recipes = part({ workloads = { { name = "lock", title = "Take a lock", sizes = { 2, 20 } } } },
         { "lock 2", "lock 20" }),
       nginx = part({ nodes = 10 }, { "reload" }),
@@ -97,9 +101,10 @@ describe("bench/report --saved #once", function()
     local result = report()
     has(result.stdout, "| Take a lock; CPU at the large size / the small | 1 | 3 |")
     local section = result.page:match("\n## Where zklua is not ahead\n(.*)")
-    has(section, "|---| | standalone, get, one at a time: p99 latency, µs | Apache ZooKeeper | 0.952 | level | "
-      .. "| hand-offs, 1,000 waiters: per second | Curator | 0.5 | behind | "
-      .. "| hand-offs, 1,000 waiters, two sessions: per second | Curator | 0.5 | behind | These operations")
+    has(section, "|---| "
+      .. "| Standalone server | standalone, get, one at a time: p99 latency, µs | Apache ZooKeeper | 0.952 | level | "
+      .. "| Locks | hand-offs, 1,000 waiters: per second | Curator | 0.5 | behind | "
+      .. "| Locks | hand-offs, 1,000 waiters, two sessions: per second | Curator | 0.5 | behind | These operations")
     has(section, "* take a lock")
   end)
 
@@ -108,6 +113,62 @@ describe("bench/report --saved #once", function()
     local page = report().page
     has(page, "| hand-offs, 1,000 waiters | zklua, two sessions | 400 | 100 |")
     has(page, "| hand-offs, 1,000 waiters, two sessions: per second | kazoo | 0.8 | behind |")
+  end)
+
+  it("shows the worst call and share under contention, and the ratio to one worker of the same library", function()
+    local rounds = results.contention.rounds["queue-8"]
+    rounds.zklua = { { rate = 3000, slowest_ms = 20, share = 0.9, requests = 4 },
+      { rate = 2000, slowest_ms = 400, share = 0.8, requests = 5 },
+      { rate = 4000, slowest_ms = 30, share = 0.5, requests = 6 } }
+    rounds.curator[1] = { rate = 250, slowest_ms = 2000, share = 0, requests = 30 }
+    rounds.kazoo = nil
+    local result = report()
+    has(result.page, "| queue, 1 worker | zklua | 1,000 | 1 | 100 | - | 100 |")
+    has(result.page, "| queue, 8 processes | zklua | 3,000 | 3 | 400 | 0.5 | 5 | "
+      .. "| queue, 8 processes | Curator | 250 | 0.5 | 2,000 | 0 | 30 |")
+    has(result.page, "The queue starts with 20,000 items")
+    has(result.page, "In every comparison on this page")
+    has(result.stdout, "| queue, 8 processes | 0.3 | 129 | 1 | 777 |")
+
+    rounds.curator[1].slowest_ms = 200
+    has(report().page, "| Queues and counters under contention | queue, 8 processes: slowest call, ms | Curator | 2 |")
+  end)
+
+  describe("with results for one part only", function()
+    local function only(name)
+      for other in pairs(results) do
+        os.remove(("%s/%s.json"):format(directory, other))
+      end
+      results = { [name] = results[name] }
+    end
+
+    it("writes the same page as with all results", function()
+      results.locks.rounds["handoff 1000"].curator[1].rate = 2000
+      results.recipes.rounds["lock 20"].zklua[1].cpu_us = 300
+      local kazoo = results.contention.rounds["queue-8"].kazoo[1]
+      local wanted = report().page
+      kazoo.rate = 5000
+      has(report().page, "| queue, 8 processes: per second | kazoo | 0.2 | behind |")
+      kazoo.rate = 500
+      only("contention")
+      local result = report()
+      assert.equal(0, result.code, result.stderr)
+      assert.equal(wanted, result.page)
+    end)
+
+    it("keeps a page from another machine, and does not mix smoke results into it", function()
+      local before = report().page
+      only("contention")
+      results.contention.rounds.queue.zklua[1].rate = 1
+      results.contention.smoke = true
+      local result = report()
+      assert.same({ 1, before }, { result.code, result.page })
+
+      results.contention.smoke, results.contention.machine.cpus = false, "64"
+      result = report()
+      assert.same({ 1, before }, { result.code, result.page })
+      has(result.stderr, "describes a different machine")
+    end)
   end)
 
   it("writes no page if a part is missing or comes from another machine", function()
