@@ -38,12 +38,13 @@ local function match_claims(found)
   local workers, claims, claimed, waiting = {}, {}, {}, {}
   for _, one in ipairs(found.holders) do
     local name = paths.name(one.path)
-    local worker = workers[one.id:match("^(%S+) %d+$")]
+    local owner, id = one.id:match("^(%S+) %d+ ?(.*)$")
+    local worker = workers[owner]
     if name:find("%-worker$") then -- they sort before items
       workers[name] = one
     else
       claims[#claims + 1], claimed[name] = one, true
-      one.id, one.host = worker and worker.id or one.id, worker and worker.host
+      one.id, one.host = worker and (id ~= "" and id or worker.id) or one.id, worker and worker.host
     end
   end
   for _, one in ipairs(found.waiting) do

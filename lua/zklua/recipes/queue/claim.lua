@@ -22,7 +22,7 @@ local GUARDS = 1 + generations.CHECKS -- operations before those of the first it
 ---@field place zklua.QueuePlace
 ---@field generation zklua.QueueGeneration|nil
 ---@field attempts_max number  1 if the client's ACL forbids it to write its worker
----@field private worker table|nil  a zklua.Ephemeral with `data` and `version`
+---@field private worker table|nil  a zklua.Ephemeral with `data`, `version` and `is_gone`
 ---@field private count integer  of calls to `make`
 local Claims = {}
 Claims.__index = Claims
@@ -49,7 +49,7 @@ end
 ---@return boolean|nil ready, string|nil message, string|nil code
 function Claims:prepare(id, name)
   local client, worker = self.client, self.worker
-  if not (worker and worker.session == client:present_session() and worker.session.alive) then
+  if not (worker and worker.session.alive) or worker.is_gone then
     local node, message, code = ephemeral.make(client, { parent = self.place.claims,
       id = "_c_" .. uuid(true) .. "-worker", suffix = "", sequential = false, data = id }, client:never())
     if not node then
@@ -136,20 +136,21 @@ end
 ---@private
 ---@param outcome zklua.ClaimOutcome
 ---@param result table  of `attempt`
+---@param is_one_of_several boolean
 ---@return boolean understood
-function Claims:note_failure(outcome, result)
+function Claims:note_failure(outcome, result, is_one_of_several)
   local code, index = result.code, result.index or 0
   local claim = index > GUARDS and result.claims[math.ceil((index - GUARDS) / 2)]
   if claim and (code == "NODEEXISTS" or code == "NONODE") then
     outcome.taken[claim.name] = true
   elseif claim and code == "NOAUTH" and (index - GUARDS) % 2 == 0 then
     outcome.unreadable = outcome.unreadable or claim.name
-  elseif index == 1 and code == "NOAUTH" and self.attempts_max > 1 then
+  elseif index == 1 and code == "NOAUTH" and is_one_of_several then
     self.attempts_max = 1
-  elseif index == 1 and code == "BADVERSION" then -- written by another program
+  elseif index == 1 and code == "BADVERSION" then -- another program has written the worker
     self.worker.version = self.worker.version + 1
   elseif index == 1 and code == "NONODE" then
-    self.worker = nil
+    self.worker.is_gone = true
   elseif index > 1 and not claim and (code == "BADVERSION" or code == "NONODE") then
     self.is_outdated = true
   else
@@ -188,14 +189,11 @@ function Claims:make(names, ids)
     if not result.code then
       made = result.claims
       break
-    elseif result.index == 1 and failure then
-      break
-    elseif not (self.worker and self:note_failure(outcome, result)) then
+    elseif is_unsure or not self:note_failure(outcome, result, #results > 1) then
       failure = failure or result
     end
   end
   if is_unsure and not made then
-    self.worker = worker
     made, message, code = retry.persist(client, worker.session, "while taking an item", self.find, self, names)
     if not made then
       return nil, message, code

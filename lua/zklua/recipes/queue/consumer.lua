@@ -12,7 +12,9 @@ local supply = require "zklua.recipes.queue.supply"
 
 local IDLE = 1 -- seconds
 local JITTER = 0.01 -- seconds over which the consumers of all processes wake for a new item
-local BATCH_MAX = 64 -- items claimed in one transaction
+local BATCH_MAX = 32 -- items claimed in one transaction
+local PAUSES = 4 -- lost races in a row after which a consumer lets others go first
+local PAUSE_MAX, PAUSE_ROUNDS = 0.025, 16 -- for at most so many seconds, and so many times as long as the race took
 
 ---@class zklua.QueueTake
 ---@field number integer  in order of arrival
@@ -160,6 +162,8 @@ function Consumer:serve()
   if not ids[1] then
     return true
   end
+  local runtime = self.client.runtime
+  local began = runtime:now()
   local outcome, message, code = self.claims:make(names, ids)
   if not outcome then
     return nil, message, code
@@ -168,6 +172,8 @@ function Consumer:serve()
   local results = { outcome.unreadable == names[1] and self.claims:unreadable(names[1], "NOAUTH") or nil }
   if outcome.claims[1] then
     results, message, code = self.claims:open(outcome.claims, ids, self.item_ended)
+  elseif self.supply.losses > 0 and self.supply.losses <= PAUSES then -- fewer contenders waste fewer requests
+    runtime:sleep(retry.jitter(math.min(PAUSE_MAX, PAUSE_ROUNDS * (runtime:now() - began))))
   end
   if not results then
     self.supply:reset()
@@ -188,10 +194,10 @@ function Consumer:step()
   local has_items, message, code = self.supply:catch_up()
   if has_items == nil then
     return nil, message, code
-  elseif has_items then
-    return self:serve()
   elseif self.waiting:empty() then
     return true
+  elseif has_items then
+    return self:serve()
   end
   return self:look()
 end

@@ -14,7 +14,8 @@ local KEPT_MIN, KEPT_MAX = 128, 16384 -- items kept from one reading; doubled wh
 local FRESH = 0.1 -- seconds for which a reading is used at least
 local FRESH_EACH = 1e-4 -- and for so many for each name that was read
 local MISS = 1000 -- names that cost about as much to list as one claim that fails
-local CLAIMS_MAX = 1024 -- in all attempts that are sent together
+local EFFORT_MAX = 6
+local ATTEMPTS_MAX, CLAIMS_MAX = 256, 1024 -- attempts that are sent together, and claims in all of them
 
 ---@class zklua.QueueSupply
 ---@field source zklua.QueueSource
@@ -25,6 +26,7 @@ local CLAIMS_MAX = 1024 -- in all attempts that are sent together
 ---@field private misses integer  items that other consumers had taken, since the last claim or reading
 ---@field private is_behind boolean|nil  other consumers were ahead at the last claim
 ---@field private free integer|nil  how many items the last attempt found free, before one that was taken
+---@field private effort number  claims to try at once, as recent races have needed; each lost race doubles it
 ---@field losses integer  races lost in a row
 local Supply = {}
 Supply.__index = Supply
@@ -35,7 +37,7 @@ local M = {}
 ---@return zklua.QueueSupply
 function M.new(source)
   return setmetatable({ source = source, kept = {}, next = 1, keeps = KEPT_MIN, size = 0, stale_at = 0, misses = 0,
-    losses = 0, claimed = {}, had = {}, had_count = 0 }, Supply)
+    losses = 0, effort = 1, claimed = {}, had = {}, had_count = 0 }, Supply)
 end
 
 -- Identifies an item in a round. Below an exhausted counter a new item can have the name of an earlier one.
@@ -141,9 +143,9 @@ end
 ---@param attempts_max number
 ---@return string[] names, integer batch_size
 function Supply:offer(wanted, attempts_max)
-  local size, names = math.min(wanted, self.free or wanted), {}
-  local attempts = math.min(math.floor(math.min(2 ^ self.losses, CLAIMS_MAX) / size), attempts_max)
-  self.offered = size > 0 and first_items(self, size + math.max(0, attempts - 1)) or {}
+  local attempts = math.max(1, math.floor(math.min(self.effort * 2 ^ self.losses / wanted, ATTEMPTS_MAX, attempts_max)))
+  local size, names = math.min(wanted, self.free or wanted, math.floor(CLAIMS_MAX / attempts)), {}
+  self.offered = first_items(self, size + attempts - 1)
   for i, item in ipairs(self.offered) do
     names[i] = item.name
   end
@@ -171,6 +173,7 @@ function Supply:settle(outcome)
     self.is_behind, self.losses = free == 0, self.losses + 1
   end
   if outcome.claims[1] then
+    self.effort = math.max(1, math.min(EFFORT_MAX, self.effort * (self.losses > 0 and 2 or 0.8)))
     self.losses, self.misses = 0, 0
   elseif outcome.is_stale then
     self:reset()
