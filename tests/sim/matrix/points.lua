@@ -48,7 +48,9 @@ end
 
 -- Counting ---------------------------------------------------------------------------------------
 
-local function begin_fault(run, kind)
+-- A background task can give way at the instant at which the subject goes on, so the phase is that of the fault.
+local function begin_fault(run, kind, point)
+  point.phase = run.phase
   run.world:trace("fault", kind)
   faults[kind](run)
 end
@@ -66,7 +68,7 @@ local function parked(run, task, seconds)
   run.world:trace("point", number .. " " .. point.phase .. " " .. point.place)
   local kind = run.plan[number]
   if kind then
-    run.world:at(run.world.time, begin_fault, run, kind)
+    run.world:at(run.world.time, begin_fault, run, kind, point)
   end
 end
 
