@@ -2393,6 +2393,8 @@ function Election:appoint(id, options) end
 ---@field id string|nil  identifies the consumer of an item to people who inspect the queue; default: the client's `id`
 ---@field dialect zklua.QueueDialect|nil  item format, for sharing the queue with other libraries; default "apache". If
 ---  other consumers do not support leases, set `lease = false`
+---@field container boolean|nil  true: create the queue's missing parents as containers, which the server deletes when
+---  they are empty; default false, which creates persistent nodes
 
 --- The item format of a queue. All clients of a path must use the same dialect.
 ---
@@ -2427,6 +2429,19 @@ function Election:appoint(id, options) end
 --- * **At most once** (`lease = false`). If a consumer dies after taking an item, the item is lost. After a lost reply,
 ---   the client looks for its claim on the item. If the session ends before it can, `take` fails with SESSIONEXPIRED,
 ---   and the message gives the path of the item that may be lost.
+---
+--- All handles of a path on one client share their reading of the queue, and their takes are served in order of
+--- arrival. Up to 32 items are claimed in one transaction, and these have the same `token`. The client keeps one
+--- ephemeral node in `PATH-claims` until it has not used the queue for a second.
+---
+--- A queue that is deleted numbers its next items from 0 again. A late acknowledgement, or a late take with
+--- `lease = false`, does not touch the new item of the same name: the first consumer of a queue raises the data versions
+--- of `PATH` and `PATH-claims`, keeping their data, and each delete checks both. The item is also read just before it is
+--- deleted. ZooKeeper cannot delete by `czxid`, so in these cases that read is the only check, and an item that is
+--- replaced between the read and the delete is deleted:
+---
+--- * The item was created again under its old name by hand, or below an exhausted sequence counter.
+--- * No consumer has permission to write `PATH` and `PATH-claims`, or a program writes their data itself.
 ---@param path string  parent node of the items
 ---@param options zklua.QueueOptions|nil  delivery guarantee, size limit and dialect
 ---@return zklua.Queue queue  a handle for the queue
@@ -2542,7 +2557,7 @@ function Queue:size(options) end
 ---@field path string  path of the item's node
 
 --- Returns the next item without taking it and without waiting for one. It is the first item, by priority and then by
---- age, that is due and not leased. Another consumer can take it at any time. A handle that has already taken items may
+--- age, that is due and not leased. Another consumer can take it at any time. A client that has already taken items may
 --- take a different one next, because it checks for urgent and requeued items only at intervals.
 ---
 --- ```lua
@@ -2647,15 +2662,16 @@ function Queue:close() end
 
 --- An item taken from a queue. Finish it once, with `done`, `release` or `fail`; after that, `done` and `fail` fail
 --- with LOST. With `lease = false` nothing is held, and the item has only these three methods, `retry`, `data` and
---- `path`.
+--- `path`. The lease is lost when the session ends, or when the item's claim in `PATH-claims` is deleted.
 ---@class zklua.Item: zklua.Held
 ---@field data string  the item's data
 ---@field path string  path of the item's node
 ---@field tries integer  number of attempts counted so far; see `queue:each`
 local Item = {}
 
---- Acknowledges the item and deletes it from the queue. The outcome is checked after connection loss, so `true` is
---- certain. After LOST, the item may have been deleted by this call at the last moment, or may go to another consumer.
+--- Acknowledges the item and deletes it from the queue; it also succeeds if another client has deleted the item. The
+--- outcome is checked after connection loss, so `true` is certain. After LOST, the item may have been deleted by this
+--- call at the last moment, or may go to another consumer.
 ---
 --- Errors: LOST (the lease was lost), and the common errors.
 ---@return true|nil ok  true on success

@@ -179,37 +179,28 @@ local function lose(held, reason)
   {
     name = "deleted-before-done", trial = "queue", from = 6,
     what = "an item is deleted when it is taken, not when it is done",
-    { file = "lua/zklua/recipes/queue/claim.lua",
-      from = [[
-  item._data, item._path, item._claims = read.data, path, self
-]],
-      to = [[
-  item._data, item._path, item._claims = read.data, path, self
-  self._client:delete(path)
-]] },
+    { file = "lua/zklua/recipes/queue/item.lua",
+      from = "  local path, node = lease.path, lease.node\n",
+      to = "  local path, node = lease.path, lease.node\n  client:delete(path)\n" },
   },
   {
     name = "adopts-foreign", trial = "queue", from = 181,
     what = "after a lost reply, a worker mistakes another worker's claim for its own",
     { file = "lua/zklua/recipes/queue/claim.lua",
-      from = "    return data == claim.proof and stat.ephemeral_owner == claim.session.id",
-      to = "    return true" },
+      from = "    return is_ours and self:node(", to = "    return self:node(" },
   },
   {
     name = "taken-twice", trial = "queue", from = 39,
     what = "a take whose reply was lost counts as successful, even if another consumer took the item",
-    { file = "lua/zklua/recipes/queue/claim.lua",
-      from = [[
-      done, message, code = is_ours(self, claim, limit)
-      sent = done == nil]],
-      to = [[
-      done = true]] },
+    { file = "lua/zklua/recipes/queue/item.lua",
+      from = "  if done then\n    return setmetatable(",
+      to = "  if done or item._is_unsure then\n    return setmetatable(" },
   },
   {
     name = "lost-untold", matrix = "queue_once", fault = "expired_after",
     what = "with at-most-once delivery, an item lost with the session is not reported",
-    { file = "lua/zklua/recipes/queue/claim.lua",
-      from = "  if not sent or is_left(self, worker, path, czxid, limit) then", to = "  if true then" },
+    { file = "lua/zklua/recipes/queue/item.lua",
+      from = "item._is_unsure and not is_left(item) then", to = "false then" },
   },
   {
     name = "taken-early", trial = "queue",

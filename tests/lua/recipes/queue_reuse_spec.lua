@@ -161,6 +161,17 @@ describe("a queue whose names come back", function()
     end)
   end
 
+  it("goes on after its node, and later its claims, were deleted", function()
+    local queue = us:client():queue("/q")
+    assert(queue:put_all({ "a", "b" }))
+    assert(assert(queue:take(25)):done())
+    assert(us.observer:delete("/q", { recursive = true }))
+    assert.same({}, drain(queue))
+    assert(us.observer:delete("/q-claims", { recursive = true }))
+    assert(queue:put("c"))
+    assert.same({ "c" }, drain(queue))
+  end)
+
   it("keeps the data of its node, and works on while a program writes that", function()
     local queue = us:client():queue("/q")
     assert(us.observer:create("/q", "settings"))

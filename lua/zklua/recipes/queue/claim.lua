@@ -23,6 +23,7 @@ local GUARDS = 1 + generations.CHECKS -- operations before those of the first it
 ---@field generation zklua.QueueGeneration|nil
 ---@field attempts_max number  1 if the client's ACL forbids it to write its worker
 ---@field private worker table|nil  a zklua.Ephemeral with `data`, `version` and `is_gone`
+---@field private is_outdated boolean|nil  a check of the generation has failed
 ---@field private count integer  of calls to `make`
 local Claims = {}
 Claims.__index = Claims
@@ -45,9 +46,8 @@ end
 --- Makes sure that the worker and the generation are known. False: the queue has changed meanwhile.
 ---@private
 ---@param id string
----@param name string  of an item
 ---@return boolean|nil ready, string|nil message, string|nil code
-function Claims:prepare(id, name)
+function Claims:prepare(id)
   local client, worker = self.client, self.worker
   if not (worker and worker.session.alive) or worker.is_gone then
     local node, message, code = ephemeral.make(client, { parent = self.place.claims,
@@ -60,7 +60,7 @@ function Claims:prepare(id, name)
   end
   if not self.generation or self.is_outdated then
     local before = self.generation
-    local now, message, code = generations.read(client, self.place, paths.child(self.place.items, name), before)
+    local now, message, code = generations.read(client, self.place, before)
     if now == nil then
       return nil, message, code
     end
@@ -165,7 +165,7 @@ end
 ---@return zklua.ClaimOutcome|nil outcome, string|nil message, string|nil code
 function Claims:make(names, ids)
   local outcome = { claims = {}, taken = {} }
-  local ready, message, code = self:prepare(ids[1], names[1])
+  local ready, message, code = self:prepare(ids[1])
   if ready == nil then
     return nil, message, code
   elseif not ready or not self.worker.session.alive then

@@ -21,6 +21,7 @@ local PAUSE_MAX, PAUSE_ROUNDS = 0.025, 16 -- for at most so many seconds, and so
 ---@field id string
 ---@field answered table  an event
 ---@field leave function
+---@field leave_overdue function|nil
 ---@field is_over boolean|nil
 ---@field item zklua.Item|nil
 ---@field message any
@@ -33,7 +34,7 @@ local PAUSE_MAX, PAUSE_ROUNDS = 0.025, 16 -- for at most so many seconds, and so
 ---@field private key string
 ---@field private claims zklua.QueueClaims
 ---@field private waiting table  the takes, in order
----@field private overdue zklua.QueueTake[]  those whose time is up, which wait for a reading to confirm EMPTY
+---@field private overdue table  those whose time is up, which wait for a reading to confirm EMPTY
 ---@field private arrivals integer  the number of the newest take
 ---@field private checked integer  the newest take for which a reading has found nothing
 ---@field private held integer  items that were handed out and have not ended
@@ -59,8 +60,8 @@ end
 ---@return zklua.QueueConsumer
 function M.new(source, place, key)
   local self = setmetatable({ client = source.client, key = key, supply = supply.new(source),
-    claims = claims.new(source.client, place), waiting = handlers.new(), overdue = {}, arrivals = 0, checked = 0,
-    held = 0 }, Consumer)
+    claims = claims.new(source.client, place), waiting = handlers.new(), overdue = handlers.new(), arrivals = 0,
+    checked = 0, held = 0 }, Consumer)
   function self.item_ended(item)
     self.held, self.has_released = self.held - 1, self.has_released or not item._is_removed
     if self.held == 0 and self.waiting:empty() then
@@ -95,6 +96,9 @@ function Consumer:answer(take, item, message, code)
   if not take.is_over then
     take.is_over, take.item, take.message, take.code = true, item, message, code
     take.leave()
+    if take.leave_overdue then
+      take.leave_overdue()
+    end
     take.answered:set()
     if self.waiting:empty() then
       self:unwatch()
@@ -124,13 +128,10 @@ function Consumer:look()
   if found ~= false then
     return found, next_at, code
   end
-  local overdue = self.overdue
-  self.checked, self.overdue, self.has_released = newest, {}, false
-  for _, take in ipairs(overdue) do
+  self.checked, self.has_released = newest, false
+  for take in self.overdue:each() do
     if take.number <= newest then
       self:answer_empty(take)
-    else
-      table.insert(self.overdue, take)
     end
   end
   if self.watch and newest == self.arrivals and not self.waiting:empty() then
@@ -218,7 +219,7 @@ function Consumer:run()
       end
     end
     self:unwatch()
-    self.watch, self.overdue, self.wake = nil, {}, client.runtime:event()
+    self.watch, self.wake = nil, client.runtime:event()
     local woken = self.wake:wait(self.held == 0 and IDLE or nil)
     self.wake = nil
   until not woken and self.waiting:empty()
@@ -235,13 +236,15 @@ function Consumer:await(take, deadline, answered)
   local connection, path = self.client.connection, self.supply.source.items
   local woken, message, code = take.answered:wait_until(deadline)
   if woken == false and self.wake and self.wake == self.watch and take.number <= self.checked then
-    return self:answer_empty(take)
-  elseif woken == false then
-    table.insert(self.overdue, take)
+    return self:answer_empty(take) -- the watches have reported no change
+  elseif woken == false and not take.is_over then
+    take.leave_overdue = self.overdue:add(take)
     woken, message, code = take.answered:wait_until(answered)
   end
   if woken == false and not connection.session.connected then
     message, code = select(2, connection:failed("NOTCONNECTED", nil, "take", path))
+  elseif woken == false and take.number <= self.checked then
+    return self:answer_empty(take)
   elseif woken == false then
     message, code = ("EMPTY: queue %s gave no item before the timeout: %s"):format(path, self.supply.losses > 0
       and "contention with other consumers" or "the server has not answered"), "EMPTY"

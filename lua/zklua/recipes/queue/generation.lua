@@ -9,6 +9,7 @@ local null = require "zklua.client.null"
 local retry = require "zklua.contender.retry"
 
 local ANY = -1
+local REFUSED = { NOAUTH = true, LIMIT = true, QUOTAEXCEEDED = true } -- a queue that cannot be marked is used unmarked
 local CHANGES_MAX = 3 -- versions of one node; a program that keeps writing it would make every check fail
 
 local M = { CHECKS = 2 } -- operations that `add_checks` adds
@@ -25,47 +26,39 @@ local function same_data(result)
   return result.stat.null and null or result.data
 end
 
+--- Reads the generation, and marks it if this is its first consumer. A transaction with `add_checks` finds the same
+--- queue node as every read between this call and that transaction. False: the queue does not exist.
 ---@param client table
 ---@param place zklua.QueuePlace
----@param item string  the path of an item
----@param claims table  the result of a `get`
----@param parent table  the same
----@return boolean read_again  false if the mark is not permitted
-local function mark(client, place, item, claims, parent)
-  local ok, _, code = client:transaction():set(place.items, same_data(parent), { version = 0 })
-    :set(place.claims, same_data(claims), { version = claims.stat.version }):check(item)
-    :commit({ deadline = client:never(), repeatable = false })
-  if retry.PASSING[code] then
-    return retry.pause(client) == true
-  end
-  return ok ~= nil or code == "BADVERSION"
-end
-
---- Reads the generation, and marks it if this is its first consumer. Read or check `item` only afterwards: a
---- transaction with `add_checks` then finds the node that this read found. False: the queue or its claims do not exist.
----@param client table
----@param place zklua.QueuePlace
----@param item string  the path of an item; a queue without it is not marked
 ---@param before zklua.QueueGeneration|nil  the generation whose check has failed
 ---@return zklua.QueueGeneration|false|nil generation, string|nil message, string|nil code
-function M.read(client, place, item, before)
+function M.read(client, place, before)
+  local limit, may_mark = { deadline = client:never() }, true
   while true do
-    local results, message, code = client:read_parts({ { "get", place.claims }, { "get", place.items } },
-      { deadline = client:never() })
+    local results, message, code = client:read_parts({ { "get", place.claims }, { "get", place.items } }, limit)
     if not results then
       return nil, message, code
     end
     local claims, parent = results[1], results[2]
-    code = claims.code or parent.code
-    if code == "NONODE" then
+    if parent.code == "NONODE" then
       return false
-    elseif code then
-      return nil, ("%s: cannot read queue %s"):format(code, place.items), code
-    elseif parent.stat.version ~= 0 or not mark(client, place, item, claims, parent) then
+    elseif parent.code then
+      return nil, ("%s: cannot read queue %s"):format(parent.code, place.items), parent.code
+    elseif parent.stat.version ~= 0 or not (may_mark and claims.stat) then
       local changes = before and before.czxid == parent.stat.czxid and before.changes + 1 or 0
       return { czxid = parent.stat.czxid, changes = changes,
         items = changes < CHANGES_MAX and parent.stat.version or ANY,
-        claims = changes < CHANGES_MAX and claims.stat.version or ANY }
+        claims = changes < CHANGES_MAX and claims.stat and claims.stat.version or ANY }
+    end
+    message, code = select(2, client:transaction():set(place.items, same_data(parent), { version = 0 })
+      :set(place.claims, same_data(claims), { version = claims.stat.version })
+      :commit({ deadline = limit.deadline, repeatable = false }))
+    if retry.PASSING[code] then
+      message, code = select(2, retry.pause(client))
+    end
+    may_mark = not REFUSED[code]
+    if code and may_mark and code ~= "BADVERSION" and code ~= "NONODE" then
+      return nil, message, code
     end
   end
 end

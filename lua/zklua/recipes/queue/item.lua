@@ -164,7 +164,7 @@ local function delete(item, limit, more, requeues)
   elseif index == 1 and code == "NONODE" then
     return lose(item, "its node " .. lease.worker .. " was deleted")
   elseif index <= GUARDS and code == "BADVERSION" then
-    done, message, code = generations.read(client, place, item._path, lease.generation)
+    done, message, code = generations.read(client, place, lease.generation)
     lease.generation = done or lease.generation
   elseif code == "NONODE" and index <= GUARDS + 2 then
     return nil
