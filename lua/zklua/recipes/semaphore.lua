@@ -11,13 +11,14 @@
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local Held = require "zklua.contender.held"
+local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local permits = require "zklua.recipes.semaphore.permits"
 local retry = require "zklua.contender.retry"
 local seat = require "zklua.contender.seat"
 local wrong = require "zklua.base.wrong"
 
-local OPTIONS = { permits = "count", id = "string", dialect = "string" }
+local OPTIONS = { permits = "count", id = "string", dialect = "string", container = "boolean" }
 
 local Semaphore = {}
 Semaphore.__index = Semaphore
@@ -31,6 +32,7 @@ function M.new(client, path, options)
   if options.permits == 0 then
     wrong("permits must be at least 1; only a permit count stored in a node can be 0")
   end
+  client = parents.client_for(client, options.container, options.dialect)
   return setmetatable({ _client = client, _permits = options.permits,
     _line = permits.new(client, path, options) }, Semaphore)
 end
@@ -60,7 +62,7 @@ function Semaphore:acquire(options)
   return held or nil, message, code
 end
 
---- Takes `count` permits if they are free and nobody waits; `false, message, "BUSY"` else.
+--- Takes `count` permits if they are free and nobody waits for a release; `false, message, "BUSY"` else.
 ---@return zklua.Held|false|nil held, string|nil message, string|nil code
 function Semaphore:try(options)
   local count, rest = split(self, options)

@@ -46,6 +46,114 @@ describe("a semaphore", function()
     end))
   end
 
+  -- How many of `count` clients get permits when all call `ask(semaphore)` at once.
+  local function winners(server, count, options, ask)
+    local clients, tasks, won = {}, {}, 0
+    for i = 1, count do
+      clients[i] = assert(server:client())
+    end
+    for i = 1, count do
+      tasks[i] = zk.spawn(ask, clients[i]:semaphore("/s", options))
+    end
+    for i = 1, count do
+      local _, held, message, code = assert(tasks[i]:wait(50))
+      assert(held or code == "BUSY", message)
+      won = won + (held and 1 or 0)
+    end
+    for i = 1, count do
+      clients[i]:close()
+    end
+    return won
+  end
+
+  for dialect, nodes in pairs({
+    curator = { held = "/s/leases", waiting = "/s/locks", contender = "_c_0-lock-" },
+    kazoo = { held = "/s", waiting = "/s-__lock__", contender = "0__lock__" },
+  }) do
+    local function options(permits)
+      return { permits = permits, dialect = dialect }
+    end
+
+    for name, ask in pairs({
+      ["tries"] = function(semaphore, count) return semaphore:try({ count = count }) end,
+      ["waits of 0 s"] = function(semaphore, count) return semaphore:acquire({ count = count, wait = 0 }) end,
+      ["waits of 2 ms"] = function(semaphore, count) return semaphore:acquire({ count = count, wait = 0.002 }) end,
+    }) do
+      it(("gives every free permit to simultaneous %s: %s"):format(name, dialect), served(function(server, c)
+        assert(c:create("/s", "7"))
+        for _, case in ipairs({
+          { clients = 4, permits = 10, count = 1, won = 4 }, { clients = 20, permits = 5, count = 1, won = 5 },
+          { clients = 6, permits = 1, count = 1, won = 1 }, { clients = 6, permits = 7, count = 2, won = 3 },
+          { clients = 12, count = 1, won = 7 }, { clients = 5, count = 3, won = 2 },
+        }) do
+          assert(c:set("/s", case.permits and "" or "7"))
+          assert.equal(case.won, winners(server, case.clients, options(case.permits), function(semaphore)
+            return ask(semaphore, case.count)
+          end))
+        end
+      end))
+    end
+
+    it("fails a try without waiting when it is full, or a waiter needs more than is free: " .. dialect,
+      served(function(_, c, other)
+        local semaphore = c:semaphore("/s", options(3))
+        for _, case in ipairs({ { held = 3, wanted = 1 }, { held = 1, wanted = 3 } }) do
+          local held = assert(semaphore:acquire({ count = case.held }))
+          local first, second = take(semaphore, { count = case.wanted }), take(semaphore)
+          zk.sleep(0.1)
+          local before = asked(other)
+          assert.is_false((other:semaphore("/s", options(3)):try()))
+          assert.is_true(asked(other) - before <= 8) -- it has checked once
+          assert(held:release())
+          assert(select(2, assert(first:wait(30))):release())
+          assert(select(2, assert(second:wait(30))):release())
+        end
+      end))
+
+    it("gives up behind a contender that does not move: " .. dialect, served(function(_, c, other)
+      local stuck = assert(other:create(nodes.waiting .. "/" .. nodes.contender, "",
+        { ephemeral = true, sequential = true, parents = true }))
+      local semaphore = c:semaphore("/s", options(3))
+      local expected = ("BUSY: semaphore /s has free permits, but %s is ahead in the wait queue"):format(stuck)
+      assert.same({ false, expected, "BUSY" }, { semaphore:try({ timeout = 1000 }) })
+      assert.same({ nil, expected, "BUSY" }, { semaphore:acquire(0.05) })
+      local before = asked(c)
+      assert.is_false((semaphore:try({ timeout = 0.3 })))
+      assert.is_true(asked(c) - before < 30) -- at most three checks
+      assert.same({ 0, 1 }, { #children(c, nodes.held), #children(c, nodes.waiting) })
+    end))
+
+    it("does not count a persistent child as a permit: " .. dialect, served(function(_, c)
+      assert(c:ensure(nodes.held .. "/reports"))
+      assert(c:ensure(nodes.held .. "/job-0000000001"))
+      local semaphore = c:semaphore("/s", options(2))
+      assert(c:create(nodes.held .. "/another-library", "", { ephemeral = true }))
+      assert(semaphore:try())
+      assert.is_false((semaphore:try()))
+      assert.equal(2, #assert(semaphore:contenders()))
+    end))
+
+    it("lists no contenders, and creates nothing, where it may only read: " .. dialect, served(function(_, c)
+      assert(c:create("/app", "", { acl = zk.acl.world("r") }))
+      assert.same({ {}, {} }, { c:semaphore("/app/s", options(1)):contenders() })
+    end))
+  end
+
+  it("is not held under a number whose node was replaced at the same version", served(function(_, c, other)
+    assert(c:create("/s", "2"))
+    local semaphore = c:semaphore("/s", { dialect = "kazoo" })
+    local client, replaced = semaphore._client, false
+    local transaction = client.transaction
+    function client.transaction(self)
+      replaced = replaced or assert(other:transaction():delete("/s"):create("/s", "0"):commit())
+      return transaction(self)
+    end
+    assert.is_falsy((semaphore:try()))
+    while children(c, "/s")[1] do
+      zk.sleep(0.01)
+    end
+  end))
+
   it("gives several at once, or none", served(function(_, c)
     local semaphore = c:semaphore("/s", { permits = 3 })
     local one = assert(semaphore:acquire())

@@ -3,9 +3,9 @@
 ---
 --- Whoever is first in the line looks how many are free, waits until they are enough, and then has them in
 --- place of its place, in one transaction: so it happens once however often it is sent, and never when the
---- place has gone. All others sleep in the line. Requests: two to join, one to look, one to have them, one
---- to leave, and two (in kazoo's dialect one) to check for the other dialect; see survey.lua. A hand-off costs six
---- (five), whatever the number of those who wait.
+--- place has gone. All others sleep in the line (see turn.lua). Requests: two to join, one to look, one to have
+--- them, one to leave, and two (in kazoo's dialect one) to check for the other dialect; see survey.lua. A hand-off
+--- costs six (five), whatever the number of those who wait.
 ---
 --- Guarantees: with one number in all programs, never more permits than that; no wake-up is missed; on
 --- every way out but success neither place nor permit is left. Connection loss, end of the session,
@@ -22,6 +22,7 @@ local retry = require "zklua.contender.retry"
 local roster = require "zklua.contender.roster"
 local survey = require "zklua.recipes.semaphore.survey"
 local together = require "zklua.contender.together"
+local turn = require "zklua.recipes.semaphore.turn"
 local versions = require "zklua.client.versions"
 local wrong = require "zklua.base.wrong"
 
@@ -38,11 +39,16 @@ Place.__index = Place
 local M = {}
 
 -- The permits that somebody has, as a line for roster.lua; their order is not told by their names.
-local function read_held(held, deadline, watch)
-  local names, message, code = held.client:children(held.path, { deadline = deadline, watch = watch })
-  local entries = names and {}
-  for _, name in ipairs(names or {}) do
-    entries[#entries + 1] = survey.is_permit(name) and { name = name, sequence = 0 } or nil
+local function read_held(held, deadline)
+  local listing, message, code = held.client:listing(held.path, { deadline = deadline })
+  if not listing then
+    return nil, message, code
+  end
+  local others
+  others, message, code = survey.not_permits(held, listing, deadline)
+  local entries = others and {}
+  for _, name in ipairs(others and listing:names() or {}) do
+    entries[#entries + 1] = not others[name] and { name = name, sequence = 0 } or nil
   end
   return entries, message, code
 end
@@ -66,14 +72,14 @@ function M.new(client, path, options)
     layout = layout,
     _line = line,
     _number = options.permits,
-    _held = { path = path .. layout.holders, client = client, read = read_held },
+    _held = { path = path .. layout.holders, client = client, layout = layout, read = read_held },
     _suffix = SUFFIXES[dialect],
   }, Permits)
 end
 
 --- How many there are.
 ---@return integer|nil number
----@return { data: string, version: integer }|string|nil stored  the node that says so; or a message
+---@return { data: string, stat: zklua.Stat }|string|nil stored  the node that says so; or a message
 ---@return string|nil code
 function Permits:number(deadline, watch)
   if self._number then
@@ -85,7 +91,40 @@ function Permits:number(deadline, watch)
     return nil, ("BADDATA: %s does not contain a valid number of permits"):format(
       self.path), "BADDATA"
   end
-  return number, number and { data = data, version = stat.version } or stat, code
+  return number, number and { data = data, stat = stat } or stat, code
+end
+
+--- Returns how many permits are free, for the result of `wanting`. Children that are not permits are only looked for
+--- if they could keep it waiting.
+---@param deadline number
+---@param watch table|nil  an event that is set when the result may have changed
+---@return { free: integer, stored: table|nil, has_folder: boolean|nil }|nil, string|nil message, string|nil code
+function Permits:supply(deadline, watch)
+  local number, stored, code = self:number(deadline, watch)
+  if not number then
+    return nil, stored, code
+  end
+  local supply = { free = number, stored = stored }
+  local listing, message
+  listing, message, code = self.client:listing(self._held.path, { deadline = deadline, watch = watch })
+  if code == "NONODE" then
+    return supply
+  elseif not listing then
+    return nil, message, code
+  end
+  supply.free, supply.has_folder = number - listing:count(), survey.has_folder(listing)
+  local others = {}
+  if supply.free < self.count then
+    others, message, code = survey.not_permits(self._held, listing, deadline)
+  end
+  listing:release()
+  if not others then
+    return nil, message, code
+  end
+  for _ in pairs(others) do
+    supply.free = supply.free + 1
+  end
+  return supply
 end
 
 -- kazoo stores the number of permits in the node, and refuses a client that names another one. Here a smaller one is
@@ -121,15 +160,22 @@ function Permits:contenders(deadline)
   return waiting and held, waiting or message, code
 end
 
-function Permits:busy()
-  local first = (self._held:read(self.client.runtime:now() + PATIENCE) or {})[1]
+--- Returns the message of BUSY.
+---@param ahead string|nil  name of the first contender, if that is the cause
+---@return string
+function Permits:busy(ahead)
+  local holder = (self._held:read(self.client.runtime:now() + PATIENCE) or {})[1]
+  local cause = ahead and ("%s is ahead in the wait queue"):format(paths.child(self._line.path, ahead))
+  if cause and not holder then
+    return ("BUSY: semaphore %s has free permits, but %s"):format(self.path, cause)
+  end
   return roster.busy(self.client, "semaphore " .. self.path,
-    paths.child(self._held.path, first and first.name or "none"), "others")
+    paths.child(self._held.path, holder and holder.name or "none"), "others") .. (cause and ", and " .. cause or "")
 end
 
 --- What wants `count` permits, for seat.lua.
 function Permits:wanting(count)
-  return setmetatable({ _count = count }, { __index = self })
+  return setmetatable({ count = count }, { __index = self })
 end
 
 function Permits:join(deadline)
@@ -141,7 +187,7 @@ function Permits:join(deadline)
 end
 
 -- Has the permits in place of the place in line. nil: again, or a failure with message and code.
----@param stored { data: string, version: integer }|nil  the node that has the number
+---@param stored { data: string, stat: zklua.Stat }|nil  the node that has the number
 function Place:_have(deadline, stored)
   local client, permits, place = self._client, self._permits, self._place.node
   local parent = permits._held.path
@@ -149,11 +195,11 @@ function Place:_have(deadline, stored)
     or ephemeral.expect(client, parent, (dialects.new_name(permits._line.words, "lock")))
   local transaction, id = client:transaction():delete(place.path), self._expected.id
   local path = paths.child(parent, id .. permits._suffix)
-  for _ = 1, permits._count do
+  for _ = 1, permits.count do
     transaction:create(path, permits.id, { ephemeral = true, sequential = true })
   end
   if stored then
-    versions.add_check(transaction, permits.path, stored.data, stored.version)
+    versions.add_check(transaction, permits.path, stored.data, stored.stat.version)
   end
   local results, message, code, index = transaction:commit({ deadline = deadline, repeatable = true })
   if code == "BADVERSION" then
@@ -165,9 +211,16 @@ function Place:_have(deadline, stored)
     return nil, not ok and why or nil, what
   elseif not results then
     return exhausted.explain(client, parent, deadline, message, code)
+  elseif stored and permits.layout.counted then
+    -- In kazoo's layout the place is not below the node that has the number. That node can therefore have been
+    -- deleted, and created again with another number and the same version.
+    local stat = client:exists(permits.path, { deadline = deadline })
+    if not (stat and stat.czxid == stored.stat.czxid) then
+      return nil, ("LOST: could not confirm the number of permits in %s"):format(permits.path), "LOST"
+    end
   end
   self._nodes = {}
-  for i = 1, permits._count do
+  for i = 1, permits.count do
     local made = results[1 + i]
     if made.path == path then -- no number: the answer was lost, and one of them has gone since
       return nil, ("LOST: one of this client's permit nodes under %s was deleted"):format(parent), "LOST"
@@ -191,33 +244,24 @@ end
 function Place:_step(event, deadline, answered)
   local permits = self._permits
   self:_take_off_watches(event) -- one of them has woken us, or neither
-  local number, stored, code = permits:number(answered, event)
-  if not number then
-    return nil, stored, code
-  end
-  local listing, message
-  listing, message, code = self._client:listing(permits._held.path, { deadline = answered, watch = event })
-  if not listing and code ~= "NONODE" then
+  local supply, message, code = permits:supply(answered, event)
+  if not supply then
     return nil, message, code
-  end
-  local folders, taken = 0, 0
-  if listing then
-    folders = survey.count_folders(listing)
-    taken = listing:count() - folders
-    listing:release()
-  end
-  if taken + permits._count <= number then
+  elseif supply.free >= permits.count then
     local ok
     ok, message, code = permits:_check_number(answered)
     if ok then
-      ok, message, code = survey.check(permits, folders > 0, answered)
+      ok, message, code = survey.check(permits, supply.has_folder, answered)
     end
     if not ok then
       return nil, message, code
     end
-    return self:_have(answered, stored)
+    return self:_have(answered, supply.stored)
   elseif not event then
     return false
+  end
+  if permits.count > 1 and not self._marked and self._client.runtime:now() < deadline then
+    self._marked = turn.mark_waiting(permits, self._place, answered)
   end
   local woken, why, what = event:wait_until(deadline)
   if woken == false then
@@ -229,15 +273,14 @@ end
 --- As for a place in line: true, false (not in time), or nil, message, code.
 function Place:wait(deadline, stay)
   local client, permits = self._client, self._permits
-  local answered = client:answered(deadline)
-  local ours, message, code = self._place:wait(deadline, stay)
-  if not ours then
-    return ours, ours == nil and message or nil, code
+  local answered = stay and client:answered(deadline) or deadline
+  local ours, message, code = turn.wait(permits, self._place, stay and deadline or nil, answered)
+  if ours then
+    local event = stay and client.runtime:event() or nil
+    ours, message, code = retry.persist(client, self._place.node.session, "waiting for " .. permits.path,
+      self._step, self, event, deadline, answered)
+    self:_take_off_watches(event)
   end
-  local event = stay and client.runtime:event() or nil
-  ours, message, code = retry.persist(client, self._place.node.session, "waiting for " .. permits.path,
-    self._step, self, event, deadline, answered)
-  self:_take_off_watches(event)
   if ours ~= true then
     self._place:leave()
     if code == "FOREIGN" then

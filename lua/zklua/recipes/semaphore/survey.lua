@@ -1,4 +1,5 @@
---- Looks for holders and waiters of a semaphore in the other dialect, which its own layout does not show.
+--- Finds what else is at a semaphore's path: children that are not permits, and holders and waiters in the other
+--- dialect, which its own layout does not show.
 ---
 --- Curator keeps permits and waiters in PATH/leases and PATH/locks. kazoo keeps permits in PATH itself and waiters in
 --- PATH-__lock__. A client looks after it has joined its own wait queue, and reads the other dialect's waiters before
@@ -6,6 +7,7 @@
 --- later always finds the other. The reads are separate requests because ZooKeeper 3.5 has no multi-read.
 local layouts = require "zklua.layouts.layouts"
 local paths = require "zklua.base.path"
+local stats = require "zklua.contender.stats"
 
 local survey = {}
 
@@ -20,18 +22,46 @@ end
 
 local CURATOR, KAZOO = survey.LAYOUTS.curator, survey.LAYOUTS.kazoo
 
---- Whether a child of the node that has the permits is one. Curator's folders in kazoo's node are not.
+local FOLDERS = { [CURATOR.holders:sub(2)] = true, [CURATOR.waiting:sub(2)] = true }
+local NOT_LEASES = { words = { "lease-" }, others = true }
+
+-- Whether a name is that of a permit in kazoo's layout: 32 hexadecimal digits, to which zklua adds a sequence number.
 ---@param name string
 ---@return boolean
-function survey.is_permit(name)
-  return "/" .. name ~= CURATOR.holders and "/" .. name ~= CURATOR.waiting
+local function is_kazoo_permit(name)
+  return (#name == 32 or #name == 42) and name:find("^%x+$") ~= nil
 end
 
---- Returns how many children of the node that has the permits are not permits.
+--- Returns the children of the node that has the permits that are not permits. An ephemeral child with an unknown name
+--- counts as a permit, since it may be another library's.
+---@param held { client: zklua.Client, path: string, layout: zklua.Layout }
+---@param listing zklua.core.Listing  of `held.path`
+---@param deadline number
+---@return table<string, true>|nil names, string|nil message, string|nil code
+function survey.not_permits(held, listing, deadline)
+  local others, doubtful, known = {}, {}, {}
+  for _, name in ipairs(listing:names(held.layout == CURATOR and NOT_LEASES or nil)) do
+    if FOLDERS[name] then
+      others[name] = true
+    elseif held.layout == CURATOR or not is_kazoo_permit(name) then
+      doubtful[#doubtful + 1] = paths.child(held.path, name)
+    end
+  end
+  local ok, message, code = stats.read(held.client, doubtful, known, deadline)
+  if not ok then
+    return nil, message, code
+  end
+  for path, stat in pairs(known) do
+    others[paths.name(path)] = not (stat and stat.ephemeral_owner) or nil
+  end
+  return others
+end
+
+--- Whether one of Curator's folders is among the children of the node that has the permits.
 ---@param listing zklua.core.Listing
----@return integer
-function survey.count_folders(listing)
-  return (listing:contains(CURATOR.holders:sub(2)) and 1 or 0) + (listing:contains(CURATOR.waiting:sub(2)) and 1 or 0)
+---@return boolean
+function survey.has_folder(listing)
+  return listing:contains(CURATOR.holders:sub(2)) or listing:contains(CURATOR.waiting:sub(2))
 end
 
 -- Returns the children of a node of the other layout; false if the node is missing or may not be read.
@@ -68,7 +98,7 @@ local function find_curator(client, path, deadline)
 end
 
 -- The same for kazoo's layout. Its permits are named by 32 hexadecimal digits. Other programs name ephemeral nodes
--- alike, so the wait queue must exist too. zklua's may be gone, being a container; its permits have a sequence number.
+-- alike, so the wait queue must exist too. zklua's may be gone, if it is a container; its permits are numbered.
 ---@param client zklua.Client
 ---@param path string
 ---@param deadline number
@@ -83,7 +113,7 @@ local function find_kazoo(client, path, deadline)
   local names
   names, message, code = children(client, path, deadline)
   for _, name in ipairs(names or {}) do
-    if (#name == 42 or #name == 32 and waiting) and not name:find("%X") then
+    if is_kazoo_permit(name) and (#name == 42 or waiting) then
       local stat, why, what = client:exists(paths.child(path, name), { deadline = deadline })
       if stat and stat.ephemeral_owner or what == "NOAUTH" then
         return paths.child(path, name)
