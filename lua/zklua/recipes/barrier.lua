@@ -1,19 +1,21 @@
 --- A synchronizing barrier: nobody passes before all parties have come, and `leave` keeps everyone
 --- until all are done. Layout and order of steps are Curator's and kazoo's double barrier.
 ---
---- Guarantees: `enter` is true only after `parties` nodes were there at once after ours was made; a
+--- Guarantees: `enter` is true only after `parties` parties were there at once after ours was made; a
 --- `ready` left over from an earlier round lets nobody in. Does not guarantee that the others are
 --- still alive. A party that dies before that counts as not come, one that dies inside as gone;
 --- who comes in its place is of the next round, and neither keeps this one nor is let in by it.
 --- One round at a time on a path; the same parties may enter again once they have left.
 --- Errors: TIMEOUT (says how many came), NOAUTH. Connection loss: goes on. Session lost: waiting
---- goes on with a new node on the next session, SESSIONEXPIRED where none follows; LOST when it
---- ended inside, so that the others may have left without us. Cancelled or timed out: our node is
---- taken away. Costs per party: five requests to enter and four to leave, the lowest name two more,
---- and two whenever the highest leaves. Only leaving lists the parties.
+--- goes on with a new node on the next session, SESSIONEXPIRED where none follows. So it does when our
+--- node is deleted. LOST when either happened inside, so that the others may have left without us.
+--- Cancelled or timed out: our node is taken away. Costs per party: six requests to enter and four to
+--- leave, the lowest name two more, and two whenever the highest leaves. The last to enter reads the
+--- stat of each party.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local retry = require "zklua.contender.retry"
+local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local round = require "zklua.recipes.barrier.round"
 local wrong = require "zklua.base.wrong"
@@ -27,28 +29,33 @@ local M = {}
 
 function M.new(client, path, options)
   paths.check(path, "path")
-  options = check.options(options, { parties = "limit", id = "string" })
+  options = check.options(options, { parties = "limit", id = "string", container = "boolean" })
   local parties = options.parties
   if not parties or parties < 1 or parties > PARTIES_MAX then
     wrong(("parties must be an integer from 1 to %d"):format(PARTIES_MAX))
   end
+  client = parents.client_for(client, options.container)
   return setmetatable({ _client = client, _path = path, _parties = parties,
     _id = options.id or client.id }, Barrier)
 end
 
 local function enter(self, deadline)
-  local ours, message, code =
-    round.join(self._client, self._path, self._parties, self._id, deadline)
-  self._round = ours
-  if ours then
+  while true do
+    local ours, message, code = round.join(self._client, self._path, self._parties, self._id, deadline)
+    self._round = ours
+    if not ours then
+      return nil, message, code
+    end
     local open
     open, message, code = ours:wait_open(deadline)
-    self._round = open and ours or nil
+    if open then
+      return true
+    end
+    self._round = nil
+    if not ours.was_deleted then
+      return nil, message, code
+    end
   end
-  if not self._round then
-    return nil, message, code
-  end
-  return true
 end
 
 --- Waits until all have come, at most `wait` seconds.

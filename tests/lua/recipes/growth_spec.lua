@@ -32,14 +32,14 @@ local function filled(c, count)
 end
 
 describe("a barrier of many parties", function()
-  it("is not listed on entry, and leaves no watch", function()
+  it("is listed once on entry, and leaves no watch", function()
     simulate(function(zk, c)
       local barriers = {}
       each(zk, 30, function(i)
         barriers[i] = c:barrier("/b", { parties = 30 })
         assert(barriers[i]:enter())
       end)
-      assert.equal(0, requests(c, "children"))
+      assert.equal(1, requests(c, "children"))
       each(zk, 30, function(i) assert(barriers[i]:leave()) end)
       assert.is_true(requests(c, "children") < 3 * 30)
       assert.equal(0, c:present_session().core:info().watches)

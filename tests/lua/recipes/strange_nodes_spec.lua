@@ -312,7 +312,7 @@ describe("nodes of others", function()
   for _, name in ipairs({ "!first", "~last" }) do
     spec("stay at a barrier for ever: " .. name, function(c, other)
       assert(other:create("/barrier/" .. name, "", { parents = true }))
-      local barrier = c:barrier("/barrier", { parties = 2 })
+      local barrier = c:barrier("/barrier", { parties = 1 })
       assert(barrier:enter(20))
       assert(barrier:leave(20))
     end)

@@ -1,6 +1,7 @@
 --- One party's way through one round of a barrier.
 ---
---- Each party has an ephemeral node; `ready` is made by whoever sees that all are there, and says up
+--- Each party has an ephemeral node. Persistent children, and those named as another recipe's, are ignored.
+--- `ready` is made by whoever sees that all are there, and says up
 --- to which zxid it has looked: whoever came later, even before `ready` itself, was not among those
 --- that were counted. To them it is the `ready` of an earlier round, as to anybody one is whose
 --- parties died before they could take it away: it is replaced, and nodes that old are not counted.
@@ -8,15 +9,31 @@
 --- has gone, and know of nothing but its coming.
 local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.exhausted"
+local layouts = require "zklua.layouts.layouts"
 local retry = require "zklua.contender.retry"
 local stored = require "zklua.base.stored"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local sequence = require "zklua.base.sequence"
 local sorted_keys = require "zklua.base.sorted_keys"
+local stats = require "zklua.contender.stats"
 local uuid = require "zklua.base.uuid"
 
 local FEW = 100 -- nodes that are cheap enough to read for an exact count in a message
+local PATIENCE = 0.5 -- seconds for that count
+local DEFER, DEFER_EACH = 0.05, 0.005 -- seconds that the last to arrive has to count: at least, and at most per party
+
+local PARTY_NAMES, OTHER_NAMES = {}, {}
+for _, layout in ipairs(layouts.known) do
+  for _, name in pairs(layout.names or {}) do
+    table.insert(layout.kind == "barrier" and PARTY_NAMES or OTHER_NAMES, layouts.pattern(name))
+  end
+end
+
+-- A name of no known shape may be that of another program's party.
+local function may_be_party(name)
+  return name ~= "ready" and (layouts.matches_any(name, PARTY_NAMES) or not layouts.matches_any(name, OTHER_NAMES))
+end
 
 local Round = {}
 Round.__index = Round
@@ -32,7 +49,8 @@ function M.join(client, path, parties, data, deadline)
   return setmetatable({ _client = client, _node = node, _path = path, _parties = parties,
     _ready = paths.child(path, "ready"), _event = client.runtime:event(),
     _seen = nil, -- the zxid of a `ready` that we were told of and have not looked at
-    _pzxid = node.czxid, -- of the parent, as known before we last looked for `ready`
+    _watching = false, -- whether the watch on `ready` is set and has not fired
+    _deferred = false, -- whether we have left the count to a later party once
     _version = 0, -- of our node, when we last looked: it is another once a round was not for us
     _opened = nil, -- the zxid up to which nodes are of our round, when all were there
     _key = nil }, Round) -- the czxid of its `ready`
@@ -47,52 +65,47 @@ local COUNTED_PATTERN = "^counted to (%d+)$"
 local function counted(self, deadline)
   local data, stat, code = self._client:get(self._ready, { deadline = deadline })
   if data then
-    return tonumber(stored.text(data):match(COUNTED_PATTERN)) or stat.czxid, stat.czxid
+    -- A greater number is from another server's history: the node was restored or copied.
+    return math.min(tonumber(stored.text(data):match(COUNTED_PATTERN)) or stat.czxid, stat.czxid), stat.czxid
   elseif code ~= "NONODE" then
     return nil, stat, code
   end
 end
 
 -- Returns the number of parties that came after transaction `upto`, and the zxid since which that is so.
-local function count_newer(self, upto, deadline)
-  local names, stat, code = self._client:children(self._path, { deadline = deadline })
+local function count_parties(self, upto, deadline)
+  local names, parent, code = self._client:children(self._path, { deadline = deadline })
   if not names then
-    return nil, stat, code
+    return nil, parent, code
   end
-  local newer, message, why = self._client:read_children(self._path, names, { deadline = deadline },
-    function(path, _, child)
-      return child.czxid > upto and path ~= self._ready
-    end)
-  return newer and #newer, message or stat.pzxid, why
+  local list, known, count = {}, {}, 0
+  for _, name in ipairs(names) do
+    list[#list + 1] = may_be_party(name) and paths.child(self._path, name) or nil
+  end
+  local ok, message
+  ok, message, code = stats.read(self._client, list, known, deadline)
+  if not ok then
+    return nil, message, code
+  end
+  for _, stat in pairs(known) do
+    -- A node that may not be read has no czxid here.
+    if stat and stat.ephemeral_owner and (not upto or (stat.czxid or 0) > upto) then
+      count = count + 1
+    end
+  end
+  return count, parent.pzxid
 end
 
--- Returns the number of parties, and the zxid since which that is so; nil without a code to look again. The parent's
--- stat has the count, so no names are read unless an earlier round, counted up to `upto`, has left its `ready`. A
--- count below `parties` may then include that round's nodes.
-local function count_parties(self, upto, deadline)
-  local stat, message, code = self._client:exists(self._path, { deadline = deadline })
-  if not stat then
-    return nil, message, code
-  elseif sequence.next(stat) == sequence.MAX then -- then creates no longer advance pzxid
-    return exhausted.failure(self._path)
-  end
-  local count, before = stat.children_count, self._pzxid
-  self._pzxid = stat.pzxid
-  if upto and (count > self._parties or count <= FEW) then
-    return count_newer(self, upto, deadline)
-  elseif upto then
-    return count - 1, stat.pzxid
-  elseif count == self._parties and stat.pzxid ~= before then
-    self._recounts = true
-    return nil -- one of them may be a `ready` that came after we looked for it
-  end
-  return count, stat.pzxid
+local function deleted(self)
+  self.was_deleted = true
+  return nil, ("LOST: this party's node, %s, was deleted; the other parties may have left"):format(self._node.path),
+    "LOST"
 end
 
 -- Makes `ready`, in place of `old` if there is one: with another version then, for whoever has read
--- the old one and is about to delete it.
+-- the old one and is about to delete it. It fails if our node was deleted since the count.
 local function open(self, old, zxid, deadline)
-  local transaction = self._client:transaction()
+  local transaction = self._client:transaction():check(self._node.path)
   if old then
     transaction:delete(self._ready, { version = old.version })
   end
@@ -100,8 +113,10 @@ local function open(self, old, zxid, deadline)
   if old and old.version == 0 then
     transaction:set(self._ready, COUNTED:format(zxid))
   end
-  local ok, message, code = transaction:commit({ deadline = deadline })
-  if ok or code == "NODEEXISTS" or code == "NONODE" or code == "BADVERSION" then
+  local ok, message, code, index = transaction:commit({ deadline = deadline })
+  if code == "NONODE" and index == 1 then
+    return deleted(self)
+  elseif ok or code == "NODEEXISTS" or code == "NONODE" or code == "BADVERSION" then
     return nil -- somebody has; look again
   end
   return nil, message, code
@@ -121,10 +136,11 @@ end
 -- Whether our round is open, and the `ready` of an earlier one if that is there: its stat, and the
 -- zxid up to which nodes are of that round. nil: look again, or with message and code.
 local function is_open(self, deadline)
-  local watch = not self._recounts and self._watch or nil -- else it is still set, or wakes us again
-  self._recounts = false
+  local watch = not self._watching and self._watch or nil
+  self._watching = true
   local ready, message, code = self._client:exists(self._ready, { deadline = deadline, watch = watch })
   if ready == nil then
+    self._watching = self._watching and not watch
     return nil, message, code
   elseif not ready then
     local passed_over
@@ -151,23 +167,46 @@ local function is_open(self, deadline)
   return false, ready, upto
 end
 
--- One look: true when open; nil to look again or with message and code.
+-- One look: true when open; nil to look again or with message and code. The parent's stat has an upper bound of
+-- the number of parties, so the children are read only if that is high enough.
 local function look(self, deadline)
+  local client = self._client
   local opened, ready, upto = is_open(self, deadline)
   if opened ~= false then
     return opened, ready, upto
   end
-  local count, zxid, code = count_parties(self, upto, deadline)
-  if not count then
-    return nil, zxid, code
+  local parent, message, code = client:exists(self._path, { deadline = deadline })
+  if parent == nil then
+    return nil, message, code
+  elseif parent and sequence.next(parent) == sequence.MAX then -- then creates no longer advance pzxid
+    return exhausted.failure(self._path)
   end
-  if count >= self._parties then
-    return open(self, ready, zxid, deadline)
+  local count, wake = parent and parent.children_count - (upto and 1 or 0) or 0, deadline
+  local zxid, ours
+  if count >= self._parties and parent.pzxid ~= self._node.czxid and not self._deferred then
+    -- If parties that arrive together all counted, the reads would grow with the square of their number.
+    self._deferred = true
+    wake = math.min(deadline, client.runtime:now() + DEFER + retry.jitter(DEFER_EACH * count))
+  elseif count >= self._parties then
+    count, zxid, code = count_parties(self, upto, deadline)
+    if not count then
+      return nil, zxid, code ~= "NONODE" and code or nil
+    elseif count >= self._parties then
+      return open(self, ready, zxid, deadline)
+    end
   end
-  local woken, why, what = self._event:wait_until(deadline)
-  if woken == false then
-    return nil, ("TIMEOUT: only %d of %d parties reached barrier %s before the timeout"):format(count,
-      self._parties, self._path), "TIMEOUT"
+  client:unwatch(self._node.path, "data", self._event)
+  ours, message, code = client:get(self._node.path, { deadline = deadline, watch = self._event })
+  if code == "NONODE" then
+    return deleted(self)
+  elseif not ours and code ~= "NOAUTH" then
+    return nil, message, code
+  end
+  local woken, why, what = self._event:wait_until(wake)
+  if woken == false and wake == deadline then
+    count = not zxid and count <= FEW and count_parties(self, upto, client.runtime:now() + PATIENCE) or count
+    return nil, ("TIMEOUT: only %d of %d parties reached barrier %s before the timeout"):format(
+      math.min(count, self._parties - 1), self._parties, self._path), "TIMEOUT"
   end
   return nil, why, what
 end
@@ -190,6 +229,7 @@ end
 
 function Round:wait_open(deadline)
   self._watch = function(event)
+    self._watching = false
     if event.type == "created" then
       self._seen = event.zxid or math.huge -- servers before 3.9 do not tell
     end
@@ -197,6 +237,7 @@ function Round:wait_open(deadline)
   end
   local ok, message, code = persist(self, self._node.session, look, deadline)
   self._client:unwatch(self._ready, nil, self._watch)
+  self._client:unwatch(self._node.path, "data", self._event)
   return ok, message, code
 end
 
@@ -248,18 +289,34 @@ local function go(self, last, listing, deadline)
   return client:delete(path, { missing_ok = true, deadline = deadline })
 end
 
+-- Returns the lowest and the highest name of the parties that we may have to wait for.
+local function bounds(self, listing)
+  while true do
+    local lowest, highest = listing:bounds(self._known, self._ignored)
+    if lowest and not may_be_party(lowest) then
+      self._ignored[lowest] = true
+    elseif highest and not may_be_party(highest) then
+      self._ignored[highest] = true
+    else
+      return lowest, highest
+    end
+  end
+end
+
 -- The lowest stays until it is alone and waits for the highest; the others go and wait for the
 -- lowest. Who comes after our first look is of the next round, and so may be who came before it, in
 -- the place of one that has died.
 local function step_out(self, deadline)
   local listing, message, code = self._client:listing(self._path, { deadline = deadline })
-  if code == "NONODE" then
+  if not self._known and (code == "NONODE" or listing and not listing:contains(self._node.name)) then
+    return deleted(self)
+  elseif code == "NONODE" then
     return true -- all have left, and the empty parent was deleted
   elseif not listing then
     return nil, message, code
   end
   self._known = self._known or listing
-  local name, lowest, highest = self._node.name, listing:bounds(self._known, self._ignored)
+  local name, lowest, highest = self._node.name, bounds(self, listing)
   if not lowest then
     return true
   elseif lowest == name and highest ~= name then
