@@ -1,8 +1,9 @@
 --- Waits until so many have reported.
 ---
 --- A report is two nodes, made in one transaction: `PATH/reports/NAME`, which can be made once, whoever
---- tries again, and `PATH/numbers/SEQ`, by which it is counted. Since the server gives the numbers, who
---- waits knows which of them will be the last, and watches that alone.
+--- tries again, and `PATH/numbers/SEQ`. The smaller of the two counts is the number of reports, so a stray
+--- child of either node is not one. Since the server gives the numbers, who waits knows which of them will
+--- be the last, and watches that alone.
 ---
 --- Guarantees: a report counts once, whatever was lost on the way and however often it is made, and
 --- whether or not its reporter lives on; `wait` is true only after `count` of them. Does not guarantee
@@ -10,10 +11,11 @@
 ---
 --- Errors: TIMEOUT, NOAUTH. Connection loss and loss of the session: goes on. A report that is cancelled
 --- or out of time may have been made; it is safe to make it again. Costs a write for a report; for who
---- waits two requests, and one when all have reported.
+--- waits two requests, one when all have reported, and two every RECHECK seconds.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local exhausted = require "zklua.contender.exhausted"
+local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local sequence = require "zklua.base.sequence"
@@ -21,6 +23,7 @@ local wrong = require "zklua.base.wrong"
 local uuid = require "zklua.base.uuid"
 
 local JITTER = 0.02 -- seconds
+local RECHECK = 10 -- seconds; a stray child can use up the number that is watched, and no watch fires then
 
 local Countdown = {}
 Countdown.__index = Countdown
@@ -28,10 +31,11 @@ Countdown.__index = Countdown
 ---@param options zklua.CountdownOptions
 local function new(client, path, options)
   paths.check(path, "path")
-  options = check.options(options, { count = "count", id = "string" })
+  options = check.options(options, { count = "count", id = "string", container = "boolean" })
   if not options.count or options.count < 1 then
     wrong("count must be a positive integer")
   end
+  client = parents.client_for(client, options.container)
   return setmetatable({
     _client = client, _path = path, _count = options.count, _id = options.id or client.id,
     _reports = paths.child(path, "reports"), _numbers = paths.child(path, "numbers"),
@@ -63,11 +67,21 @@ end
 
 -- The path of the number that will be the last, if no report is deleted; true: there are enough.
 local function last_number(self, answered)
-  local stat, message, code = self._client:exists(self._numbers, { deadline = answered })
-  if stat == nil then
+  local results, message, code =
+    self._client:read_parts({ { "get", self._numbers }, { "get", self._reports } }, { deadline = answered })
+  if not results then
     return nil, message, code
   end
-  local count = stat and stat.children_count or 0
+  for i, path in ipairs({ self._numbers, self._reports }) do
+    if results[i].code and results[i].code ~= "NONODE" then -- before 3.9, `exists` needs no permission
+      results[i].stat, message, code = self._client:exists(path, { deadline = answered })
+      if results[i].stat == nil then
+        return nil, message, code
+      end
+    end
+  end
+  local stat, reports = results[1].stat, results[2].stat
+  local count = stat and reports and math.min(stat.children_count, reports.children_count) or 0
   local last = (stat and sequence.next(stat) or 0) + self._count - count - 1
   if count >= self._count then
     return true
@@ -87,15 +101,21 @@ local function look(self, event, deadline, answered)
   local there, woken
   there, message, code = client:exists(last, { watch = event, deadline = answered })
   local waits = there == false
-  if there then -- it came just now; or somebody has made it himself, and it is not the last
+  local is_shifted = waits and tonumber(paths.name(last)) ~= self._count - 1
+  if is_shifted then -- if the countdown is reset, another number will be the last
+    there, message, code = client:exists(self._numbers, { watch = event, deadline = answered })
+    waits = false
+  end
+  if there then -- the count may have changed just now; or somebody has made the number himself
     there, message, code = last_number(self, answered)
     waits = there == last
   end
   if waits then
-    woken, message, code = event:wait_until(deadline)
+    woken, message, code = event:wait_until(math.min(deadline, client.runtime:now() + RECHECK))
   end
   client:unwatch(last, event)
-  if woken == false then
+  client:unwatch(self._numbers, event)
+  if woken == false and client.runtime:now() >= deadline then
     return nil, ("TIMEOUT: fewer than %d reports reached countdown %s before the timeout")
       :format(self._count, self._path),
       "TIMEOUT"

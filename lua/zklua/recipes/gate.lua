@@ -50,6 +50,11 @@ local function still_closed(self, by, stat)
     by ~= "" and " by " .. readable.data(by) or "", readable.time(stat.ctime))
 end
 
+-- Whether a node was created after another. A server that lags shows an older node; a rebuilt one repeats zxids.
+local function is_newer(stat, other)
+  return stat.czxid > other.czxid or stat.ctime > other.ctime
+end
+
 --- Waits until it is open, at most `wait` seconds.
 ---@return true|nil, string|nil message, string|nil code
 function Gate:wait(options)
@@ -57,7 +62,7 @@ function Gate:wait(options)
   local deadline = client:deadline(options)
   local answered = client:answered(deadline)
   local event, opened = client.runtime:event(), false
-  local closed -- the czxid of the node that we wait for
+  local closed -- the stat of the node that we wait for
   local function watch(change)
     opened = opened or change.type == "deleted"
     event:set()
@@ -65,11 +70,11 @@ function Gate:wait(options)
   while not opened do
     local data, stat, code = client:get(path, { watch = watch, deadline = answered })
     local ok, message, why
-    if data and stat.czxid > (closed or stat.czxid) then -- opened and closed again while we were cut off
+    if data and closed and is_newer(stat, closed) then -- opened and closed again while we were cut off
       client:unwatch(path, "data", watch)
       return true
     elseif data then
-      closed = closed or stat.czxid
+      closed = closed or stat
       ok, message, why = event:wait_until(deadline)
       if not ok then
         client:unwatch(path, "data", watch)

@@ -110,6 +110,47 @@ describe("a countdown", function()
     assert.is_true(countdown:wait(0))
   end))
 
+  for _, folder in ipairs({ "/start", "/start/numbers", "/start/reports" }) do
+    it("does not count a stray child of " .. folder, served(function(_, c)
+      local countdown = c:countdown("/start", { count = 2 })
+      assert(c:ensure(folder .. "/stray"))
+      assert(countdown:report("a"))
+      assert.equal("TIMEOUT", select(3, countdown:wait(0)))
+      local waiting = zk.spawn(countdown.wait, countdown)
+      assert(zk.sleep(0.02))
+      assert(countdown:report("b"))
+      assert.same({ true, true }, { waiting:wait(5) })
+    end))
+  end
+
+  it("counts a name once although its report was deleted and made again", served(function(_, c)
+    local countdown = c:countdown("/start", { count = 2 })
+    assert(countdown:report("a"))
+    assert(c:delete("/start/reports/a"))
+    assert(countdown:report("a"))
+    assert.equal("TIMEOUT", select(3, countdown:wait(0)))
+  end))
+
+  it("wakes a waiter although the numbers start again", served(function(_, c)
+    local countdown = c:countdown("/start", { count = 2 })
+    assert(countdown:report("a"))
+    assert(c:transaction():delete("/start/reports/a"):delete("/start/numbers/0000000000"):commit())
+    local waiting = zk.spawn(countdown.wait, countdown)
+    assert(zk.sleep(0.02))
+    assert(c:delete("/start", { recursive = true }))
+    assert(countdown:report("a"))
+    assert(countdown:report("b"))
+    assert.same({ true, true }, { waiting:wait(5) })
+    assert.equal(0, c:present_session().core:info().watches)
+  end))
+
+  it("is waited for without the permission to create", served(function(_, c)
+    assert(c:create("/app", "", { acl = zk.acl.world("r") }))
+    local countdown = c:countdown("/app/start", { count = 1 })
+    assert.equal("TIMEOUT", select(3, countdown:wait(0.01)))
+    assert.same({}, countdown:reports())
+  end))
+
   it("blames the line that uses it wrongly", served(function(_, c)
     for message, wrong in pairs({
       ["count must be a positive integer"] = function() c:countdown("/c") end,

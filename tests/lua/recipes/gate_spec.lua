@@ -59,6 +59,32 @@ describe("a gate", function()
     end)
   end
 
+  it_waits("lets a waiter pass when it was closed again under a lower zxid, as on a rebuilt server",
+    function(server, _, gate)
+      assert(gate:close())
+      local waiter = assert(server:client())
+      local get, shift = waiter.get, 1000
+      function waiter.get(...)
+        local data, stat, code = get(...)
+        if data then
+          stat.czxid, shift = stat.czxid + shift, 0
+        end
+        return data, stat, code
+      end
+      local task = zk.spawn(function() return waiter:gate("/app/gate"):wait(30) end)
+      watched(waiter)
+      assert(zk.sleep(0.005))
+      server:expire(waiter)
+      assert(gate:open())
+      assert(gate:close())
+      assert.same({ true, true }, { task:wait(25) })
+    end)
+
+  it_waits("is waited for without the permission to create", function(_, c, gate)
+    assert(c:create("/app", "", { acl = zk.acl.world("r") }))
+    assert.is_true(gate:wait(0))
+  end)
+
   it_waits("is waited for once, and is no more than a request", function(server, _, gate)
     assert(gate:close())
     local waiter = assert(server:client())
