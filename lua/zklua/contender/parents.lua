@@ -172,6 +172,9 @@ end
 --- parents of the nodes that the client still has.
 ---@param client table
 function parents.used(client)
+  if client.keeps_parents then
+    return
+  end
   local connection = client.connection
   connection.after_close = connection.after_close or function(deadline)
     if emulates_containers(client) then

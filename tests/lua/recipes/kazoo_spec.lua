@@ -1,4 +1,5 @@
 -- kazoo and zklua contend for the same lock and meet at the same barrier.
+local apache = require("support.apache")
 local company = require("support.company")
 
 -- Run by kazoo's own Python. Steps are told and waited for by nodes: `tell(name)`, `await(name)`.
@@ -19,10 +20,10 @@ def await_(name):
 describe("together with kazoo", function()
   local us, zk = company.for_each(before_each, after_each, "/said")
 
-  local function python(script)
+  local function python(script, servers)
     local task = zk.spawn(function()
       local result = assert(zk.run({ "/usr/bin/python3", "-c", PRELUDE .. script .. "\nzk.stop()\n",
-        us:connect_string() }, { timeout = 40 }))
+        servers or us:connect_string() }, { timeout = 40 }))
       assert.equal(0, result.code)
       return result.stdout
     end)
@@ -147,6 +148,52 @@ print(b", ".join(zk.get("/log/" + name)[0] for name in sorted(zk.get_children("/
     assert.same({ true, "of both" }, { reading:wait(25) })
     assert.same({ true, "of the lua, of the python, of both\n" }, { peer:wait(25) })
     assert.equal("of the python", had[2])
+  end)
+
+  it("leaves kazoo's objects working on paths that zklua created, when empty containers are deleted", function()
+    local server = apache.start({ properties = { ["znode.container.checkIntervalMs"] = 50 } })
+    local c = assert(zk.connect(server.connect_string))
+    finally(function()
+      c:close()
+      server:stop()
+    end)
+    local kazoo = { dialect = "kazoo" }
+    for _, lock in ipairs({ c:lock("/lock", kazoo), c:rwlock("/read", kazoo):read(), c:rwlock("/write", kazoo):write(),
+      c:semaphore("/semaphore", { permits = 2, dialect = "kazoo" }), c:lock("/container") }) do
+      assert(lock:acquire(25))
+    end
+    assert(c:election("/election", kazoo):campaign(function() end))
+    assert(c:barrier("/double", { parties = 1, container = false }):wait(25))
+    assert(c:gate("/gates/one"):close())
+    assert(c:counter("/counters/one"):add(1))
+    local peer = python([[
+locks = [zk.Lock("/lock"), zk.ReadLock("/read"), zk.WriteLock("/write"), zk.Semaphore("/semaphore", max_leases=2)]
+election, double = zk.Election("/election"), zk.DoubleBarrier("/double", 1)
+gate, counter = zk.Barrier("/gates/one"), zk.Counter("/counters/one")
+def use(blocking):
+    global counter
+    for lock in locks:
+        if lock.acquire(blocking=blocking): lock.release()
+    election.run(lambda: None)
+    double.enter()
+    assert double.participating
+    double.leave()
+    gate.create()
+    gate.remove()
+    counter += 1
+use(False)
+tell("used")
+await_("swept")
+use(True)
+print(counter.value)
+]], server.connect_string)
+    us:eventually(function() return c:exists("/said/used") or peer:done() end)
+    c:close()
+    c = assert(zk.connect(server.connect_string))
+    us:eventually(function() return c:exists("/container") == false end)
+    assert(zk.sleep(0.2))
+    assert(c:ensure("/said/swept"))
+    assert.same({ true, "3\n" }, { peer:wait(40) })
   end)
 
   it("meets at a double barrier, and leaves it", function()
