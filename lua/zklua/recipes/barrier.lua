@@ -21,6 +21,7 @@ local round = require "zklua.recipes.barrier.round"
 local wrong = require "zklua.base.wrong"
 
 local PARTIES_MAX = 1000000
+local REJOIN = 0.5 -- seconds before a party whose node was deleted enters again, so that a recursive delete can finish
 
 local Barrier = {}
 Barrier.__index = Barrier
@@ -52,7 +53,11 @@ local function enter(self, deadline)
       return true
     end
     self._round = nil
-    if not ours.was_deleted then
+    local runtime, again = self._client.runtime, ours.was_deleted
+    if again then
+      again, message, code = runtime:sleep(math.min(REJOIN, (deadline - runtime:now()) / 2))
+    end
+    if not again then
       return nil, message, code
     end
   end
