@@ -1858,8 +1858,26 @@ function Held:release() end
 --- prefix before the sequence number: `{ prefix = "sub" }` matches nodes such as `sub0000000007`.
 ---@alias zklua.Dialect "curator"|"kazoo"|"apache"|{ prefix: string }
 
+--- The option of recipes that create their own path and its missing parents.
+---
+--- By default these nodes are containers: the server deletes them, with their data, some time after their last child is
+--- deleted. With `container = false` they are persistent and stay until you delete them. Use that to store data in the
+--- path, or to share it with kazoo, whose objects fail once their path is gone.
+---
+--- ```lua
+--- assert(c:lock("/accounts/ann", { container = false }):with(function(held)
+---   assert(held:set("/accounts/ann", "100")) -- stays after the release
+--- end))
+--- ```
+---
+--- A node that exists keeps its type, so all clients of a path need the same setting. On a server without containers,
+--- clients delete the empty nodes that they would have created as containers, except those of a countdown.
+---@class zklua.ContainerOptions
+---@field container boolean|nil  whether missing nodes are created as containers; default true, and false in kazoo's
+---  dialects
+
 --- Options of `c:lock` and `c:rwlock`.
----@class zklua.LockOptions
+---@class zklua.LockOptions: zklua.ContainerOptions
 ---@field id string|nil  identifies the holder to other clients; default: the client's `id`
 ---@field dialect zklua.Dialect|nil  naming scheme of the lock nodes; default "curator". All contenders for a path must
 ---  use the same one
@@ -2060,7 +2078,7 @@ function WriteHeld:downgrade() end
 -- Semaphore ------------------------------------------------------------------------------------
 
 --- Options of `c:semaphore`.
----@class zklua.SemaphoreOptions
+---@class zklua.SemaphoreOptions: zklua.ContainerOptions
 ---@field permits integer|nil  number of permits, which must be the same in all programs; default: the number stored as
 ---  the data of `path`
 ---@field id string|nil  identifies the holder to other clients; default: the client's `id`
@@ -2079,10 +2097,19 @@ function WriteHeld:downgrade() end
 --- Guarantees and failure handling are those of `c:lock`. A request for several permits gets all of them or waits, and
 --- later requests wait behind it. Reducing the number of permits does not take any from their holders.
 ---
+--- Every request passes through one wait queue. While enough permits are free, `try` and a `wait` of less than 1 second
+--- let the requests ahead finish, even if that takes longer than `wait`. So of N simultaneous requests for P free
+--- permits, the smaller number succeeds. Such a request fails with BUSY without further delay if too few permits are
+--- free, or if the first waiter needs more than are free. It also fails once the queue has not moved for about 1
+--- second, as when the first client is paused, and at the `timeout` of `try` or else of the client.
+---
+--- A persistent child that is not named like a permit does not count as one; Curator and kazoo do count it.
+---
 --- The nodes are compatible with Curator's InterProcessSemaphoreV2, including a number of permits kept in a
 --- SharedCount, or with kazoo's Semaphore. Acquiring fails with FOREIGN if the path is in use by a semaphore in the
 --- other dialect. In kazoo's dialect it also does if `permits` is greater than the number that kazoo has stored in
---- `path`.
+--- `path`. After FOREIGN, Curator's empty folders are deleted whatever `container` is, since kazoo counts them as
+--- permits.
 ---@param path string  root node of the semaphore
 ---@param options zklua.SemaphoreOptions|nil  number of permits, holder ID and dialect
 ---@return zklua.Semaphore semaphore  the semaphore
@@ -2131,7 +2158,7 @@ function Semaphore:acquire(options) end
 ---@class zklua.TryOptions: zklua.CallOptions
 ---@field count integer|nil  number of permits; default 1
 
---- Acquires permits only if they are free and there are no waiters.
+--- Acquires permits only if they are free and no other client is waiting for a release. See `c:semaphore`.
 ---
 --- ```lua
 --- local gpus = c:semaphore("/gpus", { permits = 1 })
@@ -2216,7 +2243,7 @@ function Multilock:try(options) end
 -- Leader election ------------------------------------------------------------------------------
 
 --- Options of `c:election`.
----@class zklua.ElectionOptions
+---@class zklua.ElectionOptions: zklua.ContainerOptions
 ---@field id string|nil  identifies this candidate to other clients; default: the client's `id`
 ---@field data string|nil  another name for `id`; takes precedence if both are given
 ---@field mode "dynamic"|"static"|nil  "dynamic" (default): candidates lead in order of arrival. "static": the first
@@ -2714,7 +2741,7 @@ function Item:fail(reason) end
 -- Barrier --------------------------------------------------------------------------------------
 
 --- Options of `c:barrier`.
----@class zklua.BarrierOptions
+---@class zklua.BarrierOptions: zklua.ContainerOptions
 ---@field parties integer  number of parties that must enter; required
 ---@field id string|nil  identifies this party to other clients; default: the client's `id`
 
@@ -2737,7 +2764,11 @@ function Item:fail(reason) end
 --- If a party's session ends before all have entered, the party is not counted until it rejoins with its next session.
 --- If the session ends inside the barrier, the party counts as having left. If it ends just as the others pass, the
 --- party waits for the next round; if there may be no next round, use `wait` or `on_expire = "stop"`. A party that is
---- cancelled or times out while entering is withdrawn.
+--- cancelled or times out while entering is withdrawn. If its node or `path` is deleted while it waits in `enter`, it
+--- enters again.
+---
+--- Every ephemeral child of `path` is a party, unless it is named like the node of another recipe, such as a lock's.
+--- Curator, kazoo and zklua 0.4 count every child, so keep other nodes out of a path that you share with them.
 ---@param path string  root node of the barrier
 ---@param options zklua.BarrierOptions  number of parties and party ID
 ---@return zklua.Barrier barrier  the barrier object of one party
@@ -2758,8 +2789,8 @@ function Barrier:enter(options) end
 
 --- Leaves the barrier and waits until all parties have left.
 ---
---- Errors: LOST (the session ended inside the barrier, so the others may have left before this party finished), and
---- those of `enter`.
+--- Errors: LOST (the session ended or this party's node was deleted inside the barrier, so the others may have left
+--- before this party finished), and those of `enter`.
 ---@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
@@ -2834,7 +2865,7 @@ function Gate:wait(options) end
 -- Countdown ------------------------------------------------------------------------------------
 
 --- Options of `c:countdown`.
----@class zklua.CountdownOptions
+---@class zklua.CountdownOptions: zklua.ContainerOptions
 ---@field count integer  number of reports to wait for; required
 ---@field id string|nil  stored as the data of this object's reports; default: the client's `id`
 
@@ -2851,7 +2882,8 @@ function Gate:wait(options) end
 ---
 --- Guarantees: a report counts exactly once, even if its reply is lost, it is repeated, or the reporter dies. Reports
 --- remain until you delete the path with `c:delete(path, { recursive = true })`, which resets the countdown. The
---- reporters may no longer be running; use a barrier if they must be.
+--- reporters may no longer be running; use a barrier if they must be. After a reset, waiters wait for `count` new
+--- reports.
 ---@param path string  parent node of the reports
 ---@param options zklua.CountdownOptions  number of reports and reporter ID
 ---@return zklua.Countdown countdown  the countdown

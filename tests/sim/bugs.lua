@@ -218,8 +218,7 @@ local function lose(held, reason)
   {
     name = "one-is-missing", trial = "barrier",
     what = "a barrier opens while one party is missing",
-    { file = "lua/zklua/recipes/barrier/round.lua",
-      from = "  if count >= self._parties then", to = "  if count >= self._parties - 1 then" },
+    { file = "lua/zklua/recipes/barrier/round.lua", from = "_parties = parties,", to = "_parties = parties - 1," },
   },
   {
     name = "old-ready-opens", trial = "barrier",
