@@ -1,5 +1,6 @@
 --- Runs the same awkward commands through Apache's zkCli and through zklua under the name zkCli.sh, each against a
---- server of its own, and compares the trees that result.
+--- server of its own, and compares the trees that result. zkcli_additions_spec.lua and zkcli_surplus_spec.lua have
+--- the forms that only zklua accepts.
 local program = require "support.program"
 local uv = require "luv"
 local zk = require "zklua"
@@ -33,7 +34,6 @@ create $/n x # comment
 create $/n two words
 create $/n @/etc/hostname
 create $/n -
-create $/n -5
 create $/n -- -5
 create $/n -- --
 create $/n —s
@@ -51,9 +51,6 @@ create -s $/ x
 create -s $/. x
 create -s $// x
 create -ss $/n
-create -p $/n/m
-create --sequential $/n
-create -b $/n eA==
 create -c -s $/n
 create -t 0 $/n
 create -t $/n
@@ -65,7 +62,8 @@ create ''
   create	$/n	tabs
 CREATE $/n
 set $/b two words
-set $/b x 7
+set $/b x 0
+set $/b x 7 8
 set $/b
 set $/b ''
 set $/b # comment
@@ -86,13 +84,11 @@ set -v -- 0 $/b x
 set $/b x -v
 set -b $/b eA
 set -b $/b eHk=
-set -c $/n x
 set $/b/ x
 set $/b> x
 delete $/b $/b1
-delete $/b 7
+delete $/b 0
 delete $/b -v 7
-delete -f $/b
 delete $/b/
 delete $/b*
 delete $/b?
@@ -120,15 +116,10 @@ deleteall $/a # leaves /bait alone
 deleteall $/a -b 1
 deleteall $/a -b 0
 deleteall $/a -b many
-deleteall --yes $/a
 deleteall --dry-run $/a
 deleteall -- $/a
 deleteall /zookeeper
-rmr $/a
-rm $/b
-ensure $/n
-cp $/a $/n
-every -n 1 1 rm $/b
+rmr $/a/
 zklua delete $/b
 !delete $/b
 c:delete("$/b")
@@ -139,7 +130,6 @@ setAcl $/b* world:anyone:ra
 setAcl $/b read
 setAcl -R $/a world:anyone:cdra
 setAcl -R $/a/ world:anyone:cdra
-setacl $/b world:anyone:ra
 setquota -n 5 $/a $/b
 setquota -n 5 -b 9 $/a
 setquota -n5 $/b
@@ -152,7 +142,7 @@ local RUNS = {
   { stdin = "set $/b x\r\nset $/b1 y\rset $/a z\ndelete -v soon $/b\ndelete $/b1\n" },
   { stdin = "create -s $/n\n\nredo 0\nclose\ndelete $/b\nconnect\ndelete $/b1\nquit now\ndelete $/a/x\n" },
   { "deleteall", "$/" }, { "deleteall", "$/*" }, { "-unknown", "deleteall", "$/a", "$/b" }, { "delete", "" },
-  { "set", "$/b", "'a \\n'", "7" }, { "rmr", "$/a" },
+  { "set", "$/b", "'a \\n'", "seven" },
 }
 
 describe("under the name zkCli.sh, the tree ends up as with Apache's zkCli #once", function()

@@ -1,4 +1,4 @@
--- Under the name zkCli.sh, surplus arguments of a writing command are ignored with a warning.
+-- Under the name zkCli.sh, surplus arguments of a writing command are a version, or are ignored with a warning.
 local program = require "support.program"
 local uv = require "luv"
 
@@ -28,13 +28,29 @@ describe("zkCli.sh #once", function()
     return list
   end
 
-  it("warns that a version after the arguments of set and delete is no condition", function()
-    local result = run("create /a old\nset /a new 7\nget /a\ndelete /a 8 'x y'\ncreate /a again\nget /a\n")
+  it("takes an integer after the arguments of set and delete as the version", function()
+    for _, version in ipairs({ "7", "+7", "007", "-7" }) do
+      local result = run(("create /a old\nset /a new %s\ndelete /a %s\nget /a\n"):format(version, version))
+      assert.same({ 1, "old\n", {} }, { result.code, result.stdout, warnings(result) })
+      assert.matches("line 2: version No is not valid : /a\nline 3: version No is not valid : /a\n", result.stderr)
+    end
+    local result = run("create /a old\nset /a new 0\nset /a newer -1\nget /a\ndelete /a 2\nls /\n")
+    assert.same({ 0, "newer\n[zookeeper]\n" }, { result.code, result.stdout })
+  end)
+
+  it("changes nothing if that integer is too large for a version", function()
+    local result = run("create /a old\nset /a new 4294967296\ndelete /a 99999999999999999999\nget /a\n")
+    assert.same({ 2, "old\n" }, { result.code, result.stdout })
+  end)
+
+  it("ignores other extra words, and a version beside -v", function()
+    local result = run("create /a old\nset -v 0 /a new 7\nget /a\nset /a x 1.5\ndelete /a 8 'x y'\ncreate /a again\n")
     assert.same({
       "set: ignored extra arguments, as Apache's zkCli does: 7; to require a version, use -v VERSION",
+      "set: ignored extra arguments, as Apache's zkCli does: 1.5; to require a version, use -v VERSION",
       "delete: ignored extra arguments, as Apache's zkCli does: 8 'x y'; to require a version, use -v VERSION",
     }, warnings(result))
-    assert.matches("new\n.*again\n", result.stdout)
+    assert.same({ 0, "new\n" }, { result.code, result.stdout })
   end)
 
   it("warns in one line, with the usage of a command that has no -v", function()

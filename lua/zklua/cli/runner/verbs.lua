@@ -44,17 +44,14 @@ end
 local function status_of(plan, verbs, code)
   local verb = verbs.find(plan.words[1])
   if code and plan.compat then
-    return verb and code ~= "NOCOMMAND" and 1 or 127
+    return verb and 1 or 127
   end
   return statuses.of(code, verb and verb.status and verb.status(plan.words))
 end
 
 -- Options of a shell, and the verbs that there are.
 local function options_of(plan)
-  local screen, verbs = screens.of(1), require("zklua.cli.verbs")
-  if not plan.zkcli then -- an alias must not change what one of zkCli's commands does
-    verbs = plan.settings:over(verbs)
-  end
+  local screen, verbs = screens.of(1), plan.settings:over(require("zklua.cli.verbs"), plan.zkcli)
   local can_leaf = screen.tty and uv.guess_handle(0) == "tty"
   return {
     screen = screen, page = can_leaf and require("zklua.cli.display.pager").command(require("zklua")) or nil,

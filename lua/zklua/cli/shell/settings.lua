@@ -122,7 +122,9 @@ function Settings:production(endpoints)
 end
 
 --- zklua.cli.verbs with what is written here.
-function Settings:over(verbs)
+---@param verbs table
+---@param only_adds boolean|nil  rc.lua replaces no built-in command, as under the name zkCli.sh
+function Settings:over(verbs, only_adds)
   local own = { title = "From rc.lua", names = {} }
   for _, list in ipairs({ self.verbs, self.aliases }) do
     for name in pairs(list) do
@@ -132,10 +134,10 @@ function Settings:over(verbs)
   table.sort(own.names)
   local all = { near = verbs.near }
   function all.find(name)
-    if self.verbs[name] then
-      return self.verbs[name], name, {}
-    elseif not self.aliases[name] then
+    if not (self.verbs[name] or self.aliases[name]) or only_adds and verbs.find(name) then
       return verbs.find(name)
+    elseif self.verbs[name] then
+      return self.verbs[name], name, {}
     end
     local list = words.texts(self.aliases[name])
     local verb, real, before = verbs.find(list[1])

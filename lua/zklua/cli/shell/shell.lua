@@ -217,7 +217,7 @@ end
 --- The absolute path that a word means here: `.` and `..` count, and so does where we are.
 ---@param word string
 function Shell:path(word)
-  return self.verbatim and word or resolve(self.cwd, word)
+  return self.verbatim and word:find("^/") and word or resolve(self.cwd, word)
 end
 
 -- Returns the paths that a word matches; or nil, message, code. The current path is never a pattern. A node with
@@ -501,18 +501,14 @@ function Shell:run(words)
     rest[#rest + 1] = words[i]
   end
   local args, problem
-  local is_zkclis = self.zkcli and zkcli_commands.has(words[1])
+  local is_zkclis = self.zkcli and zkcli_commands.has(name) and (name == words[1] or verb.writes ~= nil)
   if verbs.asks_for_help(rest) and not (is_zkclis and verb.writes and rest[2]) then
     self:write(verbs.help(name, verb) .. "\n")
     return true
   elseif is_zkclis then
-    args, problem = zkcli_commands.read(self, words, verb)
+    args, problem = zkcli_commands.read(self, name, verb, rest, name ~= words[1])
   else
     args, problem = verbs.read(name, verb, rest)
-    if self.zkcli and (not args and verb.writes or args and (args.command or verbs.writes(verb, args))) then
-      return nil, ("Command not found %s: Apache's zkCli does not have it; use `zklua %s`"):format(words[1], name),
-        "NOCOMMAND"
-    end
     problem = problem or path_problem(self, verb, args)
   end
   local code = "USAGE"

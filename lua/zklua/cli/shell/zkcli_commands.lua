@@ -1,8 +1,10 @@
 --- The commands of Apache's zkCli 3.9 with the options and arguments that it accepts. Under the program name zkCli.sh
---- a command that zkCli rejects changes nothing, and one that it accepts changes the same nodes.
+--- a command that zkCli accepts changes the same nodes, except that a version after the arguments is honoured.
+--- With an option or an alias that only zklua has, zklua reads the words, but zkCli's rules for paths still apply.
 local paths = require "zklua.base.path"
 local shell_word = require "zklua.cli.display.shell_word"
 local syntax = require "zklua.cli.shell.zkcli_syntax"
+local verbs = require "zklua.cli.shell.verb"
 
 local unpack = table.unpack or unpack
 
@@ -17,7 +19,7 @@ local COMMANDS = {
   config = { options = "c=connect w=watch s=stat" },
   connect = { arguments = "servers?", unparsed = true },
   create = { options = "s=sequential e=ephemeral c=container t=ttl:long", arguments = "path data? acl?" },
-  delete = { options = "v=version:version", arguments = "path" },
+  delete = { options = "v=version:version", arguments = "path", surplus = "version" },
   deleteall = { options = "b=batch:int", arguments = "path" },
   delquota = { options = "n=nodes b=bytes N=hard_nodes B=hard_bytes", arguments = "path", one_option = true },
   get = { options = "s=stat w=watch b=base64 x=hex", arguments = "path", surplus = "watch" },
@@ -31,7 +33,7 @@ local COMMANDS = {
   reconfig = { options = "s=stat v=version:text file=file:text members=members:text add=add:text remove=remove:text" },
   redo = { arguments = "number", unparsed = true },
   removewatches = { options = "c=children d=data p=persistent r=recursive a=any l=local", arguments = "path" },
-  set = { options = "s=stat v=version:version b=base64", arguments = "path data" },
+  set = { options = "s=stat v=version:version b=base64", arguments = "path data", surplus = "version" },
   setAcl = { options = "s=stat v=version:version R=recursive", arguments = "path acl" },
   setquota = { options = "n=nodes:int b=bytes:long N=hard_nodes:int B=hard_bytes:long", arguments = "path",
     one_option = true },
@@ -42,6 +44,7 @@ local COMMANDS = {
 }
 
 local WITHOUT_SESSION = { close = true, connect = true, printwatches = true, quit = true, redo = true }
+local INTEGER = "^[+-]?%d+$"
 local BITS = { version = 31, int = 31, long = 63 }
 
 --- Returns whether zkCli has a command of this name, other than `history`, which zklua extends.
@@ -64,7 +67,7 @@ end
 local function store_options(args, given, known)
   for name, value in pairs(given) do
     local bits = BITS[known[name].value]
-    local number = bits and value:find("^[+-]?%d+$") and tonumber(value)
+    local number = bits and value:find(INTEGER) and tonumber(value)
     if bits and not (number and number >= -2 ^ bits and number < 2 ^ bits) then
       return ("-%s argument must be %s value"):format(name, bits == 63 and "a long" or "an int"),
         known[name].value == "version"
@@ -104,9 +107,21 @@ local function path_problem(path, is_sequential)
   return ("Invalid path string %q: it %s"):format(path, problem)
 end
 
+-- Returns an error message for the first path in `args` that zkCli would not accept.
+local function paths_problem(sh, name, args)
+  for _, path in ipairs(type(args.path) == "table" and args.path or { args.path }) do
+    local problem = path_problem(path, args.sequential)
+    if problem then
+      return problem
+    elseif name == "deleteall" and path == "/" and not select(2, sh:endpoints()) then
+      return "Failed to delete some node(s) in the subtree! / contains /zookeeper, so nothing was deleted"
+    end
+  end
+end
+
 -- Checks and converts the values in `args`. Returns an error message, and true if zkCli exits on that error.
 local function finish(sh, name, args)
-  local problem = args.path and path_problem(args.path, args.sequential)
+  local problem = paths_problem(sh, name, args)
   if name == "set" and args.base64 then
     local digits, padding = args.data:match("^([%w+/]*)(=*)$")
     local missing = digits and -#digits % 4
@@ -117,10 +132,8 @@ local function finish(sh, name, args)
   end
   if problem then
     return problem, name == "addWatch"
-  elseif name == "redo" and not args.number:find("^[+-]?%d+$") then
+  elseif name == "redo" and not args.number:find(INTEGER) then
     return "redo needs the number of a line", true
-  elseif name == "deleteall" and args.path == "/" and not select(2, sh:endpoints()) then
-    return "Failed to delete some node(s) in the subtree! / contains /zookeeper, so nothing was deleted"
   end
   args.acl = args.acl and acl_of(sh, args.acl)
   if args.acl and not args.acl[1] then
@@ -140,12 +153,19 @@ local function warn_of_surplus(sh, name, words, advice)
     table.concat(words, " "), advice))
 end
 
+-- Returns `args` by zklua's rules, or nil and an error message: `rejection` if zklua does not understand the words.
+local function read_own(sh, name, verb, rest, rejection)
+  local args, problem = verbs.read(name, verb, rest)
+  problem = not args and (rejection or problem) or paths_problem(sh, name, args)
+  return not problem and args or nil, problem
+end
+
 -- Returns `args`; or nil, an error message, and true if zkCli exits on that error.
-local function read(sh, words, verb)
-  local name, command = words[1], COMMANDS[words[1]]
+local function read(sh, name, verb, rest)
+  local words, command = { name, unpack(rest) }, COMMANDS[name]
   local known, usage = options_of(command)
   ---@type table<string, string|true>|nil, string[]|string
-  local given, arguments = {}, { unpack(words, 2) }
+  local given, arguments = {}, { unpack(rest) }
   if not command.unparsed then
     given, arguments = syntax.options(words, known)
   end
@@ -154,7 +174,7 @@ local function read(sh, words, verb)
     given, arguments = syntax.options({ name, words[2], "-w", unpack(words, 4) }, known)
   end
   if not given then
-    return nil, ("%s\nusage: %s%s"):format(arguments, name, usage)
+    return read_own(sh, name, verb, rest, ("%s\nusage: %s%s"):format(arguments, name, usage))
   end
   ---@cast arguments string[]
   local args, count, is_complete = {}, 0, true
@@ -162,13 +182,17 @@ local function read(sh, words, verb)
     count = count + 1
     args[field], is_complete = arguments[count], is_complete and (arguments[count] ~= nil or optional == "?")
   end
-  local surplus = arguments[count + 1]
+  local surplus = arguments[count + 1] ---@type string|nil
   if not is_complete or surplus and command.surplus == "reject"
     or command.one_option and next(given, (next(given))) then
     return nil, name .. usage
   end
   ---@type string|nil, boolean|nil
   local problem, is_fatal = store_options(args, given, known)
+  if surplus and command.surplus == "version" and not given.v and not arguments[count + 2]
+    and surplus:find(INTEGER) then
+    problem, surplus = store_options(args, { v = surplus }, known), nil
+  end
   if not problem then
     problem, is_fatal = finish(sh, name, args)
   end
@@ -187,15 +211,17 @@ end
 --- Returns the `args` for `verb.run`, or nil and an error message. After an error on which zkCli exits, the rest of a
 --- script is not run; after `close`, nothing is run until `connect`.
 ---@param sh zklua.Shell
----@param words string[]  a command that M.has, and its arguments
+---@param name string  a command that M.has
 ---@param verb table  zklua's command of that name
+---@param rest string[]  the words after the name
+---@param is_alias boolean  the command was typed by another name, such as `rmr`
 ---@return table|nil, string|nil
-function M.read(sh, words, verb)
-  local root, name = sh.root, words[1]
+function M.read(sh, name, verb, rest, is_alias)
+  local root = sh.root
   if root.is_closed and not WITHOUT_SESSION[name] then
     return nil, "Not connected"
   end
-  local args, problem, is_fatal = read(sh, words, verb)
+  local args, problem, is_fatal = (is_alias and read_own or read)(sh, name, verb, rest)
   if is_fatal and sh.console and not sh.interactive then
     sh.console.over = true
     problem = problem .. "; the remaining lines are not run, as in Apache's zkCli"
