@@ -69,7 +69,7 @@
 ---
 --- | Setting | Value | How to change it |
 --- |---|---|---|
---- | API behaviour | that of the current release | `ZKLUA_API=0.1` selects that of release 0.1 |
+--- | API behaviour | that of the current release | `ZKLUA_API=0.1` or `0.3` selects that of an earlier release |
 --- | server | `local:` | `zk.connect(servers)`, `-s`, `ZKLUA_SERVER`, rc.lua, /etc/zklua.conf |
 --- | data directory of `local:` | `~/.local/state/zklua/data`; for root, `/var/lib/zklua/data` | `local:DIR`, `XDG_STATE_HOME` |
 --- | port | 2181 | in the server list |
@@ -1691,7 +1691,8 @@ function Cache:close() end
 --- | Patroni | `/NAMESPACE/SCOPE/leader`, with the members that may be promoted; with Citus, `SCOPE/GROUP/leader` | the sibling node `members` | |
 --- | Mesos | `/mesos` | | |
 ---
---- Spark, Flink, NiFi and Druid use Curator's recipes for leader election.
+--- Spark, Flink, NiFi and Druid use Curator's recipes for leader election. With `ZKLUA_API=0.3`, the kind of a
+--- `c:election` is `lock`, as in that release.
 ---
 --- ```lua
 --- local held = assert(c:lock("/reports"):acquire())

@@ -9,15 +9,16 @@ local wrong = require "zklua.base.wrong"
 
 local M = {}
 
--- The values of ZKLUA_API, each with the module that restores its meanings; false: it has the current ones.
+-- The values of ZKLUA_API, each with the module that restores its meanings, if it has one. The few meanings of 0.3
+-- are selected in place, by `runtime.is_0_3`.
 local APIS = { [""] = false, ["0.1"] = "zklua.api_0_1", ["0.3"] = false, ["0.4"] = false }
 
 --- Returns the error message for an unknown value of ZKLUA_API, nil for a known one.
 ---@param api string
 ---@return string|nil
 function M.api_problem(api)
-  return APIS[api] == nil and ('invalid ZKLUA_API %q: use "0.1" for a program written for release 0.1, '
-    .. 'or unset it ("0.3" and "0.4" mean the same)'):format(api) or nil
+  return APIS[api] == nil and ('invalid ZKLUA_API %q: use "0.1" or "0.3" for a program written for that release, '
+    .. 'or unset it ("0.4" means the same)'):format(api) or nil
 end
 
 --- The module as a program sees it.
@@ -29,6 +30,7 @@ function M.new(runtime, api)
   if M.api_problem(api) then
     wrong(M.api_problem(api))
   end
+  runtime.is_0_3 = api == "0.3"
   local zk = {
     _VERSION = core._VERSION,
     acl = acl,

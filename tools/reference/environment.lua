@@ -20,7 +20,8 @@ M.READ = {
       default = ("`%d`"):format(request_max.DEFAULT) },
     { "ZKLUA_FOLLOW_CONFIG", "`on` or `off`: keep the server list up to date with `/zookeeper/config`",
       default = "`off`" },
-    { "ZKLUA_API", "`0.1` selects the behaviour of release 0.1 for Lua programs", default = "the current API" },
+    { "ZKLUA_API", "`0.1` selects the behaviour of release 0.1 for Lua programs, and `0.3` that of release 0.3 for "
+      .. "commands and Lua programs", default = "the current API" },
   } },
   { title = "Client TLS", rows = {
     { "ZKLUA_TLS", "`on` or `off`: use TLS for all network servers; any other `ZKLUA_TLS_` variable implies `on`",

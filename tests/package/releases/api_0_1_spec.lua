@@ -97,7 +97,7 @@ describe("ZKLUA_API #once", function()
     assert.matches('invalid ZKLUA_API "old"', run({ "lua5.4", "-e", 'require "zklua"' }, "old").stderr, 1, true)
   end)
 
-  it("does not affect commands or the console", function()
+  it("0.1 and unknown values do not affect commands or the console", function()
     for _, api in ipairs({ "0.1", "old" }) do
       local result = program.run({ program.zklua(), "-s", "memory:" }, { env = { ZKLUA_API = api },
         stdin = "create -t 60000 /a x\nsetAcl -R /a world:anyone:r\nget /a\n" })

@@ -267,12 +267,16 @@ end
 --- run, but there is no leader that they follow. NOAUTH: they do not tell. INCONSISTENT: they serve, but
 --- not one tree.
 ---@param records zklua.admin.Vitals[]
-function M.verdict(records)
+---@param sh zklua.Shell|nil  of the command that exits with the verdict; with ZKLUA_API=0.3, INCONSISTENT is a warning
+function M.verdict(records, sh)
   local down, hanging = count(records, "down"), count(records, "hangs")
   local unknown, inconsistent = count(records, "unknown"), inconsistency(records)
-  if inconsistent then
+  if inconsistent and sh and sh.is_0_3 then
+    sh:note(inconsistent, true)
+  elseif inconsistent then
     return nil, inconsistent, "INCONSISTENT"
-  elseif count(records, "leader") + count(records, "standalone") > 0 then
+  end
+  if count(records, "leader") + count(records, "standalone") > 0 then
     return true
   elseif down + hanging + unknown == #records then
     local first = records[1].problem:gsub("^%u+: ", "")

@@ -63,7 +63,7 @@ function Interpreter:understand(line)
     if self.shell.zkcli then
       words = zkcli_syntax.split(text)
     else
-      words, problem = language.words(text, self.shell.find)
+      words, problem = language.words(text, self.shell.find, false, self.shell.is_0_3)
     end
     if not words then
       return nil, problem

@@ -313,9 +313,13 @@ local function run(host, plan)
   if not auth then
     return statuses.USAGE
   end
-  -- ZKLUA_API is for the user's programs: commands and the console always have the current API.
   local facade = require("zklua.facade")
-  local api = plan.action ~= "verb" and plan.action ~= "console" and os.getenv("ZKLUA_API") or ""
+  local api = os.getenv("ZKLUA_API") or ""
+  if api == "0.3" then
+    plan.zkcli = nil -- in that release zkCli.sh had zklua's parsing
+  elseif plan.action == "verb" or plan.action == "console" then
+    api = "" -- release 0.1 had no commands
+  end
   if facade.api_problem(api) then
     complain(facade.api_problem(api))
     return statuses.USAGE

@@ -50,8 +50,9 @@ local function status_of(plan, verbs, code)
 end
 
 -- Options of a shell, and the verbs that there are.
-local function options_of(plan)
-  local screen, verbs = screens.of(1), plan.settings:over(require("zklua.cli.verbs"), plan.zkcli)
+local function options_of(runtime, plan)
+  local screen = screens.of(1)
+  local verbs = plan.settings:over(require("zklua.cli.verbs"), plan.zkcli, runtime.is_0_3)
   local can_leaf = screen.tty and uv.guess_handle(0) == "tty"
   return {
     screen = screen, page = can_leaf and require("zklua.cli.display.pager").command(require("zklua")) or nil,
@@ -62,7 +63,7 @@ local function options_of(plan)
 end
 
 local function new_shell(runtime, plan)
-  local options, verbs = options_of(plan)
+  local options, verbs = options_of(runtime, plan)
   options.ask, options.no_newline, options.say = asker(runtime), plan.no_newline, plan.compat and complain or nil
   return shells.new(runtime, require("zklua"), options), verbs
 end
@@ -70,7 +71,7 @@ end
 --- `zklua` at a terminal.
 ---@param host table  see runner.lua
 function M.run_console(runtime, plan, host)
-  local options, verbs = options_of(plan)
+  local options, verbs = options_of(runtime, plan)
   local consoles = require("zklua.cli.console.console")
   consoles.new(runtime, require("zklua"), { host = host, verbs = verbs, shell = options }):loop()
   return statuses.SUCCESS

@@ -228,7 +228,7 @@ end
 ---@param is_shell boolean|nil  the line is typed in a shell, not in the console
 ---@return zklua.shell.Found|nil
 function M.find(sh, groups, before, is_shell)
-  local list, in_comment = words.split(before, is_shell)
+  local list, in_comment = words.split(before, is_shell and "shell" or sh.is_0_3 and "0.3" or nil)
   local last = list[#list]
   if in_comment then
     return nil

@@ -46,7 +46,7 @@ end
 ---@field quote string|nil  the quote that is still open at the end of the line
 
 -- Reads a word by a shell's rules. Returns its text, the next position, and the quote that is still open.
-local function quoted_word(line, at)
+local function quoted_word(line, at, rules)
   local parts, quote = {}, nil
   while at <= #line do
     local char, after = character(line, at)
@@ -55,7 +55,7 @@ local function quoted_word(line, at)
       quote = nil
     elseif char == "\\" and (not quote or double) and after <= #line then
       char, after = character(line, after)
-      parts[#parts + 1] = quote and (ESCAPES[char] or "\\" .. char) or char
+      parts[#parts + 1] = quote and (ESCAPES[char] or rules ~= "0.3" and "\\" .. char) or char
     elseif not quote and char:find("^%s") then
       break
     elseif not quote and QUOTES[char] then
@@ -81,21 +81,22 @@ end
 --- whose value does (--at="..."), follows a shell's rules; any other word is taken as typed. A quote that is not closed
 --- ends with the line.
 ---@param line string
----@param is_shell boolean|nil  the line comes from a shell, so every word follows a shell's rules
+---@param rules "shell"|"0.3"|nil  every word follows a shell's rules. Those of release 0.3 also drop each backslash in
+---  double quotes, and have no comments after a command
 ---@return zklua.Word[], boolean
-function M.split(line, is_shell)
+function M.split(line, rules)
   local words, at, has_options, has_arguments = {}, line:match("^%s*()"), true, false
   while at <= #line do
     local word = { from = at }
-    if line:sub(at, at + 1):find("^#%s?$") then
+    if line:sub(at, at + 1):find("^#%s?$") and not (rules == "0.3" and words[1]) then
       at = line:find("\n", at, true)
       if not at then
         return words, true
       end
     else
       local start = has_options and line:match("^%-%-%a[%w-]*=()", at) or at
-      if is_shell or QUOTES[character(line, start)] then
-        word.text, at, word.quote = quoted_word(line, at)
+      if rules or QUOTES[character(line, start)] then
+        word.text, at, word.quote = quoted_word(line, at, rules)
       else
         word.text, at = plain_word(line, at)
       end
@@ -114,10 +115,11 @@ end
 
 --- The texts alone.
 ---@param line string
+---@param rules "shell"|"0.3"|nil
 ---@return string[]
-function M.texts(line)
+function M.texts(line, rules)
   local texts = {}
-  for i, word in ipairs((M.split(line))) do
+  for i, word in ipairs((M.split(line, rules))) do
     texts[i] = word.text
   end
   return texts

@@ -74,6 +74,6 @@ mismatches requires `mntr`, and discovering other members requires `conf`.]],
     if look.failure then
       sh:note("digest mismatches were not checked: " .. look.failure:gsub("^%u+: ", ""))
     end
-    return vitals.verdict(look.records)
+    return vitals.verdict(look.records, sh)
   end,
 }

@@ -141,9 +141,9 @@ in full, or no server answered `dump`.]],
     local advice = self.load.vitals and self.load:advice()
     local gap = self.load.vitals and self.load:gap()
     if ok then
-      ok, message, code = vitals.verdict(self.load.vitals.records)
+      ok, message, code = vitals.verdict(self.load.vitals.records, sh)
     end
-    if ok and gap then
+    if ok and gap and not sh.is_0_3 then
       ok, message, code = nil, gap, "INCOMPLETE"
     end
     if advice and advice ~= message then

@@ -18,6 +18,7 @@ local M = {}
 -- Behind "no elections found".
 local ELSEWHERE = { elections = ". Elections of kazoo, Curator's LeaderSelector and zklua before 0.4 look like "
   .. "locks: run `zklua locks`" }
+local ELSEWHERE_0_3 = { elections = ". With ZKLUA_API=0.3, most elections are listed by `zklua locks`" }
 
 local AT_ONCE = 100 -- paths that are inspected, and shown together
 
@@ -81,13 +82,15 @@ local function show_below(self, path)
 end
 
 -- Fails if the result is known to be incomplete. With -w that is a part of the picture, and the command continues.
+-- Release 0.3 only warned.
 local function conclude(self)
   local sh, denied = self.sh, self.denied:message()
   sh:note(self.advice or "")
-  if sh.args.watch or denied and self.limit then
+  local only_warns = sh.args.watch or sh.is_0_3
+  if only_warns or denied and self.limit then
     sh:note(denied or "", true)
   end
-  if sh.args.watch then
+  if only_warns then
     sh:note(self.limit or "", true)
   elseif self.limit or denied then
     return nil, self.limit or denied, self.limit and "LIMIT" or "NOAUTH"
@@ -115,7 +118,7 @@ local function say_nothing(self, path, things)
     end
   end
   self.sh:note(("no %s found%s%s"):format(self.name, path == "/" and "" or " at or below " .. path,
-    ELSEWHERE[self.name] or ""))
+    (self.sh.is_0_3 and ELSEWHERE_0_3 or ELSEWHERE)[self.name] or ""))
 end
 
 -- What is at each of the paths that were given, or else below it.
