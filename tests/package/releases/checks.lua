@@ -4,6 +4,8 @@ local Processes = require("c.ensemble.processes")
 local assert = require("luassert")
 local busted = require("busted")
 local capabilities = require("support.capabilities")
+local command_lines = require("package.releases.command_lines")
+local comparison = require("package.releases.comparison")
 local files = require("support.file")
 local program = require("support.program")
 local programs_0_1 = require("package.releases.programs_0_1")
@@ -223,6 +225,14 @@ local function define_tests(release)
       keeps_all(FLAG, run({ old, topic[1], topic[2] }), run({ program.zklua(), topic[1], topic[2] }))
     end
   end)
+
+  for _, case in ipairs(command_lines) do
+    if case.releases:find(release.version, 1, true) then
+      it("its command lines give the same results: " .. case.name, function()
+        comparison.check(case, old, release.commands_api or release.api)
+      end)
+    end
+  end
 
   for _, signal in ipairs({ "sigterm", "sigkill" }) do
     it("its data directory and recipe nodes open whole after " .. signal, function()

@@ -5,6 +5,7 @@
 ---@field version string
 ---@field commit string
 ---@field api string|nil  the value of ZKLUA_API that its programs need
+---@field commands_api string|nil  the value that some of its command lines need, although its programs do not
 ---@field specs string[]  its own spec files that run its scripts
 ---@field pages string[]|nil  its pages whose shell examples are run; not those with `sh clone`, which rebuild
 ---@field recipes string[]  entries of stored.lua that it can write
@@ -25,6 +26,7 @@ return {
   },
   {
     version = "0.3", commit = "e195223c", commands = "docs/verbs.md", c_example = "scripts/c/lock.c",
+    commands_api = "0.3",
     specs = { "tests/scripts/scripts_spec.lua", "tests/scripts/sharing_spec.lua", "tests/scripts/search_spec.lua",
       "tests/scripts/tasks_spec.lua", "tests/scripts/nginx_spec.lua", "tests/scripts/locks_spec.lua",
       "tests/scripts/watching_spec.lua" },
