@@ -1,4 +1,4 @@
--- Each recipe, and Patroni, is listed by exactly one command.
+-- Each recipe, and Patroni, is found by exactly one command.
 local desks = require "support.shell"
 local json = require "zklua.cli.display.json"
 local zk = require "zklua"
@@ -59,7 +59,7 @@ describe("the kind of what is held", function()
       end)
       eventually_lists("elections election /app/e ann<bob")
       assert.equal("ann,bob", ids(assert(election:candidates())))
-      assert.equal("elections election /app/e ann<bob", listed("/app/e"))
+      assert.equal("locks election /app/e ann<bob\nelections election /app/e ann<bob", listed("/app/e"))
     end)
   end
 
@@ -74,6 +74,14 @@ describe("the kind of what is held", function()
     assert.equal("ann", (client:get(node)))
   end)
 
+  it("is shown by `locks` too if the election itself is named, before the locks below it", function()
+    assert(client:election("/app/e"):latch())
+    assert.equal("", listed("/app", { "locks" }) .. listed("/app/*", { "locks" }))
+    assert.matches("^/app/e +ann", desk:run("locks /app/e/"))
+    assert(client:lock("/app/e/below"):acquire())
+    assert.equal("locks election /app/e ann<\nlocks lock /app/e/below ann<", listed("/app/e", { "locks" }))
+  end)
+
   it("is an election for a static one, whose leader --break removes", function()
     local term = assert(client:election("/app/chief", { mode = "static" }):latch())
     assert(client:election("/app/line"):latch())
@@ -81,7 +89,7 @@ describe("the kind of what is held", function()
     local elections = "elections election /app/chief ann<\nelections election /app/line ann<"
     assert.equal(elections .. "\nmembers group /app worker<", listed())
     assert.equal(elections, listed("/app", { "elections" }))
-    assert.equal("elections election /app/chief ann<", listed("/app/chief"))
+    assert.equal("locks election /app/chief ann<\nelections election /app/chief ann<", listed("/app/chief"))
     assert(desk:run("elections --yes --break /app/chief"))
     assert(term.lost:wait(30))
     assert.same({ "line", "worker" }, (client:children("/app")))
@@ -117,7 +125,7 @@ describe("the kind of what is held", function()
         local election = ("elections election %s/leader pg2<pg1"):format(cluster)
         assert.equal(election .. group, listed())
         assert.equal(election, listed(cluster, { "elections" }))
-        assert.equal(election, listed(cluster .. "/leader"))
+        assert.equal(election:gsub("^elections", "locks") .. "\n" .. election, listed(cluster .. "/leader"))
         assert.matches("pg2 at 10%.0%.0%.2 +for %d+s +1 waiting: pg1 at 10%.0%.0%.1\n", desk:run("elections"))
       end)
     end

@@ -13,6 +13,7 @@ locks -w /locks              refresh continuously
 
 Lists the locks, read-write locks and semaphores of zklua, Curator, kazoo and other programs with the same
 node layout. Elections of kazoo and of Curator's LeaderSelector look like locks and are listed too.
+Any other election is listed if PATH is the election itself.
 Times are measured from when a client joined the wait queue: ZooKeeper does not record when it got the lock.
 
 ]] .. removal.DETAILS .. [[

@@ -108,6 +108,19 @@ local function is_at(things, path)
   return false
 end
 
+-- Returns the elections at `path`, if an argument names that path without a wildcard. Scripts for release 0.3 find a
+-- leader with `locks PATH`.
+local function named_elections(sh, path, things)
+  local is_named, elections = false, {}
+  for _, word in ipairs(sh.args.path) do
+    is_named = is_named or sh:path(word) == path
+  end
+  for _, thing in ipairs(is_named and things or {}) do
+    elections[#elections + 1] = thing.kind == "election" and thing.path == path and thing or nil
+  end
+  return elections
+end
+
 -- Why there is nothing at a path where somebody looks for locks: it is a queue.
 local function say_nothing(self, path, things)
   for _, thing in ipairs(things or {}) do
@@ -140,6 +153,8 @@ local function show(sh, name, look)
       if is_at(mine, path) then
         emit(self, mine)
         return conclude(self)
+      elseif name == "locks" then
+        emit(self, named_elections(sh, path, things))
       end
     end
     ok, message, code = show_below(self, path)
