@@ -18,7 +18,9 @@ describe("a script on standard input #once", function()
       expected = expected .. (case[2] or case[1]) .. "\n"
     end
     local result = run(script)
-    assert.same({ "", expected }, { result.stderr, result.stdout })
+    -- The two values k="..." get a warning, because release 0.3 removed their quotes.
+    local rest, warnings = result.stderr:gsub("[^\n]*ZKLUA_API=0.3[^\n]*\n", "")
+    assert.same({ 2, "", expected }, { warnings, rest, result.stdout })
   end)
 
   it("may end its lines with carriage returns alone", function()

@@ -68,6 +68,7 @@ function M.run(runtime, shell, verbs)
   end
   for line in next_line do
     number = number + 1
+    shell:begin_line(number)
     -- Inside a value that spans lines, text such as "<br /> a" is data, unless the command came with a prompt.
     if not shell.zkcli and (not text or has_prompt) then
       local command = transcript.command(line)

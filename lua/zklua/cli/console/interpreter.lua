@@ -1,4 +1,5 @@
 --- Runs lines of both languages, verbs and Lua, for a person and for a file of commands.
+local escapes = require "zklua.cli.console.escapes"
 local language = require "zklua.cli.console.language"
 local show = require "zklua.cli.console.show"
 local zkcli_syntax = require "zklua.cli.shell.zkcli_syntax"
@@ -71,6 +72,8 @@ function Interpreter:understand(line)
     return function()
       if not words[1] then -- `!` alone is an empty line
         return true
+      elseif not (self.shell.interactive or self.shell.is_0_3) then
+        self.shell:warn(escapes.warning(self.shell, text, words))
       end
       return self.shell:run(words)
     end

@@ -113,7 +113,7 @@ function M.new(runtime, zk, options)
     find = options.find, near = options.near, groups = options.groups, settings = options.settings,
     show_progress = options.show_progress, zkcli = options.zkcli, exact = options.exact, is_0_3 = runtime.is_0_3,
     _no_newline = options.no_newline, _pending = "", _connect = options.connect or {},
-    _take = options.take, _refuse = options.refuse,
+    _take = options.take, _refuse = options.refuse, _warned = {},
     _ask = options.ask, _page = options.page, _write = options.write or to_stdout, _say = options.say or to_stderr,
   }, Shell)
   self.root = self
@@ -344,6 +344,23 @@ function Shell:note(text, is_problem, plan)
   end
   local root = self.root
   root._say(root.screen:filter(text), is_problem, plan)
+end
+
+--- Sets the number of the piped line that runs next.
+---@param number integer
+function Shell:begin_line(number)
+  self._place, self._warned = ("line %d: "):format(number), {}
+end
+
+--- Prints a warning about the input, with the number of a script's line. A repeated command warns only once.
+---@param text string|nil
+function Shell:warn(text)
+  local root = self.root
+  text = text and (root._place or "") .. "warning: " .. text
+  if text and (root.interactive or not root._warned[text]) then
+    root._warned[text] = true
+    self:note(text)
+  end
 end
 
 --- Runs fn, which gives the screen to a program, and says behind it what there is to say meanwhile, by us
