@@ -68,6 +68,7 @@ local FILES = {
   { "c/ensemble", "read_only", "system sanitize", "utilities" },
   { "c/ensemble", "load", "system threads", "sasl utilities" },
   { "c/host", "*", "system", "sasl" },
+  { "c/host", "invisible", "core sanitize" },
   { "c/http", "*", "core sanitize" },
   { "c/http", "files", "core" },
   { "c/lua", "*", "core luajit sanitize" },

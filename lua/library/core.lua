@@ -132,6 +132,11 @@ function core.decode_base64(text) end
 ---@param bytes string
 ---@return string|nil, string|nil
 function core.saved_text(bytes) end
+--- Describes the first invisible character, as in "ends with a space (U+0020)"; nil if there is none.
+---@param text string
+---@param separators string|nil  a space counts beside these and at either end; nil: spaces, tabs and line feeds are fine
+---@return string|nil
+function core.invisible(text, separators) end
 --- Parses Java properties, the syntax of zoo.cfg. Never fails; the last value of a key takes precedence.
 ---@param text string
 ---@return table<string, string>

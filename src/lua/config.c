@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/saved_text.h"
+#include "host/invisible.h"
 #include "host/path_spelling.h"
 #include "wire/member_line.h"
 #include "wire/properties.h"
@@ -29,6 +30,17 @@ int zkl_saved_text(lua_State *L)
     lua_pushnil(L);
     lua_pushstring(L, problem);
     return 2;
+}
+
+int zkl_invisible(lua_State *L)
+{
+    char found[ZKL_INVISIBLE_SIZE];
+    struct zkl_slice text = zkl_arg_string(L, ZKL_ARG(1, "text"));
+    const char *separators = NULL;
+    if (!lua_isnoneornil(L, 2))
+        separators = (const char *)zkl_arg_string(L, ZKL_ARG(2, "separators")).base;
+    lua_pushstring(L, zkl_invisible_find(text, separators, found) ? found : NULL);
+    return 1;
 }
 
 int zkl_parse_properties(lua_State *L)

@@ -267,6 +267,7 @@ static const luaL_Reg functions[] = {
     { "encode_base64", zkl_encode_base64 },
     { "decode_base64", zkl_decode_base64 },
     { "saved_text", zkl_saved_text },
+    { "invisible", zkl_invisible },
     { "parse_properties", zkl_parse_properties },
     { "path_spelling", zkl_path_spelling },
     { "split_member_line", zkl_split_member_line },

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "host/invisible.h"
 #include "host/secret.h"
 #include "tls/pbe.h"
 #include "tls/saved_files.h"
@@ -209,6 +210,15 @@ static bool parse_with_tidy_password(struct zkl_tls_file *file, enum zkl_tls_use
     return done;
 }
 
+/* Adds a likely cause to the message of a failure. */
+static void name_invisible(const char *password, char *message)
+{
+    char found[ZKL_INVISIBLE_SIZE];
+    if (password == NULL || !zkl_invisible_find(zkl_password_tidy(password), "", found)) return;
+    size_t used = strlen(message);
+    snprintf(message + used, ZKL_TLS_MESSAGE_SIZE - used, "; the password %s", found);
+}
+
 bool zkl_tls_file_read(struct zkl_tls_file *file, enum zkl_tls_use use, const char *name,
                        const char *password, char *message)
 {
@@ -224,6 +234,7 @@ bool zkl_tls_file_read(struct zkl_tls_file *file, enum zkl_tls_use use, const ch
     bool done = problem == NULL &&
                 (zkl_tls_file_parse(file, use, bytes, name, password, message) ||
                  parse_with_tidy_password(file, use, bytes, name, password, message));
+    if (!done && problem == NULL) name_invisible(password, message);
     openssl.OPENSSL_cleanse(all, size);
     free(all);
     if (!done || file->key_count == 0 || !is_public) return done;

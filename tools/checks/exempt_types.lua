@@ -6,6 +6,7 @@
 ---@field endpoints fun(self: zklua.Shell): string[]|nil, string|nil, string|nil
 ---@field _client zklua.Client|nil
 ---@field note fun(self: zklua.Shell, text: string, is_problem: boolean|nil)
+---@field warn fun(self: zklua.Shell, text: string|nil)
 ---@field emit fun(self: zklua.Shell, record: table, text: string|nil)
 
 ---@class zklua.display.Screen

@@ -33,7 +33,9 @@ Keys are case-sensitive. If the file has errors, the server prints all of them a
 In the tables, `*` stands for any suffix. Apache ZooKeeper ignores the keys that are marked "zklua only".
 
 Save this file, and every other text file that zklua reads, as UTF-8. A byte-order mark, CRLF, blank lines and trailing
-spaces make no difference; UTF-16 is an error. Files that you upload as node data are stored byte for byte.
+spaces make no difference; UTF-16 is an error. An invisible character that may be part of a path or a password
+[gets a warning](../getting-started/console.md#invisible-characters).
+Files that you upload as node data are stored byte for byte.
 
 ### Where a setting counts
 

@@ -2,6 +2,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "host/invisible.h"
 #include "host/path_spelling.h"
 #include "main/config/cfg_keys.h"
 
@@ -59,6 +60,9 @@ static void note_literal(struct zkl_cfg_reader *reader, const struct zkl_cfg_key
     bool is_text = key->kind == ZKL_KEY_TEXT || key->kind == ZKL_KEY_PATH ||
                    key->special == zkl_cfg_words;
     bool is_secret = reader->setting->value == NULL;
+    char found[ZKL_INVISIBLE_SIZE];
+    if (is_text && zkl_invisible_find(zkl_text(value), "", found))
+        zkl_cfg_say(reader, ZKL_CFG_NOTE, "the value of %s %s", name, found);
     if (!is_text || is_secret || zkl_cfg_hint(value)[0] == '\0') return;
     zkl_cfg_say(reader, ZKL_CFG_NOTE, "%s=%s is taken literally, as in Apache ZooKeeper%s", name,
                 value, zkl_cfg_hint(value));

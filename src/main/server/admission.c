@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/saved_text.h"
+#include "host/invisible.h"
 #include "main/server/errors.h"
 #include "server/access/identities.h"
 #include "server/access/schemes.h"
@@ -34,6 +35,7 @@ static const char *open_address(const struct zkl_plan *plan)
 
 struct users {
     char *text, *end; /* as options have them */
+    char *file;
     const char *algorithm;
     int count;
     bool is_full;
@@ -53,11 +55,27 @@ static bool add_line(struct users *users, struct zkl_slice credentials)
     return true;
 }
 
+/* An option is user_NAME="PASSWORD" in a list of users too. */
+static bool note_invisible(void *file, const char *module, const char *name, const char *value)
+{
+    (void)module;
+    char found[ZKL_INVISIBLE_SIZE];
+    bool is_user = strncmp(name, "user_", strlen("user_")) == 0;
+    const char *shown = is_user ? name + strlen("user_") : name;
+    if (zkl_invisible_find(zkl_text(shown), "", found))
+        zkl_complain("note: %s: the name \"%s\" %s", (const char *)file, shown, found);
+    if (zkl_invisible_find(zkl_text(value), "", found)) {
+        zkl_complain("note: %s: the %s of %s %s", (const char *)file,
+                     is_user ? "password" : "value", shown, found);
+    }
+    return true;
+}
+
 /* Trailing spaces may be part of the password or left by an editor, so both forms are accepted. */
 static bool add_user(void *context, const char *module, const char *name, const char *password)
 {
-    (void)module;
     struct users *users = context;
+    note_invisible(users->file, module, name, password);
     const char *user = name + strlen("user_");
     char id[ZKL_USER_MAX];
     struct zkl_slice whole = { (const uint8_t *)id,
@@ -75,10 +93,10 @@ static bool add_user(void *context, const char *module, const char *name, const 
 }
 
 /* NULL: `why` says what is wrong. */
-static char *load_users(const char *name, const char *algorithm, char why[ZKL_SASL_MESSAGE_SIZE])
+static char *load_users(char *name, const char *algorithm, char why[ZKL_SASL_MESSAGE_SIZE])
 {
     size_t capacity = (size_t)2 * ZKL_USERS_MAX * (ZKL_USER_MAX + ZKL_HASH_TEXT_MAX) + 1;
-    struct users users = { .text = malloc(capacity), .algorithm = algorithm };
+    struct users users = { .text = malloc(capacity), .file = name, .algorithm = algorithm };
     users.end = users.text;
     snprintf(why, ZKL_SASL_MESSAGE_SIZE, "out of memory");
     if (users.text != NULL && zkl_jaas_read_file(name, NULL, add_user, &users, why)) {
@@ -149,18 +167,34 @@ static void drop_empty_jaas(struct zkl_cfg_logins *logins)
     logins->file[0] = '\0';
 }
 
+/* Whoever uses these files reports their other faults. */
+static void note_invisible_credentials(struct zkl_zoo_cfg *cfg)
+{
+    char why[ZKL_SASL_MESSAGE_SIZE];
+    char *jaas = cfg->logins.file, *quorum = cfg->quorum_sasl.file;
+    if (jaas[0] != '\0') {
+        const char *section = zkl_cfg_logins_options(&cfg->logins).section;
+        (void)zkl_jaas_read_file(jaas, section, note_invisible, jaas, why);
+    }
+    if (quorum[0] == '\0') return;
+    (void)zkl_jaas_read_file(quorum, cfg->quorum_sasl.server_section, note_invisible, quorum, why);
+    (void)zkl_jaas_read_file(quorum, cfg->quorum_sasl.learner_section, note_invisible, quorum, why);
+}
+
 /* --- both ------------------------------------------------------------------------- */
 
 int zkl_admission_plan(struct zkl_plan *plan, bool open)
 {
     char why[ZKL_SASL_MESSAGE_SIZE];
-    const char *file = plan->cfg.users_file, *algorithm = plan->cfg.schemes.algorithm;
+    char *file = plan->cfg.users_file;
+    const char *algorithm = plan->cfg.schemes.algorithm;
     if (file[0] != '\0' && (plan->users = load_users(file, algorithm, why)) == NULL) {
         zkl_complain("%s", why);
         return ZKL_EXIT_USAGE;
     }
     drop_unused_jaas(&plan->cfg);
     drop_empty_jaas(&plan->cfg.logins);
+    note_invisible_credentials(&plan->cfg);
     if (plan->users != NULL) offer_sasl(plan);
     const char *address = open ? NULL : open_address(plan);
     if (address == NULL) return ZKL_EXIT_OK;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "host/invisible.h"
 #include "main/server/admission.h"
 #include "main/server/directory.h"
 #include "main/server/errors.h"
@@ -440,6 +441,9 @@ int zkl_server_main(int argc, char **argv)
             fputs(usage_end, stdout);
             return ZKL_EXIT_OK;
         }
+        char found[ZKL_INVISIBLE_SIZE];
+        if (zkl_invisible_find(zkl_text(argv[i]), "/", found))
+            zkl_complain("note: argument %d %s", i, found);
     }
     if (run_command(argc, argv, &status)) return status;
     if (asks_for_playground(argc, argv)) return run_playground(argc, argv);

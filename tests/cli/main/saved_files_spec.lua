@@ -174,6 +174,14 @@ describe("a saved file #once", function()
     assert.is_number(server.port)
   end)
 
+  it("has an invisible character in a store password named", function()
+    write("password", "secret\194\160\n")
+    local result = run({ "server", write("zoo.cfg", "dataDir=data\nadmin.enableServer=false\nsecureClientPort=0\n"
+      .. "secureClientPortAddress=127.0.0.1\nssl.keyStore.passwordPath=password\nssl.keyStore.location="
+      .. write("key.pem", made:read("zk.pem") .. made:read("locked.key"))) })
+    assert.matches("wrong password; the password ends with a no-break space (U+00A0)", result.stderr, 1, true)
+  end)
+
   it("has a password that is valid with and without its trailing spaces", function()
     local clean, spaced = write("clean", "digest:super:pw\n"), write("spaced", FORMS[1]("digest:super:pw\n"))
     for _, users in ipairs({ clean, spaced }) do

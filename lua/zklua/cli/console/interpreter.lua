@@ -1,5 +1,6 @@
 --- Runs lines of both languages, verbs and Lua, for a person and for a file of commands.
 local escapes = require "zklua.cli.console.escapes"
+local invisible = require "zklua.cli.shell.invisible"
 local language = require "zklua.cli.console.language"
 local show = require "zklua.cli.console.show"
 local zkcli_syntax = require "zklua.cli.shell.zkcli_syntax"
@@ -92,7 +93,8 @@ function Interpreter:understand(line)
       return run_lua(self, chunk)
     end
   end
-  return nil, problem or nil
+  local warning = problem and invisible.warning("the line", text)
+  return nil, warning and problem .. "; " .. warning or problem or nil
 end
 
 --- An error as one wants it who has typed the line: where it is in a line of one line says nothing.

@@ -57,6 +57,7 @@ above for their own failures (see `zklua help lock`).
 ---@field file string|nil   of a script; "-" is standard input
 ---@field code string|nil
 ---@field words string[]|nil  of a verb
+---@field own_words integer|nil  how many words are options of zklua itself, or their values
 ---@field json boolean|nil     how it prints
 ---@field compat boolean|nil
 ---@field zkcli boolean|nil  the program is called zkCli.sh
@@ -223,7 +224,7 @@ local function read_as_zkcli(words)
   if plan.action == "verb" and not words[i] then
     plan.action, plan.arguments = "console", shift(words, 0)
   end
-  plan.words = { unpack(words, i) }
+  plan.words, plan.own_words = { unpack(words, i) }, i - 1
   return plan
 end
 
@@ -245,6 +246,7 @@ function command_line.read(words)
   end
 
   local word = words[first]
+  plan.own_words = first - 1
   if plan.code then
     plan.action = "code"
     plan.arguments = shift(words, first - 1)

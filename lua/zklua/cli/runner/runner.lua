@@ -6,6 +6,7 @@
 --- `signal` (the first one's number, or nil), `interrupt` and `turned`.
 local command_line = require("zklua.cli.runner.command_line")
 local credentials = require("zklua.cli.shell.credentials")
+local invisible_settings = require("zklua.cli.runner.invisible_settings")
 local lua_source = require "zklua.base.lua_source"
 local reasons = require "zklua.base.reasons"
 local statuses = require("zklua.cli.shell.status")
@@ -29,6 +30,12 @@ end
 
 local function complain(message)
   say(message, true)
+end
+
+local function warn(message)
+  if message then
+    say("warning: " .. message)
+  end
 end
 
 -- A file that cannot be read is a mistake in the command, not in the program.
@@ -306,7 +313,7 @@ local function run(host, plan)
     return status
   end
   local auth
-  auth, message = credentials.collect(os.getenv("ZKLUA_AUTH"), plan.auth)
+  auth, message = credentials.collect(os.getenv("ZKLUA_AUTH"), plan.auth, warn)
   if message then
     complain(message)
   end
@@ -331,6 +338,7 @@ local function run(host, plan)
     complain(problem)
     return statuses.USAGE
   end
+  invisible_settings.settings(self.runtime.servers, self.runtime.scheduler.machine, warn)
   rawset(_G, "arg", plan.arguments)
   for name, fn in pairs(self.runtime.scheduler.coroutine) do
     coroutine[name] = fn -- a program may wait in its own
@@ -356,6 +364,7 @@ end
 ---@return integer status
 function runner.main(host, words)
   local plan, message = command_line.read(words)
+  invisible_settings.options(words, plan, warn)
   if not plan then
     complain(message .. " (see zklua --help)")
     return statuses.USAGE

@@ -2,6 +2,7 @@
 --- the machine.
 local core = require "zklua.core"
 local home = require "zklua.cli.shell.home"
+local invisible = require "zklua.cli.shell.invisible"
 
 local M = {}
 
@@ -51,13 +52,16 @@ function M.of_saved(scheme, id)
 end
 
 -- Appends the credentials of "scheme:id", which may be @FILE, to the list. Returns nil, or what is wrong.
-local function append(list, text)
+local function append(list, text, origin, warn)
   local is_file, message = text:sub(1, 1) == "@", nil
+  warn(invisible.warning(origin, text, ":"))
   if is_file then
+    origin = ("%s: the line in %s"):format(origin, text:sub(2))
     text, message = M.read_file(text:sub(2))
     if not text then
       return message
     end
+    warn(invisible.warning(origin, text:find("^ensemble:") and text:match("^.*[^ \t\r]") or text, ":"))
   end
   local scheme, id = text:match("^([^:]+):(.*)$")
   if not scheme then -- the text may be a password
@@ -75,17 +79,18 @@ local PUBLIC = "--auth: other users of this host can read command-line arguments
 --- There may be something to say beside the list, too.
 ---@param variable string|nil  ZKLUA_AUTH: an identity a line
 ---@param options string[]|nil  what --auth was given
+---@param warn fun(text: string|nil)  gets the warnings about invisible characters
 ---@return string[][]|nil, string|nil
-function M.collect(variable, options)
+function M.collect(variable, options, warn)
   local list, warning = {}, nil
   for line in (variable or ""):gmatch("[^\r\n]+") do
-    local message = append(list, line)
+    local message = append(list, line, "ZKLUA_AUTH", warn)
     if message then
       return nil, "ZKLUA_AUTH: " .. message
     end
   end
   for _, text in ipairs(options or {}) do
-    local message = append(list, text)
+    local message = append(list, text, "--auth", warn)
     if message then
       return nil, "--auth: " .. message
     end

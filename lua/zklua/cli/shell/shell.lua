@@ -6,6 +6,8 @@
 --- they go to standard output. What is said beside them, `note`, goes to standard error.
 local advice = require "zklua.cli.shell.advice"
 local globs = require "zklua.cli.shell.glob"
+local invisible = require "zklua.cli.shell.invisible"
+local invisible_arguments = require "zklua.cli.shell.invisible_arguments"
 local json = require "zklua.cli.display.json"
 local paths = require "zklua.base.path"
 local screens = require "zklua.cli.display.screen"
@@ -514,6 +516,7 @@ end
 function Shell:run(words)
   local verb, name, before = self.find(words[1])
   if not verb then
+    self:warn(invisible.warning("the command's name", words[1], ""))
     return unknown(self, words[1])
   end
   local rest = { unpack(before) }
@@ -531,6 +534,7 @@ function Shell:run(words)
     args, problem = verbs.read(name, verb, rest)
     problem = problem or path_problem(self, verb, args)
   end
+  invisible_arguments.check(self, words, verb, args)
   local code = "USAGE"
   if not problem and self._refuse then
     problem, code = self._refuse(name, verb, args)

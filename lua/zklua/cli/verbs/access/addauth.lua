@@ -1,5 +1,6 @@
 local connections = require "zklua.session.connection"
 local credentials = require "zklua.cli.shell.credentials"
+local invisible = require "zklua.cli.shell.invisible"
 
 -- A server closes the session whose credentials it rejects, so a doubtful form is tried in a session of its own.
 local function is_accepted(connection, credential)
@@ -38,11 +39,13 @@ scheme:user:password.]],
     end
     local list = { { scheme, id } }
     if id:sub(1, 1) == "@" and not sh.compat then
-      id, message, code = credentials.read_file(id:sub(2))
+      local file = id:sub(2)
+      id, message, code = credentials.read_file(file)
       if not id then
         return nil, message, code
       end
       list = credentials.of_saved(scheme, id)
+      sh:warn(invisible.warning("the line in " .. file, list[1][2], ":"))
     end
     local client
     client, message, code = sh:client()
