@@ -18,6 +18,7 @@ local sequence = require "zklua.base.sequence"
 local M = {}
 
 local PROOF = "/zookeeper/zklua-"
+local REVOKED = "revoked" -- the data of a proof whose last write was not applied
 local EPHEMERAL = { [1] = true, [3] = true } -- modes of create
 local SEQUENTIAL = { [2] = true, [3] = true, [6] = true }
 
@@ -49,6 +50,12 @@ local function begin(session, operations)
     whole[own + i] = operation
   end
   return proof, whole, own
+end
+
+-- The transaction that counts up the proof alone, so that the lost one can never be applied. Its data mark it.
+local function revocation(whole, own)
+  local set = { "set", whole[own][2], REVOKED, whole[own][4] }
+  return own == 1 and { set } or { whole[1], set }
 end
 
 -- Nobody waits for this. What cannot be deleted now goes with the session.
@@ -186,12 +193,16 @@ local function result_of(root, proof, operations, i, given, limit)
   return { op = kind }
 end
 
--- The results of a transaction that had happened; or nil and the code of why they cannot be read.
+-- The results of a transaction that had happened; or nil and the code of why they cannot be read; or nil and
+-- REVOKED if it was the revocation that had happened.
 local function recall(client, proof, operations, deadline)
   local root, limit = client:root(), { deadline = deadline, fail_fast = false }
   local stat, _, code = root:exists(proof.path, limit)
   if not stat then
     return nil, code
+  elseif stat.data_length > 0 then
+    proof.count = stat.version
+    return nil, REVOKED
   end
   local results, given = {}, {} -- given: the paths of sequential nodes that are still to be matched
   for i = #operations, 1, -1 do
@@ -220,11 +231,13 @@ local function take_off(results, own, proof, operations)
   end
 end
 
--- Sends it until it is answered. As `await`, and whether it has been lost on the way.
-local function send(client, session, task, whole, deadline, fail_fast)
+-- Sends it until it is answered, or with `own` its revocation once it has been lost. As `await`, and whether it has
+-- been lost.
+local function send(client, session, task, whole, own, deadline, fail_fast)
   local lost = false
   while true do
-    local xid, refusal = session.core:multi(whole, deadline, fail_fast and not lost)
+    local sent = lost and own and revocation(whole, own) or whole
+    local xid, refusal = session.core:multi(sent, deadline, fail_fast and not lost)
     local code, results, failed_at = session:await(task, xid, refusal)
     if code == "MARSHALLINGERROR" then
       fallbacks.probe_after_malformed(session, task, deadline)
@@ -233,7 +246,7 @@ local function send(client, session, task, whole, deadline, fail_fast)
     if not lost or not errors.PASSING[code] then
       return lost, code, results, failed_at
     elseif code ~= "CONNECTIONLOSS" then
-      client.runtime:sleep(PAUSE)
+      client.runtime:sleep(math.min(PAUSE, deadline - client.runtime:now()))
     end
   end
 end
@@ -253,26 +266,33 @@ end
 
 --- Carries out a list of operations, as core:multi takes it: all or none, and once. As `await`: the
 --- code and message of what has ended it; or nil, the results, and which of them is a failure.
-function M.commit(client, task, operations, deadline, fail_fast)
+--- With `no_resend`, operations that were lost before they were applied fail with NOTCONNECTED: for
+--- those that depend on a read, which is too old after a reconnection.
+function M.commit(client, task, operations, deadline, fail_fast, no_resend)
   local session = client.connection.session
   if client.connection.server.keeper then
     return commit_without_proof(client.connection, task, operations, deadline, fail_fast)
   end
   session.proofs = session.proofs or {}
   local proof, whole, own = begin(session, operations)
-  local lost, code, results, failed_at = send(client, session, task, whole, deadline, fail_fast)
+  local lost, code, results, failed_at = send(client, session, task, whole, no_resend and own, deadline, fail_fast)
   if failed_at and failed_at <= own then -- the proof is not as we knew it
     code, failed_at = results[failed_at].code, nil
     if lost then -- so it had happened
       results, code = recall(client, proof, operations, deadline)
-      code = code and session.ended_code or code
+      code = code and code ~= REVOKED and session.ended_code or code
     elseif proof.count or client.connection.server.keeper then -- it was deleted, or sent before Keeper was detected
-      return M.commit(client, task, operations, deadline, fail_fast)
+      return M.commit(client, task, operations, deadline, fail_fast, no_resend)
     else
       return code, code .. ": cannot create the node below /zookeeper that repeatable = true requires"
     end
   elseif not code then
     take_off(results, own, proof, operations)
+    code = lost and no_resend and REVOKED or nil
+  end
+  if code == REVOKED then
+    keep(session, proof)
+    return "NOTCONNECTED"
   end
   local undone = UNDONE[code]
   if not code or undone and not lost then

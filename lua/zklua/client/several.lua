@@ -1,14 +1,13 @@
---- Operations that are more than one request, or about more than one node: whole paths,
---- read-change-write, and many nodes at once.
+--- Operations that are more than one request, or about more than one node: whole paths, and many nodes at once.
+--- update.lua has read-modify-write.
 local fallbacks = require "zklua.client.fallbacks"
-local jitter = require "zklua.base.jitter"
 local nodes = require "zklua.client.nodes"
 local check = require "zklua.base.check"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local repeatable = require "zklua.client.repeatable"
+local update = require "zklua.client.update"
 local watches = require "zklua.session.watches"
-local versions = require "zklua.client.versions"
 local wrong = require "zklua.base.wrong"
 
 local ask = nodes.ask
@@ -17,13 +16,11 @@ local full_path = nodes.full_path
 local unpack = table.unpack or unpack
 
 local READ_AT_ONCE = 100 -- children; each can have a megabyte
-local CROWDED = 10 -- seconds that an update leaves to others at most
-local WRITE = 0.5 -- seconds; one that took longer has waited for a connection, or for a program that stood still
+local CLOSE = 5 -- seconds that the session for creating a chroot may take to close
 
 local M = {}
 
 local ENSURE = check.kinds({ acl = "any", container = "boolean" })
-local UPDATE = nodes.SET
 
 -- Whole paths ----------------------------------------------------------------
 
@@ -44,7 +41,7 @@ local function ensure_chroot(self, limits)
   end
   local above = self._class.new(outside)
   ok, message, code = above:ensure(connection.options.chroot, limits)
-  outside:close()
+  outside:close(math.max(0, math.min(limits.deadline - connection.runtime:now(), CLOSE)))
   return ok, message, code
 end
 
@@ -68,7 +65,8 @@ local function ensure(self, path, create_options, deadline)
     elseif code == "UNIMPLEMENTED" and create_options.container then
       create_options.container = nil
     elseif code == "NONODE" then
-      local parent, outside = paths.parent(path), { deadline = deadline, acl = create_options.acl }
+      local parent = paths.parent(path)
+      local outside = { deadline = deadline, acl = create_options.acl, fail_fast = create_options.fail_fast }
       if parent then
         made, message, code = ensure(self, parent, create_options, deadline)
       elseif self.prefix then
@@ -84,59 +82,6 @@ local function ensure(self, path, create_options, deadline)
     end
   end
   return self.connection:failed("NONODE", nil, "ensure", path)
-end
-
--- Read, change, write --------------------------------------------------------
-
-local function update(self, path, fn, options)
-  check.value(fn, "function", "fn")
-  full_path(self, path)
-  local call, once = self:limits(options, UPDATE), options and options.repeatable
-  local version = options and options.version or -1
-  nodes.check_creation_acls(options)
-  local crowd, takes = 1, WRITE -- how many others there seem to be, and how long a write takes at most
-  while true do
-    local data, stat, code = self:get(path, call)
-    local absent = code == "NONODE" and options and options.create
-    if not data and not absent then
-      return nil, stat, code
-    elseif data and version ~= -1 and stat.version ~= version then
-      return nil, ("BADVERSION: %s is at version %d, not %d (update); omit version to update any version"):format(
-        path, stat.version, version), "BADVERSION"
-    end
-    local changed = fn(data or "", not absent and stat or nil)
-    if changed == nil then
-      return data or "", not absent and stat or nil
-    end
-    local asked = self.runtime:now()
-    local done, message, why
-    if absent then
-      done, message, why = self:create(path, changed, {
-        deadline = call.deadline, fail_fast = call.fail_fast, repeatable = once, parents = true,
-        acl = options.acl, parents_acl = options.parents_acl,
-      })
-      done = done and message -- the stat
-    else
-      done, message, why = versions.set(self, path, changed, {
-        deadline = call.deadline, fail_fast = call.fail_fast, repeatable = once,
-        version = stat.version,
-      })
-    end
-    if done then
-      return changed, done
-    end
-    local vanished = why == "NONODE" and options and options.create
-    if why ~= "BADVERSION" and why ~= "NODEEXISTS" and not vanished then
-      return nil, message, why
-    end
-    -- Others were faster. A crowd that comes again at once is in its own way: each waits up to as long as the
-    -- writes of all may take, and takes them for twice as many each time.
-    crowd, takes = 2 * crowd, math.min(takes, self.runtime:now() - asked)
-    done, message, why = self.runtime:sleep(jitter(math.min(crowd * takes, CROWDED)))
-    if not done then
-      return nil, message, why
-    end
-  end
 end
 
 -- Many at once ---------------------------------------------------------------
@@ -159,7 +104,7 @@ end
 
 --- Adds the methods to the class of clients.
 function M.attach(Client)
-  Client.update = update
+  Client.update = update.run
 
   function Client:ensure(path, options)
     full_path(self, path)

@@ -277,6 +277,16 @@ describe("a write whose reply is lost", function()
     assert.equal("/q/item-0000000001", path)
   end))
 
+  it("does not take the node of the same name below a new parent for its own", with(function()
+    assert(c:ensure("/q"))
+    assert.equal("/q/item-", (lose("/q", function()
+      return c:create("/q/item-", "x", { sequential = true })
+    end, function()
+      assert(other:delete("/q", { recursive = true }))
+      assert.equal("/q/item-0000000000", (other:create("/q/item-", "theirs", { sequential = true, parents = true })))
+    end)))
+  end))
+
   it("finds its nodes among many with few questions", with(function()
     local queue, list = other:queue("/q"), {}
     for i = 1, 500 do
