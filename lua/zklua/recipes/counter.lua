@@ -1,20 +1,21 @@
 --- A number that many programs change, as the data of one node.
 ---
 --- Guarantees: each change is made of the value that was there, and happens once although its reply
---- was lost; numbers that were reserved are nobody else's. Does not guarantee order or fairness among
---- those who change it at once: one of them succeeds, the others read again.
+--- was lost; numbers that were reserved are nobody else's. Does not guarantee an order among calls
+--- that are made at once.
 ---
 --- Errors: BADDATA (the node holds no number of this encoding, and keeps what it holds), LIMIT (the
 --- sum does not fit), NOAUTH. Connection loss: goes on until the call's timeout. Cancellation, and a
 --- session that ends while the write is under way: it may have happened. `reserve` asks again then,
---- since numbers that go to nobody harm nobody. Costs a read and a write, and both again when another
---- was faster: six to ten requests each where a hundred change it at once.
+--- since numbers that go to nobody harm nobody. Costs a read and a write for all pending changes of a
+--- connection (counter/writer.lua), and both again when another client was faster.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local retry = require "zklua.contender.retry"
 local stored = require "zklua.base.stored"
+local writer = require "zklua.recipes.counter.writer"
 local wrong = require "zklua.base.wrong"
 
 local GET = check.kinds({ fresh = "boolean" })
@@ -87,35 +88,25 @@ end
 
 -- Changing -------------------------------------------------------------------
 
--- Makes it next_of(value), and returns that. `spare`: it harms nobody if it happens twice.
-local function change(self, next_of, options, spare)
-  local client, format = self._client, self._encoding
-  local call = client:limits(options)
-  call.create, call.repeatable = true, not spare
-  while true do
-    local value, message, code, sent
-    local done, why, what = client:update(self._path, function(data)
-      value, message, code = parse(self, data)
-      value = value and next_of(value)
-      if value and not (value >= format.least and value <= format.most) then
-        message, code = ("LIMIT: %.17g is out of range for counter %s"):format(value, self._path), "LIMIT"
-      end
-      sent = not code
-      return sent and format.write(value) or nil
-    end, call)
-    local harmless = spare or not sent
-    if code then
-      return nil, message, code
-    elseif done then
-      return value
-    elseif not harmless or not retry.passes(client, what) then
-      return nil, why, what
-    end
-    done, why, what = retry.pause(client)
-    if not done then
-      return nil, why, what
-    end
+-- Returns the data and the value that next_of(value) makes of `data`; or nil, message, code.
+local function apply(self, next_of, data)
+  local value, message, code = parse(self, data)
+  if not value then
+    return nil, message, code
   end
+  value = next_of(value)
+  local format = self._encoding
+  if value >= format.least and value <= format.most then
+    return format.write(value), value
+  end
+  return nil, ("LIMIT: %.17g is out of range for counter %s"):format(value, self._path), "LIMIT"
+end
+
+-- Makes it next_of(value), and returns that. `spare`: it harms nobody if it happens twice.
+local function change(self, op, next_of, options, spare)
+  return writer.change(self._client, self._path, op, function(data)
+    return apply(self, next_of, data)
+  end, options, spare)
 end
 
 local function check_number(self, value, name)
@@ -141,7 +132,10 @@ function Counter:get(options)
   local client = self._client
   local call = client:limits(options, GET)
   call.fresh = options and options.fresh
-  local data, stat, code = retry.on_each(client, client.get, client, self._path, call)
+  local data, stat, code
+  repeat
+    data, stat, code = client:get(self._path, call)
+  until not retry.renewed(client, code)
   if data or code == "NONODE" then
     return parse(self, data or "")
   end
@@ -152,12 +146,25 @@ end
 function Counter:add(by, options)
   by = by == nil and 1 or by
   check_number(self, by, "by")
-  return change(self, function(value) return value + by end, options)
+  return change(self, "add", function(value) return value + by end, options)
 end
 
 function Counter:set(value, options)
   check_number(self, value, "value")
-  return change(self, function() return value end, options)
+  return change(self, "set", function() return value end, options)
+end
+
+-- As `reserve`, but all numbers are above `floor`, also if the counter is below it. The fourth result is true then.
+local function reserve_above(self, floor, count, options)
+  local was_below
+  local last, message, code = change(self, "reserve", function(value)
+    was_below = value < floor
+    return (was_below and floor or value) + count
+  end, options, true)
+  if not last then
+    return nil, message, code
+  end
+  return last - count + 1, last, nil, was_below
 end
 
 --- The first and the last of `count` numbers that nobody else gets.
@@ -166,11 +173,11 @@ function Counter:reserve(count, options)
   if count == 0 then
     wrong("count must be at least 1")
   end
-  local last, message, code = change(self, function(value) return value + count end, options, true)
-  if not last then
-    return nil, message, code
+  local first, last, code = reserve_above(self, -math.huge, count, options)
+  if not first then
+    return nil, last, code
   end
-  return last - count + 1, last
+  return first, last
 end
 
 function Counter:__tostring()
@@ -179,4 +186,4 @@ end
 
 colon(Counter, "counter")
 
-return { new = new }
+return { new = new, reserve_above = reserve_above }

@@ -13,6 +13,7 @@ local colon = require "zklua.base.colon"
 local counters = require "zklua.recipes.counter"
 local flags = require "zklua.task.flag"
 local mutex = require "zklua.task.mutex"
+local writer = require "zklua.recipes.counter.writer"
 local wrong = require "zklua.base.wrong"
 
 local BLOCK = 1000
@@ -32,6 +33,7 @@ local function new(client, path, options)
     _counter = counters.new(client, path, { encoding = options.encoding }),
     _block = options.block or BLOCK,
     _next = 1, _last = 0, -- what is left of the present one
+    _floor = -math.huge, -- the end of the latest block: the next one is above it, even if the counter was deleted
     _turn = mutex.new(client.runtime), -- held while waiting for a block, so that a block wakes one task at a time
     _coming = nil, -- the next, while somebody waits for it
   }, Ids)
@@ -42,9 +44,14 @@ local function reserve(self)
   local client, coming = self._client, flags.new(self._client.runtime)
   self._coming = coming
   client.runtime:daemon(function()
-    local first, last, code = self._counter:reserve(self._block, { deadline = client:never() })
+    local first, last, code, was_reset = counters.reserve_above(self._counter, self._floor, self._block,
+      { deadline = client:never() })
+    if was_reset then
+      client.connection:log("warning", ("the counter %s was deleted or set back; IDs continue after %d, but other "
+        .. "generators may return IDs that were already used"):format(self._path, self._floor))
+    end
     if first then
-      self._next, self._last = first, last
+      self._next, self._last, self._floor = first, last, last
     else
       self._failed = { message = last, code = code }
     end
@@ -80,9 +87,12 @@ function Ids:next(options)
   if self._next <= self._last then
     return take(self)
   end
-  local deadline = self._client:deadline(options)
+  local deadline, began = self._client:deadline(options), self._client.runtime:now()
   local id, message, code = self._turn:with(deadline, wait_and_take, self, deadline, self._failed)
-  if id == false then
+  if id == false and writer.is_contended(self._client, self._path, began) then
+    return nil, ("TIMEOUT: could not reserve IDs from %s before the timeout because of contention; use a larger "
+      .. "block"):format(self._path), "TIMEOUT"
+  elseif id == false then
     return nil, ("TIMEOUT: could not reserve IDs from %s before the timeout"):format(self._path), "TIMEOUT"
   elseif not id then
     return nil, message, code
