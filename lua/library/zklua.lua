@@ -949,6 +949,17 @@ function Client:children(path, options) end
 --- `fn` is not called again, because the change could then be applied twice. With `repeatable` it is applied exactly
 --- once.
 ---
+--- Under contention, clients take turns: one that has just written the node pauses at its next conflict, for the time
+--- of 100 writes and at most 0.25 s. A turn takes about three writes, so calls take longer than that when there are
+--- more busy writers than fit into 0.25 s. While a client writes without a break, a client with more than twice its
+--- round trip can lose every time, and so can kazoo, Curator and zklua 0.4. At the deadline the call fails with
+--- TIMEOUT; the message names contention, and says whether the write may have been applied.
+---
+--- ZooKeeper compares only the version, and a node that is deleted and created again starts at version 0. `update`
+--- detects that if it happens while `fn` waits or while the client is disconnected. It cannot if it happens in the
+--- round trip between the read and the write, and the new node has the same version: the write then succeeds, and the
+--- client logs a warning.
+---
 --- ```lua
 --- assert(c:create("/hosts", "web-1"))
 --- local hosts = assert(c:update("/hosts", function(data) return data .. ",web-2" end))
@@ -3542,6 +3553,11 @@ function Client:share(path, options, fn) end
 --- session ends during a call, it fails with SESSIONEXPIRED and may have been applied. Values are exact up to 2^53;
 --- beyond that, calls fail with LIMIT. If the data is not a number in the chosen encoding, calls fail with BADDATA and
 --- leave it unchanged.
+---
+--- Pending changes of one path are combined into one write, over all tasks, handles and views of a client. Each call
+--- gets its own value or error. A call that times out or is cancelled before its write is sent has no effect;
+--- otherwise its message says that the write may have been applied. Contention between clients, and a node that is
+--- deleted and created again, are handled as in `c:update`.
 ---@param path string  the node that stores the value
 ---@param options zklua.CounterOptions|nil  encoding
 ---@return zklua.Counter counter  the counter
@@ -3623,6 +3639,9 @@ function Counter:reserve(count, options) end
 ---
 --- The IDs from one generator increase. IDs from different programs are ordered only with `block = 1`. The unused part
 --- of a block is discarded when its program exits.
+---
+--- Do not delete the node or lower its value: it is the only record of the IDs in use. A generator that notices it logs
+--- a warning and continues above its own last block, but different generators can then return the same ID.
 ---@param path string  the node of the counter
 ---@param options zklua.IdsOptions|nil  block size and encoding
 ---@return zklua.Ids ids  the generator

@@ -378,16 +378,16 @@ local function lose(held, reason)
   },
   -- Numbers ---------------------------------------------------------------------------------------
   {
-    name = "counted-again", trial = "counter", matrix = "counter", fault = "expired_after",
+    name = "counted-again", trial = "counter", from = 114, matrix = "counter", fault = "expired_after",
     what = "an addition with an unknown outcome is repeated in the next session",
-    { file = "lua/zklua/recipes/counter.lua",
-      from = "local harmless = spare or not sent", to = "local harmless = true" },
+    { file = "lua/zklua/recipes/counter/writer.lua",
+      from = "not (call.is_spare and retry.passes(self.client, code))", to = "not retry.passes(self.client, code)" },
   },
   {
     name = "blind-write", trial = "ids",
     what = "read-modify-write does not check for a concurrent write",
-    { file = "lua/zklua/client/several.lua",
-      from = "        version = stat.version,", to = "        version = -1," },
+    { file = "lua/zklua/client/update.lua",
+      from = "return versions.set(client, path, data, { version = version,", to = "return client:set(path, data, {" },
   },
   -- The client ------------------------------------------------------------------------------------
   {
