@@ -9,6 +9,7 @@ local ephemeral = require "zklua.contender.ephemeral"
 local handlers = require "zklua.base.handlers"
 local retry = require "zklua.contender.retry"
 local supply = require "zklua.recipes.queue.supply"
+local wrong = require "zklua.base.wrong"
 
 local IDLE = 1 -- seconds
 local JITTER = 0.01 -- seconds over which the consumers of all processes wake for a new item
@@ -24,8 +25,8 @@ local PAUSE_MAX, PAUSE_ROUNDS = 0.025, 16 -- for at most so many seconds, and so
 ---@field leave_overdue function|nil
 ---@field is_over boolean|nil
 ---@field item zklua.Item|nil
----@field message any
----@field code string|nil  nil with a message: an error to raise
+---@field message string|nil
+---@field code string|nil
 
 ---@class zklua.QueueConsumer
 ---@field supply zklua.QueueSupply
@@ -90,7 +91,7 @@ end
 ---@private
 ---@param take zklua.QueueTake
 ---@param item zklua.Item|nil
----@param message any
+---@param message string|nil
 ---@param code string|nil
 function Consumer:answer(take, item, message, code)
   if not take.is_over then
@@ -203,19 +204,26 @@ function Consumer:step()
   return self:look()
 end
 
+---@private
+---@param message string
+---@param code string
+function Consumer:fail_all(message, code)
+  for take in self.waiting:each() do
+    self:answer(take, nil, message, code)
+  end
+end
+
 --- The background task.
 ---@private
 function Consumer:run()
   local client = self.client
   repeat
     while not self.waiting:empty() do
-      local ran, ok, message, code = pcall(self.step, self)
-      if ran and not ok and retry.passes(client, code) then
+      local ok, message, code = self:step()
+      if not ok and retry.passes(client, code) then
         retry.pause(client)
-      elseif not (ran and ok) then
-        for take in self.waiting:each() do
-          self:answer(take, nil, ran and message or ok, code)
-        end
+      elseif code then
+        self:fail_all(message, code)
       end
     end
     self:unwatch()
@@ -223,8 +231,19 @@ function Consumer:run()
     local woken = self.wake:wait(self.held == 0 and IDLE or nil)
     self.wake = nil
   until not woken and self.waiting:empty()
-  client.connection.queue_consumers[self.key] = nil
   self.claims:retire()
+end
+
+--- Starts the background task. It is also unregistered if it raises an error or the host kills it.
+---@private
+function Consumer:start()
+  local connection = self.client.connection
+  connection.queue_consumers = connection.queue_consumers or {}
+  connection.queue_consumers[self.key] = self
+  self.client.runtime:daemon(self.run, self):on_end(function()
+    connection.queue_consumers[self.key], self.wake = nil, nil
+    self:fail_all(("CANCELLED: the task that reads queue %s has ended"):format(self.supply.source.items), "CANCELLED")
+  end)
 end
 
 --- Waits for the answer to a take.
@@ -261,16 +280,16 @@ end
 function Consumer:take(id, closed, deadline, answered)
   local client = self.client
   local connection, runtime = client.connection, client.runtime
-  if connection.fail_fast and not connection.session.connected and not self.waiting:empty() then
+  if connection.session:forked() then
+    wrong("this session belongs to the parent process; connect again after fork")
+  elseif connection.fail_fast and not connection.session.connected and not self.waiting:empty() then
     return connection:failed("NOTCONNECTED", nil, "take", self.supply.source.items) -- the others wait on
   end
   self.arrivals = self.arrivals + 1
   local take = { number = self.arrivals, id = id, answered = runtime:event() }
   take.leave = self.waiting:add(take)
   if not M.running(client, self.key) then
-    connection.queue_consumers = connection.queue_consumers or {}
-    connection.queue_consumers[self.key] = self
-    runtime:daemon(self.run, self)
+    self:start()
   end
   self:rouse()
   local off_closed = closed:on(function(reason)
@@ -288,8 +307,6 @@ function Consumer:take(id, closed, deadline, answered)
   if take.item then
     ephemeral.tie(client, take.item._node)
     return take.item
-  elseif not take.code then
-    error(take.message, 0)
   end
   return nil, take.message, take.code
 end
