@@ -156,7 +156,7 @@ describe("a queue", function()
   end
 
   for _, point in ipairs({ "request", "reply" }) do
-    it(("returns an item whose delete is on its way, although the task is cancelled at its %s"):format(point), function()
+    it(("returns an item although the task is cancelled at the %s of its delete"):format(point), function()
       local c, proxy = us:proxied()
       local queue = c:queue("/q", { lease = false })
       assert(queue:put("a"))

@@ -34,6 +34,8 @@ Claims.__index = Claims
 ---@field is_stale boolean|nil  the queue was deleted, so the names are another queue's
 ---@field unreadable string|nil  the name of an item whose ACL forbids reading it
 
+---@alias zklua.OpenedItem { item: zklua.QueueItem?, message: string?, code: string? }
+
 local M = {}
 
 ---@param client table
@@ -210,9 +212,9 @@ end
 --- Reads the items of new claims. Each result has a lease or an error, or is empty if the item has gone.
 ---@param claims zklua.Ephemeral[]
 ---@param ids string[]
----@param on_end fun(item: zklua.Item)  called when a lease is finished, released or lost
----@return { item: zklua.Item?, message: string?, code: string? }[]|nil results, string|nil message, string|nil code
-function Claims:open(claims, ids, on_end)
+---@param consumer zklua.QueueConsumer
+---@return zklua.OpenedItem[]|nil results, string|nil message, string|nil code
+function Claims:open(claims, ids, consumer)
   local client, place, reads, opened = self.client, self.place, {}, {}
   for i, claim in ipairs(claims) do
     reads[3 * i - 2] = { "get", paths.child(place.items, claim.name) }
@@ -226,7 +228,7 @@ function Claims:open(claims, ids, on_end)
     if read and read.data and mine.data == claim.proof then
       claim.czxid = mine.stat.czxid
       opened[i] = { item = leases.new(client, place, { claim = claim, worker = self.worker.path, id = ids[i],
-        generation = self.generation, path = path, node = read, tries = results[3 * i].data, on_end = on_end }) }
+        generation = self.generation, path = path, node = read, tries = results[3 * i].data, consumer = consumer }) }
     else
       ephemeral.sweep(client, claim)
       opened[i] = read and read.code and read.code ~= "NONODE" and self:unreadable(claim.name, read.code) or {}
@@ -238,7 +240,7 @@ end
 --- The error for an item that cannot be read.
 ---@param name string
 ---@param code string
----@return { message: string, code: string }
+---@return zklua.OpenedItem
 function Claims:unreadable(name, code)
   local path = paths.child(self.place.items, name)
   return { code = code, message = code == "NOAUTH" and "NOAUTH: cannot read item " .. path

@@ -24,7 +24,7 @@ local PAUSE_MAX, PAUSE_ROUNDS = 0.025, 16 -- for at most so many seconds, and so
 ---@field leave function
 ---@field leave_overdue function|nil
 ---@field is_over boolean|nil
----@field item zklua.Item|nil
+---@field item zklua.QueueItem|nil
 ---@field message string|nil
 ---@field code string|nil
 
@@ -60,16 +60,18 @@ end
 ---@param key string
 ---@return zklua.QueueConsumer
 function M.new(source, place, key)
-  local self = setmetatable({ client = source.client, key = key, supply = supply.new(source),
+  return setmetatable({ client = source.client, key = key, supply = supply.new(source),
     claims = claims.new(source.client, place), waiting = handlers.new(), overdue = handlers.new(), arrivals = 0,
     checked = 0, held = 0 }, Consumer)
-  function self.item_ended(item)
-    self.held, self.has_released = self.held - 1, self.has_released or not item._is_removed
-    if self.held == 0 and self.waiting:empty() then
-      self:rouse()
-    end
+end
+
+--- Called when an item that was handed out is finished, released or lost.
+---@param is_removed boolean|nil  it was deleted from the queue
+function Consumer:item_ended(is_removed)
+  self.held, self.has_released = self.held - 1, self.has_released or not is_removed
+  if self.held == 0 and self.waiting:empty() then
+    self:rouse()
   end
-  return self
 end
 
 ---@private
@@ -90,7 +92,7 @@ end
 --- Ends a take, unless it has ended.
 ---@private
 ---@param take zklua.QueueTake
----@param item zklua.Item|nil
+---@param item zklua.QueueItem|nil
 ---@param message string|nil
 ---@param code string|nil
 function Consumer:answer(take, item, message, code)
@@ -171,9 +173,10 @@ function Consumer:serve()
     return nil, message, code
   end
   self.supply:settle(outcome)
+  ---@type zklua.OpenedItem[]|nil
   local results = { outcome.unreadable == names[1] and self.claims:unreadable(names[1], "NOAUTH") or nil }
   if outcome.claims[1] then
-    results, message, code = self.claims:open(outcome.claims, ids, self.item_ended)
+    results, message, code = self.claims:open(outcome.claims, ids, self)
   elseif self.supply.losses > 0 and self.supply.losses <= PAUSES then -- fewer contenders waste fewer requests
     runtime:sleep(retry.jitter(math.min(PAUSE_MAX, PAUSE_ROUNDS * (runtime:now() - began))))
   end
@@ -255,7 +258,8 @@ function Consumer:await(take, deadline, answered)
   local connection, path = self.client.connection, self.supply.source.items
   local woken, message, code = take.answered:wait_until(deadline)
   if woken == false and self.wake and self.wake == self.watch and take.number <= self.checked then
-    return self:answer_empty(take) -- the watches have reported no change
+    self:answer_empty(take) -- the watches have reported no change
+    return
   elseif woken == false and not take.is_over then
     take.leave_overdue = self.overdue:add(take)
     woken, message, code = take.answered:wait_until(answered)
@@ -263,7 +267,7 @@ function Consumer:await(take, deadline, answered)
   if woken == false and not connection.session.connected then
     message, code = select(2, connection:failed("NOTCONNECTED", nil, "take", path))
   elseif woken == false and take.number <= self.checked then
-    return self:answer_empty(take)
+    self:answer_empty(take)
   elseif woken == false then
     message, code = ("EMPTY: queue %s gave no item before the timeout: %s"):format(path, self.supply.losses > 0
       and "contention with other consumers" or "the server has not answered"), "EMPTY"
@@ -276,7 +280,7 @@ end
 ---@param closed table  a flag whose reason is the message for CLOSED
 ---@param deadline number
 ---@param answered number
----@return zklua.Item|nil item, string|nil message, string|nil code
+---@return zklua.QueueItem|nil item, string|nil message, string|nil code
 function Consumer:take(id, closed, deadline, answered)
   local client = self.client
   local connection, runtime = client.connection, client.runtime

@@ -18,11 +18,15 @@ local uuid = require "zklua.base.uuid"
 local TRIES_MAX = 2 ^ 31 -- whatever somebody has written
 local GUARDS = 1 + generations.CHECKS -- operations before those that finish an item
 
+---@class zklua.QueueItem
+---@field [string] any  the fields and methods of a Held
 local Item = {} -- of a lease: a Held
 local Taken = {} -- of `lease = false`: gone from the queue already
 Taken.__index = Taken
-Taken.__tostring = function(taken)
-  return ("item %s, %s"):format(taken._path, taken._over and "processed" or "removed from the queue")
+
+---@return string
+function Taken:__tostring()
+  return ("item %s, %s"):format(self._path, self._over and "processed" or "removed from the queue")
 end
 
 local M = {}
@@ -32,7 +36,7 @@ local meta = Held.extend(Item)
 -- begun anew has the same names again.
 local function tries_of(item, noted)
   local count, czxid = stored.text(noted or ""):match("^(%d+)%s+(%S+)$")
-  return czxid and czxid == core.format_zxid(item.czxid) and math.min(tonumber(count), TRIES_MAX) or 0
+  return czxid and czxid == core.format_zxid(item.czxid) and math.min(tonumber(count) or 0, TRIES_MAX) or 0
 end
 
 ---@class zklua.QueueLease
@@ -43,16 +47,16 @@ end
 ---@field path string  of the item
 ---@field node { data: string, stat: zklua.Stat }  the item, as read under the claim
 ---@field tries string|nil  the data of the node that counts its attempts
----@field on_end fun(item: zklua.Item)  called once, when it is finished, released or lost
+---@field consumer zklua.QueueConsumer
 
 ---@param client table
 ---@param place zklua.QueuePlace
 ---@param lease zklua.QueueLease
----@return zklua.Item
+---@return zklua.QueueItem
 function M.new(client, place, lease)
   local path, node = lease.path, lease.node
   local item = Held.new(client, lease.claim, { what = "item", path = path, id = lease.id },
-    { meta = meta, guards = { lease.worker, lease.claim.path } })
+    { meta = meta, guards = { lease.worker, lease.claim.path } }) --[[@as zklua.QueueItem]]
   item.data, item.path = node.data, path -- the program's, which may put something else there
   item.tries, item._czxid = tries_of(node.stat, lease.tries), node.stat.czxid
   item._counted = lease.tries and paths.child(place.tries, lease.claim.name)
@@ -63,7 +67,7 @@ end
 function Item:_end()
   if not self._over then
     Held._end(self)
-    self._lease.on_end(self)
+    self._lease.consumer:item_ended(self._is_removed)
   end
 end
 
@@ -72,7 +76,7 @@ end
 function Item:_lose(message)
   if not self._over and not (self._is_unsure and self._node.session.alive) then
     Held._lose(self, message)
-    self._lease.on_end(self)
+    self._lease.consumer:item_ended(self._is_removed)
   end
 end
 
@@ -94,6 +98,7 @@ local function rename_failed(item)
 end
 
 --- Notes how often it was tried, through lost replies: while we hold it nobody else does.
+---@param tries integer
 ---@return true|nil, string|nil message, string|nil code
 function Item:_count(tries)
   local client, path = self._client, paths.child(self._place.tries, paths.name(self._path))
@@ -164,8 +169,9 @@ local function delete(item, limit, more, requeues)
   elseif index == 1 and code == "NONODE" then
     return lose(item, "its node " .. lease.worker .. " was deleted")
   elseif index <= GUARDS and code == "BADVERSION" then
-    done, message, code = generations.read(client, place, lease.generation)
-    lease.generation = done or lease.generation
+    local generation
+    generation, message, code = generations.read(client, place, lease.generation)
+    lease.generation = generation or lease.generation
   elseif code == "NONODE" and index <= GUARDS + 2 then
     return nil
   elseif code == "NONODE" and index == GUARDS + 3 and item._counted then
@@ -184,6 +190,7 @@ end
 
 -- One step of `finish`.
 local function try(item, limit, needs_look, more, requeues)
+  ---@type table|nil, string|nil, string|nil
   local found, message, code = { has_claim = true, has_item = true }, nil, nil
   if needs_look then
     found, message, code = compare(item, limit)
@@ -333,6 +340,7 @@ function Item:retry()
 end
 
 --- Moves it to `PATH-failed`, with the reason as a child of it.
+---@param reason string
 ---@return true|nil, string|nil message, string|nil code
 function Item:fail(reason)
   check.value(reason, "string", "reason")
@@ -367,7 +375,7 @@ function Taken:release()
     local path, message, code = client:create(prefix, self._data, { sequential = true })
     place.on_added(prefix)
     if not path then
-      return exhausted.explain(client, paths.parent(prefix), nil, message, code)
+      return exhausted.explain(client, place.items, nil, message, code)
     end
     return path
   end)
@@ -381,6 +389,8 @@ function Taken:retry()
   return self:release()
 end
 
+---@param reason string
+---@return true|nil, string|nil message, string|nil code
 function Taken:fail(reason)
   check.value(reason, "string", "reason")
   return finish_taken(self, function(place, client)
