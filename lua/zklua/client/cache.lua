@@ -122,7 +122,7 @@ end
 -- Reads `list`, parents first, into the tree. With `found` it asks for children too and adds
 -- their paths there. True, or nil, message, CODE.
 local function read(cache, list, found)
-  for first = 1, #list, BATCH_MAX do
+  for first = 1, cache.ended and 0 or #list, BATCH_MAX do
     local wanted = {}
     for i = first, math.min(first + BATCH_MAX - 1, #list) do
       wanted[#wanted + 1] = { "get", outside(cache, list[i]) }
@@ -140,8 +140,9 @@ local function read(cache, list, found)
       ok, message, code = take(cache, list[first + (i - 1) / step], results[i], found and results[i + 1], found)
       if not ok then
         return nil, message, code
+      elseif rest(cache) and cache.ended then
+        return true
       end
-      rest(cache)
     end
   end
   return true

@@ -241,11 +241,8 @@ function Changes:next(timeout)
 end
 
 function Changes:close()
-  local queue = self._queue
   self._off()
-  queue.closed = true
-  queue:clear()
-  queue.event:set()
+  self._queue:close()
   return true
 end
 

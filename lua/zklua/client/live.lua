@@ -100,7 +100,11 @@ function Live:each(fn)
       return unpack(results)
     end
     local ok, message, code = value:wait_change(seen, nil, self)
-    if not ok then
+    local task = ok and value.runtime:current()
+    if task then -- there was no wait to cancel if the value has changed during `fn`
+      message, code = task:interrupted()
+    end
+    if not ok or code then
       return nil, message, code
     end
   end
@@ -129,9 +133,13 @@ function M.open(client, path, options)
   local default = options and options.default
   local value = mirrors.new(client, path, false, "live value")
   M.begin(value, default)
+  local off = value.runtime:if_gone(value.finish, value, "CLOSED: the request has ended", "CLOSED")
   local ok, message, code = streams.listen(value.queue, client, path, call)
   if ok then
     ok, message, code = read(value, call)
+  end
+  if off then
+    off()
   end
   if not ok then
     value:finish(message, code)

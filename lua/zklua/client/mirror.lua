@@ -92,8 +92,8 @@ function Mirror:finish(message, code)
   self.queue.event:set()
   streams.stop_listening(self.queue)
   self.unobserve()
-  if self.stop_rechecks then
-    self.stop_rechecks()
+  if self.stop_updates then
+    self.stop_updates()
   end
   self:wake()
   if self.on_finish then
@@ -109,7 +109,7 @@ end
 --- meanwhile: who waits in it has not dropped it.
 function Mirror:wait_change(seen, deadline, handle)
   local event = self.runtime:event()
-  while self.revision == seen do
+  while self.revision == seen or self.ended and self.ended[2] == "CLOSED" do -- a close also drops an unseen change
     if self.ended then
       return nil, self.ended[1], self.ended[2]
     elseif self.refusal and self.revision == 0 then

@@ -55,10 +55,18 @@ function Queue:clear()
   self.items, self.head, self.tail = {}, 1, 1
 end
 
+--- Drops the waiting items, and ends every wait for more.
+function Queue:close()
+  self.closed = true
+  self:clear()
+  self.event:set()
+end
+
 -- Parks until something has come, or the end. True, or nil, message, CODE.
 local function await(queue, deadline, what)
   while queue.head == queue.tail do
     if queue.closed then
+      queue.event:set() -- for the next task that waits
       return nil, "CLOSED: " .. what .. " was closed", "CLOSED"
     end
     local woken, message, code = queue.event:wait_until(deadline)
@@ -140,11 +148,7 @@ end
 function Stream:close()
   self:detach()
   local queue = self._queue
-  if not queue.closed then
-    queue.closed = true
-    queue:clear()
-    queue.event:set()
-  end
+  queue:close()
   stop_listening(queue)
   return true
 end
@@ -189,7 +193,7 @@ function M.listen(queue, client, path, options)
   -- The listener must be there before the event that follows the answer is looked at.
   local watcher = { op = "watch", queue = queue }
   local ok, message, code = nodes.ask(client, "watch", path, options, nil, true, answer, watcher)
-  if code == "UNIMPLEMENTED" and client.connection.server:lacks("persistent_watches") then
+  if code == "UNIMPLEMENTED" and not queue.closed and client.connection.server:lacks("persistent_watches") then
     return emulate(queue, client, path, (client.connection:limits(options)))
   elseif ok then
     return ok
@@ -210,15 +214,20 @@ function M.open(client, path, options)
   queue.recursive = given.recursive or false
   queue.without_data = given.data == false
   queue.without_children = given.children == false
+  local function abandon()
+    queue.closed = true
+    stop_listening(queue)
+  end
+  local off = connection.runtime:if_gone(abandon)
   local ok, message, code = M.listen(queue, client, path, call)
+  if off then
+    off()
+  end
   if not ok then
     return nil, message, code
   end
   local stream = setmetatable({ path = path, _queue = queue }, Stream)
-  stream._guard = connection.runtime:when_dropped(function()
-    queue.closed = true
-    stop_listening(queue)
-  end)
+  stream._guard = connection.runtime:when_dropped(abandon)
   local task = connection.runtime:current()
   if task and task ~= connection.runtime.main then
     -- Weak: the task's list must not keep a stream that was dropped.

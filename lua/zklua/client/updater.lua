@@ -132,14 +132,20 @@ function M.attach(Mirror)
   ---@param is_unread boolean|nil  nothing was read yet
   function Mirror:start(update, is_unread)
     self.dirty, self.dirty_count = not is_unread and {} or nil, 0
-    self.stop_rechecks = recheck.add(self.connection, self)
-    self.runtime:daemon(function()
+    local stop_rechecks = recheck.add(self.connection, self)
+    local task = self.runtime:daemon(function()
       local ok, message = pcall(work, self, update)
       if not ok then
         self:finish(tostring(message), "CLOSED")
         error(message, 0)
       end
     end)
+    function self.stop_updates()
+      stop_rechecks()
+      if not self.connection.session.connected then
+        task:cancel() -- otherwise its request would wait for the next connection
+      end
+    end
   end
 
   --- Whether every event so far has been applied, so that a difference from the server is one that fired no watch.

@@ -43,6 +43,7 @@ local M = {}
 ---@field describe fun(data: string): table  a member from its data: at least `weight`
 ---@field place (fun(item: { name: string, owner: string|nil }, members: table[]): string|nil)|nil
 ---  whose it should be, nil: as it is; default: `fewest`
+---@field prepare (fun(): true|nil, string|nil, string|nil)|nil  runs before the member joins; `close` ends its waits
 ---@field uniform boolean|nil  see assignment.lua
 ---@field kind_of (fun(name: string): string)|nil  see assignment.lua
 
@@ -199,8 +200,10 @@ local function have(self, name, fn)
   local client, options = self._client, self._options
   local lock = client:lock(paths.child(options.locks, name), { id = options.id })
   local ok, result, message, code = lock:with({ wait = 0 }, function(held)
-    self._held[name] = held
-    return fn(name, held)
+    if not self._leaving[name] then
+      self._held[name] = held
+      return fn(name, held)
+    end
   end)
   self._held[name] = nil
   if not ok then -- it could not be had; else what fn says
@@ -265,6 +268,9 @@ local function join(self)
     end
   until not taken
   self._member = member
+  if member and self._stopped then
+    member:_stop()
+  end
   self._ended = self._ended or not member and { message, code } or nil
   self._wake:set()
 end
@@ -272,6 +278,12 @@ end
 -- The caches that we decide by; nil, message, code: there is no session to follow with.
 local function follow_all(self, group)
   local options, message, code = self._options, nil, nil
+  if options.prepare then
+    message, code = select(2, options.prepare())
+    if code then
+      return nil, message, code
+    end
+  end
   self._members, message, code = follow(self, group, options.members)
   if self._members then
     self._locks, message, code = follow(self, group, options.locks)
@@ -290,35 +302,50 @@ local function follow_all(self, group)
   return not code or nil, message, code
 end
 
-local function leave(self)
+-- Cancels all work of the run, without waiting: from here on nothing is acquired, and `fn` is not called.
+local function stop(self)
+  self._stopped = true
+  if self._scope then
+    self._scope:cancel("CLOSED: the member was closed", "CLOSED")
+  end
+  if self._joining then
+    self._joining:cancel()
+  end
   if self._member then
-    self._member:close()
+    self._member:_stop()
   end
   for _, cache in ipairs(self._caches) do
     cache:close()
   end
+  for _, name in ipairs(sorted_keys(self._mine)) do
+    let_go(self, name)
+  end
 end
 
-local function lead(group, self, fn)
+-- Runs until it is stopped or fails. Returns nil, message, code.
+local function take_part(scope, self, group, fn)
+  self._scope = scope
   local ok, message, code = follow_all(self, group)
-  local joining = ok and group:spawn(join, self)
-  while not code and not self._closed and not self._ended do
+  self._joining = ok and not self._stopped and group:spawn(join, self)
+  while not code and not self._stopped and not self._ended do
     ok, message, code = self._wake:wait(self._member and look(self, group, fn) or nil)
     if ok then
       ok, message, code = self._client.runtime:sleep(SPREAD)
     end
   end
-  if joining then
-    joining:cancel()
+  if self._ended and not code then
+    return nil, self._ended[1], self._ended[2]
   end
-  leave(self)
-  for _, name in ipairs(sorted_keys(self._mine)) do
-    let_go(self, name)
+  return nil, message, code
+end
+
+local function lead(group, self, fn)
+  local _, message, code = self._client.runtime:scope(take_part, self, group, fn)
+  stop(self)
+  if self._closed then
+    return true
   end
-  if code or self._ended and not self._closed then
-    return nil, message or self._ended[1], code or self._ended[2]
-  end
-  return true
+  return nil, message, code
 end
 
 --- Takes part until `close`: true; or nil, message, code. fn(item, held) runs in a task of its own for
@@ -329,10 +356,16 @@ function Shares:run(fn)
   if self._running then
     wrong("this object has already joined")
   end
-  self._running = true
-  local off = runtime:if_gone(runtime.daemon, runtime, leave, self)
+  if self._closed then
+    return true
+  end
+  self._running, self._caches, self._stopped, self._member, self._ended = true, {}, false, nil, nil
+  local off = runtime:if_gone(stop, self)
   local results = { pcall(runtime.group, runtime, lead, self, fn) }
-  leave(self)
+  stop(self)
+  if self._member then
+    self._member:close()
+  end
   self._running, self._mine, self._leaving, self._held = false, {}, {}, {} -- an error may have cut it short
   if off then
     off()
@@ -363,7 +396,7 @@ end
 --- Lets everything go, and ends `run`.
 function Shares:close()
   self._closed = true
-  self._wake:set()
+  stop(self)
 end
 
 return M

@@ -12,6 +12,7 @@ local check = require "zklua.base.check"
 local choices = require "zklua.recipes.discovery.choice"
 local colon = require "zklua.base.colon"
 local dialects = require "zklua.layouts.services"
+local in_order = require "zklua.base.in_order"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local sorted_keys = require "zklua.base.sorted_keys"
@@ -37,7 +38,8 @@ function M.new(client, path, options)
   if not layout then
     wrong(('dialect must be "curator" or "dubbo", not %q'):format(options.dialect))
   end
-  return setmetatable({ _client = client, _path = path, _layout = layout, _followed = {} }, Discovery)
+  return setmetatable({ _client = client, _path = path, _layout = layout, _followed = {},
+    _surveys = setmetatable({}, { __mode = "k" }), _survey_count = 0 }, Discovery)
 end
 
 local function path_of(self, service)
@@ -212,6 +214,8 @@ function Discovery:changes(service)
   end
   local cache, views, services = self._client:cache(self._path), {}, nil
   local tracker = trackers.new(cache)
+  self._survey_count = self._survey_count + 1
+  self._surveys[cache] = self._survey_count
   return states.new(self, cache, function()
     services = tracker:apply(function(changed)
       return survey(self, cache, changed, views, services)
@@ -223,6 +227,9 @@ end
 function Discovery:close()
   for _, service in ipairs(sorted_keys(self._followed)) do
     self._followed[service].cache:close()
+  end
+  for _, cache in ipairs(in_order(self._surveys)) do
+    cache:close()
   end
   self._followed = {}
   return true

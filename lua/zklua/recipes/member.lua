@@ -2,8 +2,11 @@
 ---
 --- Guarantees: after an expiry the node is made again on the client's new session, with the data
 --- last set; one that an older session of this client has left behind, or one of `replaces`, is
---- replaced, and nobody sees it gone; it is not left behind by `close`. Does not guarantee presence at
---- any moment: between an expiry and the new session it is not there, and others see it go.
+--- replaced, and nobody sees it gone. `close` deletes the node, whichever of the member's sessions owns it. Does not
+--- guarantee presence at any moment: between an expiry and the new session it is not there, and others see it go.
+---
+--- ZooKeeper has no write that depends on a node's owner. So each write follows a read of the owner, names the version
+--- that was read, and is never sent again without another read.
 ---
 --- Errors of the first creation are the caller's: NODEEXISTS (another client's node has the name),
 --- NOAUTH. With `wait` a node in our place is waited out, for it may be our own of before a crash: one
@@ -15,7 +18,6 @@
 --- was handed out.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
-local ephemeral = require "zklua.contender.ephemeral"
 local gone = require "zklua.contender.gone"
 local retry = require "zklua.contender.retry"
 local parents = require "zklua.contender.parents"
@@ -23,6 +25,7 @@ local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 
 local RETRY = 1 -- seconds between attempts that the server refuses
+local PATIENCE = 0.5 -- seconds that `close` waits for the deletion, which then continues in the background
 
 local Member = {}
 Member.__index = Member
@@ -33,43 +36,59 @@ local function closed(self)
   return nil, ("CLOSED: the member %s was closed"):format(self._path), "CLOSED"
 end
 
--- The node is there and ours: true. nil, message, code otherwise. Asks for nothing any more once
--- it is closed: the sweep of `close` goes behind all that was asked before, and ahead of the rest.
+-- Notes that the node may belong to `session`, which has no id until it has connected.
+local function use_session(self, session)
+  local last = self._session
+  if last and last.id then
+    self._owners[last.id] = true
+  end
+  self._session = session
+end
+
+-- Whether the node belongs to one of the sessions that this member has used.
+local function is_own(self, stat)
+  local owner = stat.ephemeral_owner
+  return owner ~= nil and (owner == self._session.id or self._owners[owner] == true)
+end
+
+-- Returns true when the node exists and belongs to the present session; otherwise nil, message, code.
 local function make(self, deadline)
   local client, path = self._client, self._path
   local limit = { deadline = deadline }
   parents.used(client)
   while not self._closed do
     local session = client:present_session()
+    use_session(self, session)
     local made, stat, code =
       client:create(path, self._data, { ephemeral = true, deadline = deadline })
     if made then
-      self._owners[stat.ephemeral_owner] = true
+      self._owners = {} -- no earlier session has the node
       return true
     end
     local message = stat
     if code == "NODEEXISTS" then
       stat, message, code = client:exists(path, limit)
-      if stat and stat.ephemeral_owner == session.id then
+      local write = stat and { version = stat.version, deadline = deadline, repeatable = false }
+      if stat and session.id and stat.ephemeral_owner == session.id then
         -- By a create whose reply was lost; or by this program, elsewhere and with other data.
         made = client:get(path, limit) == self._data
         if not made then
-          made, message, code = client:set(path, self._data, { version = stat.version, deadline = deadline })
+          made, message, code = client:set(path, self._data, write)
         end
         if made then
+          self._owners = {}
           return true
         end
-      elseif stat and self._owners[stat.ephemeral_owner or ""] then
+      elseif stat and (is_own(self, stat) or self._replaces[stat.ephemeral_owner]) then
         -- In one, so that others never miss it. The next attempt finds it made.
         made, message, code = client:transaction():delete(path, { version = stat.version })
-          :create(path, self._data, { ephemeral = true }):commit({ deadline = deadline })
+          :create(path, self._data, { ephemeral = true }):commit({ deadline = deadline, repeatable = false })
       elseif stat then
         return nil, ("NODEEXISTS: %s already exists and does not belong to this session"):format(path), "NODEEXISTS"
       end
     elseif code == "NONODE" then
       made, message, code = parents.ensure(client, paths.parent(path), deadline)
     end
-    self._owners[session.id or ""] = true -- the create may have happened
     local passing = retry.passes(client, code)
     if code and code ~= "NONODE" and code ~= "BADVERSION" and not passing then
       return nil, message, code
@@ -125,13 +144,27 @@ local function keep(self)
   client:unwatch(self._path, nil, wake) -- its own, or of a look that was under way
 end
 
--- Deletes the node if it is ours, once nothing makes it any more.
-local function sweep(self)
-  local client = self._client
-  local session = client:present_session()
-  local parent, name = paths.parent(self._path), paths.name(self._path)
-  return ephemeral.remove(client, { parent = parent, id = name, name = name,
-    path = self._path, session = session, unsure = false, owned = true })
+-- Deletes the node if it is the member's. An earlier session can outlive a later one on the server, so this continues
+-- on new sessions. The read follows every create that was sent before.
+local function remove(self)
+  local client, path = self._client, self._path
+  while not client:is_closed() and client:present_session().alive do
+    local stat, message, code = client:exists(path, { fresh = true, fail_fast = false, deadline = client:never() })
+    local is_gone = stat ~= nil
+    if stat and is_own(self, stat) then
+      is_gone, message, code = client:delete(path,
+        { version = stat.version, missing_ok = true, repeatable = false, fail_fast = false, deadline = client:never() })
+    end
+    if is_gone then
+      parents.child_deleted(client, paths.parent(path))
+      break
+    elseif code ~= "BADVERSION" and code ~= "SESSIONEXPIRED" and code ~= "CLOSED" and not retry.PASSING[code] then
+      return nil, message, code
+    elseif not retry.pause(client) then
+      break
+    end
+  end
+  return true
 end
 
 -- The first time. Who gives a time waits until then for a name that is taken.
@@ -151,24 +184,27 @@ local function make_first(self, waits)
   end
 end
 
--- Of the options, when there are any: those of a wait, or nil; and the sessions whose node is ours.
+-- Splits the options into those of a wait (or nil), the set of sessions to replace, and `container`.
 local function split(options)
-  local waits, owners = options, {}
+  local waits, replaces, container = options, {}, nil
   if type(options) == "table" then
     waits = nil
     for name, value in pairs(options) do
       if name == "replaces" then
         check.value(value, "table", name)
+      elseif name == "container" then
+        check.value(value, "boolean", name)
+        container = value
       else
         waits = waits or {}
         waits[name] = value
       end
     end
     for _, id in ipairs(options.replaces or {}) do
-      owners[id] = true
+      replaces[id] = true
     end
   end
-  return waits, owners
+  return waits, replaces, container
 end
 
 ---@param options zklua.MemberOptions|number|nil
@@ -176,19 +212,24 @@ end
 function M.new(client, path, data, options)
   paths.check(path, "path")
   check.value(data, "string", "data")
-  local waits, owners = split(options)
-  local self = setmetatable({ _client = client, _path = path, _data = data, _owners = owners,
+  local waits, replaces, container = split(options)
+  client = parents.client_for(client, container)
+  local self = setmetatable({ _client = client, _path = path, _data = data, _owners = {}, _replaces = replaces,
     _wake = client.runtime:event() }, Member)
+  local off = client.runtime:if_gone(self._stop, self)
   local ok, message, code = make_first(self, waits)
+  if off then
+    off()
+  end
   if not ok then
-    sweep(self)
+    self:close()
     return nil, message, code
   end
-  client.runtime:daemon(keep, self)
+  self._keeper = client.runtime:daemon(keep, self)
   return self
 end
 
---- Changes the data, now and for every healing. Never writes to another client's node.
+--- Changes the data, now and for every healing. Leaves another session's node alone.
 ---@return true|nil, string|nil message, string|nil code
 function Member:set(data, options)
   check.value(data, "string", "data")
@@ -197,11 +238,13 @@ function Member:set(data, options)
   self._data = data
   while not self._closed do
     local stat, message, code = client:exists(path, call)
-    if stat == false or stat and stat.ephemeral_owner ~= client:present_session().id then
+    if self._closed then
+      break
+    elseif stat == false or stat and stat.ephemeral_owner ~= client:present_session().id then
       return true -- is being healed, with the new data
     elseif stat then
       stat, message, code = client:set(path, self._data,
-        { version = stat.version, deadline = call.deadline, fail_fast = call.fail_fast })
+        { version = stat.version, deadline = call.deadline, fail_fast = call.fail_fast, repeatable = false })
     end
     if stat or code == "NONODE" then
       return true
@@ -222,15 +265,35 @@ function Member:__tostring()
     self._closed and ", closed" or "")
 end
 
---- Takes the node away and heals it no more.
----@return true|nil, string|nil message, string|nil code
-function Member:close()
+--- As `close`, but does not wait.
+function Member:_stop()
+  local client = self._client
   if self._closed then
-    return true
+    return
   end
   self._closed = true
-  self._wake:set()
-  return sweep(self)
+  if self._keeper then
+    self._keeper:cancel() -- this withdraws a request that waits for a connection
+  end
+  if not client:is_closed() then
+    use_session(self, client:present_session())
+    self._removal = client.runtime:daemon(remove, self)
+  end
+end
+
+--- Deletes the node and stops recreating it. Without a connection, the deletion follows in the background.
+---@return true|nil, string|nil message, string|nil code
+function Member:close()
+  self:_stop()
+  local client, removal = self._client, self._removal
+  self._removal = nil
+  if removal and not client:is_closed() and client:present_session().connected then
+    local _, has_ended, ok, message, code = client.runtime:shield(removal.wait, removal, PATIENCE)
+    if has_ended and not ok then
+      return nil, message, code
+    end
+  end
+  return true
 end
 
 colon(Member, "member")

@@ -178,6 +178,20 @@ local function among_able(policy, balance)
   end
 end
 
+local function prepare(self, keep)
+  local client = self._client
+  for _, folder in ipairs({ "Tasks", "Status", "Failed" }) do -- which stay when they are empty
+    local path = self[folder]
+    local ok, message, code =
+      retry.insist(client, "while creating " .. path, client.ensure, client, path, { deadline = client:never() })
+    if not ok then
+      return nil, message, code
+    end
+  end
+  ledger.tidy(client, self, keep)
+  return true
+end
+
 --- Works until `close`: true; or nil, message, code.
 function Tasks:work(options)
   options = check.options(options, WORK)
@@ -193,17 +207,8 @@ function Tasks:work(options)
   local share = shares.new(client, { members = self.Workers, locks = self.Locks, items = self.Tasks,
     id = worker.id, data = tell(weight, options.tasks or math.huge, handlers), settle = options.settle or SETTLE,
     describe = describe_worker, place = among_able(options.policy or shares.fewest, options.balance),
-    uniform = not options.policy, kind_of = ledger.kind_of })
+    uniform = not options.policy, kind_of = ledger.kind_of, prepare = function() return prepare(self, keep) end })
   self._working[#self._working + 1] = share
-  for _, folder in ipairs({ "Tasks", "Status", "Failed" }) do -- which stay when they are empty
-    local path = self[folder]
-    local ok, message, code =
-      retry.insist(client, "while creating " .. path, client.ensure, client, path, { deadline = client:never() })
-    if not ok then
-      return nil, message, code
-    end
-  end
-  ledger.tidy(client, self, keep)
   local count = 0
   return share:run(function(name, held)
     local kind = ledger.kind_of(name)

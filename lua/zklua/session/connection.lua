@@ -373,7 +373,8 @@ function Connection:session_state(session, name, reason, detail)
     return expired(self, reason)
   elseif name == "authfailed" then
     local refused = self.credentials[self.accepted + 1]
-    if refused and refused._optional and not self.was_connected then -- another form of a password that was accepted
+    -- An optional credential is another form of a password that was accepted.
+    if refused and refused._optional and not self.was_connected and not self.closed then
       table.remove(self.credentials, self.accepted + 1)
       return self:begin(self.options.session)
     end

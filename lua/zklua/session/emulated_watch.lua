@@ -293,22 +293,24 @@ local function begin(self)
   send(self)
 end
 
---- Removes all its watches.
-function Emulated:stop()
+--- Removes all its watches. If it is not ready yet, `on_ready` gets `code`, by default CLOSED.
+---@param code string|nil
+function Emulated:stop(code)
   if not self.is_stopped then
     self.is_stopped, self.connection.watches.emulated[self.listener] = true, nil
     self.unobserve()
     drop(self, self.root)
+    if self.on_ready then
+      self.on_ready(code or "CLOSED")
+    end
   end
 end
 
 --- Stops, and reports the reason.
 ---@param code string
 function Emulated:fail(code)
-  self:stop()
-  if self.on_ready then
-    self.on_ready(code)
-  else
+  self:stop(code)
+  if not self.on_ready then
     self.listener:receive({ type = "closed", path = self.path, code = code })
   end
 end

@@ -44,13 +44,16 @@ end
 
 -- fn with each of some entries; what ends the reader.
 function Reader:take(entries)
+  local task = self.client.runtime:current()
   for _, entry in ipairs(entries) do
-    if self.number >= 0 and entry.number > self.number + 1 then
+    if task:interrupted() then
+      return { nil, task:interrupted() }
+    elseif self.number >= 0 and entry.number > self.number + 1 then
       self.client.connection:log("warning", ("journal: entries %d to %d were deleted before reader %s read them")
         :format(self.number + 1, entry.number - 1, self.path))
     end
     local results = { self.fn(entry) }
-    local message, code = self.client.runtime:current():cut_short()
+    local message, code = task:cut_short()
     if code then
       return { nil, message, code } -- fn may not have looked, and have done nothing with it
     end

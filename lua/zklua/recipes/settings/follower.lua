@@ -80,7 +80,9 @@ function M.follow(settings, fn)
     return nil, message, code
   end
   return closing(live, live.each, live, function(data, stat)
-    return follower:take(data, stat)
+    if not client.runtime:current():interrupted() then
+      return follower:take(data, stat)
+    end
   end)
 end
 

@@ -159,7 +159,10 @@ local function try(self, handler)
   if not ok then
     return ok == false or nil, message, code
   end
-  local result, why, cut = attempt(self, handler)
+  local result, why, cut
+  if not runtime:current():interrupted() then
+    result, why, cut = attempt(self, handler)
+  end
   if runtime:current():cut_short() or cut == "LOST" then -- it had no part in that, and may not have looked
     return conclude(self, "waiting", before, reason, self.progress)
   elseif result then
