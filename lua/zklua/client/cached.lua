@@ -8,6 +8,7 @@ local handlers = require "zklua.base.handlers"
 local mirrors = require "zklua.client.mirror"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
+local same = require "zklua.client.same"
 local sorted_keys = require "zklua.base.sorted_keys"
 local sorted_set = require "zklua.base.sorted_set"
 local stream_class = require "zklua.base.stream_class"
@@ -115,10 +116,11 @@ end
 function M.put(cache, path, data, stat)
   local node, parent = cache.nodes[path], paths.parent(path)
   if cache.names_only then -- set by a recipe that needs neither data nor stats
-    data, stat = "", { mzxid = stat.mzxid, aversion = stat.aversion, children_count = stat.children_count }
+    data, stat = "", { czxid = stat.czxid, mzxid = stat.mzxid, aversion = stat.aversion,
+      children_count = stat.children_count }
   end
   if node then
-    if node.stat.mzxid == stat.mzxid and node.stat.aversion == stat.aversion then
+    if same.reading(node, data, stat) then
       node.stat = stat -- only its children differ, and they speak for themselves
       return true
     end

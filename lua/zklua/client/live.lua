@@ -4,6 +4,7 @@ local colon = require "zklua.base.colon"
 local mirrors = require "zklua.client.mirror"
 local check = require "zklua.base.check"
 local readable = require "zklua.base.readable"
+local same = require "zklua.client.same"
 local streams = require "zklua.client.stream"
 
 local unpack = table.unpack or unpack
@@ -14,17 +15,17 @@ local OPTIONS = check.kinds({ default = "string" })
 local SHOWN = { exists = true, data = true, stat = true, stale = true, error = true, revision = true }
 
 -- Whether a reading differs from what is known. After a gap it often does not.
-local function is_new(value, stat)
+local function is_new(value, data, stat)
   local known = value.stat
   if value.revision == 0 or not known or not stat then
     return value.revision == 0 or known ~= stat
   end
-  return known.mzxid ~= stat.mzxid or known.aversion ~= stat.aversion
+  return not same.reading(value, data, stat)
 end
 
 --- Takes in what there is now, nil for no node. Whether that is news.
 function M.put(value, data, stat)
-  local new = is_new(value, data and stat or nil)
+  local new = is_new(value, data, data and stat or nil)
   if data then
     value.exists, value.data, value.stat = true, data, stat
   else

@@ -98,15 +98,18 @@ local function follow(self, group, path, names_only)
 end
 
 -- A source of items is a function that brings the set `wanted` up to date, and adds the names that it has changed to
--- the set `dirty`. A value of `wanted` is the item's sequence number, or -1.
+-- the set `dirty`, as "replaced" if another node has taken the name. A value of `wanted` is the item's sequence
+-- number, or -1.
 
 -- The children of a folder.
 local function children_source(cache)
-  local tracker = trackers.new(cache)
+  local tracker, czxids = trackers.new(cache), {}
   return function(wanted, dirty)
     for _, name in ipairs(trackers.children(cache, tracker:take(), "/", wanted)) do
-      wanted[name] = cache:get("/" .. name) and (select(2, core.split_sequence(name)) or -1)
-      dirty[name] = true
+      local _, stat = cache:get("/" .. name)
+      wanted[name] = stat and (select(2, core.split_sequence(name)) or -1)
+      dirty[name] = stat and czxids[name] and czxids[name] ~= stat.czxid and "replaced" or true
+      czxids[name] = stat and stat.czxid
     end
   end
 end
@@ -159,11 +162,14 @@ local function owner_of(self, item)
   return owner, first
 end
 
--- Tells the assignment what has changed. Returns the sorted names of our items that no longer exist.
+-- Tells the assignment what has changed. Returns the sorted names of our items that were deleted or replaced.
 local function catch_up(self)
   local wanted, dirty, id = self._wanted, self._dirty, self._options.id
   self._source(wanted, dirty)
   local changed, removed = self._lock_tracker:take(), {}
+  for name, how in pairs(dirty) do
+    removed[name] = how == "replaced" and self._mine[name] or nil
+  end
   for _, path in ipairs(changed or {}) do
     dirty[path:match("^/([^/]*)")] = true
   end

@@ -85,7 +85,7 @@ local function read(self, cache, changed, at, service, role, view)
     if not data then
       known[name] = nil
       view:replace(name, one and one.entry, nil)
-    elseif not one or one.mzxid ~= stat.mzxid or one.rules ~= rules then
+    elseif not one or one.mzxid ~= stat.mzxid or one.data ~= data or one.rules ~= rules then
       local instance, problem = self._layout.read(service, name, data)
       if instance then
         instance.path = path .. "/" .. name
@@ -93,7 +93,8 @@ local function read(self, cache, changed, at, service, role, view)
           instance.enabled = self._layout.is_enabled(instance, rules)
         end
       end
-      known[name] = { mzxid = stat.mzxid, rules = rules, entry = view:replace(name, one and one.entry, instance) }
+      known[name] = { mzxid = stat.mzxid, data = data, rules = rules,
+        entry = view:replace(name, one and one.entry, instance) }
       if not instance then
         self._client.connection:log("warning", ("BADDATA: %s/%s is not a valid service instance: %s")
           :format(path, name, problem))

@@ -50,7 +50,7 @@ end
 
 -- A known member is an array, which is quicker to copy from than a record.
 -- Its elements are name, data, path, since and mzxid.
-local NAME, MZXID = 1, 5
+local NAME, DATA, SINCE, MZXID = 1, 2, 4, 5
 
 local function by_name(a, b)
   return a[NAME] < b[NAME]
@@ -70,12 +70,17 @@ local function copy(sorted)
   return list
 end
 
+-- A rebuilt server repeats zxids, so they do not settle it.
+local function is_same(a, b)
+  return a == b or a and b and a[MZXID] == b[MZXID] and a[SINCE] == b[SINCE] and a[DATA] == b[DATA]
+end
+
 -- Brings one member in `view` up to date with the cache. Returns whether it has changed.
 local function update(self, view, name)
   local data, stat = view.cache:get("/" .. name)
   local member = data and describe(paths.child(self._path, name), data, stat)
   local old, now = view.known[name], member and { name, data, member.path, member.since, stat.mzxid } or nil
-  if (old and old[MZXID]) == (now and now[MZXID]) then
+  if is_same(old, now) then
     return false
   end
   view.known[name] = now

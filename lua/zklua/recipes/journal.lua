@@ -14,7 +14,7 @@
 --- Connection loss and loss of the session: readers continue.
 --- Cancelled: the place of the reader is noted, its lock given up. Costs: an entry one request, the first of an
 --- object two; a reader two or three for each change, and one to note its place. Trimming: a list each tenth of
---- `keep`, some ten questions, and one request for each hundred.
+--- `keep`, some ten questions, and two requests for each hundred.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local exhausted = require "zklua.contender.exhausted"
@@ -108,10 +108,15 @@ local function trim(self, now, limit)
   local count = count_older(self, numbers, #numbers, now - keep, limit) or 0
   for first = 1, count, TRIMMED_AT_ONCE do
     local transaction, last = client:transaction(), math.min(first + TRIMMED_AT_ONCE - 1, count)
+    local youngest = client:exists(path_of(self, numbers[last]), limit) -- a new journal has the same names
+    if not youngest or youngest.ctime >= now - keep then
+      return
+    end
     for i = first, last do
       transaction:delete(path_of(self, numbers[i]))
     end
-    local ok, _, code = transaction:commit(limit)
+    local ok, _, code = transaction:commit({ deadline = limit.deadline, fail_fast = limit.fail_fast,
+      repeatable = false })
     for i = first, code == "NOTEMPTY" and last or 0 do -- somebody's nodes are no reason to keep all
       ok = client:delete(path_of(self, numbers[i]), { recursive = true, missing_ok = true, deadline = limit.deadline })
     end
@@ -186,16 +191,21 @@ end
 -- Reading ------------------------------------------------------------------------
 
 --- At most `count` entries from `number` on, and the zxid of the last. That is asked for first: when it is there,
---- so are those before it.
-function Journal:_read(number, count, limit)
+--- so are those before it. With `czxid`, there are none unless the journal's node still has that one.
+function Journal:_read(number, count, limit, czxid)
   while true do
     local wanted, found = {}, {}
     for i = 1, count do
       wanted[i] = { "get", path_of(self, number + count - i) }
     end
+    wanted[count + 1] = czxid and { "get", self._path }
     local results, message, code = self._client:read_parts(wanted, limit)
     if not results then
       return nil, message, code
+    end
+    local root = results[count + 1]
+    if root and root.stat and root.stat.czxid ~= czxid then
+      return found
     end
     for i = count, 1, -1 do
       local data, stat = results[i].data, results[i].stat

@@ -4,7 +4,7 @@
 --- it was: three lines (author, note, and for one set by hand its time in milliseconds), then the data. It is
 --- written in the transaction that sets the node, and with it that of the version before, if that was set by
 --- hand. What is in the history beyond the present version was another node's, which has gone: a copy of a
---- tree begins again with version 0.
+--- tree begins again with version 0. So was a record of the present version that has other data than the node.
 ---
 --- Guarantees: a version that was published is in the history; two that publish at a time replace one
 --- another, and both are there. Followers are given no version after a newer one, and none that fails the
@@ -12,7 +12,7 @@
 ---
 --- Errors: BADDATA (the check), BADVERSION (`version`), a call's. A lost reply of `publish` is settled; if
 --- the session ends just then it is CONNECTIONLOSS, may have happened. Followers go on over lost connections
---- and sessions. Cancelled: nothing is left. Costs: publish three requests; a follower one for each version.
+--- and sessions. Cancelled: nothing is left. Costs: publish four requests; a follower one for each version.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local followers = require "zklua.recipes.settings.follower"
@@ -23,6 +23,7 @@ local wrong = require "zklua.base.wrong"
 local OPTIONS = { check = "function", file = "string" }
 local PUBLISH = check.kinds({ author = "string", note = "string", version = "version" })
 local VERSION_MAX = 2147483647 -- the next one is negative, and the history has no name for it
+local RECORD = "^([^\n]*)\n([^\n]*)\n(%d*)\n(.*)$" -- author, note, time, data
 local KEPT = 50 -- versions
 local SWEPT = 100 -- nodes that are taken away one by one
 
@@ -63,7 +64,7 @@ local function version_of(name)
 end
 
 local function parse(version, text, stat)
-  local author, note, time, data = text:match("^([^\n]*)\n([^\n]*)\n(%d*)\n(.*)$")
+  local author, note, time, data = text:match(RECORD)
   return data and readable.record({
     version = version, data = data, author = time == "" and author or nil,
     note = note ~= "" and note or nil, time = (tonumber(time) or stat.mtime) / 1000,
@@ -93,7 +94,8 @@ function Settings:history(options)
   end
   local found, message, why = client:read_children(self._history, nil, limit, function(path, text, made)
     local version = version_of(paths.name(path))
-    return version and version <= stat.version and parse(version, text, made)
+    local record = version and version <= stat.version and parse(version, text, made)
+    return record and (version < stat.version or record.data == data) and record
   end)
   if not found then
     return nil, message, why
@@ -129,7 +131,15 @@ local function try(self, data, head, wanted, limit, bare)
   elseif wanted and wanted ~= present then
     return nil, ("BADVERSION: settings %s are not at version %d"):format(path, wanted), "BADVERSION"
   end
-  local transaction, known, there, past = client:transaction(), not old, false, {}
+  local record -- of the present version
+  if old and versions and not bare then
+    record, message, code = client:get(record_of(self, present), limit)
+    if not record and code ~= "NONODE" and code ~= "NOAUTH" then
+      return nil, message, code
+    end
+  end
+  local is_noted = code == "NOAUTH" or record and select(4, record:match(RECORD)) == old
+  local transaction, there, past = client:transaction(), false, {}
   if old then
     transaction:set(path, data, { version = present })
   else
@@ -139,7 +149,6 @@ local function try(self, data, head, wanted, limit, bare)
     transaction:create(self._history)
   end
   for _, version in ipairs(versions or {}) do
-    known = known or version == present
     if bare and version == present + 1 then
       there = true
     elseif version > present or version <= present + 1 - KEPT then
@@ -149,8 +158,9 @@ local function try(self, data, head, wanted, limit, bare)
   for i = 1, bare and 0 or #past do
     transaction:delete(past[i])
   end
-  if not known and not bare then
-    transaction:create(record_of(self, present), ("\n\n%.0f\n%s"):format(stat.mtime, old))
+  if old and not bare and not is_noted then
+    transaction[record and "set" or "create"](transaction, record_of(self, present),
+      ("\n\n%.0f\n%s"):format(stat.mtime, old))
   end
   transaction[there and "set" or "create"](transaction, record_of(self, present + 1), head .. data)
   local call, done = { deadline = limit.deadline, fail_fast = limit.fail_fast, repeatable = true }, nil

@@ -20,17 +20,18 @@
 ---
 --- Workers run their own functions and commands; a node only names which. Connection loss: goes on. Loss of
 --- the session: its tasks are taken over, and it takes others on the next one. Cancellation: all is let go.
---- Costs: 12 requests for a task, one more for each report, and for each worker two reads of what changes.
+--- Costs: 13 requests for a task, one more for each report, and for each worker two reads of what changes.
 local check = require "zklua.base.check"
+local closing = require "zklua.base.closing"
 local colon = require "zklua.base.colon"
 local core = require "zklua.core"
 local errand = require "zklua.recipes.tasks.errand"
 local exhausted = require "zklua.contender.exhausted"
-local gone = require "zklua.contender.gone"
 local ledger = require "zklua.recipes.tasks.ledger"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local retry = require "zklua.contender.retry"
+local same = require "zklua.client.same"
 local sequence = require "zklua.base.sequence"
 local shares = require "zklua.contender.shares"
 local sorted_keys = require "zklua.base.sorted_keys"
@@ -82,11 +83,30 @@ function Tasks:submit(kind, data, options)
   return paths.name(path)
 end
 
+-- Waits until the node at `path` has been deleted or replaced. `task.stat` gets its stat, if it still existed.
+local function await_deletion(client, path, task, deadline, answered)
+  local node, message, code = client:sync(path, { deadline = answered }) -- another client may have submitted it
+  if node then
+    node, message, code = client:live(path, { deadline = answered })
+  end
+  if not node then
+    return nil, message, code
+  end
+  task.stat = task.stat or node.stat
+  local data
+  data, message, code = closing(node, node.wait, node, function(_, stat)
+    return not (stat and same.node(stat, task.stat))
+  end, deadline - client.runtime:now())
+  return data ~= nil or nil, message, code
+end
+
 --- Waits until a task is done: its result. EXHAUSTED: it has failed too often. NONODE: it was removed.
 function Tasks:result(name, options)
   local client, deadline = self._client, self._client:deadline(options)
   local answered = client:answered(deadline)
-  local ok, message, code = gone(client, paths.named(self.Tasks, name), deadline, answered)
+  local path, task = paths.named(self.Tasks, name), {}
+  local ok, message, code =
+    retry.insist(client, "waiting for the deletion of " .. path, await_deletion, client, path, task, deadline, answered)
   if not ok then
     return nil, code == "TIMEOUT" and ("TIMEOUT: task %s did not finish before the timeout")
       :format(name) or message, code
@@ -97,9 +117,11 @@ function Tasks:result(name, options)
   local noted = data and status.read(data)
   if data and not noted then
     return nil, ("BADDATA: cannot parse %s/%s"):format(self.Status, name), "BADDATA"
-  elseif noted and noted.state == "done" then
+  end
+  local state = noted and (not task.stat or noted.of == core.format_zxid(task.stat.czxid)) and noted.state
+  if state == "done" then
     return noted.text
-  elseif noted and noted.state == "failed" then
+  elseif state == "failed" then
     return nil, ("EXHAUSTED: task %s has failed %d times; the last attempt was by %s: %s"):format(name, noted.tries,
       readable.words(noted.worker), readable.words(noted.reason)), "EXHAUSTED"
   elseif noted or code == "NONODE" then

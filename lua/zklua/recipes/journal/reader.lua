@@ -80,7 +80,7 @@ function Reader:run(journal, live)
       self.number, self.journal, self.saved, zxid = -1, name, nil, 0
     end
     if stat and stat.mzxid > zxid then
-      local entries, message, code = journal:_read(self.number + 1, count, limit)
+      local entries, message, code = journal:_read(self.number + 1, count, limit, stat.czxid)
       local results = entries and self:take(entries) or not entries and { nil, message, code }
       if results then
         return results
@@ -124,7 +124,7 @@ function M.each(journal, path, fn)
     local ended -- what fn has ended it with: that counts, even if the lock is lost by then
     local ok, message, code = client:ensure(path, { deadline = client:never() })
     if ok then
-      ok, message, code = client:lock(path):with(FOREVER, function(held)
+      ok, message, code = client:lock(path, { container = false }):with(FOREVER, function(held)
         local results = follow(journal, path, fn, held)
         ended = results[1] ~= nil and results
         return results[2], results[3]

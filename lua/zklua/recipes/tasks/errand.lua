@@ -3,12 +3,15 @@
 --- A try is noted before it begins, since the worker may die of it; the task itself goes in the transaction
 --- that notes how it has ended. Each of these writes checks our lock and happens once, whatever replies are
 --- lost; they are out of reach of cancellation, and end with the session. If that ends in just this moment
---- the task is done again, by another. One that is deleted and made again by the same name while it runs
---- counts as the same.
+--- the task is done again, by another.
+---
+--- A task that is deleted and created again under the same name is another task. ZooKeeper cannot make a delete depend
+--- on a node's czxid, so that is read before each attempt to delete the task.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local core = require "zklua.core"
 local command = require "zklua.recipes.tasks.command"
+local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local status = require "zklua.recipes.tasks.status"
 
@@ -53,37 +56,59 @@ local function put(self, transaction, path, data)
 end
 
 -- After these somebody has changed what we knew.
-local CHANGED = { NONODE = true, NODEEXISTS = true }
+local CHANGED = { NONODE = true, NODEEXISTS = true, BADVERSION = true }
+
+-- One attempt of `note`.
+local function write(self, state, data)
+  local places, client = self._places, self._client
+  local transaction = self.held:transaction()
+  local is_over = state == "done" or state == "failed"
+  if is_over and not self.held.lost:is_set() then -- otherwise the commit fails at once, without a connection too
+    local stat, message, code = client:exists(places.task, { deadline = client:never() })
+    if stat == nil then
+      return nil, message, code
+    elseif not stat or stat.czxid ~= self._tried then
+      return false
+    end
+    transaction:delete(places.task, { version = stat.version })
+  else
+    transaction:check(places.task)
+  end
+  if state == "failed" then
+    put(self, transaction, places.failed, self._data)
+  end
+  put(self, transaction, places.status, data)
+  local ok, message, code, index = transaction:commit({ repeatable = not is_over, deadline = client:never() })
+  if code == "NONODE" and index and index > 1 then -- the folders may have been deleted
+    for _, path in ipairs({ places.status, places.failed }) do
+      local made, why, what = client:ensure(paths.parent(path), { deadline = client:never() })
+      if not made then
+        return nil, why, what
+      end
+    end
+  end
+  return ok and true, message, code
+end
 
 -- Notes how it stands; "done" and "failed" take the task away. true; false: it has gone already; nil,
 -- message, code.
 local function note(self, state, tries, reason, text)
   local places, client = self._places, self._client
-  local data = status.write(state, tries, self._czxid, self._worker.id, reason, text)
+  local data = status.write(state, tries, self._tried, self._worker.id, reason, text)
   while true do
-    local transaction = self.held:transaction()
-    if state == "done" or state == "failed" then
-      transaction:delete(places.task)
-    else
-      transaction:check(places.task)
-    end
-    if state == "failed" then
-      put(self, transaction, places.failed, self._data)
-    end
-    put(self, transaction, places.status, data)
-    local ok, message, code = transaction:commit({ repeatable = true, deadline = client:never() })
+    local ok, message, code = write(self, state, data)
     if ok then
       self._there[places.status] = true
       return true
     elseif not CHANGED[code] and not retry.PASSING[code] then
-      return nil, message, code
+      return ok, message, code
     end
     ok, message, code = retry.pause(client)
     if ok then
       ok, message, code = read(self)
     end
-    if not ok then
-      return ok, message, code
+    if not ok or self._czxid ~= self._tried then
+      return ok and false, message, code
     end
   end
 end
@@ -147,6 +172,7 @@ end
 local function try(self, handler)
   local worker, runtime, noted = self._worker, self._client.runtime, self._noted
   local before, reason, text = 0, "", ""
+  self._tried = self._czxid
   if noted then
     before, reason, text = noted.tries, noted.reason, noted.text
   end

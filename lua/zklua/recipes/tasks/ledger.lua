@@ -4,6 +4,7 @@
 local core = require "zklua.core"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
+local sequence = require "zklua.base.sequence"
 local sorted_keys = require "zklua.base.sorted_keys"
 local status = require "zklua.recipes.tasks.status"
 
@@ -34,9 +35,12 @@ local function names_in(client, places, folders, call)
   return results and sets, message, code
 end
 
--- A task for people to see; `data` of its status, if there is one.
-local function describe_task(name, sets, data)
-  local noted = data and status.read(data) or { state = "waiting", tries = 0, reason = "", text = "" }
+-- A task for people to see. `data` is its status and `czxid` that of its node, if they exist.
+local function describe_task(name, sets, data, czxid)
+  local noted = data and status.read(data)
+  if not noted or czxid and noted.of ~= core.format_zxid(czxid) then -- or of an earlier task with this name
+    noted = { state = "waiting", tries = 0, reason = "", text = "" }
+  end
   if not sets.Tasks[name] and (noted.state == "running" or noted.state == "waiting") then
     return nil -- removed
   elseif noted.state == "running" and not sets.Workers[noted.worker] then
@@ -54,7 +58,7 @@ function ledger.list(client, places, call)
   if not sets then
     return nil, message, code
   end
-  local all, noted, list = {}, {}, {}
+  local all, noted, started, czxids, list = {}, {}, {}, {}, {}
   for _, set in ipairs({ sets.Tasks, sets.Status }) do
     for name in pairs(set) do
       all[name] = true
@@ -62,13 +66,18 @@ function ledger.list(client, places, call)
   end
   local ok
   ok, message, code = client:read_children(places.Status, sorted_keys(sets.Status), call, function(path, data)
-    noted[paths.name(path)] = data
+    noted[paths.name(path)], started[paths.name(path)] = data, sets.Tasks[paths.name(path)]
   end)
+  if ok then
+    ok, message, code = client:read_children(places.Tasks, sorted_keys(started), call, function(path, _, stat)
+      czxids[paths.name(path)] = stat.czxid
+    end)
+  end
   if not ok then
     return nil, message, code
   end
   for _, name in ipairs(sorted_keys(all)) do
-    list[#list + 1] = describe_task(name, sets, noted[name])
+    list[#list + 1] = describe_task(name, sets, noted[name], czxids[name])
   end
   return readable.record(list)
 end
@@ -76,11 +85,12 @@ end
 --- Results beyond the last `keep` go, in the order in which their tasks came.
 function ledger.tidy(client, places, keep)
   local sets = names_in(client, places, { "Tasks", "Failed", "Status" })
-  local old = {}
-  for name in pairs(sets and sets.Status or {}) do
-    local _, sequence = core.split_sequence(name)
-    if sequence and not sets.Tasks[name] and not sets.Failed[name] then
-      old[#old + 1] = { name = name, sequence = sequence }
+  local folder, old = sets and client:exists(places.Tasks), {}
+  for name in pairs(folder and sets.Status or {}) do
+    local _, number = core.split_sequence(name)
+    if number and not sets.Tasks[name] and not sets.Failed[name] then
+      -- A number that the folder has not given out yet is from before it was deleted and created again.
+      old[#old + 1] = { name = name, sequence = number < sequence.next(folder) and number or number - 2 ^ 32 }
     end
   end
   table.sort(old, function(a, b) return a.sequence > b.sequence end)
