@@ -80,6 +80,12 @@ SUBJECTS["cache"] = function(t, c)
   end
 end
 
+SUBJECTS["cache on a server without persistent watches"] = function(t, c)
+  c.connection.server:learn({ minor = 5 })
+  c.connection:server_changed(c:present_session())
+  SUBJECTS.cache(t, c)
+end
+
 SUBJECTS["live value"] = function(t, c, zk)
   local live = assert(c:live(PATH))
   t.close = function() live:close() end
