@@ -18,6 +18,7 @@ local assignments = require "zklua.contender.assignment"
 local core = require "zklua.core"
 local dialects = require "zklua.contender.dialect"
 local gone = require "zklua.contender.gone"
+local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local sorted_keys = require "zklua.base.sorted_keys"
@@ -204,7 +205,11 @@ end
 -- One item, from the wish to have it until it is let go.
 local function have(self, name, fn)
   local client, options = self._client, self._options
-  local lock = client:lock(paths.child(options.locks, name), { id = options.id })
+  if client.keeps_parents and not self._locks:get("/") then
+    parents.ensure(client, options.locks, client:never()) -- if this fails, so does the lock
+  end
+  -- Items come and go, so the lock of one never stays.
+  local lock = client:lock(paths.child(options.locks, name), { id = options.id, container = true })
   local ok, result, message, code = lock:with({ wait = 0 }, function(held)
     if not self._leaving[name] then
       self._held[name] = held

@@ -7,6 +7,7 @@ local check = require "zklua.base.check"
 local connections = require "zklua.session.connection"
 local copies = require "zklua.nginx.copies"
 local core = require "zklua.core"
+local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local readers = require "zklua.nginx.reader"
 local readable = require "zklua.base.readable"
@@ -126,9 +127,10 @@ function Ensemble:live(path)
 end
 
 -- What a discovery asks of its client, answered from memory, but for registrations.
-local function client_from_memory(self)
+local function client_from_memory(self, container)
   return {
     runtime = self.runtime,
+    keeps_parents = container == false,
     count = 0, -- of services that its discovery keeps
     limits = function(_, options)
       return { deadline = self.runtime:deadline(options and options.timeout or self.options.timeout) }
@@ -148,7 +150,7 @@ local function client_from_memory(self)
       return self:cache(path):children("/") or readable.names({})
     end,
     member = function(_, ...)
-      return self.client:member(...)
+      return parents.client_for(self.client, container):member(...)
     end,
   }
 end
@@ -158,10 +160,11 @@ function Ensemble:discovery(path, options)
   if not self.copies or not self.copies:covers(path) then
     not_covered("discovery", path)
   end
-  local key = path .. " " .. (options and options.dialect or "")
+  local container = options and options.container
+  local key = (container == false and "kept " or "") .. path .. " " .. (options and options.dialect or "")
   local discovery = self.discoveries[key]
   if not discovery then
-    local client = client_from_memory(self)
+    local client = client_from_memory(self, container)
     discovery = require("zklua.recipes.discovery").new(client, path, options)
     client.discovery = discovery
     if self.discovery_count == KEPT_MAX then

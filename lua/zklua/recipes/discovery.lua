@@ -13,6 +13,7 @@ local choices = require "zklua.recipes.discovery.choice"
 local colon = require "zklua.base.colon"
 local dialects = require "zklua.layouts.services"
 local in_order = require "zklua.base.in_order"
+local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local sorted_keys = require "zklua.base.sorted_keys"
@@ -20,7 +21,7 @@ local states = require "zklua.contender.states"
 local trackers = require "zklua.client.tracker"
 local wrong = require "zklua.base.wrong"
 
-local OPTIONS = { dialect = "string" }
+local OPTIONS = { dialect = "string", container = "boolean" }
 local INSTANCES, PICK = check.kinds({}), check.kinds({ by = "string" })
 local FIELDS = { address = "string", port = "count", id = "string", payload = "string|table", scheme = "string",
   consumer = "boolean" }
@@ -34,6 +35,7 @@ local M = {}
 function M.new(client, path, options)
   paths.check(path, "path")
   options = check.options(options, OPTIONS)
+  client = parents.client_for(client, options.container)
   local layout = dialects[options.dialect or "curator"]
   if not layout then
     wrong(('dialect must be "curator" or "dubbo", not %q'):format(options.dialect))

@@ -12,6 +12,7 @@
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local members = require "zklua.recipes.member"
+local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local retry = require "zklua.contender.retry"
@@ -19,11 +20,15 @@ local sorted_set = require "zklua.base.sorted_set"
 local states = require "zklua.contender.states"
 local trackers = require "zklua.client.tracker"
 
+local OPTIONS = { container = "boolean" }
+
 local MemberGroup = {}
 MemberGroup.__index = MemberGroup
 
-local function new(client, path)
-  return setmetatable({ _client = client, _path = paths.check(path, "path") }, MemberGroup)
+local function new(client, path, options)
+  paths.check(path, "path")
+  client = parents.client_for(client, check.options(options, OPTIONS).container)
+  return setmetatable({ _client = client, _path = path }, MemberGroup)
 end
 
 local function describe(path, data, stat)

@@ -11,12 +11,13 @@
 --- there again on the next one. Cancellation: all is let go. Costs: see contender/shares.lua.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
+local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local shares = require "zklua.contender.shares"
 local stored = require "zklua.base.stored"
 local wrong = require "zklua.base.wrong"
 
-local OPTIONS = { id = "string", weight = "seconds", settle = "seconds" }
+local OPTIONS = { id = "string", weight = "seconds", settle = "seconds", container = "boolean" }
 local SETTLE = 1 -- seconds
 
 local Partition = {}
@@ -71,6 +72,7 @@ end
 local function new(client, path, items, options)
   paths.check(path, "path")
   options = check.options(options, OPTIONS)
+  client = parents.client_for(client, options.container)
   local weight = options.weight or 1
   if not (weight > 0 and weight < math.huge) then
     wrong("weight must be greater than 0")

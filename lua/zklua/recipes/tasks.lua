@@ -28,6 +28,7 @@ local core = require "zklua.core"
 local errand = require "zklua.recipes.tasks.errand"
 local exhausted = require "zklua.contender.exhausted"
 local ledger = require "zklua.recipes.tasks.ledger"
+local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local retry = require "zklua.contender.retry"
@@ -38,6 +39,7 @@ local sorted_keys = require "zklua.base.sorted_keys"
 local status = require "zklua.recipes.tasks.status"
 local wrong = require "zklua.base.wrong"
 
+local OPTIONS = { container = "boolean" }
 local WORK = { id = "string", handlers = "table", weight = "seconds", policy = "function", tasks = "limit",
   tries = "count", pause = "seconds", settle = "seconds", balance = "boolean", results = "count" }
 local TRIES, PAUSE, SETTLE = 3, 5, 1
@@ -46,8 +48,9 @@ local KEEP = 1000 -- results
 local Tasks = {}
 Tasks.__index = Tasks
 
-local function new(client, path)
+local function new(client, path, options)
   paths.check(path, "path")
+  client = parents.client_for(client, check.options(options, OPTIONS).container)
   local self = { _client = client, _path = path, _working = {} }
   for _, folder in ipairs({ "Tasks", "Workers", "Locks", "Status", "Failed" }) do
     self[folder] = paths.child(path, folder)

@@ -242,12 +242,17 @@ describe("a machine in nginx #once", function()
       locations = { pick = [[
         local one = zk.discovery("/services"):pick("web")
         ngx.say(one and one.address .. ":" .. one.port, " ", tostring(zk.discovery("/services"):services()))
+      ]], register = [[
+        local services = zk.discovery("/services", { container = false })
+        ngx.say(assert(services:register("mail", { port = 25 })):close(), " ", services == zk.discovery("/services"))
       ]] },
     })
     assert(zkserver.wait_for(20, function()
       return server:get("/pick") == "10.0.0.7:80 web\n"
     end))
     assert.equal("10.0.0.7", assert(client:discovery("/shop/services"):pick("web")).address)
+    assert.equal("true false\n", (server:get("/register")))
+    assert(client:exists("/shop/services/mail"))
     server:quit()
     server:stop()
     client:close()
