@@ -126,6 +126,17 @@ SUBJECTS["tasks worker"] = function(t, c, zk)
   end)
 end
 
+SUBJECTS["request that the host aborts"] = function(t, c)
+  local scheduler, is_over = c.runtime.scheduler, false
+  local request = scheduler.request(function()
+    assert(c:live(PATH)):close()
+    assert(c:watch(PATH)):close()
+    assert(c:member(PATH .. "/m", "1")):close()
+    is_over = true
+  end)
+  t.close = function() return is_over or scheduler.abort(request) end
+end
+
 function SUBJECTS.client(t, c, zk)
   t.spawn(c.member, c, PATH .. "/m", "1")
   t.spawn(function()
