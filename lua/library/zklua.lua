@@ -1441,7 +1441,8 @@ function Stream:each(fn) end
 ---@return zklua.Stream stream  this stream
 function Stream:detach() end
 
---- Removes the watch. Closing a stream twice is harmless.
+--- Removes the watch and drops the events that were not read. Waiting `next` calls fail with CLOSED. Closing a stream
+--- twice is harmless.
 ---@return true ok  always true
 function Stream:close() end
 
@@ -1513,7 +1514,8 @@ function Live:wait(predicate, timeout) end
 ---@return any ...  the results of the last call of `fn`
 function Live:each(fn) end
 
---- Stops updating the value. `data` keeps its last value.
+--- Stops updating the value. `data` keeps its last value. A running `each` or `wait` fails with CLOSED, and does not
+--- call its function again.
 ---@return true ok  always true
 function Live:close() end
 
@@ -2965,6 +2967,8 @@ function Client:member(path, data, options) end
 --- Options of `c:member`.
 ---@class zklua.MemberOptions: zklua.WaitOptions
 ---@field replaces string[]|nil  IDs ("0x...") of sessions whose node at this path may be taken over
+---@field container boolean|nil  false creates missing parents as persistent nodes; default true: as containers, which
+---  the server deletes when they are empty
 
 --- An ephemeral node that is recreated after session expiry, as returned by `c:member`, `group:join` and
 --- `services:register`.
@@ -2986,13 +2990,24 @@ local Member = {}
 ---@return zklua.Code|nil code  error code
 function Member:set(data, options) end
 
---- Deletes the node and stops recreating it.
+--- Deletes the node and stops recreating it. The node is also deleted if it still belongs to one of the member's
+--- earlier sessions. If the client is disconnected, or the server does not respond within 0.5 seconds, the call returns
+--- true and the deletion continues in the background.
+---
+--- Another session's node with the same name is left alone. ZooKeeper cannot make a write depend on a node's owner, so
+--- `close` and `set` read the owner first. They can only affect another node if it replaces this one within that round
+--- trip, and has the same version.
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
 function Member:close() end
 
 -- Group membership -----------------------------------------------------------------------------
+
+--- Options of `c:group`.
+---@class zklua.GroupOptions
+---@field container boolean|nil  false creates the group's node and its missing parents as persistent nodes, which
+---  kazoo's Party needs; default true: as containers, which the server deletes when they are empty
 
 --- Returns a membership group: programs join under a name and are listed while they are running. The node layout is
 --- that of Curator's GroupMember. kazoo's Party also sees members whose name contains `__party__`.
@@ -3009,8 +3024,9 @@ function Member:close() end
 --- A program that dies stays listed until its session ends. A program that loses its session rejoins with the next one;
 --- see `c:member`. Children that are not ephemeral are not members.
 ---@param path string  parent node of the members
+---@param options zklua.GroupOptions|nil  whether the group's node stays when it is empty
 ---@return zklua.MemberGroup group  the group
-function Client:group(path) end
+function Client:group(path, options) end
 
 --- One member of a group.
 ---@class zklua.GroupMember
@@ -3154,6 +3170,8 @@ function Once:runs(options) end
 ---@class zklua.DiscoveryOptions
 ---@field dialect "curator"|"dubbo"|nil  node format: "curator" (default) for Curator's ServiceDiscovery and Spring
 ---  Cloud, or "dubbo" for Dubbo's nodes under `/dubbo`
+---@field container boolean|nil  false creates a service's node and its missing parents as persistent nodes; default
+---  true: as containers, which the server deletes when they are empty
 
 --- Returns a service registry, in which servers register their instances and clients look them up.
 ---
@@ -3267,7 +3285,8 @@ function Discovery:pick(service, options) end
 ---@return zklua.Changes changes  the stream
 function Discovery:changes(service) end
 
---- Stops watching all services; a later lookup starts again. Registrations are not affected.
+--- Stops watching all services, and ends the streams of `changes`. A later lookup starts again. Registrations are not
+--- affected.
 ---@return true ok  always true
 function Discovery:close() end
 
@@ -3318,6 +3337,10 @@ function Instance:fail() end
 --- Guarantees: concurrent publishers each get their own version, and every published version is recorded in the
 --- history. A subscriber never receives an older version after a newer one, or a version that fails `check`. A
 --- subscriber that is busy or disconnected can skip versions, and then receives the latest.
+---
+--- Versions start again at 0 if the node is deleted and created again, and go back if the server is restored from a
+--- backup. Subscribers then receive the current value, whatever its version. The option `version` of `publish` compares
+--- only the number, so it also matches a new node that has reached that version.
 ---@param path string  the node that holds the value
 ---@param options zklua.SettingsOptions|nil  validation and local fallback file
 ---@return zklua.Settings settings  the configuration value
@@ -3433,6 +3456,11 @@ function Settings:each(fn) end
 --- Guarantees: every reader receives every entry at least once, in the same order. The exception is an entry that is
 --- older than `keep` before it is read, which is logged. After a reader's program or session ends, the entries that it
 --- processed last can be delivered again.
+---
+--- If the journal is deleted and created again, its numbers start again at 0, and named readers start at its first
+--- entry. A program that calls `read` must reset its own position. ZooKeeper cannot make a deletion depend on a node's
+--- age, so a writer with `keep` checks the age first. It can only delete new entries if the journal is replaced and
+--- refilled within that round trip.
 ---@param path string  root node of the journal
 ---@param options zklua.JournalOptions|nil  retention
 ---@return zklua.Journal journal  the journal
@@ -3668,6 +3696,9 @@ function Ids:next(options) end
 ---@field weight number|nil  relative share of the items: weight 2 gets twice as many as weight 1; default 1
 ---@field settle number|nil  seconds from a membership change until items are rebalanced; default 1. If it is longer
 ---  than a restart takes, a restart moves no items
+---@field container boolean|nil  false creates `PATH/members`, `PATH/locks` and their missing parents as persistent
+---  nodes; default true: as containers, which the server deletes when they are empty. An item's lock is always a
+---  container
 
 --- Divides items such as shards among the members of a group, so that each item has one owner at a time. When a member
 --- joins or leaves, as few items as possible move. An item gets a new owner only after the previous owner's work on it,
@@ -3718,11 +3749,18 @@ function Partition:mine() end
 ---@return true ok  always true
 function Partition:refresh() end
 
---- Releases all items and makes `each` return.
+--- Cancels the waits inside every running `fn`, and starts no further one. It does not wait: `each` returns when all
+--- items have been released.
 ---@return true ok  always true
 function Partition:close() end
 
 -- Distributed tasks ----------------------------------------------------------------------------
+
+--- Options of `c:tasks`.
+---@class zklua.TasksOptions
+---@field container boolean|nil  false creates `PATH/Workers` and `PATH/Locks` as persistent nodes; default true: as
+---  containers, which the server deletes when they are empty. The other folders are always persistent, and a task's
+---  lock is always a container
 
 --- Returns a pool of durable tasks that survive the failure of their workers. Any client can submit a task. Workers
 --- divide the tasks among themselves, take over those of a worker that dies, and hand some back when it returns. For
@@ -3741,9 +3779,14 @@ function Partition:close() end
 ---
 --- Tasks are the children of `PATH/Tasks`. Any node created there is a task, and deleting the node stops the task.
 --- lua/zklua/recipes/tasks.lua describes the guarantees, nodes and costs in detail.
+---
+--- A node that replaces a task under the same name is a new task, and the old task's handler is cancelled. ZooKeeper
+--- cannot make a deletion depend on a node's identity, so a worker checks that before it records a result. It can only
+--- complete the new task by mistake if the node is replaced within that round trip.
 ---@param path string  root node of the pool
+---@param options zklua.TasksOptions|nil  whether the folders stay when they are empty
 ---@return zklua.Tasks tasks  a handle for the pool
-function Client:tasks(path) end
+function Client:tasks(path, options) end
 
 --- A pool of distributed tasks, as returned by `c:tasks`.
 ---@class zklua.Tasks
@@ -3764,7 +3807,8 @@ local Tasks = {}
 ---@return zklua.Code|nil code  error code
 function Tasks:submit(kind, data, options) end
 
---- Waits until a task is done and returns its result.
+--- Waits until a task is done and returns its result. Names repeat after `PATH/Tasks` is deleted. The call is about the
+--- task that has the name when it starts; if none has, it returns the result that was last recorded under the name.
 ---
 --- Errors: EXHAUSTED (the task failed too often; the message says why), NONODE (the task was removed, or its result is
 --- no longer retained), TIMEOUT (the task did not finish in time), BADDATA, and the common errors.
@@ -3876,7 +3920,8 @@ function Tasks:list(options) end
 ---@return zklua.Code|nil code  error code
 function Tasks:work(options) end
 
---- Releases all tasks that this handle is working on, and makes `work` return.
+--- Cancels the handlers that this handle is running, and starts no further one. It does not wait: `work` returns when
+--- all tasks have been released.
 ---@return true ok  always true
 function Tasks:close() end
 

@@ -256,7 +256,7 @@ local function lose(held, reason)
     name = "own-past-in-the-way", trial = "standstill",
     what = "a member mistakes the node of its previous session for another member's, and waits",
     { file = "lua/zklua/recipes/member.lua",
-      from = '      elseif stat and self._owners[stat.ephemeral_owner or ""] then',
+      from = '      elseif stat and (is_own(self, stat) or self._replaces[stat.ephemeral_owner]) then',
       to = "      elseif false then" },
   },
   {
@@ -271,7 +271,7 @@ local function lose(held, reason)
     name = "old-list", trial = "group",
     what = "a group watcher mistakes recreated members for the ones that it knows",
     { file = "lua/zklua/recipes/group.lua",
-      from = "member.since, stat.mzxid }", to = "member.since, 0 }" },
+      from = " and a[MZXID] == b[MZXID] and a[SINCE] == b[SINCE] and a[DATA] == b[DATA]", to = "" },
   },
   {
     name = "done-again", trial = "once",
@@ -324,6 +324,8 @@ local function lose(held, reason)
     what = "journal entries are trimmed before they are old enough",
     { file = "lua/zklua/recipes/journal.lua",
       from = "#numbers, now - keep, limit)", to = "#numbers, now, limit)" },
+    { file = "lua/zklua/recipes/journal.lua",
+      from = "youngest.ctime >= now - keep", to = "youngest.ctime >= now" },
   },
   {
     name = "let-go-too-soon", trial = "partition",

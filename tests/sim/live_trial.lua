@@ -136,8 +136,15 @@ local function read(trial, zk, c, name, time)
         tostring(last))
     end
   end
+  if not record[1] or record[#record].revision ~= live.revision then
+    zk.pause() -- `each` was woken by the same change, and is not called after `close`
+  end
   live:close()
+  local count = #record
   changes:wait()
+  if #record > count then
+    fault(trial, name, "was told of a change after close")
+  end
   look(trial, zk, name, c, live)
   if not live.stale or record.code ~= "CLOSED" and record.code ~= "SESSIONEXPIRED" then
     fault(trial, name, "closed, and %s", live.stale and tostring(record.message) or "not stale")

@@ -4,6 +4,7 @@
 --- What comes and goes between two readings is not seen; the last state always is. Lost connections and new
 --- sessions are the cache's affair.
 local colon = require "zklua.base.colon"
+local in_order = require "zklua.base.in_order"
 local stream_class = require "zklua.base.stream_class"
 
 local Changes = stream_class()
@@ -15,17 +16,23 @@ local M = {}
 ---@param read fun(): any  the state: the same value again where nothing has changed
 ---@param shared boolean|nil  the cache goes on when the stream ends
 function M.new(of, cache, read, shared)
-  local stream = setmetatable({ _of = of, _cache = cache, _read = read, _shared = shared }, Changes)
+  local stream = setmetatable({ _of = of, _cache = cache, _read = read, _shared = shared, _waits = 0,
+    _scopes = setmetatable({}, { __mode = "k" }) }, Changes)
   return stream, nil, nil, stream
 end
 
 local function await(scope, self, timeout)
   local cache, state = self._cache, self._cache._state
   local deadline = state.runtime:deadline(timeout)
-  self._scope = scope
+  self._waits = self._waits + 1
+  self._scopes[scope] = self._waits
   local ok, message, code = cache:ready(timeout)
   while ok do
-    if self._revision ~= state.revision then
+    if self._closed then
+      return nil, scope.message, scope.code
+    elseif state.ended and state.ended[2] == "CLOSED" then
+      return nil, state.ended[1], "CLOSED"
+    elseif self._revision ~= state.revision then
       local revision = state.revision
       local value = self._read() -- if this raises, the next call reads again
       self._revision = revision
@@ -50,8 +57,8 @@ end
 function Changes:close()
   if not self._closed then
     self._closed = true
-    if self._scope then -- of the last wait, which ends if it is under way
-      self._scope:cancel(("CLOSED: the %s were closed"):format(tostring(self)), "CLOSED")
+    for _, scope in ipairs(in_order(self._scopes)) do -- those of finished waits ignore it
+      scope:cancel(("CLOSED: the %s were closed"):format(tostring(self)), "CLOSED")
     end
     if not self._shared then
       self._cache:close()
