@@ -3750,7 +3750,7 @@ function Partition:mine() end
 function Partition:refresh() end
 
 --- Cancels the waits inside every running `fn`, and starts no further one. It does not wait: `each` returns when all
---- items have been released.
+--- items have been released. An `fn` that calls `close` itself is cancelled 20 ms later.
 ---@return true ok  always true
 function Partition:close() end
 
@@ -3921,7 +3921,7 @@ function Tasks:list(options) end
 function Tasks:work(options) end
 
 --- Cancels the handlers that this handle is running, and starts no further one. It does not wait: `work` returns when
---- all tasks have been released.
+--- all tasks have been released. A handler that calls `close` itself is cancelled 20 ms later.
 ---@return true ok  always true
 function Tasks:close() end
 

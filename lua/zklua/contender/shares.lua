@@ -313,8 +313,9 @@ local function follow_all(self, group)
   return not code or nil, message, code
 end
 
--- Cancels all work of the run, without waiting: from here on nothing is acquired, and `fn` is not called.
-local function stop(self)
+-- Cancels all work of the run but the task `spared`, without waiting: from here on nothing is acquired, and `fn` is
+-- not called.
+local function stop(self, spared)
   self._stopped = true
   if self._scope then
     self._scope:cancel("CLOSED: the member was closed", "CLOSED")
@@ -329,7 +330,11 @@ local function stop(self)
     cache:close()
   end
   for _, name in ipairs(sorted_keys(self._mine)) do
-    let_go(self, name)
+    if self._mine[name] == spared then
+      self._has_spared = true
+    else
+      let_go(self, name)
+    end
   end
 end
 
@@ -352,6 +357,9 @@ end
 
 local function lead(group, self, fn)
   local _, message, code = self._client.runtime:scope(take_part, self, group, fn)
+  if self._has_spared then -- a function that has called `close` may finish its last write
+    self._client.runtime:sleep(SPREAD)
+  end
   stop(self)
   if self._closed then
     return true
@@ -407,7 +415,7 @@ end
 --- Lets everything go, and ends `run`.
 function Shares:close()
   self._closed = true
-  stop(self)
+  stop(self, self._client.runtime:current())
 end
 
 return M
