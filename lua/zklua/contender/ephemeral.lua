@@ -79,7 +79,10 @@ end
 ---@field path string|nil
 ---@field czxid number|nil
 ---@field unsure boolean    a reply was lost: there may be one more
----@field also string|nil    a node that was made and goes in one transaction with this one
+---@field token number|nil   the fencing token, if that is not `czxid`
+---@field reusable string|nil  the path, of this node or of one created with it, that another node can have later
+---@field data string|nil     of a pair: see pair.lua
+---@field delete function|nil  of a pair: deletes it in place of `delete_all`
 ---@field owned boolean|nil   others may have made one of this name: look before each delete
 ---@field untie function|nil  see ephemeral.tie
 ---@field proof string|nil   its data, where others may make a node of the same name once it is gone
@@ -107,7 +110,16 @@ end
 
 local function settle(node, name, path, stat)
   node.name, node.path, node.czxid = name, path, stat.czxid
+  node.reusable = node.proof and path
   return node
+end
+
+--- Whether `stat` is of this node, and not of a later one with the same path.
+---@param node zklua.Ephemeral
+---@param stat zklua.Stat
+---@return boolean
+function ephemeral.is_same(node, stat)
+  return stat.czxid == node.czxid and stat.ephemeral_owner == node.session.id
 end
 
 --- It is there, and there is no other.
@@ -198,13 +210,9 @@ function ephemeral.wake_early(session, name, event)
   session.successors[name] = event
 end
 
--- Deletes a node and the one that goes with it; true when they are gone.
+-- Deletes a node; true when it is gone.
 local function delete(client, node, path, timeout)
-  if node.also then
-    local done, message, code, index =
-      client:transaction():delete(path):delete(node.also):commit({ timeout = timeout })
-    return (done or code == "NONODE" and index == 1) and true, message, code
-  elseif node.owned or node.proof then
+  if node.owned or node.proof then
     -- An attempt before may have succeeded, and what is there now be another's.
     local data, stat, code = client:get(path, { fresh = true, timeout = timeout })
     if data and (stat.ephemeral_owner ~= node.session.id or node.proof and revocation.plain(data) ~= node.proof) then
@@ -222,7 +230,9 @@ end
 
 -- Deletes what is known of the node, or what carries its id. true when there is nothing left.
 local function delete_all(client, node, timeout)
-  if node.path and not node.unsure then
+  if node.delete then
+    return node.delete(client, node, timeout)
+  elseif node.path and not node.unsure then
     return delete(client, node, node.path, timeout)
   end
   local found, message, code = ephemeral.find(client, node, client.runtime:now() + timeout)

@@ -21,6 +21,7 @@ local wrong = require "zklua.base.wrong"
 local unpack = table.unpack or unpack
 local SESSION_ENDED = "the session has ended"
 local VALID = { strict = "boolean" }
+local COMMIT = check.kinds({ repeatable = "boolean" })
 local SHORT = 0.01 -- seconds; what is released before is not worth a watch
 
 -- Held --------------------------------------------------------------------------------------------
@@ -32,9 +33,9 @@ local function methods_of(class)
     if key == "doubt" then
       return not held._node.session.connected
     elseif key == "token" then
-      return held._node.czxid
+      return held._node.token or held._node.czxid
     elseif key == "token_text" then
-      return core.format_zxid(held._node.czxid)
+      return core.format_zxid(held.token)
     end
     return class[key]
   end
@@ -89,6 +90,9 @@ function Held:_lose(message)
   self._over = "lost"
   times.ended(self)
   ephemeral.untie(self._node)
+  if self._node.delete and self._node.session.alive then -- half of a pair may be left
+    ephemeral.sweep(self._client, self._node)
+  end
   self.lost:set(message)
   if self._wake then
     self._wake:set()
@@ -99,6 +103,39 @@ local function lose(held, reason)
   held:_lose(("LOST: %s is no longer held: %s"):format(name_of(held), reason))
 end
 
+-- Loses it unless `stat`, which is false for a missing node, shows our node at `path`.
+local function verify(held, path, stat)
+  if stat and stat.ephemeral_owner ~= held._node.session.id then
+    lose(held, "its node " .. path .. " belongs to another session")
+  elseif not (stat and ephemeral.is_same(held._node, stat)) then
+    lose(held, "its node " .. path .. " was deleted")
+  end
+end
+
+-- The paths of a node of ours: one, or both of a pair.
+local function paths_of(node)
+  return { node.path, node.reusable ~= node.path and node.reusable or nil }
+end
+
+-- Reads our nodes, and sets watches on them. Returns true if it has to wait for those now.
+local function watch(held, read)
+  local node = held._node
+  for _, path in ipairs(paths_of(node)) do
+    local data, stat, code = held._client:get(path, read)
+    if not data and code ~= "NONODE" then
+      return nil, stat, code
+    elseif node == held._node then -- `_move` may have replaced it
+      verify(held, path, data and stat)
+    end
+    if held._over or node ~= held._node then
+      return false
+    elseif revocation.is_asked(data) then
+      held.asked:set()
+    end
+  end
+  return true
+end
+
 -- Follows our node until it is gone, and hears what is written into it. Looks again after each event
 -- instead of believing it.
 local function follow(held)
@@ -106,20 +143,14 @@ local function follow(held)
   local read = { watch = wake, deadline = client:never() }
   held._wake = wake
   while not held._over do
-    local node = held._node -- another one by now, where `_move` was called
-    local data, message, code = client:get(node.path, read)
-    if held._over then
-      return
-    elseif data and message.ephemeral_owner ~= node.session.id then
-      return lose(held, "its node " .. node.path .. " belongs to another session")
-    elseif data then
-      if revocation.is_asked(data) then
-        held.asked:set()
-      end
+    local watching, message, code = watch(held, read)
+    if watching then
       wake:wait()
-    elseif code == "NONODE" and node == held._node then
-      return lose(held, "its node " .. node.path .. " was deleted")
-    elseif code ~= "NONODE" and not (retry.PASSING[code] and retry.pause(client)) then
+    end
+    for _, path in ipairs(held._node.reusable and paths_of(held._node) or {}) do
+      client:unwatch(path, "data", wake) -- it has not fired, or it is on a successor's node
+    end
+    if code and not held._over and not (retry.PASSING[code] and retry.pause(client)) then
       return nil, message, code -- the end of the session is told by `on_end`
     end
   end
@@ -152,7 +183,7 @@ end
 
 ---@class zklua.HeldOptions
 ---@field meta table|nil     from Held.extend
----@field guards string[]|nil  paths that exist as long as it is ours; default: the node's
+---@field guards string[]|nil  paths that exist as long as it is ours; default: its nodes
 ---@field unwatched boolean|nil  spare the watch: that the node is gone is found out by the guard
 
 ---@param client table
@@ -168,7 +199,7 @@ function Held.new(client, node, of, options)
     _node = node,
     _of = of,
     _since = client.runtime:now(),
-    _guards = options and options.guards, -- nil: the node's path alone
+    _guards = options and options.guards, -- nil: the paths of the node
     _over = nil, -- "released" or "lost"
     _off = nil, -- takes off what `on_end` of the session tells
   }, options and options.meta or meta)
@@ -254,7 +285,12 @@ end
 
 --- The paths that exist as long as it is ours.
 function Held:_guarding()
-  return self._guards or { self._node.path }
+  return self._guards or paths_of(self._node)
+end
+
+--- The holds of one node each that this one consists of.
+function Held:_singles()
+  return { self }
 end
 
 local Guarded = {}
@@ -267,8 +303,37 @@ for _, name in ipairs({ "create", "set", "delete", "check" }) do
   end
 end
 
-function Guarded:commit(options)
+-- The server checks a guard by name and version only. So each node whose name can be reused is read first, and the
+-- transaction then requires the version that was read. Returns the options for the commit, or nil, message, code.
+local function pin(self, options)
+  local inner = self._inner
+  for _, held in ipairs(self._held:_singles()) do
+    local path = not held._over and held._node.session.alive and held._node.reusable
+    if path then
+      local deadline, fail_fast, once = held._client.connection:limits(options, COMMIT)
+      local stat, message, code = held._client:exists(path, { deadline = deadline, fail_fast = fail_fast })
+      if stat ~= nil then
+        verify(held, path, stat)
+      elseif not held._over then
+        return nil, message, code
+      end
+      for i = 1, stat and inner.guards or 0 do
+        if inner.paths[i] == path then
+          inner.operations[i][3] = stat.version
+        end
+      end
+      options = { deadline = deadline, fail_fast = fail_fast, repeatable = once }
+    end
+  end
+  return options
+end
+
+function Guarded:commit(given)
   local held, guards = self._held, self._held:_guarding()
+  local options, failure, why = pin(self, given)
+  if why then
+    return nil, failure, why
+  end
   if not held._node.session.alive then
     lose(held, SESSION_ENDED) -- nothing of ours may be written on a later session
   end
@@ -281,6 +346,9 @@ function Guarded:commit(options)
       table.remove(results, 1)
     end
     return results
+  elseif code == "BADVERSION" and index and index <= #guards and options ~= given then
+    self._inner.committed = false -- a node was written or replaced since `pin` read it
+    return self:commit(options)
   elseif index and index <= #guards then
     lose(held, "its node " .. guards[index] .. " was deleted")
     return held:_gone()

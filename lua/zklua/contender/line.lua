@@ -147,6 +147,26 @@ local function neighbours(self, deadline)
   return entries, entries and listing or message, code
 end
 
+local function deleted(node)
+  return nil, ("LOST: this client's node in the wait queue, %s, was deleted"):format(node.path), "LOST"
+end
+
+-- With a custom prefix, a name in a listing can be another's: numbers start again when the parent is created again.
+-- Returns true if our node still exists, or nil, message, code.
+function Place:_verify(deadline)
+  local node = self.node
+  if not node.reusable then
+    return true
+  end
+  local stat, message, code = self._client:exists(node.path, { deadline = deadline })
+  if stat == nil then
+    return nil, message, code
+  elseif not (stat and ephemeral.is_same(node, stat)) then
+    return deleted(node)
+  end
+  return true
+end
+
 -- The name of the nearest before us that excludes us, and of the first of those. At the front: false and the
 -- listing. nil: not known.
 function Place:_look(deadline)
@@ -169,7 +189,7 @@ function Place:_look(deadline)
     end
   end
   if not present then
-    return nil, ("LOST: this client's node in the wait queue, %s, was deleted"):format(node.path), "LOST"
+    return deleted(node)
   end
   self._first = first and first.name
   if not near then
@@ -204,8 +224,8 @@ function Place:_step(deadline, stay)
     return nil, not ok and message or nil, what
   elseif near == false then
     local line, listing = self._line, first
-    local front, message, what = true, nil, nil
-    if line.may_lead then -- of candidates.lua
+    local front, message, what = self:_verify(deadline)
+    if front and line.may_lead then -- of candidates.lua
       front, message, what = line:may_lead(self.node, listing, deadline)
     end
     listing:release()
@@ -221,6 +241,13 @@ function Place:_step(deadline, stay)
   local data, message, what = client:get(path, { watch = event, deadline = deadline })
   if not data then
     return nil, message, what ~= "NONODE" and what or nil
+  end
+  if message.czxid > self.node.czxid then -- a predecessor that is younger than our node
+    local ours, why, reason = self:_verify(deadline)
+    if not ours then
+      client:unwatch(path, "data", event)
+      return nil, why, reason
+    end
   end
   ephemeral.wake_early(self.node.session, near, self._line.kind ~= "read" and event or nil)
   local woken, why, reason = event:wait_until(deadline)

@@ -1,12 +1,12 @@
 --- One node that whoever comes first creates: the static election's counterpart of line.lua.
 ---
 --- The node has a fixed name, so it cannot prove whose it is; a second one with a unique name,
---- beside it, is made and goes in the same transaction. That one answers a lost reply and is what
---- guarded writes check.
+--- beside it, is made and goes in the same transaction. That one answers a lost reply. Fenced writes
+--- check both: see pair.lua.
 ---
 --- Guarantees: one node at a time, made by one contender; no wake-up is missed. Does not guarantee
 --- an order among those who wait: all watch the node and try when it goes, so a departure costs at
---- most two requests for each of them, spread over JITTER.
+--- most four requests for each of them, spread over JITTER.
 --- Errors: FOREIGN, where the node is not ephemeral: a folder, or a line's.
 --- Connection loss, cancellation, loss: as for line.lua.
 local ephemeral = require "zklua.contender.ephemeral"
@@ -14,9 +14,8 @@ local retry = require "zklua.contender.retry"
 local readable = require "zklua.base.readable"
 local roster = require "zklua.contender.roster"
 local wrong = require "zklua.base.wrong"
+local pair = require "zklua.contender.pair"
 local parents = require "zklua.contender.parents"
-local paths = require "zklua.base.path"
-local uuid = require "zklua.base.uuid"
 
 local JITTER = 0.02 -- seconds
 
@@ -94,56 +93,40 @@ end
 
 --- Prepares to contend; nothing is asked of the server yet.
 function Office:join()
-  local id = "-_c_" .. uuid(true)
-  local parent, name = paths.parent(self.path), paths.name(self.path)
-  parents.used(self._client)
-  return setmetatable({
-    node = { parent = parent, id = name .. id, path = self.path .. id,
-      also = self.path, session = self._client:present_session(), unsure = false },
-    _office = self,
-    _client = self._client,
-  }, Place)
+  return setmetatable({ node = pair.new(self._client, self.path, self.id), _office = self, _client = self._client },
+    Place)
 end
 
--- Whether our unique node is there: settles what happened to a transaction.
+-- Whether the pair is ours: settles what happened to a transaction.
 function Place:_taken(deadline)
-  local node = self.node
-  if node.unsure then
-    local ok, message, code = self._client:sync(node.path, { deadline = deadline })
-    if not ok then
-      return nil, message, code
-    end
-  end
-  local stat, message, code = self._client:exists(node.path, { deadline = deadline })
-  if stat and stat.ephemeral_owner == node.session.id then
-    node.czxid, node.unsure = stat.czxid, false
-    return true
-  end
-  return stat and false or stat, message, code
+  local taken, message, code = pair.confirm(self._client, self.node, deadline)
+  self.node.unsure = not taken
+  return taken, message, code
 end
 
 -- One attempt. true: ours. false: another's. nil: again, or a failure with message and code.
 function Place:_try(deadline)
-  local node, office, mine = self.node, self._office, { ephemeral = true }
+  local client, node = self._client, self.node
   if node.unsure then
-    local taken, message, code = self:_taken(deadline)
+    local taken, message, code = client:sync(node.path, { deadline = deadline })
+    if taken then
+      taken, message, code = self:_taken(deadline)
+    end
     if taken ~= false then
       return taken, message, code
     end
   end
-  if not node.session.alive then -- nothing is ever done on a later session
-    return retry.ended(node.session, "waiting for " .. office.path)
-  end
-  local results, message, code, index = self._client:transaction()
-    :create(office.path, office.id, mine):create(node.path, office.id, mine)
-    :commit({ deadline = deadline })
+  local results, message, code, index = pair.create(client, node, self._plain, deadline)
   if results then
     node.unsure = true -- until we have seen it under our own session
     return self:_taken(deadline)
   elseif code == "NODEEXISTS" and index == 1 then
     return false
+  elseif index and index > 2 then -- an old guard is gone already, or the ACL allows only the two creates
+    self._plain = code ~= "NONODE"
+    return nil
   elseif code == "NONODE" then
-    local ok, why, what = parents.ensure(self._client, node.parent, deadline)
+    local ok, why, what = parents.ensure(client, node.parent, deadline)
     return nil, not ok and why or nil, what
   end
   node.unsure = node.unsure or retry.MAYBE[code] or false

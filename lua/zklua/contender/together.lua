@@ -11,8 +11,8 @@ local M = {}
 ---@param of { what: string, path: string, id: string }
 ---@return zklua.HeldTogether
 function M.new(client, parts, of)
-  local last = parts[#parts]._node
-  local held = Held.new(client, { session = last.session, czxid = last.czxid }, of,
+  local last = parts[#parts]
+  local held = Held.new(client, { session = last._node.session, token = last.token }, of,
     { meta = together_meta, unwatched = true })
   held.parts = parts
   for _, part in ipairs(parts) do
@@ -26,10 +26,20 @@ function M.new(client, parts, of)
   return held
 end
 
+function Together:_singles()
+  local singles = {}
+  for _, part in ipairs(self.parts) do
+    for _, single in ipairs(part:_singles()) do
+      singles[#singles + 1] = single
+    end
+  end
+  return singles
+end
+
 function Together:_guarding()
   local paths = {}
-  for i, part in ipairs(self.parts) do
-    paths[i] = part._node.path
+  for i, single in ipairs(self:_singles()) do
+    paths[i] = single._node.path
   end
   return paths
 end

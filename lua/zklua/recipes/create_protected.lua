@@ -126,8 +126,14 @@ local function watch(self, path, event, deadline)
   if code == "NONODE" then
     return true
   elseif data then
-    woken, message, code = event:wait_until(deadline)
+    -- A younger node has the predecessor's name if the parent was deleted, with our node, and created again.
+    local is_replaced = message.czxid > self._node.czxid
+      and client:exists(self._node.path, { deadline = client:answered(deadline) }) == false
+    woken, message, code = event:wait_until(is_replaced and 0 or deadline)
     client:unwatch(path, "data", event)
+    if is_replaced then
+      return true
+    end
   end
   if woken == false then
     return nil, ("TIMEOUT: predecessor %s was not deleted before the timeout"):format(path), "TIMEOUT"

@@ -54,13 +54,14 @@ function WriteHeld:downgrade()
   local _, _, prefix = dialects.shape(old.name)
   local number = old.name:sub(#prefix + 1)
   local node = ephemeral.expect(client, old.parent, id)
-  local path, message, code = self:create(paths.child(old.parent, id .. suffix .. number), readers.id,
+  local path, stat, code = self:create(paths.child(old.parent, id .. suffix .. number), readers.id,
     { ephemeral = true, repeatable = true })
   if not path then
     ephemeral.sweep(client, node)
-    return nil, message, code
+    return nil, stat, code
   end
-  return self:_move(ephemeral.settled(node, path, old), readers)
+  node.token = self.token
+  return self:_move(ephemeral.settled(node, path, stat), readers)
 end
 
 colon(RWLock, "rwlock")

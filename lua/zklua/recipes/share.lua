@@ -7,7 +7,7 @@
 --- office, once, and all have the same. Does not guarantee that a function runs once: if its session ends, or it
 --- fails, another's does, or its own again.
 --- Errors: BUSY (`wait` is over), what the function returned, a call's. Connection loss, loss of the session:
---- goes on. Cancelled: the office is given up. Costs: one request where the result is there; else three for each
+--- goes on. Cancelled: the office is given up. Costs: one request where the result is there; else four for each
 --- that waits, and one when it is there, spread over some time.
 local check = require "zklua.base.check"
 local Held = require "zklua.contender.held"
@@ -56,6 +56,8 @@ local function try(client, path, office, deadline, fn)
       return compute(client, path, held, fn)
     end)
     return results[2], results[3], results[4]
+  elseif code == "LOST" then -- its node was deleted at once, or this task is cancelled
+    return nil, select(2, retry.pause(client))
   elseif taken == nil then
     return nil, message, code
   end

@@ -75,16 +75,6 @@ describe("a node of ours", function()
     assert.is_true(take_away(ours, { id = "name", path = "/p/name" }, { proof = "ours" }))
   end)
 
-  it("takes a second node with it, or neither goes", function()
-    local c = us:client()
-    assert(c:create("/p/office", "x"))
-    assert.is_true(take_away(c, { id = "gone", path = "/p/gone" }, { also = "/p/office" }))
-    assert.same({ "office" }, us:children("/p")) -- the proof was gone: not ours any more
-    assert(c:create("/p/proof", "x"))
-    assert.is_true(take_away(c, { id = "proof", path = "/p/proof" }, { also = "/p/office" }))
-    assert.same({}, us:children("/p"))
-  end)
-
   it("is told of when it cannot be taken away", function()
     local c = us:client()
     assert(c:create("/p/n", "x"))

@@ -71,6 +71,8 @@ local function appoint(line, id, deadline)
   read, message, code = line.client:read_many({ { "get", leader }, { "get", chosen } }, { deadline = deadline })
   if not read or read[1].op == "error" or read[2].op == "error" then
     return nil, message, code
+  elseif read[1].stat.czxid ~= list[1].token or read[2].stat.czxid ~= list[at].token then
+    return nil -- the names belong to other nodes by now
   end
   local asked = revocation.is_asked(read[1].data) and read[1].data or revocation.ask("", read[1].data)
   local transaction = line.client:transaction()

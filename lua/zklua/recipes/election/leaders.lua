@@ -22,8 +22,9 @@ function M.new(client, seats)
   return stream, nil, nil, stream
 end
 
+-- A server that was rebuilt gives the same zxids again, so the token alone does not identify a term.
 local function same(a, b)
-  return (a and a.token) == (b and b.token)
+  return a == b or a and b and a.token == b.token and a.since == b.since and a.path == b.path
 end
 
 local function unwatch(self)
@@ -42,7 +43,7 @@ local function has_missed(self, deadline)
     return first or code == "NOAUTH"
   end
   local stat, _, code = client:exists(last.path, { deadline = deadline, fail_fast = true })
-  return stat == false or code == "NOAUTH" or stat and stat.czxid ~= last.token
+  return stat == false or code == "NOAUTH" or stat and (stat.czxid ~= last.token or stat.ctime / 1000 ~= last.since)
 end
 
 -- Waits until the value may have changed, for at most `seconds`. Returns true, or nil, message, code.
