@@ -10,7 +10,7 @@
 --- read that finds the node or its absence, and the line is read again after each.
 --- Does not guarantee that being at the front lasts: see held.lua.
 --- Loss of the connection: the place is kept and waiting goes on. End of the session: the place is
---- gone, SESSIONEXPIRED, or CLOSED with its client. Our node deleted by somebody: LOST.
+--- gone, SESSIONEXPIRED, or CLOSED with its client. Our node deleted by somebody: LOST, and seat.lua joins again.
 --- Cancellation: CANCELLED.
 ---
 --- A child that contends in a dialect that ours does not count, or may do so in one that nobody
@@ -189,6 +189,7 @@ function Place:_look(deadline)
     end
   end
   if not present then
+    self.made_way = entries and entries[1] and self._line.was_passed and self._line:was_passed() -- of candidates.lua
     return deleted(node)
   end
   self._first = first and first.name
@@ -226,7 +227,7 @@ function Place:_step(deadline, stay)
     local line, listing = self._line, first
     local front, message, what = self:_verify(deadline)
     if front and line.may_lead then -- of candidates.lua
-      front, message, what = line:may_lead(self.node, listing, deadline)
+      front, message, what, self.made_way = line:may_lead(self.node, listing, deadline)
     end
     listing:release()
     return front, message, what

@@ -1,13 +1,18 @@
 --- From nothing to a holder: joins a line or an office, waits for the front, hands it out. Where a
 --- new session follows the one that has ended in between, it goes on there with a new place.
+--- It also takes a new place when its node was deleted while it waited.
 local Held = require "zklua.contender.held"
 local retry = require "zklua.contender.retry"
 local times = require "zklua.contender.times"
 
-local seat = {}
+-- Seconds before a waiter whose node was deleted joins again. A recursive delete may be in progress: it would delete
+-- the new node too, perhaps a holder's by then, or fail. The pause doubles each time, up to the second value.
+local REJOIN, REJOIN_MAX = 0.5, 4
 
--- A place at the front; false and who is; nil, message, code.
-local function stand(client, seats, deadline, answered, stay)
+local seat = { REJOIN = REJOIN }
+
+-- A place at the front; false and who is; nil, message, code, and whether the place made way for another candidate.
+local function stand_once(client, seats, deadline, answered, stay)
   local place, message, code = seats:join(answered)
   if not place then
     return nil, message, code
@@ -18,7 +23,27 @@ local function stand(client, seats, deadline, answered, stay)
   else
     front, message, code = place:wait(answered, false)
   end
-  return front and place or front, message, code
+  return front and place or front, message, code, place.made_way
+end
+
+-- As `stand_once`, with a new place for each that is lost. UNCONFIRMED: no time is left for another.
+local function stand(client, seats, deadline, answered, stay)
+  local runtime, pause = client.runtime, REJOIN
+  while true do
+    local place, message, code, made_way = stand_once(client, seats, deadline, answered, stay)
+    if code ~= "LOST" then
+      return place, message, code
+    end
+    if not made_way then
+      local ok, why, what = runtime:sleep(math.min(pause, (deadline - runtime:now()) / 2))
+      if not ok then
+        return nil, why, what -- also LOST, if the caller has lost another lock that it holds
+      elseif runtime:now() >= deadline then
+        return nil, nil, "UNCONFIRMED"
+      end
+      pause = math.min(2 * pause, REJOIN_MAX)
+    end
+  end
 end
 
 local function take(client, seats, deadline, stay)
@@ -28,7 +53,7 @@ local function take(client, seats, deadline, stay)
     retry.on_each(client, stand, client, seats, deadline, answered, stay)
   if place == false then
     return false, seats:busy(message), "BUSY"
-  elseif code == "TIMEOUT" and runtime:now() >= deadline and deadline < answered then
+  elseif code == "UNCONFIRMED" or code == "TIMEOUT" and runtime:now() >= deadline and deadline < answered then
     return false, ("BUSY: could not confirm before the timeout that %s %s was acquired"):format(seats.what, seats.path),
       "BUSY"
   elseif not place then

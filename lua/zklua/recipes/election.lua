@@ -63,15 +63,6 @@ local function note(self, set, member)
   set[member] = self._count
 end
 
--- A place at the front. Who steps back on the way there takes a new one.
-local function stand(self, deadline)
-  local term, message, code
-  repeat
-    term, message, code = seat.take(self._client, self._seats, deadline, true)
-  until code ~= "LOST"
-  return term, message, code
-end
-
 -- Runs fn(term). When another is appointed, waits in it end as if the term were lost; but it is ours until
 -- `fn` has ended, so that two never lead at a time.
 local function serve(self, term, fn)
@@ -92,7 +83,7 @@ function Election:campaign(fn)
   return client.runtime:scope(function(scope)
     note(self, self._races, scope)
     while true do
-      local term, message, code = stand(self, client:never())
+      local term, message, code = seat.take(client, self._seats, client:never(), true)
       if term then
         self._term = term
         local kept, results = term:run(function()
@@ -103,6 +94,8 @@ function Election:campaign(fn)
           return nil, resigned, scope.code
         elseif kept and not term.asked:is_set() then
           return true, unpack(results, 2, results.n)
+        elseif not kept and term._node.session.alive then -- its node was deleted: see seat.lua
+          client.runtime:sleep(seat.REJOIN)
         end
       else
         return nil, message, code
@@ -116,7 +109,7 @@ function Election:latch(options)
   local client, deadline = self._client, self._client:deadline(options)
   return client.runtime:scope(function(scope)
     note(self, self._races, scope)
-    local term, message, code = stand(self, deadline)
+    local term, message, code = seat.take(client, self._seats, deadline, true)
     if not term then
       return nil, message, code
     end

@@ -10,7 +10,8 @@
 --- Connection loss: waiting and holding go on; the place is found again if a reply was lost.
 --- Cancellation and timeout while waiting: the place is given up, in the background if need be.
 --- Loss: who waits when the session ends goes on with a new place on the next one; SESSIONEXPIRED
---- where none follows. While holding it is LOST; the lock is not taken again by itself.
+--- where none follows. A waiter whose node is deleted takes a new place too.
+--- While holding it is LOST; the lock is not taken again by itself.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local Held = require "zklua.contender.held"

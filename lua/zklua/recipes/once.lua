@@ -21,6 +21,7 @@ local colon = require "zklua.base.colon"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local retry = require "zklua.contender.retry"
+local seat = require "zklua.contender.seat"
 local stored = require "zklua.base.stored"
 local wrong = require "zklua.base.wrong"
 
@@ -147,7 +148,7 @@ end
 local function attempt(self, held, fn)
   local stat, message, code = self._client:exists(held._node.path)
   if not stat then
-    return nil, message or "LOST: this client's node in the wait queue was deleted", code or "LOST"
+    return nil, message, stat == false and "LOST" or code
   end
   local due, why, reason = look(self, held, stat.ctime / 1000)
   if not due then
@@ -191,14 +192,26 @@ function Once:run(options, fn)
     options, fn = nil, options
   end
   check.value(fn, "function", "the last argument, fn,")
-  local held, message, code = self._lock:acquire(options)
-  if not held then
-    return nil, message, code
+  local deadline = self._client:deadline(options)
+  while true do
+    local held, message, code = self._lock:acquire({ deadline = deadline })
+    if not held then
+      return nil, message, code
+    end
+    local started = false
+    local _, results = held:run(function()
+      return attempt(self, held, function()
+        started = true
+        return fn(held)
+      end)
+    end)
+    if started or results[4] ~= "LOST" or not held._node.session.alive then
+      return unpack(results, 2, results.n)
+    end
+    -- Its node was deleted before the job began, so it is a waiter again.
+    local runtime = self._client.runtime
+    runtime:sleep(math.min(seat.REJOIN, (deadline - runtime:now()) / 2))
   end
-  local _, results = held:run(function()
-    return attempt(self, held, fn)
-  end)
-  return unpack(results, 2, results.n)
 end
 
 --- What was noted, the oldest first.

@@ -16,6 +16,7 @@ local Line = require "zklua.contender.line"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local revocation = require "zklua.contender.revocation"
+local seat = require "zklua.contender.seat"
 local wrong = require "zklua.base.wrong"
 
 local PRIORITY_MAX = 999
@@ -39,7 +40,7 @@ local function is_preferred(line, node, listing, deadline)
   return false
 end
 
--- Whether the one at the front may lead: true; or nil, message, code: LOST, it steps back.
+-- Whether the one at the front may lead: true; or nil, message, code: LOST and true, it steps back.
 local function may_lead(line, node, listing, deadline)
   local preferred, message, what = is_preferred(line, node, listing, deadline)
   if not preferred then
@@ -51,7 +52,15 @@ local function may_lead(line, node, listing, deadline)
   elseif stat.version > 0 and not revocation.is_asked(data) then
     return true
   end
-  return nil, ("LOST: stepped down for a preferred candidate in election %s"):format(line.path), "LOST"
+  return nil, ("LOST: stepped down for a preferred candidate in election %s"):format(line.path), "LOST", true
+end
+
+-- Whether to join again at once, after our node was deleted while other candidates remain. An appointment does that.
+-- So does a recursive delete that takes one node at a time, but it then deletes the next node too.
+local function was_passed(line)
+  local before, now = line._passed_at, line.client.runtime:now()
+  line._passed_at = now
+  return not before or now - before > seat.REJOIN
 end
 
 -- One attempt: true when it is first, or next; nil to look again, or with message and code.
@@ -111,7 +120,7 @@ function M.new(client, path, options)
   elseif priority and line.words.prefix then
     wrong("priority cannot be used with a custom prefix: such node names have no field for it")
   end
-  line.priority, line.may_lead = priority, may_lead
+  line.priority, line.may_lead, line.was_passed = priority, may_lead, was_passed
   line.appoint = latch and refuse_to_appoint or appoint_persistently
   return line
 end
