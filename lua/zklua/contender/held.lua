@@ -13,6 +13,7 @@ local check = require "zklua.base.check"
 local nodes = require "zklua.client.nodes"
 local paths = require "zklua.base.path"
 local ephemeral = require "zklua.contender.ephemeral"
+local reentry = require "zklua.contender.reentry"
 local retry = require "zklua.contender.retry"
 local revocation = require "zklua.contender.revocation"
 local times = require "zklua.contender.times"
@@ -71,6 +72,7 @@ end
 local function metatable_of(class)
   return {
     __index = methods_of(class), __newindex = assign, __tostring = describe, __close = close,
+    __eq = reentry.is_equal,
   }
 end
 
@@ -261,7 +263,8 @@ function Held:_end()
   end
 end
 
-function Held:release()
+-- Counts one release, and deletes the node after the last.
+function Held:_drop()
   if self._over then
     return true -- lost, or released before; with the session its node is gone too
   end
@@ -271,6 +274,14 @@ function Held:release()
   end
   self:_end()
   return ephemeral.remove(self._client, self._node)
+end
+
+function Held:release()
+  if self._released then
+    return reentry.release_again(self)
+  end
+  self._released = true
+  return self:_drop()
 end
 
 -- Guarded writes ----------------------------------------------------------------------------------
@@ -485,6 +496,7 @@ end
 --- what `fn` returned; raises what `fn` raised.
 ---@return boolean kept, table results
 function Held:run(fn)
+  self._scoped = true -- see reentry.lua
   local results = self:_attempt(fn)
   local kept = self._over == "released" or self:valid()
   self:release()

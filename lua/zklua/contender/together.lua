@@ -16,6 +16,7 @@ function M.new(client, parts, of)
     { meta = together_meta, unwatched = true })
   held.parts = parts
   for _, part in ipairs(parts) do
+    part._scoped = true -- see reentry.lua
     part.lost:on(function(message)
       held:_lose(message)
     end)

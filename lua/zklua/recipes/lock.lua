@@ -18,6 +18,7 @@ local Held = require "zklua.contender.held"
 local Line = require "zklua.contender.line"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
+local reentry = require "zklua.contender.reentry"
 local retry = require "zklua.contender.retry"
 local seat = require "zklua.contender.seat"
 local wrong = require "zklua.base.wrong"
@@ -62,8 +63,7 @@ local function take_again(lock, held)
   elseif not lock._reentrant and not (has == "write" and wanted == "read") then
     wrong(("this task already holds lock %s; use reentrant = true to acquire it again"):format(path))
   end
-  held._depth = held._depth + 1
-  return held
+  return reentry.enter(held)
 end
 
 local function take(lock, deadline, stay)
