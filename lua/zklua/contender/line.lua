@@ -99,6 +99,7 @@ end
 function Line:join(deadline)
   local is_candidate = self.what == "election" and self.kind == "lock"
   local id, suffix = dialects.new_name(self.words, self.kind, self.priority, is_candidate)
+  id = self.promise and self:promise(id) or id -- of candidates.lua
   -- Where the name is not unique the data are.
   local proof = self.words.prefix and roster.sign(self.id) .. (is_candidate and layouts.SIGNED_CANDIDATE or "") or nil
   local want = { parent = self.path, id = id, suffix = suffix, sequential = true, data = proof or self.id,

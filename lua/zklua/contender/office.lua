@@ -40,7 +40,9 @@ function Office:first(deadline, watch)
   local read = { deadline = deadline, watch = watch }
   while true do
     local data, stat, code = client:get(path, read)
-    if data then
+    if data and not stat.ephemeral_owner and not self.waits_for_any_node then
+      return false -- no candidate has created it
+    elseif data then
       return readable.contender({ id = data, path = path, since = stat.ctime / 1000, token = stat.czxid })
     elseif code ~= "NONODE" then
       return nil, stat, code

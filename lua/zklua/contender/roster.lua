@@ -4,7 +4,6 @@ local exhausted = require "zklua.contender.exhausted"
 local layouts = require "zklua.layouts.layouts"
 local revocation = require "zklua.contender.revocation"
 local readable = require "zklua.base.readable"
-local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local uuid = require "zklua.base.uuid"
 
@@ -69,23 +68,27 @@ end
 
 -- Whether the line is empty. If so, `watch` is set when a contender arrives.
 local function watch_if_empty(line, deadline, watch)
-  local ok, message, code = parents.ensure(line.client, line.path, deadline)
-  local entries
-  if ok then
-    entries, message, code = line:read(deadline, watch, 1)
-  end
-  if not ok or not entries and code ~= "NONODE" then -- NONODE: the empty parent was deleted again
+  local entries, message, code = line:read(deadline, watch, 1)
+  if code == "NONODE" then
+    local stat, why, what = line.client:exists(line.path, { deadline = deadline, watch = watch })
+    if stat then
+      line.client:unwatch(line.path, "data", watch)
+    elseif stat == nil then
+      return nil, why, what
+    end
+    return not stat
+  elseif not entries then
     return nil, message, code
-  elseif entries and not entries[1] then
+  elseif not entries[1] then
     return true
   end
   line.client:unwatch(line.path, "child", watch)
   return false
 end
 
---- The first in line, false when there is none. `watch` is set when that may have changed; it
+--- The first in line and its stat, false when there is none. `watch` is set when that may have changed; it
 --- costs two requests.
----@return zklua.Contender|false|nil, string|nil, string|nil
+---@return zklua.Contender|false|nil, zklua.Stat|string|nil, string|nil
 function roster.first(line, deadline, watch)
   local client, count = line.client, FRONT
   while true do
@@ -97,7 +100,7 @@ function roster.first(line, deadline, watch)
       local path = paths.child(line.path, entry.name)
       local data, stat, what = client:get(path, { deadline = deadline, watch = watch })
       if data then
-        return contender(path, data, stat)
+        return contender(path, data, stat), stat
       elseif what ~= "NONODE" then
         return nil, stat, what
       end

@@ -145,7 +145,17 @@ end
 
 --- All candidates in order, the leader first (static: the leader alone).
 function Election:candidates(options)
-  return self._seats:contenders(self._client:deadline(options))
+  local seats, deadline = self._seats, self._client:deadline(options)
+  local list, message, code = seats:contenders(deadline)
+  if not (list and list[1] and seats.may_lead) then
+    return list, message, code
+  end
+  local leader
+  leader, message, code = seats:first(deadline)
+  if leader and leader.token ~= list[1].token then -- the first one has left, perhaps without leading
+    list, message, code = seats:contenders(deadline)
+  end
+  return leader ~= nil and list or nil, message, code
 end
 
 --- Who leads; false when nobody does. The fallback when that is not known in time.

@@ -9,8 +9,9 @@
 --- by then.
 ---
 --- Nobody who leads loses that to another's priority. Among equals it is no longer the order of arrival once
---- some have stepped back. Costs: nothing where all have one priority; else
+--- some have stepped back. Costs: one write to confirm a term (see confirmation.lua);
 --- who steps back asks for who is preferred, and joins once more; who is appointed reads its own node.
+local confirmation = require "zklua.recipes.election.confirmation"
 local dialects = require "zklua.contender.dialect"
 local Line = require "zklua.contender.line"
 local paths = require "zklua.base.path"
@@ -40,17 +41,30 @@ local function is_preferred(line, node, listing, deadline)
   return false
 end
 
+-- The same for an observer, which has no listing.
+local function is_outranked(line, node, deadline)
+  local listing, message, code = line.client:listing(line.path, { deadline = deadline })
+  local preferred
+  if listing then
+    preferred, message, code = is_preferred(line, node, listing, deadline)
+    listing:release()
+  end
+  return preferred, message, code
+end
+
 -- Whether the one at the front may lead: true; or nil, message, code: LOST and true, it steps back.
 local function may_lead(line, node, listing, deadline)
   local preferred, message, what = is_preferred(line, node, listing, deadline)
-  if not preferred then
-    return preferred == false or nil, message, what
+  if preferred == false then
+    return confirmation.confirm(line, node, deadline)
+  elseif not preferred then
+    return nil, message, what
   end
   local data, stat, code = line.client:get(node.path, { deadline = deadline })
   if not data then
     return nil, stat, code ~= "NONODE" and code or "LOST"
-  elseif stat.version > 0 and not revocation.is_asked(data) then
-    return true
+  elseif stat.aversion ~= 0 or stat.version > 0 and not revocation.is_asked(data) then -- confirmed, or appointed
+    return confirmation.confirm(line, node, deadline)
   end
   return nil, ("LOST: stepped down for a preferred candidate in election %s"):format(line.path), "LOST", true
 end
@@ -121,6 +135,7 @@ function M.new(client, path, options)
     wrong("priority cannot be used with a custom prefix: such node names have no field for it")
   end
   line.priority, line.may_lead, line.was_passed = priority, may_lead, was_passed
+  line.promise, line.first, line.is_outranked = confirmation.promise, confirmation.leader, is_outranked
   line.appoint = latch and refuse_to_appoint or appoint_persistently
   return line
 end

@@ -1,4 +1,4 @@
---- A stream of who is first in a line or an office: now, then whenever that is another; false for
+--- A stream of who leads in a line or an office: now, then whenever that is another; false for
 --- nobody.
 ---
 --- Who comes and goes between two reads is not seen; the last one always is. Connection loss is
@@ -11,7 +11,7 @@ local stream_class = require "zklua.base.stream_class"
 
 local Changes = stream_class()
 
-local REFUSED = 1 -- seconds between attempts at a read that is refused
+local REFUSED = 1 -- seconds between attempts at a read that is refused, or at a candidate that has not confirmed
 
 local M = {}
 
@@ -69,7 +69,7 @@ function Changes:next(timeout)
     local value, message, code
     if self._stale ~= false then
       value, message, code = self._seats:first(deadline, self._wake)
-      self._stale = value == nil -- then it is not known, and nothing tells of a change
+      self._stale = value == nil or message == true -- then no watch tells of a change
       self._refused = self._stale and self._refused
     end
     if value ~= nil and (self._last == nil or not same(self._last, value)) then
@@ -90,7 +90,7 @@ function Changes:next(timeout)
         client.connection:log("warning", ("cannot read the leader of %s, will retry: %s"):format(
           self._seats.path, message))
       end
-      local ok, why, what = wait(self, deadline, code and REFUSED or recheck.INTERVAL)
+      local ok, why, what = wait(self, deadline, self._stale and REFUSED or recheck.INTERVAL)
       if not ok then
         return nil, why, what
       end
