@@ -6,6 +6,7 @@
 --- at `valid()` and what follows, so writes that matter go through the guarded calls, where the
 --- server checks our node and writes in one transaction, or carry `token`.
 local colon = require "zklua.base.colon"
+local containers = require "zklua.contender.containers"
 local core = require "zklua.core"
 local errors = require "zklua.base.errors"
 local flags = require "zklua.task.flag"
@@ -314,26 +315,50 @@ for _, name in ipairs({ "create", "set", "delete", "check" }) do
   end
 end
 
--- The server checks a guard by name and version only. So each node whose name can be reused is read first, and the
--- transaction then requires the version that was read. Returns the options for the commit, or nil, message, code.
-local function pin(self, options)
-  local inner = self._inner
+-- Whether one of the program's operations writes the data of `path`.
+local function sets(inner, path)
+  for i = inner.guards + 1, #inner.operations do
+    if inner.paths[i] == path and inner.operations[i][1] == "set" then
+      return true
+    end
+  end
+  return false
+end
+
+-- The server checks a guard by name and version only. So a node whose name can be reused is read first, and the
+-- transaction then requires the version that was read. Returns message and code if the read fails.
+local function pin(held, inner, limits)
+  local path = held._node.reusable
+  local stat, message, code = held._client:exists(path, limits)
+  if stat == nil then
+    return message, code
+  end
+  verify(held, path, stat)
+  for i = 1, stat and inner.guards or 0 do
+    if inner.paths[i] == path then
+      inner.operations[i][3] = stat.version
+    end
+  end
+end
+
+-- Does the reads that a few transactions need first. Returns the options for the commit, or nil, message, code.
+local function prepare(self, options)
   for _, held in ipairs(self._held:_singles()) do
-    local path = not held._over and held._node.session.alive and held._node.reusable
-    if path then
+    local node = held._node
+    local sets_parent = node.name and sets(self._inner, node.parent)
+    if (node.reusable or sets_parent) and not held._over and node.session.alive then
       local deadline, fail_fast, once = held._client.connection:limits(options, COMMIT)
-      local stat, message, code = held._client:exists(path, { deadline = deadline, fail_fast = fail_fast })
-      if stat ~= nil then
-        verify(held, path, stat)
-      elseif not held._over then
+      local limits, message, code = { deadline = deadline, fail_fast = fail_fast }, nil, nil
+      options = { deadline = deadline, fail_fast = fail_fast, repeatable = once }
+      if sets_parent then
+        containers.before_write(held._client, node, limits)
+      end
+      if node.reusable then
+        message, code = pin(held, self._inner, limits)
+      end
+      if code and not held._over then
         return nil, message, code
       end
-      for i = 1, stat and inner.guards or 0 do
-        if inner.paths[i] == path then
-          inner.operations[i][3] = stat.version
-        end
-      end
-      options = { deadline = deadline, fail_fast = fail_fast, repeatable = once }
     end
   end
   return options
@@ -341,7 +366,7 @@ end
 
 function Guarded:commit(given)
   local held, guards = self._held, self._held:_guarding()
-  local options, failure, why = pin(self, given)
+  local options, failure, why = prepare(self, given)
   if why then
     return nil, failure, why
   end

@@ -16,6 +16,7 @@
 --- A child that contends in a dialect that ours does not count, or may do so in one that nobody
 --- knows, would be overlooked, and would overlook us: FOREIGN (see siblings.lua). Joining fails with LIMIT when the
 --- sequence counter is exhausted (see exhausted.lua).
+local containers = require "zklua.contender.containers"
 local dialects = require "zklua.contender.dialect"
 local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.exhausted"
@@ -103,7 +104,7 @@ function Line:join(deadline)
   -- Where the name is not unique the data are.
   local proof = self.words.prefix and roster.sign(self.id) .. (is_candidate and layouts.SIGNED_CANDIDATE or "") or nil
   local want = { parent = self.path, id = id, suffix = suffix, sequential = true, data = proof or self.id,
-    proof = proof, siblings = self.path }
+    proof = proof, siblings = self.path, ensure = containers.ensure }
   local node, list, code = ephemeral.make(self.client, want, deadline)
   while code == "NODEEXISTS" do -- with a custom prefix, another node can have the next name
     list, code = select(2, retry.pass_number(self.client, self.path, deadline))
@@ -244,16 +245,15 @@ function Place:_step(deadline, stay)
   if not data then
     return nil, message, what ~= "NONODE" and what or nil
   end
+  local woken, why, reason = true, nil, nil
   if message.czxid > self.node.czxid then -- a predecessor that is younger than our node
-    local ours, why, reason = self:_verify(deadline)
-    if not ours then
-      client:unwatch(path, "data", event)
-      return nil, why, reason
-    end
+    woken, why, reason = self:_verify(deadline)
   end
-  ephemeral.wake_early(self.node.session, near, self._line.kind ~= "read" and event or nil)
-  local woken, why, reason = event:wait_until(deadline)
-  ephemeral.wake_early(self.node.session, near, nil)
+  if woken then
+    ephemeral.wake_early(self.node.session, near, self._line.kind ~= "read" and event or nil)
+    woken, why, reason = event:wait_until(deadline)
+    ephemeral.wake_early(self.node.session, near, nil)
+  end
   if not woken then
     client:unwatch(path, "data", event)
   end

@@ -9,13 +9,13 @@
 --- most four requests for each of them, spread over JITTER.
 --- Errors: FOREIGN, where the node is not ephemeral: a folder, or a line's.
 --- Connection loss, cancellation, loss: as for line.lua.
+local containers = require "zklua.contender.containers"
 local ephemeral = require "zklua.contender.ephemeral"
 local retry = require "zklua.contender.retry"
 local readable = require "zklua.base.readable"
 local roster = require "zklua.contender.roster"
 local wrong = require "zklua.base.wrong"
 local pair = require "zklua.contender.pair"
-local parents = require "zklua.contender.parents"
 
 local JITTER = 0.02 -- seconds
 
@@ -128,7 +128,7 @@ function Place:_try(deadline)
     self._plain = code ~= "NONODE"
     return nil
   elseif code == "NONODE" then
-    local ok, why, what = parents.ensure(client, node.parent, deadline)
+    local ok, why, what = containers.ensure(client, node.parent, deadline)
     return nil, not ok and why or nil, what
   end
   node.unsure = node.unsure or retry.MAYBE[code] or false

@@ -4,16 +4,19 @@
 --- belongs to one session, and nothing here continues on the next. lua/library/zklua.lua has the contract.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
+local containers = require "zklua.contender.containers"
 local dialects = require "zklua.contender.dialect"
 local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.exhausted"
 local Held = require "zklua.contender.held"
+local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local sequences = require "zklua.base.sequence"
 local wrong = require "zklua.base.wrong"
 
 local CURATOR = assert(dialects.words("curator", "lock"))
+local OPTIONS = check.kinds({ container = "boolean" })
 
 local Node = {}
 Node.__index = Node
@@ -24,7 +27,7 @@ local M = {}
 ---@param client table
 ---@param path string  the parent, and the start of the name
 ---@param data string|table|nil  a table is `options`
----@param options zklua.CallOptions|nil
+---@param options zklua.ProtectedOptions|nil
 ---@return zklua.ProtectedNode|nil node, string|nil message, string|nil code
 function M.new(client, path, data, options)
   if type(data) == "table" and getmetatable(data) == nil and options == nil then
@@ -33,15 +36,16 @@ function M.new(client, path, data, options)
   paths.check(path, "path", true)
   data = data == nil and client.id or data
   check.value(data, "string", "data")
-  local call, message, code = retry.begin(client, "create_protected", path, options)
+  local call, message, code = retry.begin(client, "create_protected", path, options, OPTIONS)
   if not call then
     return nil, message, code
   end
+  client = parents.client_for(client, options and options.container)
   local parent, prefix = path:match("^(.*)/(.*)$")
   local id = dialects.new_name(CURATOR, "lock")
   local node
   node, message, code = ephemeral.make(client, { parent = parent == "" and "/" or parent, id = id, suffix = prefix,
-    data = data --[[@as string]], sequential = true }, call.deadline)
+    data = data --[[@as string]], sequential = true, ensure = containers.ensure }, call.deadline)
   if not node then
     return nil, message, code
   end

@@ -18,6 +18,7 @@
 --- it may not have looked. When it has ended: done, and noted.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
+local containers = require "zklua.contender.containers"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local retry = require "zklua.contender.retry"
@@ -26,7 +27,7 @@ local stored = require "zklua.base.stored"
 local wrong = require "zklua.base.wrong"
 
 local unpack = table.unpack or unpack
-local OPTIONS = { every = "seconds", tries = "count", id = "string" }
+local OPTIONS = { every = "seconds", tries = "count", id = "string", container = "boolean" }
 local TRIES = 3
 local KEPT = 20 -- runs that are remembered, beside the last one that has succeeded
 local LAST = 5 -- seconds to note how a run has ended, for who was cancelled
@@ -128,6 +129,7 @@ local function begin(self, held)
   if not ok then
     return nil, message, code
   end
+  containers.kept(self._client, self._path)
   local path
   repeat
     path, message, code = held:create(self._runs .. "/run-", text_of("running", self._id),
@@ -255,7 +257,7 @@ function M.new(client, path, options, fn)
   local self = setmetatable({
     _client = client, _path = path, _runs = paths.child(path, "runs"), _id = id,
     _every = options.every or math.huge, _tries = options.tries or TRIES,
-    _lock = client:lock(paths.child(path, "lock"), { id = id }),
+    _lock = client:lock(paths.child(path, "lock"), { id = id, container = options.container }),
   }, Once)
   if fn ~= nil then
     return self:run(fn)

@@ -12,11 +12,14 @@
 local check = require "zklua.base.check"
 local Held = require "zklua.contender.held"
 local Office = require "zklua.contender.office"
+local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 
 -- After these the next round finds out whether the result is there.
 local OPEN = { LOST = true, CONNECTIONLOSS = true, SESSIONEXPIRED = true }
+
+local OPTIONS = { wait = "seconds", timeout = "seconds", deadline = "seconds", container = "boolean" }
 
 local M = {}
 
@@ -68,13 +71,17 @@ local function try(client, path, office, deadline, fn)
   return nil, message, code
 end
 
----@param options zklua.WaitOptions|number|nil
+---@param options zklua.ShareOptions|number|nil
 function M.new(client, path, options, fn)
   if fn == nil then
     options, fn = nil, options
   end
   paths.check_below_root(path, "path")
   check.value(fn, "function", "the last argument, fn,")
+  if type(options) == "table" then
+    client = parents.client_for(client, check.options(options, OPTIONS).container)
+    options = { wait = options.wait, timeout = options.timeout, deadline = options.deadline }
+  end
   local deadline = client:deadline(options)
   local office = Office.new(client, path .. "-computing", { what = "share" })
   local data, message, code = retry.insist(client, "sharing " .. path, try, client, path, office, deadline, fn)

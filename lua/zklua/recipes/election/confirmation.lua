@@ -54,7 +54,7 @@ function M.promise(line, id)
   return id:sub(1, last - #PROMISE) .. PROMISE .. id:sub(last + 1)
 end
 
---- Confirms the term of our `node`. If the server refuses, the candidate has to join again without the promise.
+--- Confirms the term of our `node`. If that has no effect, the candidate has to join again without the promise.
 ---@param line table
 ---@param node zklua.Ephemeral
 ---@param deadline number
@@ -64,11 +64,13 @@ function M.confirm(line, node, deadline)
     return true
   end
   local stat, message, code = line.client:set_acl(node.path, own_acl(line.client), { deadline = deadline })
-  if stat then
+  if stat and stat.aversion ~= 0 then
     return true
+  elseif stat or REFUSED[code] then
+    line._cannot_confirm = true
+    return nil, message, "LOST", true
   end
-  line._cannot_confirm = line._cannot_confirm or REFUSED[code]
-  return nil, message, (REFUSED[code] or code == "NONODE") and "LOST" or code, REFUSED[code]
+  return nil, message, code == "NONODE" and "LOST" or code
 end
 
 --- Waits for the first candidate to confirm or leave. Returns "leads", "left", "stays" after GRACE, or "early" if the
