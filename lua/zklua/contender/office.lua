@@ -6,7 +6,7 @@
 ---
 --- Guarantees: one node at a time, made by one contender; no wake-up is missed. Does not guarantee
 --- an order among those who wait: all watch the node and try when it goes, so a departure costs at
---- most four requests for each of them, spread over JITTER.
+--- most two requests for each of them, spread over JITTER.
 --- Errors: FOREIGN, where the node is not ephemeral: a folder, or a line's.
 --- Connection loss, cancellation, loss: as for line.lua.
 local containers = require "zklua.contender.containers"
@@ -118,15 +118,18 @@ function Place:_try(deadline)
       return taken, message, code
     end
   end
-  local results, message, code, index = pair.create(client, node, self._plain, deadline)
+  if not node.session.alive then -- nothing is ever done on a later session
+    return retry.ended(node.session, "waiting for " .. node.reusable)
+  end
+  local mine = { ephemeral = true }
+  local results, message, code, index = client:transaction()
+    :create(node.reusable, node.data, mine):create(node.path, node.data, mine)
+    :commit({ deadline = deadline })
   if results then
     node.unsure = true -- until we have seen it under our own session
     return self:_taken(deadline)
   elseif code == "NODEEXISTS" and index == 1 then
     return false
-  elseif index and index > 2 then -- an old guard is gone already, or the ACL allows only the two creates
-    self._plain = code ~= "NONODE"
-    return nil
   elseif code == "NONODE" then
     local ok, why, what = containers.ensure(client, node.parent, deadline)
     return nil, not ok and why or nil, what

@@ -4,9 +4,8 @@
 --- alone, and a successor then creates it again while the old guard remains. Three rules keep the old leader out:
 ---
 --- * Each fenced write and the release check the guard, and the version of the leader node.
---- * A successor deletes the old guards in the transaction that creates its pair.
---- * That transaction also raises the leader node to version 1, so it differs from a node that zklua 0.4 or another
----   library has just created. Those leave the old guard in place.
+--- * A leader node is created at version 0, also by zklua 0.4 and other libraries, but no term has that version.
+--- * A successor deletes the old guards, and only then raises the version and starts its term.
 ---
 --- A `node` here is the zklua.Ephemeral of the guard, with the leader node's path in `reusable`.
 local ephemeral = require "zklua.contender.ephemeral"
@@ -17,7 +16,6 @@ local uuid = require "zklua.base.uuid"
 
 local STEM = "-_c_"
 local GUARD = layouts.pattern(layouts.GUARD)
-local EPHEMERAL = { ephemeral = true }
 
 -- After these the parent has no guards that this client could find.
 local UNLISTED = { NONODE = true, NOAUTH = true, TOOLARGE = true }
@@ -42,36 +40,6 @@ local function other_guards(client, node, deadline)
   end
   listing:release()
   return guards
-end
-
---- Sends the transaction that creates the pair, and returns its results. Operation 1 creates the leader node. With
---- `plain`, it needs no permission except to create.
----@param client table
----@param node zklua.Ephemeral
----@param plain boolean|nil
----@param deadline number
----@return table|nil results, string|nil message, string|nil code, integer|nil index
-function pair.create(client, node, plain, deadline)
-  local transaction = client:transaction():create(node.reusable, node.data, EPHEMERAL)
-    :create(node.path, node.data, EPHEMERAL)
-  if not plain then
-    local guards = {} ---@type string[]|nil
-    local taken, message, code = client:exists(node.reusable, { deadline = deadline })
-    if not taken then -- otherwise the transaction is about to fail, and a listing can be long
-      guards, message, code = other_guards(client, node, deadline)
-    end
-    if not guards then
-      return nil, message, code
-    end
-    transaction:set(node.reusable, node.data)
-    for _, path in ipairs(guards) do
-      transaction:delete(path)
-    end
-  end
-  if not node.session.alive then
-    return nil -- nothing is created on a later session
-  end
-  return transaction:commit({ deadline = deadline })
 end
 
 --- Returns the stat of the leader node if it was created with this guard, or false. Sets `node.czxid` if it can.
@@ -102,38 +70,45 @@ local function own_leader(client, node, deadline)
   return data and ephemeral.is_same(node, stat) and stat or false
 end
 
---- Finds out what a transaction of `pair.create` has left. Returns true if the pair exists and no older guard does,
---- false if it was not created, and nothing if the call has to be repeated. LOST: one of its nodes was deleted.
+---@param path string
+---@return nil, string message, string code
+local function lost(path)
+  return nil, ("LOST: this client's node %s was deleted"):format(path), "LOST"
+end
+
+--- Starts the term, after a transaction that may have created the pair. Returns true, false if the pair was not
+--- created, or nothing if the call has to be repeated. LOST: one of its nodes was deleted.
 ---@param client table
 ---@param node zklua.Ephemeral
 ---@param deadline number
 ---@return boolean|nil, string|nil message, string|nil code
 function pair.confirm(client, node, deadline)
-  local limit = { deadline = deadline }
   -- Listed first: if the leader node is ours afterwards, none of these is a successor's.
   local guards, message, code = other_guards(client, node, deadline)
-  local ours, guarded
-  if guards then
-    ours, message, code = own_leader(client, node, deadline)
-  end
-  if ours then
-    guarded, message, code = client:exists(node.path, limit)
-  end
-  if not guards or ours == nil or ours and guarded == nil then
+  if not guards then
     return nil, message, code
-  elseif not node.czxid then
-    return false
-  elseif not guarded then
-    return nil, ("LOST: this client's node %s was deleted"):format(ours and node.path or node.reusable), "LOST"
-  elseif not guards[1] then
+  end
+  local stat, done, index
+  stat, message, code = own_leader(client, node, deadline)
+  if stat == false and node.czxid then
+    return lost(node.reusable)
+  elseif not stat then
+    return stat, message, code
+  end
+  for _, path in ipairs(guards) do
+    done, message, code = client:delete(path, { missing_ok = true, deadline = deadline })
+    if not done and code ~= "NOAUTH" then
+      return nil, message, code
+    end
+  end
+  done, message, code, index = client:transaction():check(node.path)
+    :set(node.reusable, node.data, { version = stat.version }):commit({ deadline = deadline })
+  if code == "NONODE" or done and not ephemeral.is_same(node, done[2].stat) then
+    return lost(index == 1 and node.path or node.reusable)
+  elseif done or code == "NOAUTH" then -- a node that its owner may not write stays at version 0
     return true
   end
-  local deleted
-  deleted, message, code = client:delete(guards[1], { missing_ok = true, deadline = deadline })
-  if code == "NOAUTH" then
-    return true
-  end
-  return nil, not deleted and message or nil, code
+  return nil, message, code ~= "BADVERSION" and code or nil
 end
 
 --- Deletes the guard, and the leader node if it is still ours.

@@ -7,7 +7,7 @@
 --- office, once, and all have the same. Does not guarantee that a function runs once: if its session ends, or it
 --- fails, another's does, or its own again.
 --- Errors: BUSY (`wait` is over), what the function returned, a call's. Connection loss, loss of the session:
---- goes on. Cancelled: the office is given up. Costs: one request where the result is there; else four for each
+--- goes on. Cancelled: the office is given up. Costs: one request where the result is there; else three for each
 --- that waits, and one when it is there, spread over some time.
 local check = require "zklua.base.check"
 local Held = require "zklua.contender.held"
