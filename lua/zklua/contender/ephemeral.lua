@@ -170,9 +170,9 @@ end
 ---
 --- On failure none is left behind: what may exist is swept up in the background.
 ---@param want { parent: string, id: string, suffix: string, data: string, sequential: boolean,
----  proof: string|nil, shared: boolean|nil, siblings: string|nil, ensure: function|nil }  shared: it does not go with who
----  has it made; siblings: as create in client/nodes.lua, a second result for Client:siblings; ensure: in place of
----  parents.ensure
+---  proof: string|nil, shared: boolean|nil, siblings: string|nil, ensure: function|nil }  shared: it does not go
+---  with who has it made; siblings: as create in client/nodes.lua, a second result for Client:siblings; ensure: in
+---  place of parents.ensure
 ---@return zklua.Ephemeral|nil, string|nil, string|nil
 function ephemeral.make(client, want, deadline)
   local node = { parent = want.parent, id = want.id, session = client:present_session(),

@@ -70,7 +70,7 @@ local function own_leader(client, node, deadline)
   return data and ephemeral.is_same(node, stat) and stat or false
 end
 
----@param path string
+---@param path string|nil
 ---@return nil, string message, string code
 local function lost(path)
   return nil, ("LOST: this client's node %s was deleted"):format(path), "LOST"
