@@ -1774,6 +1774,17 @@ zk.layouts = {} ---@type zklua.Layout[]
 --- To guarantee mutual exclusion, use fencing. Either pass `token` to the protected resource and have it reject smaller
 --- tokens, or use the fenced writes below. `valid()` alone is only advisory, because clocks drift and processes can
 --- pause.
+---
+--- ZooKeeper can check a node only by its name and version. That is exact for a lock node with a UUID in its name. With
+--- a `prefix` dialect, names repeat after the lock's path was deleted and created again. A fenced write and a release
+--- then read the node first, which costs one request. They mistake another holder's node for their own only if the
+--- path is deleted and that node is created between the two requests. `c:election` describes the static mode.
+---
+--- A recipe creates its missing path as a container, which the server deletes with its data once it has no children.
+--- The client logs one warning for each such node that it writes data to, by any call. It knows the last paths, up to
+--- 1,000, that its own locks, elections and protected nodes have created. It can only suspect a container of another
+--- client: a fenced write warns if the lock's own path has had earlier contenders and has never had data. A write from
+--- a process that does not hold the lock, such as `zklua set`, causes no warning.
 ---@class zklua.Held
 ---@field token number  fencing token, which increases with each new holder
 ---@field token_text string  the fencing token as hexadecimal text, "0x..."
@@ -1863,6 +1874,11 @@ function Held:transaction() end
 --- Releases the lock. The call cannot be cancelled. If the client is disconnected, the lock is released when it
 --- reconnects or its session expires. Releasing twice is harmless. In Lua 5.4,
 --- `local held <close> = assert(lock:acquire())` releases the lock at the end of the scope.
+---
+--- If a task acquires a lock again, each acquire returns a hold of its own, and the lock is freed when all of them have
+--- been released. They share their state and compare equal. An inner hold counts only its first release, so keep each
+--- result of `acquire`, or only the first: a further release of the first hold releases an inner one, unless that
+--- belongs to `with` or to a multilock.
 ---@return true ok  always true
 function Held:release() end
 
@@ -1916,7 +1932,11 @@ function Held:release() end
 --- |---|---|
 --- | connection loss | the waiter keeps its position |
 --- | session expiry | the waiter rejoins the wait queue with its next session |
+--- | its node is deleted, as by `deleteall` | the waiter rejoins at the end of the wait queue |
 --- | cancellation or timeout | the waiter leaves the wait queue |
+---
+--- A waiter notices that its node was deleted when its predecessor is deleted. It pauses before it rejoins, so that a
+--- recursive delete can finish: 0.5 s, doubled each time up to 4 s, and at most half of the time that it has left.
 ---
 --- If a child of `path` ends in a sequence number and matches neither `dialect` nor `sees`, it may be another program's
 --- contender, so locks and elections fail with FOREIGN. A persistent child is ignored if its name is all digits, if it
@@ -2049,8 +2069,8 @@ function Lock:revoke(options) end
 --- ```
 ---
 --- Guarantees, failure handling and dialects are those of `c:lock`, except that the "apache" and `prefix` dialects are
---- not supported. A task that holds the write lock can also acquire the read lock: it gets the same `held`, which ends
---- with its last `release`. A reader must release before it can write; trying to upgrade raises an error.
+--- not supported. A task that holds the write lock can also acquire the read lock: it gets an inner hold of the write
+--- lock; see `held:release`. A reader must release before it can write; trying to upgrade raises an error.
 ---@param path string  parent node of the lock's wait queue
 ---@param options zklua.LockOptions|nil  holder ID, dialect and reentrancy
 ---@return zklua.RWLock rwlock  the read-write lock
@@ -2272,6 +2292,16 @@ function Multilock:try(options) end
 --- Returns a leader election, in which one of many candidates is the leader and another takes over when it fails
 --- (failover). Guarantees and failure handling are those of `c:lock`. A leadership term is a `zklua.Held`.
 ---
+--- In static mode, the leader has the node `path` and a guard node beside it. If either is deleted, the term is lost,
+--- and the old leader can neither write nor delete its successor's node. A fenced write costs one more read. A new
+--- leader lists the parent of `path` and writes its node once. ZooKeeper leaves a gap between each read and the write
+--- that follows it, in which the node can be deleted and created again with the version that was read:
+---
+--- * For a leader, that version is 1 or more. The gap matters only if another library creates the node and writes it,
+---   if the client's ACL forbids writing the node, or if the successor cannot list the parent or delete from it.
+--- * For a candidate that has created the node but does not lead yet, it is 0. The candidate can then overwrite the
+---   data of the new node, or delete it. A current zklua recovers from both before its term starts.
+---
 --- ```lua
 --- local election = c:election("/scheduler", { id = "web-1" })
 --- print((election:leader())) --> false
@@ -2318,7 +2348,12 @@ function Election:campaign(fn) end
 ---@return zklua.Code|nil code  error code
 function Election:latch(options) end
 
---- Returns the current leader, as known to the connected server.
+--- Returns the current leader, as known to the connected server. It creates nothing and needs only read permission.
+---
+--- The first candidate may still step back for a preferred one, so it is reported only after it has confirmed its term.
+--- It does that by setting its node's ACL again. The call waits up to 0.5 s for that, and otherwise returns false.
+--- Candidates of other libraries and of zklua up to 0.4 do not confirm, nor do those with a custom prefix or without
+--- the admin permission. They are reported if no preferred candidate waits, or if they stay first for those 0.5 s.
 ---
 --- If `fallback` is set and no server responds within the client's or the call's timeout, the call succeeds and reports
 --- the fallback. That is a local rule, not an election. The fallback program may not be running, and it has no term,
@@ -2339,7 +2374,7 @@ function Election:leader(options) end
 
 --- Returns a stream of leaders, starting with the current one: `for leader in assert(e:changes()) do`. Each value is a
 --- `zklua.Contender`, or false while there is no leader. A short-lived leader can be skipped, but the latest one never
---- is.
+--- is. The stream reports the same leaders as `election:leader`, and creates nothing.
 ---
 --- ```lua
 --- local election = c:election("/scheduler", { id = "web-1" })
@@ -2375,6 +2410,7 @@ function Changes:each(fn) end
 function Changes:close() end
 
 --- Lists the candidates. Static mode has no wait queue, so the list then contains only the leader, if there is one.
+--- While `election:leader` returns false, the first candidate has not started to lead, and may step back.
 ---@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
 ---@return zklua.Contender[]|nil candidates  the leader first, then the other candidates in order
 ---@return string|nil message  error message
@@ -3097,6 +3133,8 @@ function MemberGroup:wait(count, options) end
 ---@field every number|nil  length of the period, in seconds; default: the job runs only once ever
 ---@field tries integer|nil  number of runs that may fail in one period; default 3
 ---@field id string|nil  identifies who ran the job to other clients; default: the client's `id`
+---@field container boolean|nil  create `path/lock` and its missing parents as containers; default
+---  true. The records of runs are always persistent
 
 --- Runs a job on only one of many machines, once per period. A typical use is a cron job that is installed on ten
 --- machines. With `fn`, this is a shorthand for `c:once(path, options):run(fn)`.
@@ -3535,6 +3573,11 @@ function Journal:readers(options) end
 
 -- Shared computation ---------------------------------------------------------------------------
 
+--- Options of `c:share`.
+---@class zklua.ShareOptions: zklua.WaitOptions
+---@field container boolean|nil  create missing parents as containers, which the server deletes when they are empty;
+---  default true
+
 --- Computes a value once for many programs. One caller runs `fn` and stores its result as the node's data, and all
 --- callers return that result.
 ---
@@ -3552,7 +3595,7 @@ function Journal:readers(options) end
 --- Errors: BUSY (the wait timed out; the message names the client that is computing), the error that `fn` returned, and
 --- the common errors.
 ---@param path string  the node that stores the result
----@param options zklua.WaitOptions|number|nil  how long to wait for another caller; may be omitted
+---@param options zklua.ShareOptions|number|nil  how long to wait for another caller; may be omitted
 ---@param fn fun(held: zklua.Held): string|nil, string|nil, string|nil  returns the result as a string. If it raises an
 ---  error or returns nil and a message, only its own caller gets that error
 ---@return string|nil data  the result
@@ -3946,10 +3989,15 @@ function TaskInHand:report(text) end
 
 -- Building blocks for your own recipes ---------------------------------------------------------
 
+--- Options of `c:create_protected`.
+---@class zklua.ProtectedOptions: zklua.CallOptions
+---@field container boolean|nil  create missing parents as containers, which the server deletes when they are empty;
+---  default true
+
 --- Creates a protected ephemeral sequential node, the basis of locks and elections. Its name is `_c_UUID-`, the last
 --- component of `path`, and the sequence number, as with Curator's `withProtection()`. After a lost reply the client
 --- finds the node by its UUID, so a successful call has created one node. After a failed call, a node that may exist is
---- deleted in the background. Missing parents are created as containers. The manual's page "Write your own recipe"
+--- deleted in the background. Missing parents are created. The manual's page "Write your own recipe"
 --- (docs/developing/write-your-own-recipe.md) builds a recipe from this call.
 ---
 --- ```lua
@@ -3964,7 +4012,7 @@ function TaskInHand:report(text) end
 --- Errors: NOAUTH, LIMIT (the parent's sequence counter has reached 2147483647), and the common errors.
 ---@param path string  the parent and a name prefix, such as "/locks/a/lock-"
 ---@param data string|nil  the node's data; default: the client's `id`. May be omitted before `options`
----@param options zklua.CallOptions|nil  time limit
+---@param options zklua.ProtectedOptions|nil  time limit and kind of parents
 ---@return zklua.ProtectedNode|nil node  the new node
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code

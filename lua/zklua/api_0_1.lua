@@ -213,6 +213,13 @@ function Proxy.__tostring(proxy)
   return tostring(proxy._target)
 end
 
+---@param a table
+---@param b table
+---@return boolean
+function Proxy.__eq(a, b)
+  return getmetatable(a) == getmetatable(b) and a._target == b._target -- the holds of a reentrant lock
+end
+
 -- Returns a method that calls the target's method `name` and wraps its result as `class`.
 local function returns(class, name)
   return function(self, target, ...)
@@ -431,7 +438,7 @@ end
 
 local function forget(held)
   if held._over and held._keeper and held._keeper[1] then
-    held._keeper[1][held] = nil
+    held._keeper[1][held._outer or held] = nil
   end
 end
 

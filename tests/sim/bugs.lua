@@ -111,7 +111,7 @@ local bugs = {
 ]] },
   },
   {
-    name = "no-guard", trial = "lock", from = 31,
+    name = "no-guard", trial = "lock", from = 73,
     what = "fenced writes do not check the holder's node",
     { file = "lua/zklua/contender/held.lua", from = "    inner:check(path)", to = '    inner:check("/")' },
     { file = "lua/zklua/contender/held.lua",
@@ -123,7 +123,7 @@ local bugs = {
     lose(held, SESSION_ENDED) -- nothing]] },
   },
   {
-    name = "leads-on", trial = "election", matrix = "lock", fault = "expired",
+    name = "leads-on", trial = "election", from = 502, matrix = "lock", fault = "expired",
     what = "a leader is not notified that its session expired, and its writes are not fenced",
     { file = "lua/zklua/contender/held.lua",
       from = [[
@@ -134,9 +134,6 @@ local function lose(held, reason)
     return
   end]] },
     { file = "lua/zklua/contender/held.lua", from = "    inner:check(path)", to = '    inner:check("/")' },
-    { file = "lua/zklua/contender/held.lua",
-      from = "    elseif data and message.ephemeral_owner ~= node.session.id then",
-      to = "    elseif false then" },
   },
   {
     name = "reads-while-written", trial = "rwlock",

@@ -344,6 +344,9 @@ local function set(self, path, data, options)
       code, stat = session:await(task, xid, refusal)
     end
     if not code then
+      if connection.containers then -- see contender/containers.lua
+        connection.containers:written(full, stat)
+      end
       return stat
     elseif code == "ARGUMENT" then
       refused(path)

@@ -97,7 +97,7 @@ local function explain(self, code, failed_at)
     message, failed_at - self.guards, count)
 end
 
--- The session's list of its ephemerals follows what was done.
+-- What the connection has noted of its nodes follows what was done.
 local function note(self, results)
   local connection = self.client.connection
   for i, operation in ipairs(self.operations) do
@@ -109,6 +109,8 @@ local function note(self, results)
       results[i].path = watches.relative(results[i].path, self.client.prefix)
     elseif kind == "delete" then
       connection:note_deleted(operation[2])
+    elseif kind == "set" and connection.containers then -- see contender/containers.lua
+      connection.containers:written(operation[2], results[i].stat)
     end
   end
 end
