@@ -25,6 +25,7 @@ local retry = require "zklua.contender.retry"
 local roster = require "zklua.contender.roster"
 local sequences = require "zklua.base.sequence"
 local siblings = require "zklua.contender.siblings"
+local tries = require "zklua.contender.tries"
 local wrong = require "zklua.base.wrong"
 local paths = require "zklua.base.path"
 
@@ -96,11 +97,13 @@ function Line:read(deadline, watch, count)
 end
 
 --- Takes a place at the end of the line.
+---@param is_try boolean|nil  the caller will not wait
 ---@return table|nil place, string|nil message, string|nil code
-function Line:join(deadline)
+function Line:join(deadline, is_try)
   local is_candidate = self.what == "election" and self.kind == "lock"
   local id, suffix = dialects.new_name(self.words, self.kind, self.priority, is_candidate)
   id = self.promise and self:promise(id) or id -- of candidates.lua
+  id = is_try and self.kind == "write" and id .. tries.MARK or id
   -- Where the name is not unique the data are.
   local proof = self.words.prefix and roster.sign(self.id) .. (is_candidate and layouts.SIGNED_CANDIDATE or "") or nil
   local want = { parent = self.path, id = id, suffix = suffix, sequential = true, data = proof or self.id,
@@ -236,7 +239,7 @@ function Place:_step(deadline, stay)
   elseif near == nil then
     return nil, first, code
   elseif not stay then
-    return false, first
+    return tries.outlast(self, first, deadline)
   end
   local path = paths.child(self.node.parent, near)
   -- A get and not `exists`: if the node is gone already, no watch stays behind.

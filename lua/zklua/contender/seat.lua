@@ -13,7 +13,7 @@ local seat = { REJOIN = REJOIN }
 
 -- A place at the front; false and who is; nil, message, code, and whether the place made way for another candidate.
 local function stand_once(client, seats, deadline, answered, stay)
-  local place, message, code = seats:join(answered)
+  local place, message, code = seats:join(answered, not stay or client.runtime:now() >= deadline)
   if not place then
     return nil, message, code
   end

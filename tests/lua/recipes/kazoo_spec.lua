@@ -164,12 +164,13 @@ print(b", ".join(zk.get("/log/" + name)[0] for name in sorted(zk.get_children("/
     end
     assert(c:election("/election", kazoo):campaign(function() end))
     assert(c:barrier("/double", { parties = 1, container = false }):wait(25))
+    assert(c:group("/party", { container = false }):join("ann__party__", "ann"))
     assert(c:gate("/gates/one"):close())
     assert(c:counter("/counters/one"):add(1))
     local peer = python([[
 locks = [zk.Lock("/lock"), zk.ReadLock("/read"), zk.WriteLock("/write"), zk.Semaphore("/semaphore", max_leases=2)]
 election, double = zk.Election("/election"), zk.DoubleBarrier("/double", 1)
-gate, counter = zk.Barrier("/gates/one"), zk.Counter("/counters/one")
+gate, counter, party = zk.Barrier("/gates/one"), zk.Counter("/counters/one"), zk.Party("/party", "bob")
 def use(blocking):
     global counter
     for lock in locks:
@@ -178,6 +179,8 @@ def use(blocking):
     double.enter()
     assert double.participating
     double.leave()
+    party.join()
+    party.leave()
     gate.create()
     gate.remove()
     counter += 1

@@ -15,6 +15,31 @@ describe("a rwlock", function()
     return select(2, assert(task:wait(25)))
   end
 
+  for _, dialect in ipairs({ "curator", "kazoo" }) do
+    it("does not fail a reader's try because of a writer's try that fails: " .. dialect, served(function(server, c)
+      local function try(kind)
+        local library = assert(server:client()):rwlock("/library", { dialect = dialect })
+        return function() return library[kind](library):try() end
+      end
+      local held = assert(c:rwlock("/library", { dialect = dialect }):read():acquire())
+      local tasks = {}
+      for i = 1, 8 do
+        tasks[i] = try(i % 2 == 0 and "read" or "write")
+      end
+      for i = 1, 8 do
+        tasks[i] = zk.spawn(tasks[i])
+      end
+      for i = 1, 8 do
+        local result = held_by(tasks[i])
+        assert.equal(i % 2 == 0, result ~= false)
+        assert(not result or result:release())
+      end
+      assert(held:release())
+      assert(try("write")())
+      assert.is_false((try("read")()))
+    end))
+  end
+
   it("lets in readers together, and a writer alone", served(function(_, c)
     local library = c:rwlock("/library")
     local first, second = held_by(take(library:read())), held_by(take(library:read()))

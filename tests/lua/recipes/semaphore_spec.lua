@@ -123,6 +123,26 @@ describe("a semaphore", function()
       assert.same({ 0, 1 }, { #children(c, nodes.held), #children(c, nodes.waiting) })
     end))
 
+    it("serves its waiters within the limit after a recursive delete: " .. dialect, served(function(server, c, other)
+      local stuck = assert(c:semaphore("/s", options(1)):acquire())
+      local tasks, inside = {}, 0
+      for i = 1, 3 do
+        local semaphore = assert(server:client()):semaphore("/s", options(1))
+        tasks[i] = zk.spawn(semaphore.with, semaphore, function(held)
+          inside = inside + 1
+          assert.equal(1, inside)
+          assert(held:sleep(0.05))
+          inside = inside - 1
+        end)
+      end
+      zk.sleep(0.1)
+      assert(other:delete("/s", { recursive = true }))
+      assert.is_true(stuck.lost:wait(25))
+      for _, task in ipairs(tasks) do
+        assert.same({ true, true }, { task:wait(25) })
+      end
+    end))
+
     it("does not count a persistent child as a permit: " .. dialect, served(function(_, c)
       assert(c:ensure(nodes.held .. "/reports"))
       assert(c:ensure(nodes.held .. "/job-0000000001"))
