@@ -188,7 +188,7 @@ function ephemeral.make(client, want, deadline)
     end
     local ok = retry.PASSING[code]
     if ok then
-      ok, message, code = retry.pause(client)
+      ok, message, code = retry.pause(client, deadline)
     end
     if not ok then
       if node.unsure or node.path then

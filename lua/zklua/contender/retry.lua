@@ -27,8 +27,10 @@ end
 
 --- Waits a moment before asking again, so that a server that answers every request with a
 --- failure is not asked in a tight loop. nil, message, code when the task is cancelled.
-function retry.pause(client)
-  return client.runtime:sleep(PAUSE * 0.2 + retry.jitter(PAUSE * 0.8))
+---@param deadline number|nil  ends the pause early, unless it has passed already
+function retry.pause(client, deadline)
+  local seconds, left = PAUSE * 0.2 + retry.jitter(PAUSE * 0.8), deadline and deadline - client.runtime:now() or 0
+  return client.runtime:sleep(left > 0 and math.min(seconds, left) or seconds)
 end
 
 --- step(...), a step of a wait that makes sense on `session` alone, until it has an answer or a

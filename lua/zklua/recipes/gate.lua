@@ -83,7 +83,7 @@ function Gate:wait(options)
     elseif code == "NONODE" then
       return true
     elseif retry.passes(client, code) then
-      ok, message, why = retry.pause(client)
+      ok, message, why = retry.pause(client, deadline)
     else
       message, why = stat, code
     end

@@ -93,7 +93,7 @@ local function make(self, deadline)
     if code and code ~= "NONODE" and code ~= "BADVERSION" and not passing then
       return nil, message, code
     elseif passing then
-      made, message, code = retry.pause(client)
+      made, message, code = retry.pause(client, deadline)
       if not made then
         return nil, message, code
       end
@@ -249,7 +249,7 @@ function Member:set(data, options)
     if stat or code == "NONODE" then
       return true
     elseif retry.passes(client, code) then
-      local ok, why, what = retry.pause(client)
+      local ok, why, what = retry.pause(client, call.deadline)
       if not ok then
         return nil, why, what
       end

@@ -78,7 +78,7 @@ function Changes:next(timeout)
     elseif code == "NOTCONNECTED" and client.runtime:now() >= deadline then
       return nil, "TIMEOUT: could not connect before the timeout", "TIMEOUT"
     elseif retry.passes(client, code) then
-      local ok, why, what = retry.pause(client)
+      local ok, why, what = retry.pause(client, deadline)
       if not ok then
         return nil, why, what
       end
