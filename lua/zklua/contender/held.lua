@@ -132,7 +132,7 @@ local function watch(held, read)
     end
     if held._over or node ~= held._node then
       return false
-    elseif revocation.is_asked(data) then
+    elseif data and revocation.is_asked(data) then
       held.asked:set()
     end
   end
