@@ -83,7 +83,6 @@ end
 ---@field reusable string|nil  the path, of this node or of one created with it, that another node can have later
 ---@field data string|nil     of a pair: see pair.lua
 ---@field delete function|nil  of a pair: deletes it in place of `delete_all`
----@field owned boolean|nil   others may have made one of this name: look before each delete
 ---@field untie function|nil  see ephemeral.tie
 ---@field proof string|nil   its data, where others may make a node of the same name once it is gone
 
@@ -213,10 +212,10 @@ end
 
 -- Deletes a node; true when it is gone.
 local function delete(client, node, path, timeout)
-  if node.owned or node.proof then
+  if node.proof then
     -- An attempt before may have succeeded, and what is there now be another's.
     local data, stat, code = client:get(path, { fresh = true, timeout = timeout })
-    if data and (stat.ephemeral_owner ~= node.session.id or node.proof and revocation.plain(data) ~= node.proof) then
+    if data and (stat.ephemeral_owner ~= node.session.id or revocation.plain(data) ~= node.proof) then
       return true
     elseif not data then
       return code == "NONODE" and true or nil, stat, code
