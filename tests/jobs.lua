@@ -148,6 +148,7 @@ local FILES = {
   { "interop/old_servers", "*", "apache" },
   { "interop/resty", "*", "hosts" },
   { "interop/resty", "wrong_use", "hosts", "apache" },
+  { "interop/stress", "*", "system apache" },
   { "lua", "*", "core luajit" },
   { "lua", "ending", "core apache luajit sanitize" },
   { "lua", "garbage", "core luajit sanitize" },

@@ -462,6 +462,7 @@ function client:metrics() end
 ---@field ignores_digests boolean|nil  digests in a data directory are not verified
 ---@field sessions_keep boolean|nil  sessions end only when they are closed, or by `expire`
 ---@field ttl_nodes boolean|nil
+---@field container_interval number|nil  seconds between two checks for empty containers; default 60
 ---@field large_requests boolean|nil  accepts requests of up to 32 MiB instead of 1 MiB
 ---@field log boolean|nil  pass transactions to the driver; see next_txn
 ---@field id integer|nil  the high byte of session IDs; default 1

@@ -149,7 +149,8 @@ int zkl_new_server(lua_State *L)
         .history_max = (size_t)number_option(L, "history", ZKL_EXACT_MAX),
         .reconfig_enabled = flag_option(L, "reconfig_enabled"),
         .skip_acl = past || flag_option(L, "skip_acl"),
-        .reap_interval_ms = past ? INT32_MAX : 0, /* what was a day ago must not grow old */
+        /* what was a day ago must not grow old */
+        .reap_interval_ms = past ? INT32_MAX : zkl_milliseconds_option(L, 1, "container_interval"),
     };
     lua_getfield(L, 1, "super_digest"); /* the options keep the string alive */
     struct zkl_arg super_digest = { lua_gettop(L), "super_digest", 1, 0 };

@@ -34,7 +34,7 @@ local bugs = {
         found[]] },
   },
   {
-    name = "gives-up-cleaning", trial = "lock", from = 24,
+    name = "gives-up-cleaning", trial = "lock",
     what = "a cleanup that times out without a connection is not retried",
     { file = "lua/zklua/contender/ephemeral.lua",
       from = 'return retry.PASSING[code] or code == "TIMEOUT" or code == "NOTCONNECTED"',
@@ -111,7 +111,7 @@ local bugs = {
 ]] },
   },
   {
-    name = "no-guard", trial = "lock", from = 73,
+    name = "no-guard", trial = "lock",
     what = "fenced writes do not check the holder's node",
     { file = "lua/zklua/contender/held.lua", from = "    inner:check(path)", to = '    inner:check("/")' },
     { file = "lua/zklua/contender/held.lua",
@@ -123,7 +123,7 @@ local bugs = {
     lose(held, SESSION_ENDED) -- nothing]] },
   },
   {
-    name = "leads-on", trial = "election", from = 502, matrix = "lock", fault = "expired",
+    name = "leads-on", trial = "election", matrix = "lock", fault = "expired",
     what = "a leader is not notified that its session expired, and its writes are not fenced",
     { file = "lua/zklua/contender/held.lua",
       from = [[
@@ -142,7 +142,7 @@ local function lose(held, reason)
       from = '"/lock" or "/write")] = true', to = '"/lock" or "/write")] = kind == "write"' },
   },
   {
-    name = "reads-at-the-end", trial = "rwlock", from = 4,
+    name = "reads-at-the-end", trial = "rwlock",
     what = "a writer that downgrades to a reader is queued after the waiters",
     { file = "lua/zklua/recipes/rwlock.lua",
       from = "id .. suffix .. number), readers.id,\n    { ephemeral = true,",
@@ -155,12 +155,12 @@ local function lose(held, reason)
       from = "client:transaction():delete(place.path)", to = 'client:transaction():check("/")' },
   },
   {
-    name = "one-permit-more", trial = "semaphore", from = 11,
+    name = "one-permit-more", trial = "semaphore",
     what = "permits acquired while the limit changes are not counted against the new limit",
     { file = "lua/zklua/recipes/semaphore/permits.lua", from = "  if stored then", to = "  if false then" },
   },
   {
-    name = "keeps-what-it-has", trial = "multilock", from = 3,
+    name = "keeps-what-it-has", trial = "multilock",
     what = "a multilock that fails keeps the locks that it has acquired",
     { file = "lua/zklua/recipes/multilock.lua",
       from = "    if not ok or not held then\n      together.release(parts)",
@@ -174,20 +174,20 @@ local function lose(held, reason)
   },
   -- Queues ----------------------------------------------------------------------------------------
   {
-    name = "deleted-before-done", trial = "queue", from = 6,
+    name = "deleted-before-done", trial = "queue",
     what = "an item is deleted when it is taken, not when it is done",
     { file = "lua/zklua/recipes/queue/item.lua",
       from = "  local path, node = lease.path, lease.node\n",
       to = "  local path, node = lease.path, lease.node\n  client:delete(path)\n" },
   },
   {
-    name = "adopts-foreign", trial = "queue", from = 181,
+    name = "adopts-foreign", trial = "queue", from = 39,
     what = "after a lost reply, a worker mistakes another worker's claim for its own",
     { file = "lua/zklua/recipes/queue/claim.lua",
       from = "    return is_ours and self:node(", to = "    return self:node(" },
   },
   {
-    name = "taken-twice", trial = "queue", from = 39,
+    name = "taken-twice", trial = "queue",
     what = "a take whose reply was lost counts as successful, even if another consumer took the item",
     { file = "lua/zklua/recipes/queue/item.lua",
       from = "  if done then\n    return setmetatable(",
@@ -206,7 +206,7 @@ local function lose(held, reason)
       from = "      now, now_at = time,", to = "      now, now_at = time + 500," },
   },
   {
-    name = "clock-ahead", trial = "queue", from = 10,
+    name = "clock-ahead", trial = "queue", from = 27,
     what = "the server's time is measured from the request, not from the reply",
     { file = "lua/zklua/recipes/queue/clock.lua",
       from = "at = client.runtime:now()", to = "at = asked" },
@@ -224,13 +224,13 @@ local function lose(held, reason)
       from = "  elseif upto >= self._node.czxid then", to = "  else" },
   },
   {
-    name = "opened-by-a-rumour", trial = "gate", from = 3,
+    name = "opened-by-a-rumour", trial = "gate",
     what = "a waiter passes a gate at any watch event",
     { file = "lua/zklua/recipes/gate.lua",
       from = 'opened = opened or change.type == "deleted"', to = "opened = change ~= nil" },
   },
   {
-    name = "reported-twice", trial = "countdown", from = 4,
+    name = "reported-twice", trial = "countdown",
     what = "a report that is retried after a lost reply gets a new name",
     { file = "lua/zklua/recipes/countdown.lua",
       from = "client:transaction():create(path, self._id)",
@@ -277,7 +277,7 @@ local function lose(held, reason)
       from = "  if last and at - last.start < self._every then", to = "  if last and at < last.start then" },
   },
   {
-    name = "dead-not-counted", trial = "once", from = 73,
+    name = "dead-not-counted", trial = "once", from = 211,
     what = "a run whose machine crashed does not count as a failure",
     { file = "lua/zklua/recipes/once.lua",
       from = '      run.state = "failed"\n', to = '      run.state = "dead"\n' },
@@ -286,7 +286,7 @@ local function lose(held, reason)
       to = 'elseif run.state == "failed" and at - run.start < self._every and run.seconds ~= nil then' },
   },
   {
-    name = "replaces-unseen", trial = "settings", from = 2,
+    name = "replaces-unseen", trial = "settings",
     what = "published settings overwrite a concurrent version",
     { file = "lua/zklua/recipes/settings.lua",
       from = "transaction:set(path, data, { version = present })",
@@ -305,13 +305,13 @@ local function lose(held, reason)
       from = "if followed.revision ~= followed.cache._state.revision then", to = "if not followed.revision then" },
   },
   {
-    name = "result-overlooked", trial = "share", from = 20,
+    name = "result-overlooked", trial = "share",
     what = "the lock holder does not check whether a result already exists",
     { file = "lua/zklua/recipes/share.lua",
       from = "local data, stat, code = client:get(path, never)", to = 'local data, stat, code = nil, nil, "NONODE"' },
   },
   {
-    name = "stops-short", trial = "journal", from = 22,
+    name = "stops-short", trial = "journal",
     what = "a reader mistakes a partial read for the whole journal",
     { file = "lua/zklua/recipes/journal/reader.lua",
       from = "zxid, count = entries.zxid or stat.mzxid,", to = "zxid, count = stat.mzxid," },
@@ -337,7 +337,7 @@ local function lose(held, reason)
 ]] },
   },
   {
-    name = "cut-short-is-done", trial = "tasks", from = 6,
+    name = "cut-short-is-done", trial = "tasks",
     what = "a task that was interrupted for reassignment counts as done",
     { file = "lua/zklua/recipes/tasks/errand.lua",
       from = 'if runtime:current():cut_short() or cut == "LOST" then', to = 'if cut == "LOST" then' },
@@ -349,7 +349,7 @@ local function lose(held, reason)
       from = "local transaction = self.held:transaction()", to = "local transaction = client:transaction()" },
   },
   {
-    name = "value-stays-old", trial = "live", from = 2,
+    name = "value-stays-old", trial = "live",
     what = "a live value is not read again after a reconnection",
     { file = "lua/zklua/client/updater.lua",
       from = [[
@@ -361,7 +361,7 @@ local function lose(held, reason)
 ]] },
   },
   {
-    name = "no-gap", trial = "stream", from = 2,
+    name = "no-gap", trial = "stream",
     what = "a watch stream does not report that it may have missed events",
     { file = "lua/zklua/client/stream.lua",
       from = [[
@@ -377,7 +377,7 @@ local function lose(held, reason)
   },
   -- Numbers ---------------------------------------------------------------------------------------
   {
-    name = "counted-again", trial = "counter", from = 114, matrix = "counter", fault = "expired_after",
+    name = "counted-again", trial = "counter", matrix = "counter", fault = "expired_after",
     what = "an addition with an unknown outcome is repeated in the next session",
     { file = "lua/zklua/recipes/counter/writer.lua",
       from = "not (call.is_spare and retry.passes(self.client, code))", to = "not retry.passes(self.client, code)" },
@@ -390,13 +390,13 @@ local function lose(held, reason)
   },
   -- The client ------------------------------------------------------------------------------------
   {
-    name = "happens-twice", trial = "repeatable", from = 4,
+    name = "happens-twice", trial = "repeatable",
     what = "a retried write does not check whether it was already applied",
     { file = "lua/zklua/client/repeatable.lua",
       from = '{ "set", proof.path, "", proof.count or 0 }', to = '{ "set", proof.path, "", -1 }' },
   },
   {
-    name = "proof-in-doubt", trial = "repeatable", from = 12,
+    name = "proof-in-doubt", trial = "repeatable",
     what = "the marker node of a write with an unknown outcome is reused for the next write",
     { file = "lua/zklua/client/repeatable.lua",
       from = [[
@@ -451,7 +451,7 @@ local function lose(held, reason)
       from = "  return self.alive and self.core:valid()", to = "  return self.alive" },
   },
   {
-    name = "renewal-tells-nobody", trial = "lock", from = 8,
+    name = "renewal-tells-nobody", trial = "lock",
     what = "watchers are not notified when a new session replaces theirs",
     { file = "lua/zklua/session/watches.lua",
       from = [[

@@ -260,6 +260,12 @@ function Proxy:resume()
   end
 end
 
+--- Resumes, and drops the orders that are still waiting for their request or reply.
+function Proxy:heal()
+  self._rules = {}
+  self:resume()
+end
+
 --- Closes new connections at once, until `refuse(false)`.
 function Proxy:refuse(on)
   self._refusing = on ~= false

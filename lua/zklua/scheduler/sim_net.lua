@@ -26,6 +26,8 @@ local BUFFER = 256 * 1024
 local PIECE = 64 * 1024
 --- A first packet that nobody answers is sent again after this many seconds.
 local RETRY = 1
+--- Seconds by which a late piece is delayed, at most. It holds up all that follows it, as a retransmission does.
+local LATE_MAX = 2
 
 ---@class zklua.scheduler.sim_net.Options
 ---@field delay_min number|nil  seconds that a piece takes; default 0.0001
@@ -42,6 +44,7 @@ function M.of(world, options)
       delay_min = options.delay_min or 0.0001,
       delay_max = options.delay_max or 0.0005,
       pieces = options.pieces or 0.25,
+      late = nil, -- the share of pieces that are late
       listeners = {}, -- "host:port" -> { owner, accept }
       names = { localhost = { "127.0.0.1" } },
       links = {}, -- those that are open, in no order that anything follows from
@@ -85,7 +88,8 @@ end
 
 local function delay(network, pipe)
   local share = network.world:random(pipe.name)
-  return network.delay_min + share * (network.delay_max - network.delay_min)
+  local is_late = network.late and network.world:random("late") < network.late
+  return network.delay_min + share * ((is_late and LATE_MAX or network.delay_max) - network.delay_min)
 end
 
 -- fn(reader, ...) after all that was sent before.
