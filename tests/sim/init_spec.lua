@@ -41,7 +41,42 @@ describe("sim.run", function()
     assert.equal("seed 1: 1 nodes", message)
   end)
 
+  it("removes empty containers at the interval given, and by default after a minute", function()
+    local function is_left(interval)
+      local left
+      assert(sim.run({ processes = 1, faults = false, container_interval = interval, main = function(zk)
+        local c = assert(zk.connect())
+        assert(assert(c:lock("/l"):acquire()):release())
+        zk.sleep(1)
+        left = c:exists("/l") ~= false
+      end }))
+      return left
+    end
+    assert.is_false(is_left(0.5))
+    assert.is_true(is_left(nil))
+  end)
+
+  it("has an operator who deletes nodes at and below its paths, while faults are injected", function()
+    local ok, message = sim.run({ processes = 1, faults = { "cut" }, operator = { "/a" }, seeds = 3,
+      main = function(zk)
+        local c = assert(zk.connect({ timeout = 100 }))
+        assert(c:ensure("/a/b/c"))
+        assert(c:ensure("/other"))
+        zk.sleep(21)
+        assert(c:exists("/a") == false, "not deleted")
+        assert(c:ensure("/a"))
+      end,
+      check = function(c)
+        return c:exists("/a") and c:exists("/other") and true, "deleted too much"
+      end })
+    assert.is_true(ok, message)
+  end)
+
   for _, case in ipairs({
+    { { main = print, container_interval = 0 }, "container_interval must be from" },
+    { { main = print, operator = { "/a" }, faults = false }, "operator requires faults" },
+    { { main = print, operator = {} }, "at least one path" },
+    { { main = print, operator = { "/" } }, "operator%[1%]" },
     { nil, "options must be a table" },
     { {}, "either file or main" },
     { { file = "a", main = print }, "either file or main" },

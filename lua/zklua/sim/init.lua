@@ -4,6 +4,7 @@
 ---
 --- `docs/developing/fault-injection.md` shows it at work.
 local check = require "zklua.base.check"
+local paths = require "zklua.base.path"
 local processes = require "zklua.sim.process"
 local trials = require "zklua.sim.trial"
 local wrong = require "zklua.base.wrong"
@@ -25,6 +26,8 @@ Run.__index = Run
 ---@field seconds number|nil    how long things go wrong, in virtual time; default 20
 ---@field patience number|nil   until every process must have ended after that; default 60
 ---@field session_timeout number|nil  default 6
+---@field container_interval number|nil  seconds between the server's checks for empty containers; default 60
+---@field operator string[]|nil  paths at and below which an operator deletes random nodes while faults are injected
 ---@field check (fun(c: zklua.Client): boolean|nil, string|nil)|nil  looks at what the server holds
 ---  when all have ended: true, or nil and what is wrong
 
@@ -33,10 +36,12 @@ Run.__index = Run
 --- sessions that expire.
 M.FAULTS = trials.KINDS
 
+local DAY = 86400 -- seconds
+
 local KNOWN = {
   file = "string", main = "function", arguments = "table", processes = "any", seed = "count",
   seeds = "limit", faults = "any", seconds = "seconds", patience = "seconds",
-  session_timeout = "seconds", check = "function",
+  session_timeout = "seconds", check = "function", container_interval = "seconds", operator = "table",
 }
 
 local function check_options(options)
@@ -44,6 +49,17 @@ local function check_options(options)
   check.options(options, KNOWN)
   if (options.file == nil) == (options.main == nil) then
     wrong("specify the program with either file or main")
+  end
+  local interval = options.container_interval
+  if interval and not (interval >= 0.001 and interval <= DAY) then
+    wrong(("container_interval must be from 0.001 to %d seconds, not %g"):format(DAY, interval))
+  elseif options.operator and options.faults == false then
+    wrong("operator requires faults: the operator stops when the faults do")
+  elseif options.operator and not options.operator[1] then
+    wrong("operator must list at least one path")
+  end
+  for i, path in ipairs(options.operator or {}) do
+    paths.check_below_root(path, ("operator[%d]"):format(i))
   end
 end
 
@@ -82,10 +98,14 @@ local function run_seed(options, seed, lines)
     duration = options.seconds,
     patience = options.patience,
     session_timeout = options.session_timeout,
+    container_interval = options.container_interval,
   })
   trial.healing = faults == false -- nothing goes wrong any more, from the beginning
   for _, name in ipairs(names_of(options.processes)) do
     start(trial, name, options)
+  end
+  if options.operator then
+    trial:start_operator(options.operator)
   end
   local ok, message = trial:run(function()
     if options.check then

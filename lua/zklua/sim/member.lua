@@ -30,6 +30,7 @@ local FAILURES = { UNRESOLVED = "does not resolve", CONNECT = "refuses", TIMEOUT
 ---@field id integer
 ---@field ensemble table[]  { id=, observer= } of all members; see M.lines
 ---@field tick_time number|nil  seconds; default 2
+---@field container_interval number|nil  seconds between two checks for empty containers; default 60
 ---@field init_limit integer|nil, sync_limit integer|nil  ticks; default 10 and 5
 ---@field read_only boolean|nil  serves read-only clients while it has no leader
 ---@field history integer|nil  bytes of transactions kept for learners
@@ -71,6 +72,7 @@ function M.new(world, options)
     name = "zk" .. id,
     lines = options.ensemble,
     tick_time = options.tick_time or 2,
+    container_interval = options.container_interval,
     init_limit = options.init_limit,
     sync_limit = options.sync_limit,
     read_only = options.read_only,
@@ -388,6 +390,7 @@ function Member:start()
   self.core = self.system.server({
     log = true, id = self.id, history = self.history, secret = SECRET, tick_time = self.tick_time,
     ttl_nodes = true, reconfig_enabled = self.reconfig, super_digest = self.super_digest,
+    container_interval = self.container_interval,
   })
   self.new_tree = take_tree(self)
   self.disk:recover(self.core, self.new_tree)

@@ -94,6 +94,7 @@ function M.start(world, options)
     status = nil, -- once it has ended: a number, or "killed"
     errors = {}, -- tracebacks of tasks that nobody waited for
     dying = {}, -- finalizers of what was collected
+    paused_until = 0, -- when its last pause ends
     on_exit = nil, -- called with the process when it has ended, in whatever way
   }, Process)
   self.core = core.simulate({
@@ -226,6 +227,7 @@ end
 --- SIGSTOP, and SIGCONT after so many seconds.
 function Process:pause(seconds)
   self.world:trace(self.name, ("pause %g"):format(seconds))
+  self.paused_until = math.max(self.paused_until, self.world.time + seconds)
   self.scheduler.pause(seconds)
 end
 

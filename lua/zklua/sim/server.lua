@@ -24,6 +24,7 @@ local PID = 1
 ---@field name string|nil     in the trace and the network; default "zk"
 ---@field address string|nil  default "10.0.0.1:2181"
 ---@field tick_time number|nil  seconds; default 2
+---@field container_interval number|nil  seconds between two checks for empty containers; default 60
 ---@field sync_min number|nil, sync_max number|nil  what a sync takes, in seconds
 
 ---@param options zklua.sim.server.Options|nil
@@ -34,6 +35,7 @@ function M.new(world, options)
     name = options.name or "zk",
     address = options.address or "10.0.0.1:2181",
     tick_time = options.tick_time or 2,
+    container_interval = options.container_interval,
     sync_min = options.sync_min or 0.0002,
     sync_max = options.sync_max or 0.002,
     log = {}, -- payloads
@@ -147,6 +149,7 @@ function Server:start()
   self.secret = self.secret or system.random_hex(10) -- kept with the log
   self.core = system.server({
     log = true, secret = self.secret, tick_time = self.tick_time, ttl_nodes = true,
+    container_interval = self.container_interval,
   })
   self.connections = sockets.new({
     scheduler = scheduler,

@@ -6,6 +6,7 @@
 --- open, and no watch, task or request of theirs may be left. A trial that fails is had again by
 --- its seed.
 local nets = require "zklua.scheduler.sim_net"
+local operators = require "zklua.sim.operator"
 local processes = require "zklua.sim.process"
 local servers = require "zklua.sim.server"
 local worlds = require "zklua.scheduler.sim_world"
@@ -27,7 +28,10 @@ local CLOSING_TIME = 10 -- seconds for what is open to be closed
 ---@field pause number|nil           seconds between two faults, on average; default 0.7
 ---@field session_timeout number|nil default 6
 ---@field patience number|nil        seconds after healing until all have ended; default 60
----@field server (fun(world: table): table)|nil  what stands for the server; default: one of sim/server
+---@field container_interval number|nil  seconds between the server's checks for empty containers; default 60
+---@field outage number|nil          seconds for which a crashed server stays down, at most; default 3
+---@field late number|nil            the share of packets that are delayed until healing; default 0
+---@field server (fun(world: table, options: table): table)|nil  what stands for the server; default: one of sim/server
 ---@field servers string|nil         where it is found; default "10.0.0.1"
 ---@field healed fun(trial: table)|nil  nothing goes wrong any more
 ---@field spared (fun(link: table): boolean)|nil  is not cut when all is healed: its ends have to notice if it is dead
@@ -39,7 +43,7 @@ function M.new(options)
   local self = setmetatable({
     world = world,
     network = nets.of(world),
-    server = (options.server or servers.new)(world),
+    server = (options.server or servers.new)(world, { container_interval = options.container_interval }),
     servers = options.servers or "10.0.0.1",
     mishaps = options.mishaps or {},
     healed = options.healed or function() end,
@@ -47,10 +51,13 @@ function M.new(options)
     processes = {},
     duration = options.duration or 20,
     pause = options.pause or 0.7,
+    late = options.late,
+    outage = options.outage or 3,
     session_timeout = options.session_timeout or 6,
     patience = options.patience or 60,
     counts = {}, -- fault -> how often
     coming = 0, -- processes that take the place of one that was killed, and have not begun
+    wrap = nil, -- wrap(trial, zk, process) returns the `zk` that a program of `start` gets
     healing = false,
     closing = false,
     waiting = {}, -- events of programs that have done their work
@@ -102,7 +109,7 @@ function Trial:start(name, main, options)
   process = processes.start(self.world, {
     name = name,
     main = function(zk)
-      local client, close = main(zk, name)
+      local client, close = main(self.wrap and self:wrap(zk, process) or zk, name)
       process.kept = client or true
       await(self, zk, "closing")
       if close then
@@ -123,6 +130,12 @@ function Trial:start(name, main, options)
     end
   end
   return process
+end
+
+--- Starts an operator who deletes nodes at and below `paths` until the faults are healed.
+---@param paths string[]
+function Trial:start_operator(paths)
+  self.operator = operators.start(self.world, self.servers, paths)
 end
 
 -- Faults -------------------------------------------------------------------------
@@ -211,7 +224,7 @@ local FAULTS = {
   crash = function(self)
     if self.server.running then
       self.server:crash()
-      later(self, seconds(self, 0.01, 3), function()
+      later(self, seconds(self, 0.01, self.outage), function()
         if not self.server.running then
           self.server:start()
         end
@@ -260,7 +273,12 @@ local function all_done(self)
 end
 
 local function heal(self)
-  self.healing = true
+  self.healing, self.healed_at = true, self.world.time
+  self.network.late = nil
+  if self.operator then
+    assert(not self.operator.process.failure, self.operator.process.failure)
+    self.operator.process:kill()
+  end
   self.network:heal()
   for _, link in ipairs(self.network:links_of()) do
     if self.spared(link) then
@@ -340,6 +358,7 @@ end
 -- Faults, then none, until every program has done its work or has had its time.
 local function go_on(self)
   local world = self.world
+  self.network.late = self.late
   later(self, seconds(self, 0, self.pause), function()
     next_fault(self)
   end)
