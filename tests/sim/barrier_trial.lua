@@ -5,7 +5,7 @@
 -- many as are wanted, and nobody has left while one that was there then still is. When all is well
 -- again nobody is left behind: rounds go on, and at the end no node is left.
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local PATH = "/jobs/barrier"
 local ROUNDS = 3 -- of each party, when all is well again
@@ -167,7 +167,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.records, trial.rounds, trial.entered = {}, {}, {} -- entered: id -> zxid
   trial.parties = trial.world:pick("barrier", 3, 8)
   for i = 1, trial.parties do

@@ -5,7 +5,7 @@
 -- the server has; nothing is added that is there, nor changed or removed that is not. `stale` is
 -- true whenever there is no connection.
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local ROOT = "/tree"
 
@@ -132,7 +132,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.readers = {}
   for i = 1, trial.world:pick("cache", 1, 3) do
     trial:start("writer-" .. i, writer(trial), { replaced = true })

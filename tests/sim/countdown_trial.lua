@@ -3,7 +3,7 @@
 -- As many report as are wanted: one report that counted twice would let somebody pass too early, and one
 -- that was lost would keep all. A reporter that dies is replaced by one that reports the same again.
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local PATH = "/jobs/start"
 
@@ -61,7 +61,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.passes, trial.each = {}, 2
   local reporters = trial.world:pick("countdown", 2, 7)
   trial.count = reporters * trial.each

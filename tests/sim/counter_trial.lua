@@ -1,24 +1,25 @@
 -- Counters while things go wrong: each change happens once, or says that it may have.
 --
--- Every change is by an amount that no other has, so the server's log tells which have happened, how
--- often, and what the sum was, which has to be what the call has returned. So numbers that were
--- reserved are nobody else's. One write can combine a change of each of a process's two tasks: the
--- amounts of the second task are multiples of HIGH, so that they can be told apart.
+-- Each change of a process is by another power of two, so the server's log tells which have happened and how often,
+-- also where several are combined in one write. The numbers that a call was given lie within its write, and are
+-- nobody else's. The tasks of a process share one handle, or use one for each call.
+--
+-- No operator deletes the counter: ZooKeeper cannot make a write depend on which node of that name it is.
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
-local PATH, TURNS, TASKS = "/jobs/counter", 6, 2
-local HIGH = 1000
+local PATH = "/jobs/counter"
+local CHANGES = 24 -- of each process, at most: the sum of all fits in 31 bits
 
 -- After these a change has surely not happened, and may have.
 local NOT_DONE = { NOTCONNECTED = true }
 local MAYBE = { CONNECTIONLOSS = true, TIMEOUT = true, SESSIONEXPIRED = true }
 
 -- Changes it once, and notes what is said of it. Until then nobody knows: the process may be killed.
-local function change(trial, counter, name, unit)
-  trial.amount = trial.amount + 1
-  local note = { amount = trial.amount * unit, outcome = "unknown" }
-  trial.notes[trial.amount] = note
+local function change(trial, counter, name)
+  local notes = trial.notes[name]
+  local note = { name = name, amount = math.floor(2 ^ #notes), outcome = "unknown", writes = {} }
+  notes[#notes + 1] = note
   local options = { timeout = trial.world:random(name) < 0.3 and trial.world:random(name) or 100 }
   local sum, message, code
   note.spare = trial.world:random(name) < 0.5 -- more of these may have gone to nobody
@@ -36,14 +37,16 @@ end
 
 local function worker(trial)
   return function(zk, name)
+    local world, options = trial.world, { encoding = trial.encoding }
     local c = assert(zk.connect({ timeout = 1000 }))
-    local counter = c:counter(PATH, { encoding = trial.encoding })
+    local shared, tasks = world:random(name) < 0.5 and c:counter(PATH, options), world:pick(name, 1, 6)
+    trial.notes[name] = {}
     zk.group(function(group)
-      for task = 1, TASKS do
+      for _ = 1, tasks do
         group:spawn(function()
-          for _ = 1, TURNS do
-            change(trial, counter, name, task == 1 and 1 or HIGH)
-            zk.sleep(trial.world:random(name) * 2)
+          for _ = 1, math.min(6, math.floor(CHANGES / tasks)) do
+            change(trial, shared or c:counter(PATH, options), name)
+            zk.sleep(world:random(name) < 0.6 and 2 - zk.now() % 2 or world:random(name) * 2) -- often together
           end
         end)
       end
@@ -52,53 +55,64 @@ local function worker(trial)
   end
 end
 
--- amount -> the writes that have added it, as { before, after }, from the server's log.
+-- Adds to each note the writes that contain its amount, from the server's log. Returns what is wrong.
 local function read_log(trial)
   local parse = trial.encoding == "text" and tonumber or function(data)
     return ((data:byte(-4) * 256 + data:byte(-3)) * 256 + data:byte(-2)) * 256 + data:byte(-1)
   end
-  local happened, sum = {}, 0
+  local sum = 0
   for _, one in ipairs(histories.of(trial.server).changes) do
     if one.path == PATH then
-      local now = parse(one.node.data)
-      local write, low = { before = sum, after = now }, (now - sum) % HIGH
-      for _, amount in ipairs(low > 0 and low < now - sum and { low, now - sum - low } or { now - sum }) do
-        happened[amount] = happened[amount] or {}
-        table.insert(happened[amount], write)
+      local write, notes = { from = sum, to = parse(one.node.data) }, trial.notes[trial.sessions[one.session]]
+      local left = write.to - write.from
+      for i = #notes, 1, -1 do
+        if notes[i].amount <= left then
+          left = left - notes[i].amount
+          table.insert(notes[i].writes, write)
+        end
       end
-      sum = now
+      if left ~= 0 then
+        return ("nobody has added %d"):format(write.to - write.from)
+      end
+      sum = write.to
     end
   end
-  return happened
+end
+
+local function problem_of(note)
+  local count, last = #note.writes, note.writes[#note.writes]
+  if count > 1 and not note.spare or note.outcome == "done" and count == 0
+    or note.outcome == "not done" and count > 0 and not note.spare then
+    return ("%d of %s: %s, and it was added %d times"):format(note.amount, note.name, note.outcome, count)
+  elseif note.sum and (note.sum - note.amount < last.from or note.sum > last.to) then
+    return ("%d of %s: gave %d, and was added between %d and %d"):format(note.amount, note.name, note.sum, last.from,
+      last.to)
+  end
 end
 
 local function judge(trial)
-  local happened = read_log(trial)
-  for _, note in ipairs(trial.notes) do
-    local amount = note.amount
-    local writes = happened[amount] or {}
-    local write = writes[#writes]
-    happened[amount] = nil
-    if #writes > 1 and not note.spare or note.outcome == "done" and #writes == 0
-      or note.outcome == "not done" and #writes > 0 and not note.spare then
-      return nil, ("%d: %s, and it was added %d times"):format(amount, note.outcome, #writes)
-    elseif note.sum then
-      local is_first = note.sum == write.before + amount -- of the two changes in a write, one is first
-      if not is_first and note.sum ~= write.after or write.was_first == is_first then
-        return nil, ("%d: gave %d, and the write went from %d to %d"):format(amount, note.sum, write.before,
-          write.after)
-      end
-      write.was_first = is_first
+  local wrong, given = read_log(trial), {}
+  for _, process in ipairs(trial.processes) do
+    for _, note in ipairs(trial.notes[process.name] or {}) do
+      wrong = wrong or problem_of(note)
+      given[#given + 1] = note.sum and note
     end
   end
-  local strange = next(happened)
-  return not strange or nil, strange and ("nobody has added %d"):format(strange)
+  table.sort(given, function(a, b)
+    return a.sum < b.sum
+  end)
+  for i = 2, #given do
+    if given[i].sum - given[i].amount < given[i - 1].sum then
+      wrong = wrong or ("two calls were given the number %d"):format(given[i - 1].sum)
+    end
+  end
+  return not wrong or nil, wrong
 end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
-  trial.notes, trial.amount = {}, 0
+  local trial = trials.new(seed, lines)
+  trial.notes = {} -- process -> its changes
   trial.encoding = ({ "text", "int32", "int64" })[trial.world:pick("counter", 1, 3)]
   for i = 1, trial.world:pick("counter", 3, 8) do
     trial:start("worker-" .. i, worker(trial))

@@ -3,7 +3,7 @@
 -- Nobody is given an instance that the server never had, nor one of another service. When all is well, whoever
 -- follows has just those that are registered: each that a living machine offers, and no other.
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local PATH, SERVICES = "/services", { "mail", "news" }
 local STRATEGIES = { "round_robin", "least", "sticky" }
@@ -16,9 +16,14 @@ local function machine(trial)
     local world, count = trial.world, 0
     local c = assert(zk.connect({ timeout = 1000 }))
     local services, member = c:discovery(PATH), nil
+    local news, expired = zk.event(), false
+    local restless = world:pick(name, 0, 1) / 2 -- the chance that it moves without an expiry
+    c:on("state", function(state)
+      return state == "expired" and news:set()
+    end)
     repeat
       local last = trial.healing
-      if member and world:random(name) < 0.5 then
+      if member and (expired or world:random(name) < restless) then
         trial.offered[name] = nil
         assert(member:close())
         member = nil
@@ -31,7 +36,13 @@ local function machine(trial)
         assert(member or MAY_FAIL[code], message)
         trial.offered[name] = member and ("%s-%d"):format(name, count)
       end
-      zk.sleep(world:random(name) * 2)
+      expired = news:wait(world:random(name) * 2)
+      if expired then -- the next `close` races with the new registration
+        zk.sleep(world:random(name) * 0.1)
+        for _ = 1, world:pick(name, 0, 4) do
+          c:exists("/")
+        end
+      end
     until last and member
     return c, function()
       member:close()
@@ -84,6 +95,9 @@ local function judge(trial)
     local names = {}
     for i, node in ipairs(histories.children(history.nodes, PATH .. "/" .. service)) do
       names[i] = node.path
+      if node.path:match("[^/]+$") ~= trial.offered[trial.sessions[node.owner]] then
+        return nil, node.path .. " is registered, and no machine offers it"
+      end
     end
     table.sort(names)
     there[service] = table.concat(names, " ")
@@ -108,13 +122,15 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.offered, trial.known, trial.picked = {}, {}, {}
+  trial.outage = 3 * trial.session_timeout -- a client then replaces the nodes of a session that it has given up
   for i = 1, trial.world:pick("discovery", 1, 5) do
     trial:start("machine-" .. i, machine(trial), { replaced = true })
   end
   for i = 1, trial.world:pick("discovery", 1, 3) do
     trial:start("user-" .. i, user(trial), { replaced = true })
   end
+  trials.disturb(trial, { PATH })
   return trial:run(judge)
 end

@@ -4,9 +4,12 @@
 -- writes never go back, no two candidates write with the same token, and at the end nobody is left.
 --
 -- In a dynamic election some are preferred, and some appoint others: by the server's log nobody's place is
--- ever taken away by another while it is the first.
+-- ever taken away by another candidate while it is the first.
+--
+-- In half of the seeds an operator deletes nodes. That excuses nothing: at each accepted write, the leader's node
+-- (the election's own, or the first in the wait queue) belongs to the session that writes.
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local TERMS = 3
 
@@ -43,15 +46,21 @@ local function candidate(trial, name)
   end
 end
 
--- Only its owner takes away the place that is first in line.
+-- Only its owner or the operator deletes the place that is first in line, and only its owner writes.
 local function judge_places(trial)
   local line = {} -- the nodes, in order
   for _, change in ipairs(histories.of(trial.server).changes) do
-    if change.path:find("^/jobs/leader/") then
+    if change.path == "/leader" and change.type == "changed" then
+      if not line[1] or line[1].owner ~= change.session then
+        return nil, ("%s wrote at zxid %d, when the leader was %s"):format(change.node.data, change.zxid,
+          line[1] and trial.sessions[line[1].owner] or "nobody")
+      end
+    elseif change.path:find(trial.mode == "static" and "^/jobs/leader$" or "^/jobs/leader/") then
       if change.type == "created" then
         line[#line + 1] = change.node
       elseif change.type == "deleted" then
-        if line[1].path == change.path and line[1].owner ~= change.session then
+        local by_another = change.before.owner ~= change.session and not trials.by_operator(trial, change)
+        if line[1].path == change.path and by_another then
           return nil, ("%s was first when another took it away"):format(change.path)
         end
         for i = #line, 1, -1 do
@@ -83,12 +92,10 @@ local function judge(trial)
     end
     names[write.token] = write.name
   end
-  local left = trial:look(function(c)
-    return c:children("/jobs/leader") or {}
-  end)
-  for _, name in ipairs(left) do
-    if name ~= "term" then
-      return nil, ("%s is left of an election in which nobody stands"):format(name)
+  local history = histories.of(trial.server)
+  for _, path in ipairs(history:below("/jobs")) do
+    if history.nodes[path].owner then
+      return nil, ("%s is left of an election in which nobody stands"):format(path)
     end
   end
   return true
@@ -96,7 +103,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial. Odd seeds elect statically.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.accepted = {}
   trial.mode = seed % 2 == 1 and "static" or "dynamic"
   trial:look(function(c)
@@ -106,5 +113,7 @@ return function(seed, lines)
   for i = 1, trial.world:pick("election", 3, 6) do
     trial:start("candidate-" .. i, candidate(trial, "candidate-" .. i))
   end
+  trials.disturb(trial, { "/jobs" })
+  trial.may_delete = function() return trial.mode == "dynamic" end -- `appoint` does; see judge_places
   return trial:run(judge)
 end

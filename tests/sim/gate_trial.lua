@@ -4,7 +4,7 @@
 -- log says of the time between a call and its answer is the judgement: at some moment of it there was
 -- no node.
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local PATH, TURNS = "/jobs/gate", 12
 
@@ -70,7 +70,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.passes = {}
   for i = 1, trial.world:pick("gate", 1, 2) do
     trial:start("operator-" .. i, operator(trial), { replaced = true })
@@ -78,5 +78,6 @@ return function(seed, lines)
   for i = 1, trial.world:pick("gate", 2, 6) do
     trial:start("visitor-" .. i, visitor(trial))
   end
+  trials.disturb(trial, { "/jobs" })
   return trial:run(judge)
 end

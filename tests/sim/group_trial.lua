@@ -4,7 +4,7 @@
 -- says something else until all is well, and then stays; in quiet times each follower's last list, and
 -- the one that is asked for, is what the server has.
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local GROUP = "/jobs/group"
 
@@ -88,7 +88,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.seen, trial.size = {}, trial.world:pick("group", 2, 6)
   for i = 1, trial.size do
     trial:start("member-" .. i, life(trial, "member-" .. i), { replaced = true })
@@ -96,5 +96,6 @@ return function(seed, lines)
   for i = 1, trial.world:pick("group", 1, 3) do
     trial:start("follower-" .. i, follower(trial), { replaced = true })
   end
+  trials.disturb(trial, { "/jobs" })
   return trial:run(judge)
 end

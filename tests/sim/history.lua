@@ -16,9 +16,9 @@ local FAILED = -1
 
 -- Notes that `path` is another from here on; `node` nil: gone.
 local function note(self, type, path, node)
-  self.nodes[path] = node
   self.changes[#self.changes + 1] = { type = type, path = path, zxid = self.zxid, node = node,
-    session = self.session }
+    before = self.nodes[path], session = self.session }
+  self.nodes[path] = node
 end
 
 local function remove(self, path)
@@ -113,8 +113,8 @@ local function read(server, look, last)
 end
 
 --- All that a simulated server did: `changes`, in order, each with its type ("created", "changed",
---- "deleted"), path, zxid, session, and the node { path, data, czxid, mzxid, owner } after it; and
---- `nodes`, what is there at the end, by path.
+--- "deleted"), path, zxid, session, and the node { path, data, czxid, mzxid, owner } after it and
+--- `before` it; and `nodes`, what is there at the end, by path.
 ---@param last integer|nil  only what was done up to this zxid
 function M.of(server, last)
   return read(server, nil, last)

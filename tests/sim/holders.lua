@@ -1,7 +1,6 @@
 --- Workers that take something and write while they hold it, for the trials of what locks are made of.
 local histories = require "sim.history"
-local trials = require "zklua.sim.trial"
-local vandal = require "sim.vandal"
+local trials = require "sim.trials"
 
 local TURNS = 4
 
@@ -12,13 +11,14 @@ local M = {}
 
 -- A program that has to be inside `TURNS` times, whatever happens to it. enter(trial, c, name, wait) is one
 -- attempt: what `with` returns, whose function says whether it was ours to the end. Half of the waits end
--- with success alone: who misses his turn is not saved by his impatience.
+-- with success alone: who misses his turn is not saved by his impatience. A wait of 0 stands for `try`.
 local function worker(trial, enter)
   return function(zk, name)
     local world, turns = trial.world, 0
     local c = assert(zk.connect({ timeout = 1000 }))
     while turns < TURNS do
       local patience = world:random(name) < 0.5 and 0.5 + world:random(name) * 6 or nil
+      patience = world:random(name .. " tries") < 0.15 and 0 or patience
       local ok, inside, code = enter(trial, c, name, patience)
       assert(ok or MAY_FAIL[code], inside)
       turns = turns + (ok and inside and 1 or 0)
@@ -26,6 +26,28 @@ local function worker(trial, enter)
     end
     return c
   end
+end
+
+local function with_try(source, options, fn)
+  local held, message, code = source:try({ count = options.count })
+  if not held then
+    return nil, message, code
+  end
+  local result = fn(held)
+  held:release()
+  return true, result
+end
+
+--- As `source:with`, but with `try` for a wait of 0. Only a holder may fail with LOST: a waiter whose node was
+--- deleted has to join again.
+function M.with(source, options, fn)
+  local entered = false
+  local ok, result, code = (options.wait == 0 and with_try or source.with)(source, options, function(held)
+    entered = true
+    return fn(held)
+  end)
+  assert(entered or code ~= "LOST", "a waiter did not rejoin: " .. tostring(result))
+  return ok, result, code
 end
 
 --- A guarded write, noted in `trial.writes` by its zxid; whether it was acknowledged, and `held` is ours for
@@ -66,7 +88,7 @@ end
 --- A trial in which nothing has begun; prepare(c) makes nodes that it needs beside what `write` writes.
 ---@param prepare function|nil
 function M.new(seed, lines, prepare)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.writes = {}
   trial:look(function(c)
     assert(c:create("/last", "0"))
@@ -77,20 +99,13 @@ function M.new(seed, lines, prepare)
   return trial
 end
 
---- Starts 3 to `most` workers.
+--- Starts 3 to `most` workers, and in half of the seeds an operator who deletes any node of theirs.
 ---@param pattern string  whose chance it is
 function M.start(trial, pattern, most, enter)
   for i = 1, trial.world:pick(pattern, 3, most) do
     trial:start("worker-" .. i, worker(trial, enter))
   end
-end
-
---- In half of the seeds somebody deletes nodes below `path`, which their owners learn late.
-function M.disturb(trial, pattern, path)
-  trial.disturbed = trial.world:random(pattern) < 0.5
-  if trial.disturbed then
-    trial:start("vandal", vandal(trial, path, 0.2))
-  end
+  trials.disturb(trial, { "/jobs" })
 end
 
 return M

@@ -4,7 +4,7 @@
 -- next one together; some have little time, and leave it to the others. No id is beyond what is on
 -- the server's disk, or it would be given again after a failure.
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local PATH, TASKS, TURNS = "/jobs/ids", 4, 12
 
@@ -50,7 +50,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.taken = {}
   for i = 1, trial.world:pick("ids", 3, 8) do
     trial:start("worker-" .. i, worker(trial))

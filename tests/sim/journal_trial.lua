@@ -6,7 +6,7 @@
 -- up to the last, that was not taken away.
 local bytes = require("sim.bytes")
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local PATH, READERS = "/orders/log", { "billing", "stock" }
 
@@ -132,7 +132,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.added, trial.had = {}, {}
   trial.keep = trial.world:random("journal") < 0.5 and 5 or nil
   for i = 1, trial.world:pick("journal", 1, 3) do

@@ -6,7 +6,7 @@
 -- connection, `age` says since when, and `wait` gives what its predicate took. When all is well
 -- again every value comes to the last state in time.
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local PATH = "/flag"
 local IN_TIME = 15 -- seconds from the last write until everybody knows it
@@ -241,7 +241,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.records = {}
   trial.writing = trial.world:pick("live", 1, 3)
   for i = 1, trial.writing do

@@ -4,8 +4,7 @@
 -- of their present sessions; and whoever has followed the group sees the same. Nobody writes to
 -- another's node. What was closed stays away.
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
-local vandal = require("sim.vandal")
+local trials = require("sim.trials")
 
 local GROUP = "/jobs/group"
 
@@ -176,7 +175,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.expected, trial.seen = {}, {} -- path -> { data, client }; observer -> path -> data
   for i = 1, trial.world:pick("member", 2, 6) do
     local slot = "member-" .. i
@@ -185,8 +184,6 @@ return function(seed, lines)
   for i = 1, trial.world:pick("member", 1, 3) do
     trial:start("observer-" .. i, observer(trial), { replaced = true })
   end
-  if trial.world:random("member") < 0.5 then
-    trial:start("vandal", vandal(trial, GROUP, 0))
-  end
+  trials.disturb(trial, { "/jobs" })
   return trial:run(judge, judge_closed)
 end

@@ -2,7 +2,7 @@
 -- a counter for each that they protect together.
 --
 -- The judgement is the server's tree: who writes under the guard of all has the first place in each of
--- them at that very transaction; nobody waits for ever, and no node is left. In half of the seeds a vandal
+-- them at that very transaction; nobody waits for ever, and no node is left. In half of the seeds an operator
 -- deletes nodes.
 local histories = require("sim.history")
 local holders = require("sim.holders")
@@ -21,7 +21,7 @@ local function some(world, name)
 end
 
 local function enter(trial, c, name, patience)
-  return c:multilock(some(trial.world, name)):with({ wait = patience }, function(held)
+  return holders.with(c:multilock(some(trial.world, name)), { wait = patience }, function(held)
     return holders.write(trial, name, held) and holders.write(trial, name, held)
   end)
 end
@@ -42,6 +42,5 @@ end
 return function(seed, lines)
   local trial = holders.new(seed, lines)
   holders.start(trial, "multilock", 6, enter)
-  holders.disturb(trial, "multilock", PATHS[trial.world:pick("multilock", 1, 3)])
   return trial:run(judge)
 end

@@ -3,7 +3,7 @@
 -- What was noted at the server is judged, by its clock: no run begins within the period of one that had
 -- been noted as done, nor after as many failures as are allowed. That one runs at a time is said by the
 -- guard of the lock, without which no run is noted. Who finds out has an answer once all is well.
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local PATH, EVERY, TRIES = "/jobs/report", 5, 3
 
@@ -65,7 +65,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.runs = 0
   for i = 1, trial.world:pick("once", 2, 6) do
     trial:start("machine-" .. i, machine(trial))

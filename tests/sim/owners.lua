@@ -3,6 +3,7 @@
 --- The server's log says who had each lock, and when. A program notes when its function begins with an
 --- item and when that has returned; so it is seen whether a lock went before its work had ended.
 local histories = require "sim.history"
+local trials = require "sim.trials"
 
 local CLOSE_SESSION = -11
 
@@ -47,7 +48,8 @@ function M.judge(trial, locks, written)
       local before = lines[item][change.path]
       local run = before and not change.node and trial.runs[before.czxid]
       lines[item][change.path] = change.node
-      if run and not ends[change.zxid] and not (run.over and run.over < change.zxid) then
+      local is_taken_away = ends[change.zxid] or trials.by_operator(trial, change)
+      if run and not is_taken_away and not (run.over and run.over < change.zxid) then
         return ("%s was let go at zxid %d, and its owner was still at it"):format(item, change.zxid)
       end
     end

@@ -3,7 +3,7 @@
 -- By the server's log nobody writes about an item that is not his, and no item was let go while its owner
 -- was at it. When all is well again each item has one owner, and nobody has two more than another.
 local owners = require("sim.owners")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local PATH = "/jobs/parts"
 
@@ -57,7 +57,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.runs, trial.clients, trial.items = {}, {}, {}
   trial.settle = trial.world:random("partition") * 2
   trial:look(function(c)
@@ -69,5 +69,6 @@ return function(seed, lines)
   for i = 1, trial.world:pick("partition", 3, 8) do
     trial:start("member-" .. i, member(trial, "member-" .. i), { replaced = true })
   end
+  trials.disturb(trial, { PATH })
   return trial:run(judge)
 end

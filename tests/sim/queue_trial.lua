@@ -1,113 +1,214 @@
 -- A queue while things go wrong: producers add numbered items, consumers take them with a lease.
 --
--- At the end every item whose `put` was acknowledged was done, each `done` that said true was said
--- once for its item, and neither items nor claims are left. An item may be handled again when its
--- worker has lost it; how often is the contract's affair only if nobody lost anything.
+-- The server's log says who deleted each item. A consumer deletes only an item that it was given, each `done` that
+-- said true was said once for its item, and at the end neither items nor claims are left. An item may be handled
+-- again when its worker has lost it.
 --
--- In half of the seeds items are taken for good: then none is handled twice, and one may be lost
--- with whoever was taking it, if he was killed or told so. Some items have a delay: by the server's log
--- none is claimed before its time.
+-- In half of the seeds items are taken for good: then none is handled twice, and one may be lost with the consumer
+-- that was taking it, if that was killed or told so. Some items have a delay: by the server's log none is claimed
+-- before its time. In other seeds all have the same priority, so that their names come again when the queue's node
+-- was removed. In most of those it is a container: by the option, or because the producers are another program.
+--
+-- A consumer has up to three tasks, with one handle or with one for each call. In half of the seeds an operator
+-- deletes nodes. That excuses only the item whose own node or claim was deleted.
 local bytes = require("sim.bytes")
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
+local PATH = "/jobs/queue"
 local ITEMS = 6 -- of each producer
+local TASKS_MAX = 3
 
 -- What a take may end with when it has none.
 local MAY_FAIL = { EMPTY = true, NOTCONNECTED = true, SESSIONEXPIRED = true }
 
-local function producer(trial, name)
-  return function(zk)
+local PUT = {}
+
+function PUT.ranked(trial, c, name, item)
+  return c:queue(PATH):put(item, { priority = trial.world:pick(name, 0, 200),
+    delay = trial.world:pick(name, 0, 2) * trial.world:random(name) })
+end
+
+function PUT.plain(trial, c, _, item)
+  return c:queue(PATH, { container = trial.container }):put(item)
+end
+
+function PUT.foreign(_, c, _, item)
+  c:ensure(PATH, { container = true })
+  return c:create(PATH .. "/qn-", item, { sequential = true })
+end
+
+-- A foreign producer continues as soon as the queue's node is removed, so that its next item has a recent name.
+local function pause(trial, zk, c, name)
+  local removed = zk.event()
+  if trial.style ~= "foreign" or c:exists(PATH, { watch = removed }) then
+    removed:wait(trial.world:random(name) * 2)
+  end
+  c:unwatch(PATH, nil, removed)
+end
+
+local function producer(trial)
+  return function(zk, name)
     local c = assert(zk.connect({ timeout = 1000 }))
-    local queue = c:queue("/jobs/queue")
-    for i = 1, ITEMS do
+    for i = 1, trial.style == "foreign" and 2 * ITEMS or ITEMS do
       local item = name .. ":" .. i
-      local path, _, code = queue:put(item, { priority = trial.world:pick(name, 0, 200),
-        delay = trial.world:pick(name, 0, 2) * trial.world:random(name) })
-      if path then
-        trial.put[item] = (trial.put[item] or 0) + 1
-      elseif code ~= "NOTCONNECTED" then
-        trial.maybe[item] = true
-      end
-      zk.sleep(trial.world:random(name) * 2)
+      trial.put[item] = PUT[trial.style](trial, c, name, item)
+      pause(trial, zk, c, name)
     end
     trial.producing = trial.producing - 1
     return c
   end
 end
 
-local function consumer(trial, name)
-  return function(zk)
-    local c = assert(zk.connect({ timeout = 1000 }))
-    local queue = c:queue("/jobs/queue", { lease = trial.lease })
-    local idle = 0
-    -- Until everybody has gone, and nothing has come for longer than a dead worker's lease lasts.
-    while idle < 3 or trial.producing > 0 do
-      local item, message, code = queue:take({ wait = trial.session_timeout })
-      if item then
-        idle = 0
-        local data = item.data
-        trial.taken[data] = (trial.taken[data] or 0) + 1
-        zk.sleep(trial.world:random(name) * 0.5)
-        trial.unknown[data] = (trial.unknown[data] or 0) + 1 -- until answered: it may be killed
-        if item:done() then
-          trial.unknown[data] = trial.unknown[data] - 1
-          trial.done[data] = (trial.done[data] or 0) + 1
-        end
-      elseif not MAY_FAIL[code] then
-        error(message)
-      elseif code == "SESSIONEXPIRED" then
-        trial.told = trial.told + 1
-      elseif trial.healing then
-        idle = idle + 1
-      else
-        zk.sleep(0.1)
+local function count(counts, key)
+  counts[key] = (counts[key] or 0) + 1
+end
+
+-- One task of a consumer.
+local function consume(trial, zk, name, handle)
+  local idle, seen = 0, trial.consumers[name]
+  -- Until everybody has gone, and nothing has come for longer than a dead worker's lease lasts.
+  while idle < 3 or trial.producing > 0 do
+    local item, message, code = handle():take({ wait = trial.session_timeout })
+    if item then
+      local data = item.data
+      idle, seen.taken[data] = 0, true
+      count(trial.taken, data)
+      zk.sleep(trial.world:random(name) * 0.5)
+      seen.finished[data] = true
+      if item:done() then
+        count(trial.done, data)
       end
+    elseif not MAY_FAIL[code] then
+      error(message)
+    elseif code == "SESSIONEXPIRED" then
+      seen.told = seen.told + 1
+    elseif trial.healing then
+      idle = idle + 1
+    else
+      zk.sleep(0.1)
     end
+  end
+end
+
+local function consumer(trial)
+  return function(zk, name)
+    local c = assert(zk.connect({ timeout = 1000 }))
+    local options = { lease = trial.lease, container = trial.container }
+    local tasks = trial.world:pick(name, 1, TASKS_MAX)
+    local shared = trial.world:random(name) < 0.5 and c:queue(PATH, options)
+    -- told: takes that said that they may have lost an item
+    trial.consumers[name] = { tasks = tasks, told = 0, taken = {}, finished = {} }
+    zk.group(function(group)
+      for _ = 1, tasks do
+        group:spawn(consume, trial, zk, name, function()
+          return shared or c:queue(PATH, options)
+        end)
+      end
+    end)
     return c
   end
 end
 
--- How many items may have gone with those who were taking them.
-local function may_be_lost(trial)
-  local count = trial.lease and 0 or trial.told
-  for _, process in ipairs(trial.processes) do
-    if not trial.lease and process.status == "killed" and process.name:find("^consumer") then
-      count = count + 1
+-- The items in the server's log, in order: { data, path, by = the process that deleted it, disturbed = the operator
+-- deleted it or a claim on it }; and the names that they had.
+local function read_items(trial, history)
+  local items, named, claimed = {}, {}, {} -- name -> the last item of that name; name -> the item of that claim
+  for _, change in ipairs(history.changes) do
+    local name, claim = change.path:match("^/jobs/queue/(.+)"), change.path:match("^/jobs/queue%-claims/(.+)")
+    if name and change.type == "created" then
+      named[name] = { data = change.node.data, path = change.path }
+      items[#items + 1] = named[name]
+    elseif name and change.type == "deleted" then
+      named[name].by = trial.sessions[change.session]
+      named[name].disturbed = named[name].disturbed or trials.by_operator(trial, change)
+    elseif claim and change.type == "created" then
+      claimed[claim] = named[claim]
+    elseif claimed[claim] and trials.by_operator(trial, change) then
+      claimed[claim].disturbed = true
     end
   end
-  return count
+  return items, named
+end
+
+-- The operator can delete a claim while its item's acknowledgement is in flight, and another consumer claim the item.
+-- The acknowledgement then deletes that claim too, since ZooKeeper deletes by name. It must still be the same item.
+local function finishes_own_item(trial, change)
+  local _, named = read_items(trial, histories.of(trial.server, change.zxid))
+  local item = named[change.path:match("[^/]+$")]
+  return item and item.disturbed and item.by == trial.sessions[change.session]
+end
+
+-- How many items each consumer may have lost while it was taking them.
+local function may_be_lost(trial)
+  local counts = {}
+  for _, process in ipairs(trial.processes) do
+    local seen = trial.consumers[process.name]
+    if seen then
+      counts[process.name] = trial.lease and 0 or seen.told + (process.status == "killed" and seen.tasks or 0)
+    end
+  end
+  return counts
+end
+
+local function problem_of(trial, item, spare)
+  local times, seen = trial[trial.lease and "done" or "taken"][item.data] or 0, trial.consumers[item.by]
+  if times > 1 and not (trial.lease and item.disturbed) then
+    return ("item %s was %s %d times"):format(item.data, trial.lease and "done" or "taken", times)
+  elseif seen and not seen[trial.lease and "finished" or "taken"][item.data] then
+    if item.disturbed and not trial.lease then -- the claim was the proof that its reply would have been
+      return nil
+    end
+    spare[item.by] = spare[item.by] - 1
+    return spare[item.by] < 0 and ("item %s was deleted by %s, which has not had it"):format(item.data, item.by) or nil
+  end
 end
 
 -- What became of the items: with a lease all are done, without one none is taken twice.
-local function judge_items(trial)
-  local lost, most = 0, may_be_lost(trial)
-  for item in pairs(trial.put) do
-    if not trial[trial.lease and "done" or "taken"][item] and (trial.unknown[item] or 0) == 0 then
-      lost = lost + 1
-      if lost > most then
-        return nil, ("item %s was put, and nobody has had it"):format(item)
-      end
+local function judge_items(trial, items)
+  local spare, added = may_be_lost(trial), {}
+  for _, item in ipairs(items) do
+    local wrong = added[item.data] and ("item %s was added twice"):format(item.data) or problem_of(trial, item, spare)
+    if wrong then
+      return nil, wrong
     end
+    added[item.data] = true
   end
-  for item, count in pairs(trial.lease and trial.done or trial.taken) do
-    if count > 1 then
-      return nil, ("item %s was done %d times"):format(item, count)
-    elseif not trial.put[item] and not trial.maybe[item] and not trial.dead then
-      return nil, ("item %s was done, and nobody has put it"):format(item)
+  for _, set in ipairs({ trial.put, trial.taken }) do
+    for data in pairs(set) do
+      if not added[data] then
+        return nil, ("item %s is not in the server's log"):format(data)
+      end
     end
   end
   return true
 end
 
+-- Neither items nor claims are left. Of other nodes beside the claims, a session has at most one for each task.
+local function judge_left(trial, history, named)
+  local left, others = history:below(PATH)[1], {}
+  for _, path in ipairs(history:below(PATH .. "-claims")) do
+    local name = trial.sessions[history.nodes[path].owner]
+    if named[path:match("[^/]+$")] or not name then
+      left = left or path
+    else
+      count(others, name)
+      if others[name] > trial.consumers[name].tasks then
+        return nil, ("%s has leaked nodes such as %s"):format(name, path)
+      end
+    end
+  end
+  return not left or nil, left and left .. " is left"
+end
+
 -- Nobody has claimed an item before the time in its name.
-local function judge_times(trial)
+local function judge_times(trial, history)
   local times = {}
   for _, payload in ipairs(trial.server.log) do
     local txn = bytes.txn(payload)
     times[txn.zxid] = txn.time
   end
-  for _, change in ipairs(histories.of(trial.server).changes) do
+  for _, change in ipairs(history.changes) do
     local due = change.type == "created" and change.path:match("^/jobs/queue%-claims/|(%x+)|")
     if due and times[change.zxid] < tonumber(due, 16) then
       return nil, ("%s was claimed %d ms too early"):format(change.path, tonumber(due, 16) - times[change.zxid])
@@ -117,48 +218,39 @@ local function judge_times(trial)
 end
 
 local function judge(trial)
-  local ok, message = judge_items(trial)
+  local history = histories.of(trial.server)
+  local items, named = read_items(trial, history)
+  local ok, message = judge_items(trial, items)
   if ok then
-    ok, message = judge_times(trial)
+    ok, message = judge_times(trial, history)
   end
-  if not ok then
-    return nil, message
+  if ok then
+    ok, message = judge_left(trial, history, named)
   end
-  local items, claims = trial:look(function(c)
-    local claims = {}
-    for _, name in ipairs(c:children("/jobs/queue-claims") or {}) do
-      if not name:find("-worker$") then -- each consumer has one for as long as its session lives
-        claims[#claims + 1] = name
-      end
-    end
-    return c:children("/jobs/queue") or {}, claims
-  end)
-  if items[1] or claims[1] then
-    return nil, ("left are items %s and claims %s"):format(table.concat(items, " "),
-      table.concat(claims, " "))
-  end
-  return true
+  return ok, message
 end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
-  trial.put, trial.maybe, trial.taken, trial.done, trial.unknown = {}, {}, {}, {}, {}
-  trial.told = 0 -- takes that said that they may have lost an item
+  local style = ({ "ranked", "foreign", "plain" })[seed % 3 + 1]
+  local trial = trials.new(seed, lines, { reuses = style ~= "ranked" })
+  trial.put, trial.taken, trial.done, trial.consumers = {}, {}, {}, {}
+  trial.style = style
+  trial.container = trial.style == "plain" and trial.world:random("style") < 0.3 or nil
+  trial.may_delete = finishes_own_item
   trial.lease = trial.world:random("queue") < 0.5
   trial.producing = trial.world:pick("queue", 1, 3)
   for i = 1, trial.producing do
-    local process = trial:start("producer-" .. i, producer(trial, "producer-" .. i))
+    local process = trial:start("producer-" .. i, producer(trial))
     function process.on_exit()
-      if not process.kept then -- it was killed: what it was putting may be there
+      if not process.kept then -- it was killed
         trial.producing = trial.producing - 1
-        trial.dead = true
       end
     end
   end
   for i = 1, trial.world:pick("queue", 2, 4) do
-    local name = "consumer-" .. i
-    trial:start(name, consumer(trial, name), { replaced = true }) -- somebody has to be left
+    trial:start("consumer-" .. i, consumer(trial), { replaced = true }) -- somebody has to be left
   end
+  trials.disturb(trial, { "/jobs" })
   return trial:run(judge)
 end

@@ -11,8 +11,10 @@ local function under_ensemble(fn, ...)
   local new, trial = trials.new, nil
   function trials.new(options)
     options.healed = hosts.be_steady
+    options.late = nil -- the ensemble's faults delay its links
     trial = new(hosts.options(options))
     hosts.attend(trial, histories.new(trial.world))
+    trial.recovery = math.huge -- a member can be paused or slow long after the healing
     trial.counts.expire = 0 -- who is cut off with a member believes too long to have a session
     return trial
   end

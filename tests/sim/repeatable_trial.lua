@@ -5,7 +5,7 @@
 -- is told that it was he, was. Some calls have little time, so that the next ones come behind a
 -- write of which nobody knows.
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local TASKS, TURNS, ITEMS = 3, 5, 6
 
@@ -133,7 +133,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.notes, trial.taken = {}, {}
   trial:look(function(c)
     assert(c:create("/counter", "0"))

@@ -3,7 +3,7 @@
 --
 -- The judgement is the server's tree: whoever writes under the guard of what he holds has his node
 -- there at that very transaction, and before it stands no writer, or before a writer's nobody; and who
--- comes after a writer has a larger token. In half of the seeds a vandal deletes nodes. Afterwards nobody
+-- comes after a writer has a larger token. In half of the seeds an operator deletes nodes. Afterwards nobody
 -- waits, and no node is left.
 local histories = require("sim.history")
 local holders = require("sim.holders")
@@ -19,7 +19,7 @@ local function enter(trial, c, name, patience)
   if world:random(name) < 0.2 then
     lock:write():revoke(1)
   end
-  return lock[writes and "write" or "read"](lock):with({ wait = patience }, function(held)
+  return holders.with(lock[writes and "write" or "read"](lock), { wait = patience }, function(held)
     if not holders.write(trial, name, held) then
       return false
     elseif writes and world:random(name) < 0.7 then
@@ -60,6 +60,5 @@ return function(seed, lines)
   local trial = holders.new(seed, lines)
   trial.dialect = trial.world:random("dialect") < 0.5 and "kazoo" or "curator"
   holders.start(trial, "rwlock", 8, enter)
-  holders.disturb(trial, "rwlock", PATH)
   return trial:run(judge)
 end

@@ -2,18 +2,25 @@
 --
 -- The judgement is the server's tree: whenever somebody gets a permit there are no more than the number of
 -- then, and who writes under the guard of his has all of them there. In half of the seeds the number is in
--- the node, and changes. In half a vandal deletes nodes. Afterwards nobody waits, and no node is left.
+-- the node, and changes. In half an operator deletes nodes. Afterwards nobody waits, and no node is left.
 local histories = require("sim.history")
 local holders = require("sim.holders")
+local trials = require("sim.trials")
 
 local PATH = "/jobs/semaphore"
 local PERMITS = 3
 
 local function enter(trial, c, name, patience)
   local semaphore = c:semaphore(PATH, { permits = not trial.kept and PERMITS or nil, dialect = trial.dialect })
-  return semaphore:with({ wait = patience, count = trial.world:pick(name, 1, 2) }, function(held)
+  local options = { wait = patience, count = trial.world:pick(name, 1, 2) }
+  local ok, result, code = holders.with(semaphore, options, function(held)
     return holders.write(trial, name, held) and holders.write(trial, name, held)
   end)
+  if code == "BADDATA" and trials.has_deleted(trial, PATH) then -- and with it the number of permits
+    c:set(PATH, tostring(PERMITS), { create = true })
+    return true, false
+  end
+  return ok, result, code
 end
 
 -- Says another number now and then.
@@ -24,7 +31,7 @@ local function changer(trial)
       c:set(PATH, tostring(trial.world:pick(name, 0, PERMITS)))
       zk.sleep(trial.world:random(name) * 3)
     end
-    while not c:set(PATH, tostring(PERMITS)) do
+    while not c:set(PATH, tostring(PERMITS), { create = true }) do
       zk.sleep(0.1)
     end
     return c
@@ -60,6 +67,5 @@ return function(seed, lines)
   if trial.kept then
     trial:start("changer", changer(trial), { replaced = true })
   end
-  holders.disturb(trial, "semaphore", trial.dialect == "kazoo" and PATH or PATH .. "/locks")
   return trial:run(judge)
 end

@@ -6,7 +6,7 @@
 -- after a newer one; it begins with one that its machine had before. When all is well, all have the last.
 local files = require("sim.files")
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local PATH, FILE = "/app/settings", "/var/settings"
 
@@ -142,7 +142,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.published, trial.given, trial.disks = {}, {}, {}
   for i = 1, trial.world:pick("settings", 1, 3) do
     trial:start("publisher-" .. i, publisher(trial), { replaced = true })

@@ -1,7 +1,7 @@
 -- What one computes for all while things go wrong: each result is written once, is what somebody has computed,
 -- and all who ask have it. Afterwards nobody computes, and nothing but results is left.
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local ROOT, COUNT = "/results", 5
 
@@ -54,7 +54,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.had, trial.computed = {}, {}
   for i = 1, trial.world:pick("share", 2, 8) do
     trial:start("worker-" .. i, worker(trial))

@@ -6,7 +6,7 @@
 -- server has done since the gap was read; at the end all is there. `closed` comes last and only
 -- where a session ends for good. Who reads again at each gap and each event ends with the truth.
 local histories = require("sim.history")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local ROOT = "/tree"
 local PATHS = { "/tree/a", "/tree/a/x", "/tree/a/y", "/tree/b", "/tree/b/x", "/tree/c" }
@@ -279,7 +279,8 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
+  trial.may_delete = function() return true end -- the writers do
   trial.records = {}
   trial:look(function(c)
     assert(c:create(ROOT, ""))

@@ -6,7 +6,7 @@
 -- more than another; one that is removed runs nowhere.
 local histories = require("sim.history")
 local owners = require("sim.owners")
-local trials = require("zklua.sim.trial")
+local trials = require("sim.trials")
 
 local ROOT = "/jobs"
 local TASKS = 8 -- of each who submits; every fourth never ends, every fourth always fails
@@ -128,7 +128,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new(seed, lines)
   trial.runs, trial.clients = {}, {}
   trial.settle = trial.world:random("tasks") * 2
   for i = 1, trial.world:pick("tasks", 3, 12) do
@@ -137,5 +137,6 @@ return function(seed, lines)
   for i = 1, trial.world:pick("tasks", 1, 3) do
     trial:start("submitter-" .. i, submitter(trial))
   end
+  trials.disturb(trial, { ROOT .. "/Locks" })
   return trial:run(judge)
 end

@@ -137,11 +137,12 @@ function M.options(options)
   local all = {
     duration = 120, pause = 1, patience = 120,
     faults = faults.KINDS, mishaps = faults, healed = heal, spared = is_between_members,
-    server = function(world)
+    server = function(world, given)
       return clusters.new(world, {
         voters = world:random("ensemble") < 0.7 and 3 or 5,
         observers = world:pick("ensemble", 0, 2),
         member = { tick_time = TICK, init_limit = INIT_LIMIT, sync_limit = SYNC_LIMIT,
+          container_interval = given.container_interval,
           tree_every = world:pick("ensemble", 5, 100),
           history = math.floor(10 ^ (2 + 4 * world:random("ensemble"))) },
       })
