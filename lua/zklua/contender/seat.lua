@@ -19,7 +19,7 @@ local function stand_once(client, seats, deadline, answered, stay)
   end
   local front
   if stay and client.runtime:now() < deadline then
-    front, message, code = place:wait(deadline, true)
+    front, message, code = place:wait(deadline, true, answered)
   else
     front, message, code = place:wait(answered, false)
   end

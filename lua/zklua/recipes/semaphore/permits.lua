@@ -271,9 +271,9 @@ function Place:_step(event, deadline, answered)
 end
 
 --- As for a place in line: true, false (not in time), or nil, message, code.
-function Place:wait(deadline, stay)
+function Place:wait(deadline, stay, answered)
   local client, permits = self._client, self._permits
-  local answered = stay and client:answered(deadline) or deadline
+  answered = answered or deadline
   local ours, message, code = turn.wait(permits, self._place, stay and deadline or nil, answered)
   if ours then
     local event = stay and client.runtime:event() or nil
