@@ -109,7 +109,7 @@ local CLASSES = {
   Changes = "zklua.recipes.election.leaders",
   Queue = "zklua.recipes.queue",
   Server = "zklua.testing.server",
-  Item = "zklua.recipes.queue.claim",
+  Item = "zklua.recipes.queue.item",
   FailedItem = "zklua.recipes.queue.aside",
   Barrier = "zklua.recipes.barrier",
   Countdown = "zklua.recipes.countdown",
@@ -133,7 +133,7 @@ local CLASSES = {
 local LOCALS = { CacheChanges = "Changes", ProtectedNode = "Node" }
 
 --- Classes that no function of their file names, by the local that holds their metatable.
-local METATABLES = { Item = "item_meta", WriteHeld = "write_meta" }
+local METATABLES = { Item = "meta", WriteHeld = "write_meta" }
 
 --- What users can reach and nobody promises: parts that files of the library share.
 local INTERNAL = {}
