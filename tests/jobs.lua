@@ -161,7 +161,7 @@ local FILES = {
   { "lua/contender", "*", "core apache luajit" },
   { "lua/contender", "assignment", "core luajit" },
   { "lua/recipes", "*", "core luajit" },
-  { "lua/recipes", "barrier closing countdown election exhausted expiry line lock member once queue",
+  { "lua/recipes", "barrier closing countdown election exhausted expiry line lock member once queue queue_reuse",
     "core apache luajit" },
   { "lua/recipes", "curator_discovery", "apache" },
   { "lua/recipes", "kazoo", "apache luajit", "apache utilities" },
