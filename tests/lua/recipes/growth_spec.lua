@@ -92,7 +92,7 @@ describe("a queue", function()
       local queue, taken = filled(c, 200), {}
       each(zk, 50, function() taken[tonumber(assert(queue:take()).data)] = true end)
       assert.equal(50, #taken)
-      assert.equal(1 + 2 + 2, requests(c, "multi_read")) -- and twice for its mark, and once for each batch
+      assert.equal(1 + 1 + 2, requests(c, "multi_read")) -- and once for its mark, and once for each batch
     end)
   end)
 

@@ -50,10 +50,14 @@ function M.read(client, place, before)
         items = changes < CHANGES_MAX and parent.stat.version or ANY,
         claims = changes < CHANGES_MAX and claims.stat and claims.stat.version or ANY }
     end
-    message, code = select(2, client:transaction():set(place.items, same_data(parent), { version = 0 })
+    local marked
+    marked, message, code = client:transaction():set(place.items, same_data(parent), { version = 0 })
       :set(place.claims, same_data(claims), { version = claims.stat.version })
-      :commit({ deadline = limit.deadline, repeatable = false }))
-    if retry.PASSING[code] then
+      :commit({ deadline = limit.deadline, repeatable = false })
+    if marked then
+      return { czxid = marked[1].stat.czxid, changes = 0, items = marked[1].stat.version,
+        claims = marked[2].stat.version }
+    elseif retry.PASSING[code] then
       message, code = select(2, retry.pause(client))
     end
     may_mark = not REFUSED[code]
