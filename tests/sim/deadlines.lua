@@ -18,7 +18,7 @@ end
 local RECIPES = {
   lock = contender(),
   semaphore = contender(),
-  multilock = { try = { 1, "try" } }, -- `acquire` is one wait for each lock, and those are timed
+  multilock = contender(),
   rwlock = { read = contender(), write = contender() },
   election = { latch = { 1, "wait" }, appoint = { 2, "wait" } },
   queue = { take = { 1, "wait" }, put = { 2, "call" }, size = { 1, "call" }, peek = { 1, "call" } },

@@ -46,9 +46,8 @@ local function stand(client, seats, deadline, answered, stay)
   end
 end
 
-local function take(client, seats, deadline, stay)
+local function take(client, seats, deadline, stay, answered)
   local runtime = client.runtime
-  local answered = stay and client:answered(deadline) or deadline
   local place, message, code =
     retry.on_each(client, stand, client, seats, deadline, answered, stay)
   if place == false then
@@ -67,10 +66,12 @@ end
 ---@param seats table  of line.lua, office.lua or permits.lua; its `held_options` are for held.lua, unless
 ---  its places hand something out by themselves
 ---@param stay boolean  wait until `deadline`, or only look
+---@param answered number|nil  until when the server has to answer; default: by the client's timeout
 ---@return zklua.Held|false|nil held, string|nil message, string|nil code  false: BUSY
-function seat.take(client, seats, deadline, stay)
+function seat.take(client, seats, deadline, stay, answered)
   local start = client.runtime:now()
-  local held, message, code = take(client, seats, deadline, stay)
+  answered = answered or stay and client:answered(deadline) or deadline
+  local held, message, code = take(client, seats, deadline, stay, answered)
   times.waited(client, seats, start, held)
   return held, message, code
 end

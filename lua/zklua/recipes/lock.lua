@@ -66,14 +66,14 @@ local function take_again(lock, held)
   return reentry.enter(held)
 end
 
-local function take(lock, deadline, stay)
+local function take(lock, deadline, stay, answered)
   local mine, key = holdings(lock, lock._client:present_session())
   local held = mine[key]
   if held and not held._over then
     return take_again(lock, held)
   end
   local message, code
-  held, message, code = seat.take(lock._client, lock._line, deadline, stay)
+  held, message, code = seat.take(lock._client, lock._line, deadline, stay, answered)
   if not held then
     return held, message, code
   end
@@ -92,6 +92,11 @@ function Lock:acquire(options)
     return held
   end
   return nil, message, code
+end
+
+--- For a multilock, whose parts share their limits; see `seat.take`.
+function Lock:_take(deadline, stay, answered)
+  return take(self, deadline, stay, answered)
 end
 
 --- Takes the lock if nobody stands before us; `false, message, "BUSY"` else.

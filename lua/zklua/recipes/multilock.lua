@@ -10,8 +10,11 @@
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local Held = require "zklua.contender.held"
+local retry = require "zklua.contender.retry"
 local together = require "zklua.contender.together"
 local wrong = require "zklua.base.wrong"
+
+local ANSWER_MIN = 0.5 -- seconds for a lock whose turn comes at the deadline, so that the result is BUSY or a hold
 
 local Multilock = {}
 Multilock.__index = Multilock
@@ -53,11 +56,12 @@ function M.new(client, locks)
     path = table.concat(names, " and ") }, Multilock)
 end
 
--- All of them, by `step` of each; or what the first of them has answered that is not to be had.
-local function take_all(self, step, options)
+-- All of them; or what the first of them has answered that is not to be had.
+local function take_all(self, deadline, stay, answered)
   local parts = {}
   for i, lock in ipairs(self._locks) do
-    local ok, held, message, code = pcall(lock[step], lock, options)
+    local ok, held, message, code = pcall(lock._take, lock, deadline, stay,
+      stay and math.max(answered, self._client.runtime:now() + ANSWER_MIN) or answered)
     if not ok or not held then
       together.release(parts)
       if not ok then
@@ -79,9 +83,9 @@ local function is_lost(parts)
   return false
 end
 
-local function take(self, step, options)
+local function take(self, deadline, stay, answered)
   while true do
-    local parts, message, code = take_all(self, step, options)
+    local parts, message, code = take_all(self, deadline, stay, answered)
     if not parts then
       return parts, message, code
     elseif not is_lost(parts) then
@@ -94,13 +98,22 @@ end
 --- Waits at most `wait` seconds for all of them. BUSY: not in time, and who has which since when.
 ---@return zklua.HeldTogether|nil held, string|nil message, string|nil code
 function Multilock:acquire(options)
-  return take(self, "acquire", { deadline = self._client:deadline(options) })
+  local deadline = self._client:deadline(options)
+  local held, message, code = take(self, deadline, true, self._client:answered(deadline))
+  if held then
+    return held
+  end
+  return nil, message, code
 end
 
 --- Takes them if all are free; `false, message, "BUSY"` else.
 ---@return zklua.HeldTogether|false|nil held, string|nil message, string|nil code
 function Multilock:try(options)
-  return take(self, "try", self._client:limits(options))
+  local call, message, code = retry.begin(self._client, "try", self._locks[1]._line.path, options)
+  if not call then
+    return nil, message, code
+  end
+  return take(self, call.deadline, false, call.deadline)
 end
 
 Multilock.with = Held.with

@@ -62,6 +62,11 @@ function Semaphore:acquire(options)
   return held or nil, message, code
 end
 
+--- For a multilock, whose parts share their limits; see `seat.take`.
+function Semaphore:_take(deadline, stay, answered)
+  return seat.take(self._client, self._line:wanting(1), deadline, stay, answered)
+end
+
 --- Takes `count` permits if they are free and nobody waits for a release; `false, message, "BUSY"` else.
 ---@return zklua.Held|false|nil held, string|nil message, string|nil code
 function Semaphore:try(options)
