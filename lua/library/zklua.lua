@@ -2504,7 +2504,7 @@ function Election:appoint(id, options) end
 --- * **At least once** (the default). An item is complete when `item:done()` returns true. If its consumer dies before
 ---   that, another consumer receives it, so processing must be idempotent.
 --- * **At most once** (`lease = false`). If a consumer dies after taking an item, the item is lost. After a lost reply,
----   the client looks for its claim on the item. If the session ends before it can, `take` fails with SESSIONEXPIRED,
+---   the client finds out whether it has the item. If the session ends before it can, `take` fails with SESSIONEXPIRED,
 ---   and the message gives the path of the item that may be lost.
 ---
 --- All handles of a path on one client share their reading of the queue, and their takes are served in order of
@@ -2513,9 +2513,10 @@ function Election:appoint(id, options) end
 ---
 --- A queue that is deleted numbers its next items from 0 again. A late acknowledgement, or a late take with
 --- `lease = false`, does not touch the new item of the same name: the first consumer of a queue raises the data versions
---- of `PATH` and `PATH-claims`, keeping their data, and each delete checks both. The item is also read just before it is
---- deleted. ZooKeeper cannot delete by `czxid`, so in these cases that read is the only check, and an item that is
---- replaced between the read and the delete is deleted:
+--- of `PATH` and `PATH-claims`, keeping their data, and each delete checks both. That consumer also deletes up to 1,000
+--- claims of the earlier queue, whose leases are then lost. The item is also read just before it is deleted. ZooKeeper
+--- cannot delete by `czxid`, so in these cases that read is the only check, and an item that is replaced between the
+--- read and the delete is deleted:
 ---
 --- * The item was created again under its old name by hand, or below an exhausted sequence counter.
 --- * No consumer has permission to write `PATH` and `PATH-claims`, or a program writes their data itself.
@@ -2530,8 +2531,8 @@ local Queue = {}
 
 --- Options of `queue:put` and `queue:put_all`.
 ---@class zklua.PutOptions: zklua.WriteOptions
----@field priority integer|nil  0 to 999, lowest first; default 100. A consumer checks for more urgent items between two
----  items, at most ten times a second, and less often if the queue has thousands of items
+---@field priority integer|nil  0 to 999, lowest first; default 100. A client that is taking items sees another client's
+---  more urgent item within 0.1 s, or 0.1 s for each 1,000 items in a longer queue
 ---@field delay number|nil  seconds before the item can be taken, measured on the server's clock; default: no delay.
 ---  Reading that clock costs one small extra write, at most every ten seconds
 

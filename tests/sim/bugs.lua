@@ -181,7 +181,7 @@ local function lose(held, reason)
       to = "  local path, node = lease.path, lease.node\n  client:delete(path)\n" },
   },
   {
-    name = "adopts-foreign", trial = "queue", from = 39,
+    name = "adopts-foreign", trial = "queue", from = 67,
     what = "after a lost reply, a worker mistakes another worker's claim for its own",
     { file = "lua/zklua/recipes/queue/claim.lua",
       from = "    return is_ours and self:node(", to = "    return self:node(" },
@@ -206,7 +206,7 @@ local function lose(held, reason)
       from = "      now, now_at = time,", to = "      now, now_at = time + 500," },
   },
   {
-    name = "clock-ahead", trial = "queue", from = 27,
+    name = "clock-ahead", trial = "queue", from = 15,
     what = "the server's time is measured from the request, not from the reply",
     { file = "lua/zklua/recipes/queue/clock.lua",
       from = "at = client.runtime:now()", to = "at = asked" },

@@ -139,6 +139,12 @@ local function finishes_own_item(trial, change)
   return item and item.disturbed and item.by == trial.sessions[change.session]
 end
 
+-- The first consumer of a new queue node deletes the claims that are older than that node.
+local function frees_old_claim(trial, change)
+  local queue = histories.of(trial.server, change.zxid).nodes[PATH]
+  return queue and change.before.czxid < queue.czxid and not change.path:find("%-worker$")
+end
+
 -- How many items each consumer may have lost while it was taking them.
 local function may_be_lost(trial)
   local counts = {}
@@ -156,9 +162,6 @@ local function problem_of(trial, item, spare)
   if times > 1 and not (trial.lease and item.disturbed) then
     return ("item %s was %s %d times"):format(item.data, trial.lease and "done" or "taken", times)
   elseif seen and not seen[trial.lease and "finished" or "taken"][item.data] then
-    if item.disturbed and not trial.lease then -- the claim was the proof that its reply would have been
-      return nil
-    end
     spare[item.by] = spare[item.by] - 1
     return spare[item.by] < 0 and ("item %s was deleted by %s, which has not had it"):format(item.data, item.by) or nil
   end
@@ -237,7 +240,9 @@ return function(seed, lines)
   trial.put, trial.taken, trial.done, trial.consumers = {}, {}, {}, {}
   trial.style = style
   trial.container = trial.style == "plain" and trial.world:random("style") < 0.3 or nil
-  trial.may_delete = finishes_own_item
+  function trial:may_delete(change)
+    return finishes_own_item(self, change) or frees_old_claim(self, change)
+  end
   trial.lease = trial.world:random("queue") < 0.5
   trial.producing = trial.world:pick("queue", 1, 3)
   for i = 1, trial.producing do

@@ -139,9 +139,8 @@ end
 local function consumer_of(self)
   local consumer = consumers.running(self._client, self._key) or self._consumer
     or consumers.new(self._source, self._place, self._key)
-  if consumer.has_released and not self._consumer then
-    consumer.has_released = false
-    consumer.supply:reset()
+  if not self._consumer then
+    consumer.supply:rewind()
   end
   self._consumer = consumer
   return consumer

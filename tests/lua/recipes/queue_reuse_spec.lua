@@ -52,11 +52,8 @@ describe("a queue whose names come back", function()
   for _, next_consumer in ipairs({ "no consumer", "another consumer" }) do
     local function replace_item()
       begin_again("second")
-      if next_consumer == "another consumer" then -- which marks the new queue node as the old one was
-        assert(us.observer:queue("/q"):put("third"))
-        local item = assert(us:client():queue("/q"):take(25))
-        assert.equal("third", item.data)
-        assert(item:done())
+      if next_consumer == "another consumer" then -- its mark gives the new queue node the old one's version
+        assert(us.observer:transaction():set("/q", "", { version = 0 }):set("/q-claims", ""):commit())
       end
     end
 
@@ -75,10 +72,11 @@ describe("a queue whose names come back", function()
         assert(us.observer:queue("/q", { container = true }):put("first"))
         assert(us.observer:ensure("/q-failed"))
         local item = assert(c:queue("/q"):take(25))
-        local late = until_held(proxy, 1, function() return item[finish](item, "a reason") end)
+        local late = until_held(proxy, 1, function() return (select(3, item[finish](item, "a reason"))) end)
         replace_item()
         proxy:resume()
-        assert.same({ true, true }, { late:wait(25) })
+        -- As the first consumer of the new queue, it deletes its own old claim.
+        assert.same({ true, next_consumer == "no consumer" and "LOST" or nil }, { late:wait(25) })
         assert.same({ "second" }, drain(us:client():queue("/q")))
       end)
     end
@@ -105,14 +103,33 @@ describe("a queue whose names come back", function()
     end)
   end
 
-  it("takes the first item of a new queue, not the next name of the old one", function()
-    local queue = us:client():queue("/q")
-    assert(queue:put_all({ "a", "b" }))
-    assert(assert(queue:take(25)):done())
-    begin_again("c")
-    assert(us.observer:queue("/q"):put("d"))
-    assert.same({ "c", "d" }, drain(queue))
-  end)
+  for _, finish in ipairs({ "done", "release" }) do
+    for _, when in ipairs({ "at once", "after a pause" }) do
+      it(("takes the first item of a new queue first, %s after a %s"):format(when, finish), function()
+        local queue = us:client():queue("/q")
+        assert(queue:put_all({ "a", "b" }))
+        local item = assert(queue:take(25))
+        assert(item[finish](item))
+        if when == "after a pause" then
+          us:has_children("/q-claims", 0)
+        end
+        begin_again("c")
+        assert(us.observer:queue("/q"):put("d"))
+        assert.same({ "c", "d" }, drain(queue))
+      end)
+    end
+  end
+
+  for _, more in ipairs({ {}, { "third" } }) do
+    it(("takes the first of %d new items although the old queue has a claim on its name"):format(1 + #more), function()
+      assert(us.observer:queue("/q"):put("first"))
+      local stuck = assert(us:client():queue("/q"):take(25))
+      begin_again("second")
+      assert(us.observer:queue("/q"):put_all(more))
+      assert.same({ "second", more[1] }, drain(us:client():queue("/q")))
+      assert.is_true(stuck.lost:wait(25))
+    end)
+  end
 
   for name, call in pairs({
     ["an acknowledgement"] = function(item) return item:done() end,

@@ -5,6 +5,7 @@ local items = require "zklua.recipes.queue.items"
 local retry = require "zklua.contender.retry"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
+local same = require "zklua.client.same"
 
 local FailedItem = {}
 FailedItem.__index = FailedItem
@@ -40,7 +41,7 @@ function aside.list(client, place, deadline)
   return client:read_children(path, names, limit, function(at, data, stat)
     local list, reason = items.unpack(place.layout, data), reason_of[at] -- nil: somebody has dealt with it just now
     return reason and setmetatable({ data = list and list[1] or data, reason = reason, path = at, _client = client,
-      _data = data, _path = at, _czxid = stat.czxid, _place = place,
+      _data = data, _path = at, _stat = stat, _place = place,
       _new_item = way_back(place, paths.name(at)) }, FailedItem)
   end)
 end
@@ -56,7 +57,7 @@ local function try(self, back, limit)
   local stat, why, what = client:exists(self._path, { deadline = limit.deadline })
   if stat == nil then
     return nil, why, what
-  elseif not stat or stat.czxid ~= self._czxid then -- a later dead letter can have the same name
+  elseif not (stat and same.node(stat, self._stat)) then -- a later dead letter can have the same name
     return gone(self)
   end
   local transaction = client:transaction():delete(self._path .. "/reason"):delete(self._path)

@@ -13,6 +13,7 @@ local generations = require "zklua.recipes.queue.generation"
 local leases = require "zklua.recipes.queue.item"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
+local same = require "zklua.client.same"
 local uuid = require "zklua.base.uuid"
 
 local GUARDS = 1 + generations.CHECKS -- operations before those of the first item
@@ -24,6 +25,7 @@ local GUARDS = 1 + generations.CHECKS -- operations before those of the first it
 ---@field attempts_max number  1 if the client's ACL forbids it to write its worker
 ---@field private worker table|nil  a zklua.Ephemeral with `data`, `version` and `is_gone`
 ---@field private is_outdated boolean|nil  a check of the generation has failed
+---@field private queue_stat zklua.Stat|nil  of the last queue node that was seen
 ---@field private count integer  of calls to `make`
 local Claims = {}
 Claims.__index = Claims
@@ -34,7 +36,7 @@ Claims.__index = Claims
 ---@field is_stale boolean|nil  the queue was deleted, so the names are another queue's
 ---@field unreadable string|nil  the name of an item whose ACL forbids reading it
 
----@alias zklua.OpenedItem { item: zklua.QueueItem?, message: string?, code: string? }
+---@alias zklua.OpenedItem { item: zklua.QueueItem?, name: string?, message: string?, code: string? }
 
 local M = {}
 
@@ -59,15 +61,21 @@ function Claims:prepare(id)
     end
     node.data, node.version = id, 0
     self.worker, self.generation = node, nil
+  elseif not worker.version then
+    local stat, message, code = client:exists(worker.path, { deadline = client:never() })
+    if stat == nil then
+      return nil, message, code
+    end
+    worker.version = stat and stat.version or 0
   end
   if not self.generation or self.is_outdated then
-    local before = self.generation
-    local now, message, code = generations.read(client, self.place, before)
+    local now, message, code = generations.read(client, self.place, self.generation)
     if now == nil then
       return nil, message, code
     end
-    self.generation, self.is_outdated = now or nil, false
-    return now and (not before or before.czxid == now.czxid)
+    local before = self.queue_stat
+    self.generation, self.is_outdated, self.queue_stat = now or nil, false, now and now.stat or before
+    return now and not now.has_freed and (not before or same.node(before, now.stat))
   end
   return true
 end
@@ -149,8 +157,8 @@ function Claims:note_failure(outcome, result, is_one_of_several)
     outcome.unreadable = outcome.unreadable or claim.name
   elseif index == 1 and code == "NOAUTH" and is_one_of_several then
     self.attempts_max = 1
-  elseif index == 1 and code == "BADVERSION" then -- another program has written the worker
-    self.worker.version = self.worker.version + 1
+  elseif index == 1 and code == "BADVERSION" then -- it is read again
+    self.worker.version = nil
   elseif index == 1 and code == "NONODE" then
     self.worker.is_gone = true
   elseif index > 1 and not claim and (code == "BADVERSION" or code == "NONODE") then
@@ -191,6 +199,8 @@ function Claims:make(names, ids)
     if not result.code then
       made = result.claims
       break
+    elseif result.code == "NOTCONNECTED" and result ~= results[1] then
+      break -- not sent, and neither were the later ones
     elseif is_unsure or not self:note_failure(outcome, result, #results > 1) then
       failure = failure or result
     end
@@ -202,7 +212,7 @@ function Claims:make(names, ids)
     end
   end
   if made and made[1] then
-    outcome.claims, worker.version = made, worker.version + (#results > 1 and 1 or 0)
+    outcome.claims, worker.version = made, worker.version and worker.version + (#results > 1 and 1 or 0)
   elseif failure then
     return nil, failure.message, failure.code
   end
@@ -237,13 +247,23 @@ function Claims:open(claims, ids, consumer)
   return results and opened, message, code
 end
 
+--- Deletes claims that an earlier queue of this path has left. Returns whether there were any.
+---@return boolean|nil has_freed, string|nil message, string|nil code
+function Claims:free_old()
+  local generation, message, code = generations.read(self.client, self.place)
+  if generation == nil then
+    return nil, message, code
+  end
+  return generation and generation.has_freed or false
+end
+
 --- The error for an item that cannot be read.
 ---@param name string
 ---@param code string
 ---@return zklua.OpenedItem
 function Claims:unreadable(name, code)
   local path = paths.child(self.place.items, name)
-  return { code = code, message = code == "NOAUTH" and "NOAUTH: cannot read item " .. path
+  return { name = name, code = code, message = code == "NOAUTH" and "NOAUTH: cannot read item " .. path
     or select(2, self.client.connection:failed(code, nil, "get", path)) }
 end
 

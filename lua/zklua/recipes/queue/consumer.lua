@@ -5,7 +5,7 @@
 --- item that was claimed for it is released. While the queue is empty the task waits on watches. It ends, and deletes
 --- the client's worker node, when no take has waited and no item was held for IDLE seconds.
 local claims = require "zklua.recipes.queue.claim"
-local ephemeral = require "zklua.contender.ephemeral"
+local each = require "zklua.task.each"
 local handlers = require "zklua.base.handlers"
 local retry = require "zklua.contender.retry"
 local supply = require "zklua.recipes.queue.supply"
@@ -30,7 +30,7 @@ local PAUSE_MAX, PAUSE_ROUNDS = 0.025, 16 -- for at most so many seconds, and so
 
 ---@class zklua.QueueConsumer
 ---@field supply zklua.QueueSupply
----@field has_released boolean|nil  an item was given back in this round
+---@field lacks_proofs boolean|nil  the client may not make repeatable writes
 ---@field private client table
 ---@field private key string
 ---@field private claims zklua.QueueClaims
@@ -66,9 +66,12 @@ function M.new(source, place, key)
 end
 
 --- Called when an item that was handed out is finished, released or lost.
----@param is_removed boolean|nil  it was deleted from the queue
-function Consumer:item_ended(is_removed)
-  self.held, self.has_released = self.held - 1, self.has_released or not is_removed
+---@param item zklua.QueueItem
+function Consumer:item_ended(item)
+  self.held = self.held - 1
+  if not item._is_removed then
+    self.supply:put_last(item._node.name, item._czxid)
+  end
   if self.held == 0 and self.waiting:empty() then
     self:rouse()
   end
@@ -107,9 +110,6 @@ function Consumer:answer(take, item, message, code)
       self:unwatch()
       self:rouse()
     end
-  elseif item then
-    item:_abandon()
-    self.supply:reset()
   end
 end
 
@@ -130,8 +130,13 @@ function Consumer:look()
   local found, next_at, code = self.supply:refill(self.watch)
   if found ~= false then
     return found, next_at, code
+  elseif self.supply.covered > self.held and (self.watch or not self.overdue:empty()) then
+    local has_freed, message, why = self.claims:free_old()
+    if has_freed ~= false then
+      return has_freed, message, why
+    end
   end
-  self.checked, self.has_released = newest, false
+  self.checked = newest
   for take in self.overdue:each() do
     if take.number <= newest then
       self:answer_empty(take)
@@ -146,6 +151,28 @@ function Consumer:look()
     end
   end
   return true
+end
+
+--- Gives each take its result. The items of takes that have left are released before the queue is read again.
+---@private
+---@param takes zklua.QueueTake[]
+---@param results zklua.OpenedItem[]
+function Consumer:hand_out(takes, results)
+  local unwanted = {}
+  for i, result in ipairs(results) do
+    self.held = self.held + (result.item and 1 or 0)
+    unwanted[#unwanted + 1] = takes[i].is_over and result.item or nil
+    if result.name then
+      self.supply:put_last(result.name)
+    end
+    if next(result) then
+      self:answer(takes[i], result.item, result.message, result.code)
+    end
+  end
+  if unwanted[1] then
+    each(self.client.runtime, unwanted, function(item) return item:release() end)
+    self.supply:reset()
+  end
 end
 
 --- Tries to claim items for the first takes, and hands them out.
@@ -184,12 +211,7 @@ function Consumer:serve()
     self.supply:reset()
     return nil, message, code
   end
-  for i, result in ipairs(results) do
-    self.held = self.held + (result.item and 1 or 0)
-    if next(result) then
-      self:answer(takes[i], result.item, result.message, result.code)
-    end
-  end
+  self:hand_out(takes, results)
   return true
 end
 
@@ -301,7 +323,10 @@ function Consumer:take(id, closed, deadline, answered)
   end)
   local off_gone = runtime:if_gone(function()
     off_closed()
-    self:answer(take, take.item, "CANCELLED: the request has ended", "CANCELLED")
+    self:answer(take, nil, "CANCELLED: the request has ended", "CANCELLED")
+    if take.item then
+      take.item:_abandon()
+    end
   end)
   self:await(take, deadline, answered)
   off_closed()
@@ -309,7 +334,7 @@ function Consumer:take(id, closed, deadline, answered)
     off_gone()
   end
   if take.item then
-    ephemeral.tie(client, take.item._node)
+    take.item:_tie()
     return take.item
   end
   return nil, take.message, take.code

@@ -5,25 +5,57 @@
 --- queue node marks it: it writes that node at version 0 and the parent of the claims, in one transaction. A new queue
 --- node is then either unmarked, or the claims' version has changed, and a check of both versions fails either way.
 --- The parent of the claims cannot be replaced unnoticed, because each transaction also checks a child of it.
+---
+--- The same transaction deletes the claims of the earlier queue, which would block the new items of their names.
+local items = require "zklua.recipes.queue.items"
 local null = require "zklua.client.null"
+local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
+local same = require "zklua.client.same"
 
 local ANY = -1
 local REFUSED = { NOAUTH = true, LIMIT = true, QUOTAEXCEEDED = true } -- a queue that cannot be marked is used unmarked
+local FREED_MAX = 1000 -- claims of an earlier queue that a mark deletes
 local CHANGES_MAX = 3 -- versions of one node; a program that keeps writing it would make every check fail
 
 local M = { CHECKS = 2 } -- operations that `add_checks` adds
 
 ---@class zklua.QueueGeneration
----@field czxid number  of the parent of the items
+---@field stat zklua.Stat  of the parent of the items
 ---@field items integer  its version
 ---@field claims integer  the version of the parent of the claims
----@field changes integer  how often the versions had to be read again for this czxid
+---@field changes integer  how often the versions had to be read again for this node
+---@field has_freed boolean|nil  the mark has deleted claims, so earlier readings lack free items
 
 ---@param result { data: string, stat: zklua.Stat }
 ---@return string|table
 local function same_data(result)
   return result.stat.null and null or result.data
+end
+
+---@param client table
+---@param place zklua.QueuePlace
+---@param claims { data: string, stat: zklua.Stat }
+---@param parent { data: string, stat: zklua.Stat }
+---@return zklua.QueueGeneration|nil generation, string|nil message, string|nil code
+local function mark(client, place, claims, parent)
+  local deadline, old, message, code = client:never(), {}, nil, nil
+  if claims.stat.czxid < parent.stat.czxid then
+    old, message, code = client:read_children(place.claims, nil, { deadline = deadline }, function(path, _, stat)
+      return stat.czxid < parent.stat.czxid and items.read(place.layout, paths.name(path)) and path
+    end)
+  end
+  if not old then
+    return nil, message, code
+  end
+  local transaction, results = client:transaction():set(place.items, same_data(parent), { version = 0 })
+    :set(place.claims, same_data(claims), { version = claims.stat.version }), nil
+  for i = 1, math.min(#old, FREED_MAX) do
+    transaction:delete(old[i])
+  end
+  results, message, code = transaction:commit({ deadline = deadline, repeatable = false })
+  return results and { stat = results[1].stat, changes = 0, items = results[1].stat.version,
+    claims = results[2].stat.version, has_freed = old[1] ~= nil }, message, code
 end
 
 --- Reads the generation, and marks it if this is its first consumer. A transaction with `add_checks` finds the same
@@ -45,18 +77,15 @@ function M.read(client, place, before)
     elseif parent.code then
       return nil, ("%s: cannot read queue %s"):format(parent.code, place.items), parent.code
     elseif parent.stat.version ~= 0 or not (may_mark and claims.stat) then
-      local changes = before and before.czxid == parent.stat.czxid and before.changes + 1 or 0
-      return { czxid = parent.stat.czxid, changes = changes,
+      local changes = before and same.node(before.stat, parent.stat) and before.changes + 1 or 0
+      return { stat = parent.stat, changes = changes,
         items = changes < CHANGES_MAX and parent.stat.version or ANY,
         claims = changes < CHANGES_MAX and claims.stat and claims.stat.version or ANY }
     end
     local marked
-    marked, message, code = client:transaction():set(place.items, same_data(parent), { version = 0 })
-      :set(place.claims, same_data(claims), { version = claims.stat.version })
-      :commit({ deadline = limit.deadline, repeatable = false })
+    marked, message, code = mark(client, place, claims, parent)
     if marked then
-      return { czxid = marked[1].stat.czxid, changes = 0, items = marked[1].stat.version,
-        claims = marked[2].stat.version }
+      return marked
     elseif retry.PASSING[code] then
       message, code = select(2, retry.pause(client))
     end

@@ -67,7 +67,7 @@ end
 function Item:_end()
   if not self._over then
     Held._end(self)
-    self._lease.consumer:item_ended(self._is_removed)
+    self._lease.consumer:item_ended(self)
   end
 end
 
@@ -76,7 +76,7 @@ end
 function Item:_lose(message)
   if not self._over and not (self._is_unsure and self._node.session.alive) then
     Held._lose(self, message)
-    self._lease.consumer:item_ended(self._is_removed)
+    self._lease.consumer:item_ended(self)
   end
 end
 
@@ -84,6 +84,11 @@ end
 function Item:_abandon()
   self:_end()
   ephemeral.sweep(self._client, self._node)
+end
+
+--- Releases the item when the host ends the coroutine that runs here.
+function Item:_tie()
+  self._node.untie = self._client.runtime:if_gone(self._abandon, self)
 end
 
 local function add_failed(transaction, item, reason)
@@ -151,20 +156,24 @@ local function compare(item, limit)
 end
 
 -- Sends the transaction that deletes item and claim: true, or nil to compare and send again, or nil, message, code.
-local function delete(item, limit, more, requeues)
+local function delete(item, limit, how)
   local client, place, lease = item._client, item._place, item._lease
+  local once = how.needs_proof and not lease.consumer.lacks_proofs or false
   local transaction = generations.add_checks(client:transaction():check(lease.worker), place, lease.generation)
   transaction:delete(item._node.path):delete(item._path)
   if item._counted then
     transaction:delete(item._counted)
   end
-  if more then
-    more(transaction)
+  if how.more then
+    how.more(transaction)
   end
   item._is_unsure = true
-  local done, message, code, index = transaction:commit({ deadline = limit.deadline, repeatable = false })
+  local done, message, code, index = transaction:commit({ deadline = limit.deadline, repeatable = once })
   item._is_unsure = retry.MAYBE[code] or code == "SESSIONEXPIRED"
-  if done or not index then
+  if once and code == "NOAUTH" and not index then
+    lease.consumer.lacks_proofs = true
+    return nil
+  elseif done or not index then
     return done and true, message, code
   elseif index == 1 and code == "NONODE" then
     return lose(item, "its node " .. lease.worker .. " was deleted")
@@ -179,7 +188,7 @@ local function delete(item, limit, more, requeues)
     return nil
   elseif code == "NONODE" then
     message, code = select(2, retry.ensure(client, place.failed, limit.deadline))
-  elseif code == "NODEEXISTS" and requeues then
+  elseif code == "NODEEXISTS" and how.requeues then
     message, code = select(2, retry.pass_number(client, place.items, limit.deadline))
   elseif code == "NODEEXISTS" then
     rename_failed(item)
@@ -188,36 +197,69 @@ local function delete(item, limit, more, requeues)
   return nil, message, code
 end
 
--- One step of `finish`.
-local function try(item, limit, needs_look, more, requeues)
-  ---@type table|nil, string|nil, string|nil
-  local found, message, code = { has_claim = true, has_item = true }, nil, nil
-  if needs_look then
-    found, message, code = compare(item, limit)
-  end
+-- Whether the item is still there under our claim: "held", "missing", or "deleted" by our own unsettled transaction.
+local function state_of(item, limit)
+  local found, message, code = compare(item, limit)
   if not item._node.session.alive then
     return lose(item, "the session has ended")
   elseif not found then
     return nil, message, code
   elseif not found.has_claim and item._is_unsure and not found.has_item then
-    return true -- both went in our transaction
+    return "deleted"
   elseif not found.has_claim then
     return lose(item, "its node " .. item._node.path .. " was deleted")
   end
   item._is_unsure = false
-  if not found.has_item then
-    return false
-  end
-  return delete(item, limit, more, requeues)
+  return found.has_item and "held" or "missing"
 end
 
--- Deletes item and claim in one transaction with what `more` adds, through lost replies. False: another client has
--- deleted the item, and the claim was released. `requeues`: `more` creates new items. `is_new`: the item was just read.
-local function finish(item, more, requeues, is_new)
+-- One step of `finish`.
+local function try(item, limit, how, needs_look)
+  if needs_look then
+    local state, message, code = state_of(item, limit)
+    if state ~= "held" then
+      return state and state == "deleted", message, code
+    end
+  elseif not item._node.session.alive then
+    return lose(item, "the session has ended")
+  end
+  return delete(item, limit, how)
+end
+
+-- Finds out what has become of a transaction whose caller has left. The next `finish` reports a success.
+local function settle(item)
+  local limit = { deadline = item._client:never(), fail_fast = false }
+  local state, _, code = state_of(item, limit)
+  if state == "deleted" and not item._over then
+    item._is_removed, item._is_unreported = true, true
+    item:_end()
+  elseif retry.PASSING[code] and retry.pause(item._client) then
+    return settle(item)
+  end
+end
+
+---@class zklua.QueueFinish
+---@field more fun(transaction: zklua.Transaction)|nil  adds operations
+---@field requeues boolean|nil  `more` creates new items
+---@field needs_proof boolean|nil  it matters that this client, and no other, has deleted the item
+---@field is_new boolean|nil  the item was read just now
+
+-- Deletes item and claim in one transaction, through lost replies. False: another client has deleted the item, and the
+-- claim was released.
+---@param item zklua.QueueItem
+---@param how zklua.QueueFinish
+---@return boolean|nil done, string|nil message, string|nil code
+local function finish(item, how)
   local client = item._client
-  local limit, needs_look = { deadline = client:never() }, not is_new
+  local limit, needs_look = { deadline = client:never() }, not how.is_new
+  if item._settling and not item._over then
+    local ended, message, code = item._settling:wait()
+    if not ended then
+      return nil, message, code
+    end
+  end
   while not item._over do
-    local done, message, code = try(item, limit, needs_look, more, requeues)
+    local done, message, code = try(item, limit, how, needs_look)
     if done then
       item._is_removed = true
       item:_end()
@@ -229,9 +271,14 @@ local function finish(item, more, requeues, is_new)
       message, code = select(2, retry.pause(client))
     end
     if code and not item._over then
+      item._settling = item._is_unsure and client.runtime:daemon(settle, item) or nil
       return nil, message, code
     end
     needs_look = true
+  end
+  if item._is_unreported then
+    item._is_unreported = false
+    return true
   end
   return item:_gone()
 end
@@ -245,10 +292,10 @@ local function finished(done, message, code)
 end
 
 -- Whether the item is there although the session has ended while our transaction was on its way.
--- That can take it no more once our worker has gone. nil: there is no session to ask with.
+-- That can take it no more once our worker has gone. nil: no server has answered in time.
 local function is_left(item)
   local client = item._client
-  local limit = { deadline = client:never(), fail_fast = false }
+  local limit = client:limits({ fail_fast = false })
   while client:present_session().alive do
     local ok, _, code = client:delete(item._lease.worker,
       { missing_ok = true, deadline = limit.deadline, fail_fast = false })
@@ -266,9 +313,9 @@ local function is_left(item)
 end
 
 local function take_for_good(item)
-  local done, message, code = finish(item, nil, false, true)
-  while code == "NOTCONNECTED" and item._is_unsure and retry.pause(item._client) do
-    done, message, code = finish(item)
+  local done, message, code = finish(item, { needs_proof = true, is_new = true })
+  while done == nil and item._is_unsure and not item._over do
+    done, message, code = finish(item, { needs_proof = true })
   end
   local session = item._node.session
   if done then
@@ -301,12 +348,12 @@ function Item:_unpack()
   end
   local ok, message, code
   if list then
-    local path = items.split(place.layout, self._path)
-    ok, message, code = finished(finish(self, function(transaction)
+    local path = items.split(place.layout, self._path) --[[@as string]]
+    ok, message, code = finished(finish(self, { requeues = true, more = function(transaction)
       for _, data in ipairs(list) do
         transaction:create(path, items.pack(place.layout, data), { sequential = true })
       end
-    end, true))
+    end }))
   end
   if not list or code == "LIMIT" then
     local why = (list
@@ -324,7 +371,7 @@ end
 --- Done with it: gone from the queue.
 ---@return true|nil, string|nil message, string|nil code
 function Item:done()
-  return finished(finish(self))
+  return finished(finish(self, {}))
 end
 
 --- Gives it back, to its place in the queue.
@@ -344,9 +391,9 @@ end
 ---@return true|nil, string|nil message, string|nil code
 function Item:fail(reason)
   check.value(reason, "string", "reason")
-  return finished(finish(self, function(transaction)
+  return finished(finish(self, { needs_proof = true, more = function(transaction)
     add_failed(transaction, self, reason)
-  end))
+  end }))
 end
 
 -- Each is dealt with once, by `step`: true, or nil, message, code.

@@ -28,6 +28,7 @@ local reading = {}
 ---@field found { name: string, sequence: number, priority: number }[]
 ---@field is_sorted boolean|nil  whether `found` is in the order of `items.before`
 ---@field claimed table<string, boolean>  the names below the parent of the claims
+---@field covered integer|nil  how many of the first items are claimed
 ---@field size integer  the number of names that were listed
 ---@field next_at number|nil  when the next delayed item is due, on the runtime's clock
 
@@ -122,6 +123,7 @@ local function first_due(source, listing, claims, count, deadline)
         due[#due + 1] = { name = name, sequence = number, priority = priorities[(keys[i] - number) / MAX + 1] }
       end
     end
+    local covered = #names - #due
     for _, item in ipairs(others) do
       if item.due and item.due > now then
         soonest = math.min(soonest or math.huge, item.due)
@@ -130,7 +132,7 @@ local function first_due(source, listing, claims, count, deadline)
       end
     end
     if has_times or not soonest then
-      return { found = due, is_sorted = not others[1], size = listing:count(), claimed = claimed,
+      return { found = due, is_sorted = not others[1], size = listing:count(), claimed = claimed, covered = covered,
         next_at = soonest and now_at + (soonest - now + 1) / 1000 }
     end
     has_times = true -- in a name that the scan could not order

@@ -2,7 +2,7 @@
 ---
 --- One reading serves many takes. A name in it may be stale, which the claim finds out. A reading is used for a moment
 --- only, because a more urgent item may have come; that of a long queue for longer, since it costs more.
---- An item that was handed out in this round and is free again lets the others go first, so that an item which always
+--- An item that this client has given back in this round lets the others go first, so that an item which always
 --- fails blocks no other. A round ends when every item had its turn, or after ROUND items.
 local exhausted = require "zklua.contender.exhausted"
 local items = require "zklua.recipes.queue.items"
@@ -14,7 +14,7 @@ local KEPT_MIN, KEPT_MAX = 128, 16384 -- items kept from one reading; doubled wh
 local FRESH = 0.1 -- seconds for which a reading is used at least
 local FRESH_EACH = 1e-4 -- and for so many for each name that was read
 local MISS = 1000 -- names that cost about as much to list as one claim that fails
-local EFFORT_MAX = 6
+local EFFORT_MAX = 6 -- see the field `effort`
 local ATTEMPTS_MAX, CLAIMS_MAX = 256, 1024 -- attempts that are sent together, and claims in all of them
 
 ---@class zklua.QueueSupply
@@ -22,7 +22,9 @@ local ATTEMPTS_MAX, CLAIMS_MAX = 256, 1024 -- attempts that are sent together, a
 ---@field private kept table[]  as in zklua.QueueReading; `is_used` marks those that are no longer offered
 ---@field private next integer  the first of them that may not be used
 ---@field private claimed table<string, boolean>  the names of the claims at the reading
----@field private had table<string, true>  the items of this round
+---@field private had table<string, number|true>  the items that were given back in this round, with their czxids
+---@field private had_count integer  items handed out in this round
+---@field covered integer  how many of the first items were claimed at the reading
 ---@field private misses integer  items that other consumers had taken, since the last claim or reading
 ---@field private is_behind boolean|nil  other consumers were ahead at the last claim
 ---@field private free integer|nil  how many items the last attempt found free, before one that was taken
@@ -37,19 +39,16 @@ local M = {}
 ---@return zklua.QueueSupply
 function M.new(source)
   return setmetatable({ source = source, kept = {}, next = 1, keeps = KEPT_MIN, size = 0, stale_at = 0, misses = 0,
-    losses = 0, effort = 1, claimed = {}, had = {}, had_count = 0 }, Supply)
+    losses = 0, effort = 1, covered = 0, claimed = {}, had = {}, had_count = 0 }, Supply)
 end
 
--- Identifies an item in a round. Below an exhausted counter a new item can have the name of an earlier one.
-local function key_of(item)
-  return item.czxid and ("%s/%d"):format(item.name, item.czxid) or item.name
-end
-
--- Those of `found` that were not handed out in this round; all of them, when that begins a new one.
+-- Those of `found` that were not given back in this round; all of them, when that begins a new one. Below an exhausted
+-- counter a new item can have the name of an earlier one.
 local function in_turn(self, found)
   local waiting = {}
-  for _, item in ipairs(self.had_count < ROUND and found or {}) do
-    waiting[#waiting + 1] = not self.had[key_of(item)] and item or nil
+  for _, item in ipairs(self.had_count < ROUND and next(self.had) and found or {}) do
+    local czxid = self.had[item.name]
+    waiting[#waiting + 1] = (not czxid or item.czxid and czxid ~= true and item.czxid ~= czxid) and item or nil
   end
   if waiting[1] then
     return waiting
@@ -63,6 +62,20 @@ function Supply:reset()
   self.stale_at, self.had, self.had_count = 0, {}, 0
 end
 
+--- Lets the other items go before this one, in this round.
+---@param name string
+---@param czxid number|nil
+function Supply:put_last(name, czxid)
+  self.had[name] = czxid or true
+end
+
+--- Begins at the front of the queue again, if an item was put last.
+function Supply:rewind()
+  if next(self.had) then
+    self:reset()
+  end
+end
+
 --- Reads the queue. Returns whether it has an item and, if not, when the next delayed one is due.
 ---@param watch table|nil  an event that is set when the items or the claims change
 ---@return boolean|nil found, number|string|nil next_at_or_message, string|nil code
@@ -73,7 +86,7 @@ function Supply:refill(watch)
   self.stale_at = 0
   -- Some of the first items may have had their turn.
   local result, message, code =
-    reading.read(self.source, self.keeps + math.min(self.had_count, ROUND), client:never(), watch)
+    reading.read(self.source, self.keeps + (next(self.had) and ROUND or 0), client:never(), watch)
   if not result then
     return nil, message, code
   end
@@ -85,6 +98,7 @@ function Supply:refill(watch)
     found[i] = nil
   end
   self.kept, self.next, self.size, self.claimed, self.misses = found, 1, result.size, result.claimed, 0
+  self.covered = result.covered or 0
   self.is_behind, self.free, self.losses = false, nil, found[1] and self.losses or 0
   self.stale_at = client.runtime:now() + math.max(FRESH, FRESH_EACH * result.size)
   return found[1] ~= nil, result.next_at
@@ -161,7 +175,7 @@ function Supply:settle(outcome)
   end
   for i, item in ipairs(self.offered) do
     if ours[item.name] or i == 1 and outcome.unreadable == item.name and not outcome.claims[1] then
-      item.is_used, self.had[key_of(item)], self.had_count = true, true, self.had_count + 1
+      item.is_used, self.had_count = true, self.had_count + 1
     elseif outcome.taken[item.name] then
       item.is_used, self.misses, free = true, self.misses + 1, free or i - 1
     elseif outcome.unreadable == item.name then
