@@ -1,3 +1,4 @@
+local container = require "zklua.cli.verbs.hold.container"
 local hold = require "zklua.cli.verbs.hold.run"
 
 return {
@@ -5,6 +6,7 @@ return {
   writes = true,
   arguments = { { "PATH", "the node, such as /services/mail/web-3" }, { "DATA", "its data, such as 10.0.0.7:25" } },
   command = "COMMAND",
+  options = container.options("containers", {}),
   details = [[
 member /services/mail/web-3 10.0.0.7:25 -- ./mail-server
 
@@ -13,14 +15,14 @@ node is recreated automatically and COMMAND keeps running. The exit status is 75
 already has a node at PATH.]],
   status = hold.status,
 
-  run = hold.apart(function(sh, args, client, command)
+  run = container.checked("member", hold.apart(function(sh, args, client, command)
     local path = sh:path(args.path)
-    local member, message, why = client:member(path, args.data)
+    local member, message, why = client:member(path, args.data, { container = args.container })
     if not member then
       return nil, message, why
     end
     local result, problem, status = hold.run(client, command, args.command, { kind = "member", path = path })
     member:close()
     return hold.finish(sh, command, result, problem, status)
-  end),
+  end)),
 }

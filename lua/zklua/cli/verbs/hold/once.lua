@@ -1,3 +1,4 @@
+local container = require "zklua.cli.verbs.hold.container"
 local duration = require "zklua.cli.display.duration"
 local hold = require "zklua.cli.verbs.hold.run"
 
@@ -27,7 +28,7 @@ local run = hold.apart(function(sh, args, client, command)
   end
   local path, last = sh:path(args.path), nil
   local done, message, code = client:once(path,
-    { every = every, tries = args.tries, id = hold.id(client, command) }, function(held)
+    { every = every, tries = args.tries, id = hold.id(client, command), container = args.container }, function(held)
       local result, trouble, status = hold.run(client, command, args.command,
         { held = held, kind = "once", path = path })
       last = { result, trouble, status }
@@ -52,11 +53,11 @@ return {
   end,
   arguments = { { "PATH", "the job's path; it need not exist" } },
   command = "COMMAND?",
-  options = {
+  options = container.options("containers", {
     { "-e --every TIME", "the period, such as 20h or 45m (default: run only once, ever)" },
     { "-t --tries N", "the number of failed attempts allowed per period (default: 3)" },
     { "-s --status", "list the recent runs: host, start time, duration and result" },
-  },
+  }),
   details = [[
 Put the same line in the crontab of ten hosts, and only one of them runs the job:
 
@@ -72,19 +73,21 @@ reason and exits with status 76.
 
 once --status /jobs/report
 
+The record of the runs is persistent, so PATH is not deleted, even with --container.
+
 COMMAND is supervised as with `lock` (see `help lock`), and zklua exits with its status. Status 0
 always means that the job is done: if COMMAND is terminated by a signal to zklua and still exits
 with 0, zklua exits by that signal.]],
   status = hold.status,
 
-  run = function(sh, args)
+  run = container.checked("once", function(sh, args)
     if args.status then
       return show(sh, args)
     elseif not (args.command and args.command[1]) then
       return nil, "once: missing command; put it after --", "USAGE"
     end
     return run(sh, args)
-  end,
+  end),
 
   text = function(record)
     local ended = record.reason or record.state == "ok" and "exit status 0" or record.state

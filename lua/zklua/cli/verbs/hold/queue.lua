@@ -1,8 +1,14 @@
+local container = require "zklua.cli.verbs.hold.container"
 local dialect = require "zklua.cli.verbs.hold.dialect"
 local duration = require "zklua.cli.display.duration"
 local hold = require "zklua.cli.verbs.hold.run"
 local input = require "zklua.cli.shell.input"
 local values = require "zklua.cli.display.values"
+
+-- `id` is the consumer's id that other clients see; nil: the client's.
+local function open(client, path, args, id)
+  return client:queue(path, { id = id, dialect = args.dialect, container = args.container })
+end
 
 local function put(sh, client, path, args)
   local list = {}
@@ -27,7 +33,7 @@ local function put(sh, client, path, args)
   if problem then
     return nil, "queue: " .. problem, "USAGE"
   end
-  local made, message, code = client:queue(path, { dialect = args.dialect }):put_all(list, { repeatable = true,
+  local made, message, code = open(client, path, args):put_all(list, { repeatable = true,
     priority = args.priority, delay = delay })
   if not made then
     return nil, message, code
@@ -47,7 +53,7 @@ end
 -- One item, or each that comes, under a lease: done when the command succeeds, else given back.
 local work = hold.apart(function(sh, args, client, command, wait)
   local path = sh:path(args.path)
-  local queue = client:queue(path, { id = hold.id(client, command), dialect = args.dialect })
+  local queue = open(client, path, args, hold.id(client, command))
   local last
   local ok, message, code = queue:each(function(item)
     if not args.all then
@@ -77,7 +83,7 @@ end)
 
 -- An item is gone when it has been written, and not before.
 local function take(sh, client, path, args, wait)
-  local queue, some = client:queue(path, { dialect = args.dialect }), nil
+  local queue, some = open(client, path, args), nil
   repeat
     local item, message, code = queue:take({ wait = wait })
     if code == "EMPTY" and some then
@@ -102,7 +108,7 @@ local function take(sh, client, path, args, wait)
 end
 
 local function failed(sh, client, path, args, _, back)
-  local list, message, code = client:queue(path, { dialect = args.dialect }):failed()
+  local list, message, code = open(client, path, args):failed()
   if not list then
     return nil, message, code
   end
@@ -135,7 +141,7 @@ return {
     { "DATA*", "the items to put, one per argument: a string, @FILE, or - for standard input (default)" },
   },
   command = "COMMAND?",
-  options = {
+  options = container.options("persistent", {
     { "-n --nonblock", "take: do not wait if the queue is empty" },
     { "-w --wait TIME", "take: wait at most TIME for an item, such as 30, 15m or 2h" },
     { "-a --all", "take: keep taking items, one at a time" },
@@ -143,7 +149,7 @@ return {
     { "-p --priority N", "put: the priority, 0 to 999; lower numbers are taken first (default: 100)" },
     { "-d --delay TIME", "put: make the item available only after TIME" },
     dialect.option("queue"),
-  },
+  }),
   details = [[
 queue put /mail "to ann" "to bob"
 queue put -p 1 /mail "to the fire brigade"
@@ -158,10 +164,13 @@ twice. A run that is terminated by a signal to zklua does not count as an attemp
 exits with 0, zklua exits by that signal.
 
 Without COMMAND, `take` prints the item and removes it from the queue. The exit status is 75 if no
-item was available.]],
+item was available.
+
+The nodes of an empty queue remain. For short-lived queues, give --container to every command that
+uses them, so that the server deletes these nodes.]],
   status = hold.status,
 
-  run = dialect.checked("queue", function(sh, args)
+  run = dialect.checked("queue", container.checked("queue", function(sh, args)
     local action = ACTIONS[args.action]
     if not action then
       return nil, ("queue: unknown action %q: expected put, take, failed or retry"):format(args.action), "USAGE"
@@ -183,7 +192,7 @@ item was available.]],
       return nil, message, code
     end
     return action(sh, client, sh:path(args.path), args, wait)
-  end),
+  end)),
 
   text = function(record, args, sh)
     if args.action == "put" then

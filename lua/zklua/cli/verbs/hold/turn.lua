@@ -1,4 +1,5 @@
 --- How `lock` and `semaphore` wait for their turn, with flock's letters, and run a command then.
+local container = require "zklua.cli.verbs.hold.container"
 local dialect = require "zklua.cli.verbs.hold.dialect"
 local duration = require "zklua.cli.display.duration"
 local hold = require "zklua.cli.verbs.hold.run"
@@ -9,12 +10,12 @@ local turn = {}
 ---@param kind "lock"|"semaphore"
 ---@return string[][]
 function turn.options(kind)
-  return {
+  return container.options("dialect", {
     { "-n --nonblock", "fail instead of waiting" },
     { "-w --wait TIME", "wait at most TIME, such as 30, 15m or 2h" },
     { "-E --conflict-exit-code N", "the exit status if -n or -w fails to acquire it (default: 75)" },
     dialect.option(kind),
-  }
+  })
 end
 
 -- What is held; false and who has it; or nil, message, code.
@@ -35,9 +36,10 @@ end
 --- what is held, so that no two have the same: default the path.
 ---@param kind string  "lock"
 function turn.run(kind, open, name)
-  return dialect.checked(kind, hold.apart(function(sh, args, client, command)
+  return dialect.checked(kind, container.checked(kind, hold.apart(function(sh, args, client, command)
     local path = sh:path(args.path)
-    local lock, message, why = open(client, path, args, { id = hold.id(client, command), dialect = args.dialect })
+    local lock, message, why = open(client, path, args,
+      { id = hold.id(client, command), dialect = args.dialect, container = args.container })
     local held
     if lock then
       held, message, why = take(kind, lock, args)
@@ -54,7 +56,7 @@ function turn.run(kind, open, name)
       held:release() -- the end of the session would release it too, but leave its empty parents
     end
     return hold.finish(sh, command, result, problem, status)
-  end))
+  end)))
 end
 
 return turn

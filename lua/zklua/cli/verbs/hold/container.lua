@@ -1,0 +1,35 @@
+--- The options --container and --no-container of the commands that run a recipe: the recipe's option `container`.
+local M = {}
+
+local DEFAULTS = {
+  containers = { " (default)", "" },
+  persistent = { "", " (default)" },
+  dialect = { " (default, except in kazoo's dialect)", "" },
+}
+
+--- Appends both options to a command's `options`, and returns that list.
+---@param default "containers"|"persistent"|"dialect"  what the recipe creates without them, for the help
+---@param options string[][]
+---@return string[][]
+function M.options(default, options)
+  options[#options + 1] = { "--container", "create parents that are deleted when empty" .. DEFAULTS[default][1] }
+  options[#options + 1] = { "--no-container", "create persistent parents" .. DEFAULTS[default][2] }
+  return options
+end
+
+--- Wraps a command's `run`: `args.container` becomes the recipe's option, which is nil if neither option is given.
+---@param command string
+---@param run fun(sh: zklua.Shell, args: table): true|nil, string|nil, string|nil
+---@return function
+function M.checked(command, run)
+  return function(sh, args)
+    if args.container and args.no_container then
+      return nil, command .. ": use --container or --no-container, not both", "USAGE"
+    elseif args.no_container then
+      args.container = false
+    end
+    return run(sh, args)
+  end
+end
+
+return M

@@ -1,0 +1,77 @@
+-- --container and --no-container of the commands that run a recipe.
+local commands = require "support.commands"
+local zkserver = require "support.zkserver"
+
+describe("the parents of a command's recipe #once", function()
+  local cli, server
+
+  setup(function()
+    server = zkserver.start({ config = { ["znode.container.checkIntervalMs"] = 50 } })
+    cli = commands.new(server.connect_string)
+  end)
+
+  teardown(function()
+    cli:close()
+    server:stop()
+  end)
+
+  local function run(text)
+    local line = {}
+    for word in text:gmatch("%S+") do
+      line[#line + 1] = word
+    end
+    return cli:run(line)
+  end
+
+  local function succeed(text)
+    local result = run(text)
+    assert.equal(0, result.code, result.stderr)
+  end
+
+  -- Returns once the server has looked for empty containers twice.
+  local function await_removal()
+    for _ = 1, 2 do
+      succeed("create -c /probe")
+      succeed("create -e /probe/child")
+      succeed("wait --gone /probe")
+    end
+  end
+
+  -- The lines to run, with OPTION and PATH replaced; whether PATH is a container by default; the node to look at.
+  for i, case in ipairs({
+    { "lock OPTION PATH -- true", true },
+    { "lock --dialect kazoo OPTION PATH -- true", false },
+    { "semaphore OPTION PATH 2 -- true", true },
+    { "semaphore --dialect kazoo OPTION PATH 2 -- true", false },
+    { "elect OPTION PATH -- true", true },
+    { "elect --dialect kazoo OPTION PATH -- true", false },
+    { "member OPTION PATH/one data -- true", true },
+    { "once OPTION PATH -- true", true, "/lock" },
+    { "queue put OPTION PATH a; queue take OPTION PATH", false },
+    { "queue put OPTION PATH a; queue take OPTION PATH -- true", false, "-claims" },
+    { "queue put OPTION PATH a; queue take OPTION PATH -- true", false },
+  }) do
+    it("follow the options: " .. case[1] .. " (PATH" .. (case[3] or "") .. ")", function()
+      local expected = { ["--container"] = true, ["--no-container"] = false, [""] = case[2] }
+      for option in pairs(expected) do
+        for line in case[1]:gmatch("[^;]+") do
+          succeed((line:gsub("OPTION", option):gsub("PATH", "/p" .. i .. option)))
+        end
+      end
+      await_removal()
+      for option, is_container in pairs(expected) do
+        assert.equal(is_container and 1 or 0, run("stat /p" .. i .. option .. (case[3] or "")).code, option)
+      end
+    end)
+  end
+
+  it("are not created if both options are given", function()
+    for _, line in ipairs({ "lock %s -- true", "semaphore %s 1 -- true", "elect %s -- true", "once %s -- true",
+      "member %s/a x -- true", "queue put %s x" }) do
+      local result = run(line:format("--container --no-container /both"))
+      assert.equal(64, result.code)
+      assert.matches("use --container or --no-container, not both", result.stderr, 1, true)
+    end
+    assert.equal(1, run("stat /both").code)
+  end)
+end)
