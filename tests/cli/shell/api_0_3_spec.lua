@@ -65,3 +65,31 @@ describe("with ZKLUA_API=0.3 #once", function()
     end
   end)
 end)
+
+describe("a command #once", function()
+  local cli
+
+  before_each(function() cli = commands.new() end)
+  after_each(function() cli:close() end)
+
+  it("warns about an unknown value of ZKLUA_API, and ignores it", function()
+    for api, found in pairs({ ["0.3\r"] = "ZKLUA_API ends with a carriage return (U+000D)",
+      ["0.3 "] = "ZKLUA_API ends with a space (U+0020)", ["0.3.0"] = '"0.3.0"' }) do
+      for _, line in ipairs({ { "ls", "/" }, { zkcli = true, "ls", "/" }, { "lock", "/l", "--", "true" },
+        { stdin = 'create /a {"a":1}\nget /a\n' } }) do
+        local expected = cli:run(line).stdout
+        line.api = api
+        local result = cli:run(line)
+        assert.same({ 0, expected }, { result.code, result.stdout })
+        assert.equal(1, select(2, result.stderr:gsub("warning: ignored invalid ZKLUA_API", "")), result.stderr)
+        assert.matches(found, result.stderr, 1, true)
+      end
+    end
+  end)
+
+  it("does not warn about a value that Lua programs accept", function()
+    for _, api in ipairs({ "", "0.1", "0.3", "0.4" }) do
+      assert.equal("", cli:run({ api = api, "ls", "/" }).stderr)
+    end
+  end)
+end)

@@ -6,6 +6,7 @@
 --- `signal` (the first one's number, or nil), `interrupt` and `turned`.
 local command_line = require("zklua.cli.runner.command_line")
 local credentials = require("zklua.cli.shell.credentials")
+local invisible = require "zklua.cli.shell.invisible"
 local invisible_settings = require("zklua.cli.runner.invisible_settings")
 local lua_source = require "zklua.base.lua_source"
 local reasons = require "zklua.base.reasons"
@@ -322,9 +323,14 @@ local function run(host, plan)
   end
   local facade = require("zklua.facade")
   local api = os.getenv("ZKLUA_API") or ""
+  if facade.api_problem(api) then
+    warn(invisible.warning("ZKLUA_API", api, ""))
+  end
   if api == "0.3" then
     plan.zkcli = nil -- in that release zkCli.sh had zklua's parsing
   elseif plan.action == "verb" or plan.action == "console" then
+    warn(facade.api_problem(api) and ('ignored invalid ZKLUA_API %q: use "0.3" for a script written for that release, '
+      .. "or unset it"):format(api))
     api = "" -- release 0.1 had no commands
   end
   if facade.api_problem(api) then
