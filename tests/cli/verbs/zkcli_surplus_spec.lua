@@ -41,6 +41,8 @@ describe("zkCli.sh #once", function()
   it("changes nothing if that integer is too large for a version", function()
     local result = run("create /a old\nset /a new 4294967296\ndelete /a 99999999999999999999\nget /a\n")
     assert.same({ 2, "old\n" }, { result.code, result.stdout })
+    assert.matches("line 2: set: invalid version 4294967296: expected", result.stderr, 1, true)
+    assert.matches("line 3: delete: invalid version 99999999999999999999: expected", result.stderr, 1, true)
   end)
 
   it("ignores other extra words, and a version beside -v", function()

@@ -115,6 +115,17 @@ local function whole(text)
   return nil, ("invalid number %q: expected an integer"):format(text)
 end
 
+--- Returns the version of a node that `text` gives, or nil and an error message.
+---@param text string
+---@return integer|nil, string|nil
+function M.version(text)
+  local number, problem = whole(text)
+  if number and (number < -2 ^ 31 or number >= 2 ^ 31) then
+    return nil, ("invalid version %s: expected an integer from -2147483648 to 2147483647"):format(unguard(text))
+  end
+  return number, problem
+end
+
 local function add_options(parser, options, hidden)
   for _, option in ipairs(options) do
     local names, value = names_of(option)
@@ -124,7 +135,7 @@ local function add_options(parser, options, hidden)
       one:argname(value)
     end
     if value == "N" then
-      one:convert(whole)
+      one:convert(names[#names] == "--version" and M.version or whole)
     end
   end
 end

@@ -191,7 +191,8 @@ local function read(sh, name, verb, rest)
   local problem, is_fatal = store_options(args, given, known)
   if surplus and command.surplus == "version" and not given.v and not arguments[count + 2]
     and surplus:find(INTEGER) then
-    problem, surplus = store_options(args, { v = surplus }, known), nil
+    args.version, problem = verbs.version((surplus:gsub("^%+", "")))
+    problem, surplus = problem and name .. ": " .. problem, nil
   end
   if not problem then
     problem, is_fatal = finish(sh, name, args)
