@@ -31,7 +31,15 @@ ensure /f\*
 set /a C:\\temp
 set /a "now\!"
 set /a a\,b\;c
+set /a "a\db"
+set /a C:\temp
+set /a ^\d+\.\w*
+set /a {'a':1}
+set /a ['a','b']
+set /a {a:"b"}
+set /a a'b\ c'
 queue put /q a"b c"
+queue put /q a"b  c"
 addauth digest ann:pa\$word]==]
 
   it("gets a warning if release 0.3 removed its escapes", function()
@@ -51,8 +59,9 @@ addauth digest ann:pa\$word]==]
 create /a {"k":"v","quote":"a\"b","path":"c:\\d"}
 set /a ["x","y"]
 set /a it's # Bob's "comment" a\$
-set /a C:\temp
-set /a ^\d+\.\w*
+set /a '^\d+\.\w*'
+set /a {"k":"it's\ mine"}
+find / --data={"k":"v"}
 set /a two\ words
 set /a '{\"a\":1}'
 set /a "a \"b\" \\ \n"

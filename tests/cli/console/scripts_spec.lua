@@ -18,9 +18,9 @@ describe("a script on standard input #once", function()
       expected = expected .. (case[2] or case[1]) .. "\n"
     end
     local result = run(script)
-    -- The two values k="..." get a warning, because release 0.3 removed their quotes.
+    -- C:\new\ and the two values k="..." get a warning, because release 0.3 removed their backslashes and quotes.
     local rest, warnings = result.stderr:gsub("[^\n]*ZKLUA_API=0.3[^\n]*\n", "")
-    assert.same({ 2, "", expected }, { warnings, rest, result.stdout })
+    assert.same({ 3, "", expected }, { warnings, rest, result.stdout })
   end)
 
   it("may end its lines with carriage returns alone", function()

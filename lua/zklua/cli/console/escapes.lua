@@ -1,23 +1,27 @@
 --- Finds words of a piped line that were escaped for a shell. Release 0.3 removed such escapes; now they are kept.
---- JSON, `it's`, `C:\temp` and `^\d+\.` are meant literally, and are not reported.
+--- docs/reference/api-0.3.md lists the differences that are not reported, such as valid JSON.
 local json = require "zklua.cli.display.json"
 local words = require "zklua.cli.shell.words"
 
 local M = {}
 
-local SHELL_ESCAPE = "\\[%s\"'\\$`{}()<>|&;#!~,^=*?[%]]" -- what `printf %q` and people escape
 local WILDCARD_ESCAPE = "\\[*?[%]]"
 
 -- Returns whether `typed` has an escape or a pair of quotes that the command receives. `kept` has its words.
 local function has_kept_escape(typed, kept, has_wildcards)
   for escape in typed:gmatch("\\.") do
-    local is_shells = escape:find(SHELL_ESCAPE) or typed:find('^"') and escape:find("[ntr0]")
-    if is_shells and not (has_wildcards and escape:find(WILDCARD_ESCAPE)) and kept:find(escape, 1, true) then
+    if not (has_wildcards and escape:find(WILDCARD_ESCAPE)) and kept:find(escape, 1, true) then
       return true
     end
   end
-  local quoted = not typed:find("^[{[]") and typed:match("^[^'\"]+((['\"]).-%2)")
-  return quoted and kept:find(quoted, 1, true) ~= nil
+  local quoted = typed:match("^[^'\"]+((['\"]).-%2)")
+  return quoted and kept:gsub("%s+", " "):find((quoted:gsub("\\?%s+", " ")), 1, true) ~= nil
+end
+
+-- Returns whether a word, or the value of the option in it, is a JSON object or array.
+local function is_json(typed)
+  local value = typed:gsub("^%-%-%a[%w-]*=", ""):gsub("\\ ", " ")
+  return value:find("^[{[]") and json.decode(value)
 end
 
 --- Returns a warning if an argument still has escapes that release 0.3 removed. It does not quote the argument, which
@@ -41,8 +45,7 @@ function M.warning(sh, line, texts)
   end
   for i, word in ipairs((words.split(line, "0.3"))) do
     local typed = line:sub(word.from, word.to)
-    if not is_received[word.text] and has_kept_escape(typed, kept, has_wildcards)
-      and not (typed:find("^[{[]") and json.decode(typed)) then
+    if not is_received[word.text] and has_kept_escape(typed, kept, has_wildcards) and not is_json(typed) then
       return ("argument %d has a shell's backslashes or quotes, which are taken literally. Put the exact value in "
         .. "single quotes, or set ZKLUA_API=0.3 to remove them as release 0.3 did"):format(i - 1)
     end
