@@ -1,3 +1,4 @@
+local container = require "zklua.cli.verbs.hold.container"
 local dialect = require "zklua.cli.verbs.hold.dialect"
 local hold = require "zklua.cli.verbs.hold.run"
 
@@ -8,7 +9,7 @@ return {
   writes = true,
   arguments = { { "PATH", "the election's path; it need not exist" } },
   command = "COMMAND",
-  options = { dialect.option("elect") },
+  options = container.options("dialect", { dialect.option("elect") }),
   details = [[
 elect /scheduler -- ./scheduler.sh
 
@@ -25,9 +26,10 @@ leader's COMMAND gets SIGTERM, and that host becomes a candidate again.
 COMMAND is supervised as with `lock` (see `help lock`), and zklua exits with its status.]],
   status = hold.status,
 
-  run = dialect.checked("elect", hold.apart(function(sh, args, client, command)
+  run = dialect.checked("elect", container.checked("elect", hold.apart(function(sh, args, client, command)
     local path = sh:path(args.path)
-    local election = client:election(path, { id = hold.id(client, command), dialect = args.dialect })
+    local election = client:election(path,
+      { id = hold.id(client, command), dialect = args.dialect, container = args.container })
     while true do
       local term, message, why = election:latch()
       if not term then
@@ -40,5 +42,5 @@ COMMAND is supervised as with `lock` (see `help lock`), and zklua exits with its
         return hold.finish(sh, command, result, problem, status)
       end
     end
-  end)),
+  end))),
 }
