@@ -25,7 +25,7 @@ local retry = require "zklua.contender.retry"
 local roster = require "zklua.contender.roster"
 local sequences = require "zklua.base.sequence"
 local siblings = require "zklua.contender.siblings"
-local tries = require "zklua.contender.tries"
+local tries = require "zklua.contender.reader_tries"
 local wrong = require "zklua.base.wrong"
 local paths = require "zklua.base.path"
 
