@@ -84,4 +84,78 @@ describe("an observer of an election", function()
       assert(term:release())
     end
   end)
+
+  describe("and the ACLs of candidates", function()
+    local OPS = zk.acl.digest("ops", "secret")
+
+    -- Adds a candidate that stays in the election. Returns a task that ends with its first term.
+    local function stand(options, acl)
+      local count = #us:children("/e")
+      local election = us:client({ acl = acl }):election("/e", options)
+      local task = zk.spawn(function() return election:latch() end)
+      us:has_children("/e", count + 1)
+      return task
+    end
+
+    local function term_of(task)
+      return (select(2, assert(task:wait(25))))
+    end
+
+    before_each(function() assert(us.observer:ensure("/e")) end)
+
+    it("a candidate keeps its place if only another identity has the admin permission", function()
+      local first = stand({ id = "first" })
+      local second = stand({ id = "second" }, { zk.acl.world("cdrw"), OPS })
+      stand({ id = "third" })
+      assert(term_of(first):release())
+      assert(term_of(second):valid())
+      stand({ id = "preferred", priority = 1 })
+      assert.equal("second", us:client():election("/e"):leader().id)
+    end)
+
+    it("such a candidate can be appointed", function()
+      local first = stand({ id = "first" })
+      stand({ id = "second" })
+      local third = stand({ id = "third" }, { zk.acl.world("cdrw"), OPS })
+      local term = term_of(first)
+      assert(us:client():election("/e"):appoint("third"))
+      us:has_children("/e", 3)
+      assert(term:release())
+      assert(term_of(third):valid())
+    end)
+
+    it("priorities apply after an operator has set the ACLs", function()
+      local first = stand({ id = "first" })
+      local term = term_of(first)
+      stand({ id = "backup", priority = 200 })
+      local preferred = stand({ id = "preferred", priority = 1 })
+      for _, name in ipairs(us:children("/e")) do
+        assert(us.observer:set_acl("/e/" .. name, "open"))
+      end
+      assert(term:release())
+      assert(term_of(preferred):valid())
+    end)
+
+    for perms, bits in pairs({ ra = 17, r = 1 }) do
+      it("a new leader keeps the ACL that an operator has set: " .. perms, function()
+        local first, second = stand({ id = "first" }), stand({ id = "second" })
+        local election = us:client():election("/e")
+        local path = election:candidates()[2].path
+        assert(us.observer:set_acl(path, { zk.acl.world(perms) }))
+        assert(term_of(first):release())
+        assert(term_of(second):valid())
+        assert.same({ path, bits }, { election:leader().path, us.observer:get_acl(path)[1].perms })
+      end)
+    end
+  end)
+
+  it("gets nothing from a stream that was closed during the call", function()
+    assert(us:client():election("/e"):latch())
+    local c = us:client()
+    local leaders = c:election("/e"):changes()
+    local task = zk.spawn(function() return select(3, leaders:next(25)) end)
+    zk.spawn(function() leaders:close() end)
+    assert.same({ true, "CLOSED" }, { task:wait(25) })
+    assert.equal(0, c:present_session().core:info().watches)
+  end)
 end)

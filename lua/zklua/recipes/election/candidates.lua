@@ -52,21 +52,31 @@ local function is_outranked(line, node, deadline)
   return preferred, message, code
 end
 
--- Whether the one at the front may lead: true; or nil, message, code: LOST and true, it steps back.
-local function may_lead(line, node, listing, deadline)
+-- Whether the one at the front is chosen: true; or nil, message, code: LOST and true, it steps back.
+local function is_chosen(line, node, listing, deadline)
   local preferred, message, what = is_preferred(line, node, listing, deadline)
-  if preferred == false then
-    return confirmation.confirm(line, node, deadline)
-  elseif not preferred then
-    return nil, message, what
+  if not preferred then
+    return preferred == false or nil, message, what
   end
   local data, stat, code = line.client:get(node.path, { deadline = deadline })
   if not data then
     return nil, stat, code ~= "NONODE" and code or "LOST"
-  elseif stat.aversion ~= 0 or stat.version > 0 and not revocation.is_asked(data) then -- confirmed, or appointed
-    return confirmation.confirm(line, node, deadline)
+  elseif stat.version > 0 and not revocation.is_asked(data) then -- appointed
+    return true
   end
   return nil, ("LOST: stepped down for a preferred candidate in election %s"):format(line.path), "LOST", true
+end
+
+-- The same, and confirms the term. The choice is final: observers may see a confirmation whose reply was lost.
+local function may_lead(line, node, listing, deadline)
+  if not node.is_chosen then
+    local chosen, message, code, steps_back = is_chosen(line, node, listing, deadline)
+    if not chosen then
+      return nil, message, code, steps_back
+    end
+    node.is_chosen = true
+  end
+  return confirmation.confirm(line, node, deadline)
 end
 
 -- Whether to join again at once, after our node was deleted while other candidates remain. An appointment does that.

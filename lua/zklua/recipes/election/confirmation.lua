@@ -4,8 +4,10 @@
 --- A write of the data would wake the next candidate, and make a LeaderLatch miss its turn. An ACL change fires no
 --- watch, so an observer that comes too early polls. The UUID in a candidate's name ends in PROMISE if it will confirm.
 ---
---- Other candidates never confirm: those of other libraries and earlier releases, and those whose ACL has no admin
---- permission. Such a one counts as the leader if no preferred candidate waits, or if it stays first for GRACE.
+--- Other candidates never confirm: those of other libraries and earlier releases, and those that cannot be sure of the
+--- admin permission. Such a one counts as the leader if no preferred candidate waits, or if it stays first for GRACE.
+---
+--- The confirmation is only for observers. A candidate never reads it, and leads even if the server refuses it.
 local acl_text = require "zklua.client.acl_text"
 local paths = require "zklua.base.path"
 local roster = require "zklua.contender.roster"
@@ -14,7 +16,8 @@ local PROMISE = "1ead1ead1ead" -- 80 random bits remain
 local GRACE = 0.5 -- seconds that an observer waits for the first candidate to confirm or step back
 local POLL = 0.002 -- seconds until the first poll; doubled each time
 
-local REFUSED = { NOAUTH = true, INVALIDACL = true, UNIMPLEMENTED = true }
+-- BADVERSION: the ACL was set before, by an operator or by an attempt whose reply was lost.
+local REFUSED = { BADVERSION = true, NOAUTH = true, INVALIDACL = true, UNIMPLEMENTED = true, QUOTAEXCEEDED = true }
 
 local M = {}
 
@@ -24,7 +27,7 @@ local function promises(name)
   return name:find(PROMISE, 1, true) ~= nil
 end
 
---- Returns the ACL of this client's nodes, or nil if it lets nobody change it.
+--- Returns the ACL of this client's nodes, or nil unless it is sure to let this client change it.
 ---@param client table
 ---@return zklua.AclArgument|nil
 local function own_acl(client)
@@ -34,7 +37,7 @@ local function own_acl(client)
   end
   local list = acl_text.decode(encoded)
   for _, entry in ipairs(list) do
-    if entry.perms:find("a") then
+    if entry.perms:find("a") and (entry.scheme == "world" or entry.scheme == "auth") then
       return list
     end
   end
@@ -47,28 +50,25 @@ end
 ---@return string
 function M.promise(line, id)
   local words = line.words
-  if words.prefix or line._cannot_confirm or not own_acl(line.client) then
+  if words.prefix or not own_acl(line.client) then
     return id
   end
   local last = #words.head + (words.dashes and 36 or 32)
   return id:sub(1, last - #PROMISE) .. PROMISE .. id:sub(last + 1)
 end
 
---- Confirms the term of our `node`. If that has no effect, the candidate has to join again without the promise.
+--- Confirms the term of our `node`.
 ---@param line table
 ---@param node zklua.Ephemeral
 ---@param deadline number
----@return true|nil, string|nil message, string|nil code, boolean|nil rejoins_at_once
+---@return true|nil, string|nil message, string|nil code
 function M.confirm(line, node, deadline)
   if not promises(node.name) then
     return true
   end
-  local stat, message, code = line.client:set_acl(node.path, own_acl(line.client), { deadline = deadline })
-  if stat and stat.aversion ~= 0 then
+  local stat, message, code = line.client:set_acl(node.path, own_acl(line.client), { version = 0, deadline = deadline })
+  if stat or REFUSED[code] then
     return true
-  elseif stat or REFUSED[code] then
-    line._cannot_confirm = true
-    return nil, message, "LOST", true
   end
   return nil, message, code == "NONODE" and "LOST" or code
 end
@@ -119,11 +119,16 @@ local function judge(line, first, stat, deadline)
   if stat.aversion ~= 0 or line.words.prefix then -- a custom prefix has no priorities
     return "leads"
   elseif promises(name) then
-    return await(line, first, deadline)
+    local outcome, message, code = await(line, first, deadline)
+    if outcome ~= "stays" then
+      return outcome, message, code
+    end
   end
   local outranked, message, code = line:is_outranked({ name = name, czxid = first.token }, deadline)
   if not outranked then
     return outranked == false and "leads" or code == "NONODE" and "left" or nil, message, code
+  elseif promises(name) then
+    return "stays"
   end
   local outcome
   outcome, message, code = await(line, first, deadline)

@@ -72,7 +72,10 @@ function Changes:next(timeout)
       self._stale = value == nil or message == true -- then no watch tells of a change
       self._refused = self._stale and self._refused
     end
-    if value ~= nil and (self._last == nil or not same(self._last, value)) then
+    if self._closed then -- during the read, which may have set a watch since
+      self._last = value
+      unwatch(self)
+    elseif value ~= nil and (self._last == nil or not same(self._last, value)) then
       self._last = value
       return value
     elseif code == "NOTCONNECTED" and client.runtime:now() >= deadline then
