@@ -213,13 +213,6 @@ function Proxy.__tostring(proxy)
   return tostring(proxy._target)
 end
 
----@param a table
----@param b table
----@return boolean
-function Proxy.__eq(a, b)
-  return getmetatable(a) == getmetatable(b) and a._target == b._target -- the holds of a reentrant lock
-end
-
 -- Returns a method that calls the target's method `name` and wraps its result as `class`.
 local function returns(class, name)
   return function(self, target, ...)
@@ -371,13 +364,14 @@ end
 
 ---@param client table
 ---@param locks any
+---@param options any
 ---@return any ...
-function Client.multilock(_, client, locks)
+function Client.multilock(_, client, locks, options)
   local targets = type(locks) == "table" and {}
   for i, lock in ipairs(targets and locks or {}) do
     targets[i] = unwrap(lock)
   end
-  return client:multilock(targets or locks)
+  return client:multilock(targets or locks, options)
 end
 
 ---@param proxy zklua.Proxy
@@ -438,7 +432,7 @@ end
 
 local function forget(held)
   if held._over and held._keeper and held._keeper[1] then
-    held._keeper[1][held._outer or held] = nil
+    held._keeper[1][held] = nil
   end
 end
 
@@ -610,6 +604,7 @@ end
 function M.adapt(zk, runtime)
   local connect, run, server, join = zk.connect, zk.run, zk.server, zk.path.join
   local of_host = new_family()
+  runtime.is_0_1 = true -- see contender/reentry.lua
 
   function runtime.adapt_client(client)
     return (wrap(of_host, Client, client))

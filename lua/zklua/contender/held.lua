@@ -65,14 +65,9 @@ local function describe(held)
     held._client.runtime:now() - held._since, held.doubt and ", in doubt" or "")
 end
 
--- `local held <close>`: whichever way the block is left.
-local function close(held)
-  held:release()
-end
-
 local function metatable_of(class)
   return {
-    __index = methods_of(class), __newindex = assign, __tostring = describe, __close = close,
+    __index = methods_of(class), __newindex = assign, __tostring = describe, __close = reentry.release_once,
     __eq = reentry.is_equal,
   }
 end
@@ -90,8 +85,11 @@ function Held:_lose(message)
   if self._over then
     return
   end
-  self._over = "lost"
+  self._over, self._lost_at = "lost", self._client.runtime:now()
   times.ended(self)
+  if self._off then
+    self._off()
+  end
   ephemeral.untie(self._node)
   if self._node.delete and self._node.session.alive then -- half of a pair may be left
     ephemeral.sweep(self._client, self._node)
@@ -281,7 +279,7 @@ function Held:release()
   if self._released then
     return reentry.release_again(self)
   end
-  self._released = true
+  self._released = not self._is_shared -- see reentry.enter
   return self:_drop()
 end
 
@@ -524,7 +522,7 @@ function Held:run(fn)
   self._scoped = true -- see reentry.lua
   local results = self:_attempt(fn)
   local kept = self._over == "released" or self:valid()
-  self:release()
+  reentry.release_once(self)
   if not results[1] then
     error(results[2], 0)
   end

@@ -9,21 +9,37 @@ local Inner = {}
 
 ---@return true|nil, string|nil message, string|nil code
 function Inner:release()
+  local outer = self._outer
   if self._released then
+    if not (outer._over or outer._has_warned) then
+      outer._has_warned = true
+      outer._client.connection:log("warning", ("%s %s is still held: an inner hold was released twice, which counts "
+        .. "once. Release each result of acquire"):format(outer._of.what, outer._of.path))
+    end
     return true
   end
   self._released = true
-  local inners = self._outer._inners
+  local inners = outer._inners
   for i = #inners, 1, -1 do
     if rawequal(inners[i], self) then
       table.remove(inners, i)
       break
     end
   end
-  return self._outer:_drop()
+  return outer:_drop()
 end
 
 colon(Inner, "held")
+
+--- Releases a hold at the end of its scope, unless the program has released it: that would count for another hold.
+---@param held table
+---@return true|nil, string|nil message, string|nil code
+function reentry.release_once(held)
+  if held._released then
+    return true
+  end
+  return held:release()
+end
 
 --- The `__eq` of all holds.
 ---@param a table
@@ -43,16 +59,22 @@ local meta = {
   __tostring = function(inner)
     return tostring(inner._outer)
   end,
-  __close = Inner.release,
+  __close = reentry.release_once,
   __eq = reentry.is_equal,
 }
 
---- Returns one more hold of `held`.
+--- Returns one more hold of `held`. With ZKLUA_API=0.1 or 0.3 that is `held` itself, and each release counts.
 ---@param held table  the first hold
 ---@return zklua.Held
 function reentry.enter(held)
+  local runtime = held._client.runtime
+  held._depth = held._depth + 1
+  if runtime.is_0_1 or runtime.is_0_3 then
+    held._is_shared = true
+    return held
+  end
   local inner = setmetatable({ _outer = held, _released = false, _scoped = false }, meta)
-  held._inners, held._depth = held._inners or {}, held._depth + 1
+  held._inners = held._inners or {}
   table.insert(held._inners, inner)
   return inner
 end

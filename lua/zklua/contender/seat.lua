@@ -7,6 +7,7 @@ local times = require "zklua.contender.times"
 
 -- Seconds before a waiter whose node was deleted joins again. A recursive delete may be in progress: it would delete
 -- the new node too, perhaps a holder's by then, or fail. The pause doubles each time, up to the second value.
+-- It starts again after a node that has lasted longer than that.
 local REJOIN, REJOIN_MAX = 0.5, 4
 
 local seat = { REJOIN = REJOIN }
@@ -30,10 +31,12 @@ end
 local function stand(client, seats, deadline, answered, stay)
   local runtime, pause = client.runtime, REJOIN
   while true do
+    local joined = runtime:now()
     local place, message, code, made_way = stand_once(client, seats, deadline, answered, stay)
     if code ~= "LOST" then
       return place, message, code
     end
+    pause = runtime:now() - joined > REJOIN_MAX and REJOIN or pause
     if not made_way then
       local ok, why, what = runtime:sleep(math.min(pause, (deadline - runtime:now()) / 2))
       if not ok then

@@ -1,6 +1,7 @@
 --- Several that are held as one: it is lost as soon as one of them is, and guarded by all of them.
 local colon = require "zklua.base.colon"
 local Held = require "zklua.contender.held"
+local reentry = require "zklua.contender.reentry"
 
 local Together = {}
 local together_meta = Held.extend(Together)
@@ -61,7 +62,7 @@ end
 function M.release(parts)
   local ok, message, code = true, nil, nil
   for i = #parts, 1, -1 do
-    local gone, why, what = parts[i]:release()
+    local gone, why, what = reentry.release_once(parts[i])
     if not gone then
       ok, message, code = nil, why, what
     end

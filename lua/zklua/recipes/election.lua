@@ -31,6 +31,8 @@ local OPTIONS = { id = "string", data = "string", mode = "string", dialect = "st
   priority = "version", fallback = "string", container = "boolean" }
 local MODES = { dynamic = "zklua.recipes.election.candidates", static = "zklua.contender.office" }
 
+local DEPOSED = 2 * seat.REJOIN -- seconds before a leader whose node was deleted is a candidate again
+
 -- After these nobody knows who leads.
 local CANNOT_TELL = { NOTCONNECTED = true, CONNECTIONLOSS = true, TIMEOUT = true, SESSIONEXPIRED = true }
 
@@ -63,6 +65,22 @@ local function note(self, set, member)
   set[member] = self._count
 end
 
+-- Waits for a term. After the last term's node was deleted, the standbys go first, even if theirs were deleted too.
+local function stand(self, deadline)
+  local client, last = self._client, self._term
+  if last and last._lost_at and last._node.session.alive then
+    local now = client.runtime:now()
+    local pause = math.min(last._lost_at + DEPOSED - now, (deadline - now) / 2)
+    if pause > 0 then
+      local ok, message, code = client.runtime:sleep(pause)
+      if not ok then
+        return nil, message, code
+      end
+    end
+  end
+  return seat.take(client, self._seats, deadline, true)
+end
+
 -- Runs fn(term). When another is appointed, waits in it end as if the term were lost; but it is ours until
 -- `fn` has ended, so that two never lead at a time.
 local function serve(self, term, fn)
@@ -83,7 +101,7 @@ function Election:campaign(fn)
   return client.runtime:scope(function(scope)
     note(self, self._races, scope)
     while true do
-      local term, message, code = seat.take(client, self._seats, client:never(), true)
+      local term, message, code = stand(self, client:never())
       if term then
         self._term = term
         local kept, results = term:run(function()
@@ -94,8 +112,6 @@ function Election:campaign(fn)
           return nil, resigned, scope.code
         elseif kept and not term.asked:is_set() then
           return true, unpack(results, 2, results.n)
-        elseif not kept and term._node.session.alive then -- its node was deleted: see seat.lua
-          client.runtime:sleep(seat.REJOIN)
         end
       else
         return nil, message, code
@@ -109,7 +125,7 @@ function Election:latch(options)
   local client, deadline = self._client, self._client:deadline(options)
   return client.runtime:scope(function(scope)
     note(self, self._races, scope)
-    local term, message, code = seat.take(client, self._seats, deadline, true)
+    local term, message, code = stand(self, deadline)
     if not term then
       return nil, message, code
     end

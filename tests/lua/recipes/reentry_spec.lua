@@ -72,4 +72,65 @@ describe("an inner hold", function()
     assert.is_true(inner.lost:wait(25))
     assert.is_false(inner:valid())
   end))
+
+  it("outlasts the end of a scope whose own hold was released before", patience.test(function()
+    local c = zk.server():client()
+    local lock, inner = c:lock("/l", { reentrant = true }), nil
+    local function swap(outer)
+      inner = assert(lock:acquire())
+      assert(outer:release())
+    end
+    local function check()
+      assert.is_true(inner:valid())
+      assert(inner:release())
+      assert.is_false(is_held(c))
+    end
+    assert(lock:with(swap))
+    check()
+    assert(c:multilock({ lock }):with(function(held) swap(held.parts[1]) end))
+    check()
+    local outer = assert(lock:acquire())
+    swap(outer)
+    getmetatable(outer).__close(outer)
+    check()
+  end))
+
+  it("logs one warning if it is released again while the lock stays held", patience.test(function()
+    local warnings = {}
+    local c = zk.server():client({ log = function(level, message)
+      warnings[#warnings + 1] = level == "warning" and message or nil
+    end })
+    local lock = c:lock("/l", { reentrant = true })
+    assert(lock:acquire())
+    assert(lock:with(function(held) assert(held:release()) end))
+    local inner = assert(lock:acquire())
+    assert(inner:release())
+    getmetatable(inner).__close(inner)
+    assert(zk.sleep(0.01)) -- the log function runs in a task
+    assert.same({}, warnings)
+    assert(inner:release())
+    assert(inner:release())
+    assert(zk.sleep(0.01))
+    assert.equal(1, #warnings)
+    assert.matches("lock /l is still held", warnings[1])
+  end))
+
+  for _, api in ipairs({ "0.1", "0.3" }) do
+    it("is the first hold itself with ZKLUA_API=" .. api, function()
+      local world = require("support.world")()
+      local function program(old)
+        local c = assert(old.connect())
+        local lock = c:lock("/l", { reentrant = true })
+        local outer, inner = assert(lock:acquire()), assert(lock:acquire())
+        assert(rawequal(outer, inner))
+        assert(lock:with(function() end))
+        assert(inner:release() and is_held(c))
+        assert(inner:release() and not is_held(c))
+      end
+      local main = require("zklua.sim.process").start(world,
+        { name = "main", servers = "10.0.0.1", env = { ZKLUA_API = api }, main = program })
+      world:run(60)
+      assert.equal(0, main.status, main.failure)
+    end)
+  end
 end)

@@ -86,4 +86,18 @@ describe("a waiter whose node is deleted", function()
     proxy:resume()
     assert.same({ true, true, "ran" }, { task:wait(25) })
   end)
+
+  it("leaves no lost hold in memory if it was the holder", function()
+    local c, weak = us:client(), setmetatable({}, { __mode = "v" })
+    assert(zk.spawn(function()
+      local held = assert(c:lock("/l"):acquire())
+      weak[1] = held
+      assert(us.observer:delete("/l", { recursive = true }))
+      assert(held.lost:wait(25))
+    end):wait(25))
+    us:eventually(function()
+      collectgarbage()
+      return weak[1] == nil
+    end)
+  end)
 end)
