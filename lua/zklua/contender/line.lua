@@ -16,7 +16,6 @@
 --- A child that contends in a dialect that ours does not count, or may do so in one that nobody
 --- knows, would be overlooked, and would overlook us: FOREIGN (see siblings.lua). Joining fails with LIMIT when the
 --- sequence counter is exhausted (see exhausted.lua).
-local containers = require "zklua.contender.containers"
 local dialects = require "zklua.contender.dialect"
 local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.exhausted"
@@ -99,15 +98,16 @@ end
 --- Takes a place at the end of the line.
 ---@param is_try boolean|nil  the caller will not wait
 ---@return table|nil place, string|nil message, string|nil code
-function Line:join(deadline, is_try)
+---@param mark string|nil  added to the node's name
+function Line:join(deadline, is_try, mark)
   local is_candidate = self.what == "election" and self.kind == "lock"
   local id, suffix = dialects.new_name(self.words, self.kind, self.priority, is_candidate)
   id = self.promise and self:promise(id) or id -- of candidates.lua
-  id = is_try and self.kind == "write" and id .. tries.MARK or id
+  id = is_try and self.kind == "write" and id .. tries.MARK or id .. (mark or "")
   -- Where the name is not unique the data are.
   local proof = self.words.prefix and roster.sign(self.id) .. (is_candidate and layouts.SIGNED_CANDIDATE or "") or nil
   local want = { parent = self.path, id = id, suffix = suffix, sequential = true, data = proof or self.id,
-    proof = proof, siblings = self.path, ensure = containers.ensure }
+    proof = proof, siblings = self.path }
   local node, list, code = ephemeral.make(self.client, want, deadline)
   while code == "NODEEXISTS" do -- with a custom prefix, another node can have the next name
     list, code = select(2, retry.pass_number(self.client, self.path, deadline))

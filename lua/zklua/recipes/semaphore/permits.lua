@@ -179,7 +179,7 @@ function Permits:wanting(count)
 end
 
 function Permits:join(deadline)
-  local place, message, code = self._line:join(deadline)
+  local place, message, code = self._line:join(deadline, false, turn.mark(self.count))
   if not place then
     return nil, message, code
   end
@@ -259,9 +259,6 @@ function Place:_step(event, deadline, answered)
     return self:_have(answered, supply.stored)
   elseif not event then
     return false
-  end
-  if permits.count > 1 and not self._marked and self._client.runtime:now() < deadline then
-    self._marked = turn.mark_waiting(permits, self._place, answered)
   end
   local woken, why, what = event:wait_until(deadline)
   if woken == false then

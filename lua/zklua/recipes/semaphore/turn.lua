@@ -5,9 +5,9 @@
 --- It gives up:
 ---
 --- * as soon as too few permits are free;
---- * as soon as the first contender has marked itself as waiting for more permits than are free;
---- * after the same contender has been first for STALL seconds. It is paused, or it waits without a mark, as those of
----   release 0.4 do.
+--- * as soon as the first contender wants more permits than are free, which its name shows;
+--- * after the same contender has been first for STALL seconds. It is paused, or it waits for several permits
+---   without a mark, as those of release 0.4 do.
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 
@@ -23,14 +23,11 @@ local turn = {}
 ---@field stalled number  seconds for which it has been first
 ---@field has_room boolean|nil  whether enough permits were free at the last check
 
---- Marks a contender that waits for several permits. The mark is a data version above 0, which other libraries
---- ignore. If the write fails, tries give up later.
----@param permits table  of permits.lua
----@param place table  of line.lua
----@param deadline number
----@return boolean marked
-function turn.mark_waiting(permits, place, deadline)
-  return permits.client:set(place.node.path, permits.id, { deadline = deadline, repeatable = false }) ~= nil
+--- Returns the part of a contender's name that shows how many permits it wants. Other libraries ignore it.
+---@param count integer
+---@return string|nil  nil for one permit
+function turn.mark(count)
+  return count > 1 and ("wants%d-"):format(count) or nil
 end
 
 -- Whether the contender can expect its permits without a release.
@@ -46,13 +43,16 @@ local function is_promising(state, deadline)
   state.has_room = supply.free >= permits.count
   if not state.has_room or state.stalled >= STALL then
     return false
+  elseif supply.free >= tonumber(state.first:match("wants(%d+)%-") or 1) then
+    return true
   end
+  -- The first contender may have taken the missing permits itself, and left.
   local first, stat = paths.child(state.place.node.parent, state.first), nil
   stat, message, code = permits.client:exists(first, { deadline = deadline })
   if stat == nil and code ~= "NOAUTH" then
     return nil, message, code
   end
-  return not stat or stat.version == 0
+  return stat == false
 end
 
 -- Checks once and waits once. Returns true when first, false to give up, and nil to be called again or on failure.
