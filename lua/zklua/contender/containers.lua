@@ -4,7 +4,6 @@
 --- with the range of zxids in which they did, and the client passes each successful write to `written`. A container
 --- of another process can only be suspected: see `before_write`.
 local core = require "zklua.core"
-local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 
 local PATHS_MAX = 1000 -- noted by a connection; then it forgets them all
@@ -57,26 +56,23 @@ local function creates_containers(client)
   return not client.keeps_parents and not client.connection.server:lacks("containers")
 end
 
---- As `parents.ensure`, and notes what it creates.
+--- Notes that `path` and its ancestors are containers if they were created between two transactions.
 ---@param client table
 ---@param path string
----@param deadline number|nil
----@return true|nil, string|nil message, string|nil code
-function containers.ensure(client, path, deadline)
-  local connection, session = client.connection, client:present_session()
-  local after = session.core:info().last_zxid
-  local ok, message, code = parents.ensure(client, path, deadline)
-  if ok and session.alive and creates_containers(client) then
-    local upto = session.core:info().last_zxid
-    note(connection, client:resolve(path), { after = after, upto = upto })
-    local above = paths.parent(path)
-    while above and above ~= "/" do -- an ancestor may date from an earlier call
-      local entry = entry_of(connection, client:resolve(above))
-      note(connection, client:resolve(above), { after = entry and entry.after or after, upto = upto })
-      above = paths.parent(above)
-    end
+---@param after number  zxid
+---@param upto number  zxid
+function containers.created(client, path, after, upto)
+  if not creates_containers(client) then
+    return
   end
-  return ok, message, code
+  local connection = client.connection
+  note(connection, client:resolve(path), { after = after, upto = upto })
+  local above = paths.parent(path)
+  while above and above ~= "/" do -- an ancestor may date from an earlier call
+    local entry = entry_of(connection, client:resolve(above))
+    note(connection, client:resolve(above), { after = entry and entry.after or after, upto = upto })
+    above = paths.parent(above)
+  end
 end
 
 --- Notes that `path` has a persistent child, so that the server deletes neither it nor its ancestors.

@@ -83,6 +83,7 @@ end
 ---@field reusable string|nil  the path, of this node or of one created with it, that another node can have later
 ---@field data string|nil     of a pair: see pair.lua
 ---@field delete function|nil  of a pair: deletes it in place of `delete_all`
+---@field is_chosen boolean|nil  of a candidate: it no longer steps back for a preferred one
 ---@field untie function|nil  see ephemeral.tie
 ---@field proof string|nil   its data, where others may make a node of the same name once it is gone
 
@@ -154,7 +155,7 @@ local function try(client, node, want, deadline)
     if path then
       return settle(node, paths.name(path), path, stat), code
     elseif code == "NONODE" then
-      local ok, message, what = (want.ensure or parents.ensure)(client, node.parent, deadline)
+      local ok, message, what = parents.ensure(client, node.parent, deadline)
       if not ok then
         return nil, message, what
       end
@@ -169,9 +170,8 @@ end
 ---
 --- On failure none is left behind: what may exist is swept up in the background.
 ---@param want { parent: string, id: string, suffix: string, data: string, sequential: boolean,
----  proof: string|nil, shared: boolean|nil, siblings: string|nil, ensure: function|nil }  shared: it does not go
----  with who has it made; siblings: as create in client/nodes.lua, a second result for Client:siblings; ensure: in
----  place of parents.ensure
+---  proof: string|nil, shared: boolean|nil, siblings: string|nil }  shared: it does not go
+---  with who has it made; siblings: as create in client/nodes.lua, a second result for Client:siblings
 ---@return zklua.Ephemeral|nil, string|nil, string|nil
 function ephemeral.make(client, want, deadline)
   local node = { parent = want.parent, id = want.id, session = client:present_session(),

@@ -9,8 +9,8 @@
 --- most two requests for each of them, spread over JITTER.
 --- Errors: FOREIGN, where the node is not ephemeral: a folder, or a line's.
 --- Connection loss, cancellation, loss: as for line.lua.
-local containers = require "zklua.contender.containers"
 local ephemeral = require "zklua.contender.ephemeral"
+local parents = require "zklua.contender.parents"
 local retry = require "zklua.contender.retry"
 local readable = require "zklua.base.readable"
 local roster = require "zklua.contender.roster"
@@ -131,7 +131,7 @@ function Place:_try(deadline)
   elseif code == "NODEEXISTS" and index == 1 then
     return false
   elseif code == "NONODE" then
-    local ok, why, what = containers.ensure(client, node.parent, deadline)
+    local ok, why, what = parents.ensure(client, node.parent, deadline)
     return nil, not ok and why or nil, what
   end
   node.unsure = node.unsure or retry.MAYBE[code] or false

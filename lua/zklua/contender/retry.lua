@@ -1,5 +1,6 @@
 --- How a wait goes on where a call has failed: which failures pass, how long to leave it, and what a
 --- new session means to whoever waits for others.
+local containers = require "zklua.contender.containers"
 local errors = require "zklua.base.errors"
 local exhausted = require "zklua.contender.exhausted"
 local jitter = require "zklua.base.jitter"
@@ -51,11 +52,17 @@ function retry.persist(client, session, where, step, ...)
 end
 
 --- Creates `path` and its missing parents: as containers if the server supports them, and as persistent nodes for a
---- client that keeps its parents (see parents.lua).
+--- client that keeps its parents (see parents.lua). A later write of data to such a container logs a warning.
 ---@return true|nil, string|nil, string|nil
 function retry.ensure(client, path, deadline)
-  return retry.persist(client, client:present_session(), "while creating " .. path, client.ensure,
+  local session = client:present_session()
+  local after = session.core:info().last_zxid
+  local ok, message, code = retry.persist(client, session, "while creating " .. path, client.ensure,
     client, path, { container = not client.keeps_parents, deadline = deadline })
+  if ok then
+    containers.created(client, path, after, session.core:info().last_zxid)
+  end
+  return ok, message, code
 end
 
 --- Passes over the number that the server would give to the next sequential child. Where somebody has made a node of

@@ -4,7 +4,6 @@
 --- belongs to one session, and nothing here continues on the next. lua/library/zklua.lua has the contract.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
-local containers = require "zklua.contender.containers"
 local dialects = require "zklua.contender.dialect"
 local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.exhausted"
@@ -45,7 +44,7 @@ function M.new(client, path, data, options)
   local id = dialects.new_name(CURATOR, "lock")
   local node
   node, message, code = ephemeral.make(client, { parent = parent == "" and "/" or parent, id = id, suffix = prefix,
-    data = data --[[@as string]], sequential = true, ensure = containers.ensure }, call.deadline)
+    data = data --[[@as string]], sequential = true }, call.deadline)
   if not node then
     return nil, message, code
   end

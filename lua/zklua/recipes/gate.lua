@@ -10,6 +10,7 @@
 --- happens once, but where the session ends just then it is made again. Cancelled or timed out: nothing
 --- is left. Costs a request for each who waits, whatever their number, and none when it opens.
 local colon = require "zklua.base.colon"
+local ignored = require "zklua.contender.ignored"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local retry = require "zklua.contender.retry"
@@ -17,7 +18,8 @@ local retry = require "zklua.contender.retry"
 local Gate = {}
 Gate.__index = Gate
 
-local function new(client, path)
+local function new(client, path, options)
+  ignored(client, "gate", options, { container = false }) -- its parents are persistent
   return setmetatable({ _client = client, _path = paths.check_below_root(path, "path") }, Gate)
 end
 

@@ -10,6 +10,7 @@
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local Held = require "zklua.contender.held"
+local ignored = require "zklua.contender.ignored"
 local retry = require "zklua.contender.retry"
 local together = require "zklua.contender.together"
 local wrong = require "zklua.base.wrong"
@@ -22,9 +23,9 @@ Multilock.__index = Multilock
 local M = {}
 
 -- A lock of this client, from what the program gives.
-local function lock_of(client, lock, i)
+local function lock_of(client, lock, i, used)
   if type(lock) == "string" then
-    return client:lock(lock)
+    return client:lock(lock, used)
   elseif type(lock) ~= "table" or not lock._line or type(lock.try) ~= "function" then
     wrong(("locks[%d] must be a lock or its path, not a %s"):format(i, type(lock)))
   elseif lock._client.connection ~= client.connection or lock._client.prefix ~= client.prefix then
@@ -34,11 +35,17 @@ local function lock_of(client, lock, i)
 end
 
 ---@param locks (zklua.Lock|string)[]
-function M.new(client, locks)
+---@param options zklua.ContainerOptions|nil  of the locks that are given as paths
+function M.new(client, locks, options)
   check.value(locks, "table", "locks")
+  local used = {}
+  if type(options) == "table" and type(options.container) == "boolean" then
+    used.container = options.container
+  end
+  ignored(client, "multilock", options, used)
   local sorted, names = {}, {}
   for i, lock in ipairs(locks) do
-    sorted[i] = lock_of(client, lock, i)
+    sorted[i] = lock_of(client, lock, i, used)
   end
   table.sort(sorted, function(a, b)
     return a._line.path < b._line.path

@@ -78,4 +78,21 @@ describe("data in a recipe's path", function()
       end)
     end
   end
+
+  for name, use in pairs({
+    member = function(c, options) return c:member("/p/m", "", options) end,
+    group = function(c, options) return c:group("/p", options):join("a", "") end,
+    discovery = function(c, options) return c:discovery("/p", options):register("s", { address = "a", port = 1 }) end,
+    barrier = function(c, options) return c:barrier("/p", { parties = 1, container = options.container }):enter() end,
+    multilock = function(c, options) return c:multilock({ "/p", "/q" }, options):acquire() end,
+  }) do
+    for _, container in ipairs({ true, false }) do
+      it(("causes a warning unless the option container is false: %s, %s"):format(name, container), function()
+        local c, warnings = logged()
+        assert(use(c, { container = container }))
+        assert(c:set("/p", "100"))
+        assert.equal(container and 1 or 0, #warnings())
+      end)
+    end
+  end
 end)
