@@ -344,4 +344,28 @@ describe("a barrier", function()
       assert.matches(case[1], message, 1, true)
     end)
   end
+
+  for name, create in pairs({
+    ["a child that it may not read"] = function(c)
+      return c:create("/b/config", "", { acl = { zk.acl.digest("ops", "secret") } })
+    end,
+    ["the nodes of a static election"] = function(c) return c:election("/b/leader", { mode = "static" }):latch() end,
+  }) do
+    it("neither counts nor waits for " .. name, function()
+      assert(us.observer:ensure("/b"))
+      assert(create(us:client()))
+      local barrier = us:client():barrier("/b", { parties = 2 })
+      assert.equal("TIMEOUT", select(3, barrier:enter(0.3)))
+      local other = zk.spawn(function() return us:client():barrier("/b", { parties = 2 }):wait(20) end)
+      assert(barrier:wait(20))
+      assert.same({ true, true }, { other:wait(25) })
+    end)
+  end
+
+  it("fails with NOAUTH if a party may not read its own nodes", function()
+    assert(us.observer:ensure("/b"))
+    local barrier = us:client({ acl = { zk.acl.world("w") } }):barrier("/b", { parties = 2 })
+    assert.equal("NOAUTH", select(3, barrier:enter(20)))
+    assert.same({}, us:children("/b"))
+  end)
 end)

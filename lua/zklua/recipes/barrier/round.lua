@@ -1,6 +1,7 @@
 --- One party's way through one round of a barrier.
 ---
---- Each party has an ephemeral node. Persistent children, and those named as another recipe's, are ignored.
+--- Each party has an ephemeral node. Persistent children, those named as another recipe's, and unreadable ones that are
+--- not named as a party's are ignored.
 --- `ready` is made by whoever sees that all are there, and says up
 --- to which zxid it has looked: whoever came later, even before `ready` itself, was not among those
 --- that were counted. To them it is the `ready` of an earlier round, as to anybody one is whose
@@ -23,16 +24,23 @@ local FEW = 100 -- nodes that are cheap enough to read for an exact count in a m
 local PATIENCE = 0.5 -- seconds for that count
 local DEFER, DEFER_EACH = 0.05, 0.005 -- seconds that the last to arrive has to count: at least, and at most per party
 
-local PARTY_NAMES, OTHER_NAMES = {}, {}
+local GUARD_STEM = "-_c_" -- after the name of a static election's node, in that of its guard
+
+local PARTY_NAMES, OTHER_NAMES = {}, { layouts.pattern("*" .. layouts.GUARD) }
 for _, layout in ipairs(layouts.known) do
   for _, name in pairs(layout.names or {}) do
     table.insert(layout.kind == "barrier" and PARTY_NAMES or OTHER_NAMES, layouts.pattern(name))
   end
 end
 
--- A name of no known shape may be that of another program's party.
-local function may_be_party(name)
-  return name ~= "ready" and (layouts.matches_any(name, PARTY_NAMES) or not layouts.matches_any(name, OTHER_NAMES))
+local function is_party_name(name)
+  return layouts.matches_any(name, PARTY_NAMES)
+end
+
+-- A name of no known shape may be that of another program's party, unless a static election's guard is beside it.
+local function may_be_party(name, listing)
+  return is_party_name(name) or name ~= "ready" and not layouts.matches_any(name, OTHER_NAMES)
+    and not listing:names({ prefix = name .. GUARD_STEM })[1]
 end
 
 local Round = {}
@@ -74,22 +82,24 @@ end
 
 -- Returns the number of parties that came after transaction `upto`, and the zxid since which that is so.
 local function count_parties(self, upto, deadline)
-  local names, parent, code = self._client:children(self._path, { deadline = deadline })
-  if not names then
+  local listing, parent, code = self._client:listing(self._path, { deadline = deadline })
+  if not listing then
     return nil, parent, code
   end
   local list, known, count = {}, {}, 0
-  for _, name in ipairs(names) do
-    list[#list + 1] = may_be_party(name) and paths.child(self._path, name) or nil
+  for _, name in ipairs(listing:names()) do
+    list[#list + 1] = may_be_party(name, listing) and paths.child(self._path, name) or nil
   end
+  listing:release()
   local ok, message
   ok, message, code = stats.read(self._client, list, known, deadline)
   if not ok then
     return nil, message, code
   end
-  for _, stat in pairs(known) do
+  for path, stat in pairs(known) do
     -- A node that may not be read has no czxid here.
-    if stat and stat.ephemeral_owner and (not upto or (stat.czxid or 0) > upto) then
+    if stat and stat.ephemeral_owner and (stat.czxid or is_party_name(paths.name(path)))
+      and (not upto or (stat.czxid or 0) > upto) then
       count = count + 1
     end
   end
@@ -199,7 +209,7 @@ local function look(self, deadline)
   ours, message, code = client:get(self._node.path, { deadline = deadline, watch = self._event })
   if code == "NONODE" then
     return deleted(self)
-  elseif not ours and code ~= "NOAUTH" then
+  elseif not ours then
     return nil, message, code
   end
   local woken, why, what = self._event:wait_until(wake)
@@ -246,7 +256,10 @@ end
 local function wait_for(self, name, deadline)
   local path = paths.child(self._path, name)
   local data, stat, code = self._client:get(path, { deadline = deadline, watch = self._event })
-  if not data then
+  if code == "NOAUTH" and not is_party_name(name) then
+    self._ignored[name] = true
+    return nil
+  elseif not data then
     return nil, stat, code ~= "NONODE" and code or nil
   elseif stat.czxid > self._opened or not stat.ephemeral_owner then
     self._ignored[name] = true
@@ -293,9 +306,9 @@ end
 local function bounds(self, listing)
   while true do
     local lowest, highest = listing:bounds(self._known, self._ignored)
-    if lowest and not may_be_party(lowest) then
+    if lowest and not may_be_party(lowest, listing) then
       self._ignored[lowest] = true
-    elseif highest and not may_be_party(highest) then
+    elseif highest and not may_be_party(highest, listing) then
       self._ignored[highest] = true
     else
       return lowest, highest
