@@ -27,6 +27,9 @@ local readable = require "zklua.base.readable"
 local RETRY = 1 -- seconds between attempts that the server refuses
 local PATIENCE = 0.5 -- seconds that `close` waits for the deletion, which then continues in the background
 
+-- After these a create has had no effect.
+local NOT_CREATED = { NODEEXISTS = true, NONODE = true, NOAUTH = true, INVALIDACL = true, NOTCONNECTED = true }
+
 local Member = {}
 Member.__index = Member
 
@@ -59,8 +62,11 @@ local function make(self, deadline)
   while not self._closed do
     local session = client:present_session()
     use_session(self, session)
+    local before = self._may_have_node
+    self._may_have_node = true -- set first, since the host may end this coroutine during the call
     local made, stat, code =
       client:create(path, self._data, { ephemeral = true, deadline = deadline })
+    self._may_have_node = before or not NOT_CREATED[code]
     if made then
       self._owners = {} -- no earlier session has the node
       return true
@@ -76,11 +82,12 @@ local function make(self, deadline)
           made, message, code = client:set(path, self._data, write)
         end
         if made then
-          self._owners = {}
+          self._owners, self._may_have_node = {}, true
           return true
         end
       elseif stat and (is_own(self, stat) or self._replaces[stat.ephemeral_owner]) then
         -- In one, so that others never miss it. The next attempt finds it made.
+        self._may_have_node = true
         made, message, code = client:transaction():delete(path, { version = stat.version })
           :create(path, self._data, { ephemeral = true }):commit({ deadline = deadline, repeatable = false })
       elseif stat then
@@ -275,7 +282,7 @@ function Member:_stop()
   if self._keeper then
     self._keeper:cancel() -- this withdraws a request that waits for a connection
   end
-  if not client:is_closed() then
+  if self._may_have_node and not client:is_closed() then -- otherwise a node of this session is the program's
     use_session(self, client:present_session())
     self._removal = client.runtime:daemon(remove, self)
   end
