@@ -1878,7 +1878,8 @@ function Held:transaction() end
 --- If a task acquires a lock again, each acquire returns a hold of its own, and the lock is freed when all of them have
 --- been released. They share their state and compare equal. An inner hold counts only its first release, so keep each
 --- result of `acquire`, or only the first: a further release of the first hold releases an inner one, unless that
---- belongs to `with` or to a multilock.
+--- belongs to `with` or to a multilock. A second release of an inner hold logs a warning if the lock stays held. The
+--- end of `with` or of a `<close>` scope releases only its own hold. As table keys, the holds are different.
 ---@return true ok  always true
 function Held:release() end
 
@@ -2138,6 +2139,7 @@ function WriteHeld:downgrade() end
 --- second, as when the first client is paused, and at the `timeout` of `try` or else of the client.
 ---
 --- A persistent child that is not named like a permit does not count as one; Curator and kazoo do count it.
+--- If the server refuses to show a child's stat to this client, the child counts as a permit, since it may be one.
 ---
 --- The nodes are compatible with Curator's InterProcessSemaphoreV2, including a number of permits kept in a
 --- SharedCount, or with kazoo's Semaphore. Acquiring fails with FOREIGN if the path is in use by a semaphore in the
@@ -2229,8 +2231,9 @@ function Semaphore:contenders(options) end
 --- ```
 ---@param locks (zklua.Lock|zklua.Semaphore|string)[]  locks and semaphores of this client; a string stands for the lock
 ---  at that path
+---@param options zklua.ContainerOptions|nil  of the locks that are given as paths; other options log a warning
 ---@return zklua.Multilock multilock  the combined lock
-function Client:multilock(locks) end
+function Client:multilock(locks, options) end
 
 --- A set of locks, as returned by `c:multilock`.
 ---@class zklua.Multilock
@@ -2351,9 +2354,11 @@ function Election:latch(options) end
 --- Returns the current leader, as known to the connected server. It creates nothing and needs only read permission.
 ---
 --- The first candidate may still step back for a preferred one, so it is reported only after it has confirmed its term.
---- It does that by setting its node's ACL again. The call waits up to 0.5 s for that, and otherwise returns false.
---- Candidates of other libraries and of zklua up to 0.4 do not confirm, nor do those with a custom prefix or without
---- the admin permission. They are reported if no preferred candidate waits, or if they stay first for those 0.5 s.
+--- It does that by setting its node's ACL again, unless an operator has changed that ACL: then it is reported at once.
+--- The call waits up to 0.5 s for the confirmation, and then returns false if a preferred candidate waits.
+--- Candidates of other libraries and of zklua up to 0.4 do not confirm, nor do those with a custom prefix or with an
+--- ACL that gives the admin permission to neither `world` nor `auth`. They are reported if no preferred candidate
+--- waits, or if they stay first for those 0.5 s.
 ---
 --- If `fallback` is set and no server responds within the client's or the call's timeout, the call succeeds and reports
 --- the fallback. That is a local rule, not an election. The fallback program may not be running, and it has no term,

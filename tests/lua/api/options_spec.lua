@@ -149,6 +149,7 @@ local CALLS = {
     zk.spawn(tasks.close, tasks)
     return tasks:work(options)
   end,
+  ["Client:multilock"] = function(c, options) return c:multilock({ "/l" }, options) end,
   ["Barrier:leave"] = function(c, options)
     local barrier = c:barrier("/b", { parties = 1 })
     assert(barrier:enter())
