@@ -6,14 +6,27 @@ local retry = require "zklua.contender.retry"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local same = require "zklua.client.same"
+local uuid = require "zklua.base.uuid"
 
 local FailedItem = {}
 FailedItem.__index = FailedItem
 
 local aside = {}
 
+--- Adds the operations that put an item aside.
+function aside.add(transaction, item, reason)
+  item._aside = item._aside or paths.child(item._place.failed, paths.name(item._path))
+  return transaction:create(item._aside, item._data):create(item._aside .. "/reason", reason)
+end
+
+--- A queue that was deleted and begun anew counts from the start, and what it had laid aside before
+--- is still there.
+function aside.rename(item)
+  item._aside = item._aside .. "-" .. uuid(true)
+end
+
 -- The path of a new item of the same priority, which the server completes. Behind its name there may be
--- a unique part, see claim.lua.
+-- a unique part, see `aside.rename`.
 local function way_back(place, name)
   local id = "%-" .. ("%x"):rep(8) .. ("%-" .. ("%x"):rep(4)):rep(3) .. "%-" .. ("%x"):rep(12) .. "$"
   return paths.child(place.items, items.split(place.layout, (name:gsub(id, ""))) or items.name(place.layout))

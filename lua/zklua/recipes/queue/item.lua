@@ -2,18 +2,18 @@
 ---
 --- The names of an item and of its claim can come back. So both nodes are read and compared just before the item is
 --- deleted, and the transaction checks that the queue is still the same one (see generation.lua).
+local aside = require "zklua.recipes.queue.aside"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local core = require "zklua.core"
 local ephemeral = require "zklua.contender.ephemeral"
-local exhausted = require "zklua.contender.exhausted"
 local generations = require "zklua.recipes.queue.generation"
 local Held = require "zklua.contender.held"
 local items = require "zklua.recipes.queue.items"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local stored = require "zklua.base.stored"
-local uuid = require "zklua.base.uuid"
+local taken_items = require "zklua.recipes.queue.taken"
 
 local TRIES_MAX = 2 ^ 31 -- whatever somebody has written
 local GUARDS = 1 + generations.CHECKS -- operations before those that finish an item
@@ -21,13 +21,6 @@ local GUARDS = 1 + generations.CHECKS -- operations before those that finish an 
 ---@class zklua.QueueItem
 ---@field [string] any  the fields and methods of a Held
 local Item = {} -- of a lease: a Held
-local Taken = {} -- of `lease = false`: gone from the queue already
-Taken.__index = Taken
-
----@return string
-function Taken:__tostring()
-  return ("item %s, %s"):format(self._path, self._over and "processed" or "removed from the queue")
-end
 
 local M = {}
 local meta = Held.extend(Item)
@@ -89,17 +82,6 @@ end
 --- Releases the item when the host ends the coroutine that runs here.
 function Item:_tie()
   self._node.untie = self._client.runtime:if_gone(self._abandon, self)
-end
-
-local function add_failed(transaction, item, reason)
-  item._aside = item._aside or paths.child(item._place.failed, paths.name(item._path))
-  return transaction:create(item._aside, item._data):create(item._aside .. "/reason", reason)
-end
-
--- A queue that was deleted and begun anew counts from the start, and what it had laid aside before
--- is still there.
-local function rename_failed(item)
-  item._aside = item._aside .. "-" .. uuid(true)
 end
 
 --- Notes how often it was tried, through lost replies: while we hold it nobody else does.
@@ -191,7 +173,7 @@ local function delete(item, limit, how)
   elseif code == "NODEEXISTS" and how.requeues then
     message, code = select(2, retry.pass_number(client, place.items, limit.deadline))
   elseif code == "NODEEXISTS" then
-    rename_failed(item)
+    aside.rename(item)
     return nil
   end
   return nil, message, code
@@ -319,8 +301,7 @@ local function take_for_good(item)
   end
   local session = item._node.session
   if done then
-    return setmetatable({ data = item.data, path = item._path, tries = 0, _data = item._data, _path = item._path,
-      _place = item._place, _client = item._client }, Taken)
+    return taken_items.new(item)
   elseif not session.alive and item._is_unsure and not is_left(item) then
     return nil, ("%s: the session ended while taking item %s; the item may be lost"):format(session.ended_code,
       item._path), session.ended_code
@@ -392,68 +373,10 @@ end
 function Item:fail(reason)
   check.value(reason, "string", "reason")
   return finished(finish(self, { needs_proof = true, more = function(transaction)
-    add_failed(transaction, self, reason)
+    aside.add(transaction, self, reason)
   end }))
 end
 
--- Each is dealt with once, by `step`: true, or nil, message, code.
-local function finish_taken(taken, step)
-  if taken._over then
-    return nil, ("LOST: item %s was already processed"):format(taken._path), "LOST"
-  end
-  local ok, message, code = step(taken._place, taken._client)
-  taken._over = ok and true
-  return taken._over, message, code
-end
-
-function Taken:done()
-  return finish_taken(self, function()
-    return true
-  end)
-end
-
---- Gives it back, to the end of the queue: its place is taken.
-function Taken:release()
-  if self._over then
-    return true
-  end
-  return finish_taken(self, function(place, client)
-    local prefix = items.split(place.layout, self._path)
-    local path, message, code = client:create(prefix, self._data, { sequential = true })
-    place.on_added(prefix)
-    if not path then
-      return exhausted.explain(client, place.items, nil, message, code)
-    end
-    return path
-  end)
-end
-
---- As `release`, but enqueues the current `data`, which the program may have changed.
----@return true|nil, string|nil message, string|nil code
-function Taken:retry()
-  check.value(self.data, "string", "item.data")
-  self._data = items.pack(self._place.layout, self.data)
-  return self:release()
-end
-
----@param reason string
----@return true|nil, string|nil message, string|nil code
-function Taken:fail(reason)
-  check.value(reason, "string", "reason")
-  return finish_taken(self, function(place, client)
-    local ok, message, code = retry.ensure(client, place.failed, client:never())
-    if ok then
-      ok, message, code = add_failed(client:transaction(), self, reason):commit()
-    end
-    if code == "NODEEXISTS" then
-      rename_failed(self)
-      ok, message, code = add_failed(client:transaction(), self, reason):commit()
-    end
-    return ok, message, code
-  end)
-end
-
 colon(Item, "item")
-colon(Taken, "item")
 
 return M

@@ -1,0 +1,85 @@
+--- An item that was taken with `lease = false`.
+local aside = require "zklua.recipes.queue.aside"
+local check = require "zklua.base.check"
+local colon = require "zklua.base.colon"
+local exhausted = require "zklua.contender.exhausted"
+local items = require "zklua.recipes.queue.items"
+local retry = require "zklua.contender.retry"
+
+local Taken = {} -- of `lease = false`: gone from the queue already
+Taken.__index = Taken
+
+---@return string
+function Taken:__tostring()
+  return ("item %s, %s"):format(self._path, self._over and "processed" or "removed from the queue")
+end
+
+local M = {}
+
+---@param item zklua.QueueItem  a lease whose item was deleted
+---@return table taken
+function M.new(item)
+  return setmetatable({ data = item.data, path = item._path, tries = 0, _data = item._data, _path = item._path,
+    _place = item._place, _client = item._client }, Taken)
+end
+
+-- Each is dealt with once, by `step`: true, or nil, message, code.
+local function finish_taken(taken, step)
+  if taken._over then
+    return nil, ("LOST: item %s was already processed"):format(taken._path), "LOST"
+  end
+  local ok, message, code = step(taken._place, taken._client)
+  taken._over = ok and true
+  return taken._over, message, code
+end
+
+function Taken:done()
+  return finish_taken(self, function()
+    return true
+  end)
+end
+
+--- Gives it back, to the end of the queue: its place is taken.
+function Taken:release()
+  if self._over then
+    return true
+  end
+  return finish_taken(self, function(place, client)
+    local prefix = items.split(place.layout, self._path)
+    local path, message, code = client:create(prefix, self._data, { sequential = true })
+    place.on_added(prefix)
+    if not path then
+      return exhausted.explain(client, place.items, nil, message, code)
+    end
+    return path
+  end)
+end
+
+--- As `release`, but enqueues the current `data`, which the program may have changed.
+---@return true|nil, string|nil message, string|nil code
+function Taken:retry()
+  check.value(self.data, "string", "item.data")
+  self._data = items.pack(self._place.layout, self.data)
+  return self:release()
+end
+
+---@param reason string
+---@return true|nil, string|nil message, string|nil code
+function Taken:fail(reason)
+  check.value(reason, "string", "reason")
+  return finish_taken(self, function(place, client)
+    local ok, message, code = retry.ensure(client, place.failed, client:never())
+    if ok then
+      ok, message, code = aside.add(client:transaction(), self, reason):commit()
+    end
+    if code == "NODEEXISTS" then
+      aside.rename(self)
+      ok, message, code = aside.add(client:transaction(), self, reason):commit()
+    end
+    return ok, message, code
+  end)
+end
+
+colon(Taken, "item")
+
+return M
