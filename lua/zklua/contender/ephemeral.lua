@@ -235,9 +235,10 @@ local function delete_all(client, node, timeout)
   elseif node.path and not node.unsure then
     return delete(client, node, node.path, timeout)
   end
-  local found, message, code = ephemeral.find(client, node, client.runtime:now() + timeout)
+  local deadline = client.runtime:now() + timeout
+  local found, message, code = ephemeral.find(client, node, deadline)
   for _, entry in ipairs(found or {}) do
-    found, message, code = delete(client, node, entry.path, timeout)
+    found, message, code = delete(client, node, entry.path, math.max(0, deadline - client.runtime:now()))
     if not found then
       break
     end
