@@ -11,7 +11,11 @@ local PATH = "/jobs/semaphore"
 local PERMITS = 3
 
 local function enter(trial, c, name, patience)
-  local semaphore = c:semaphore(PATH, { permits = not trial.kept and PERMITS or nil, dialect = trial.dialect })
+  local settings = { permits = not trial.kept and PERMITS or nil, dialect = trial.dialect }
+  if trial.kept and trials.has_deleted(trial, PATH) then
+    settings.container = false -- the server would delete a container, with the number that is stored in it
+  end
+  local semaphore = c:semaphore(PATH, settings)
   local options = { wait = patience, count = trial.world:pick(name, 1, 2) }
   local ok, result, code = holders.with(semaphore, options, function(held)
     return holders.write(trial, name, held) and holders.write(trial, name, held)
