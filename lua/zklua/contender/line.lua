@@ -10,7 +10,7 @@
 --- read that finds the node or its absence, and the line is read again after each.
 --- Does not guarantee that being at the front lasts: see held.lua.
 --- Loss of the connection: the place is kept and waiting goes on. End of the session: the place is
---- gone, SESSIONEXPIRED, or CLOSED with its client. Our node deleted by somebody: LOST, and seat.lua joins again.
+--- gone, SESSIONEXPIRED, or CLOSED with its client. Another client deletes our node: LOST; seat.lua rejoins.
 --- Cancellation: CANCELLED.
 ---
 --- A child that contends in a dialect that ours does not count, or may do so in one that nobody

@@ -12,7 +12,7 @@ local REJOIN, REJOIN_MAX = 0.5, 4
 
 local seat = { REJOIN = REJOIN }
 
--- A place at the front; false and who is; nil, message, code, and whether the place made way for another candidate.
+-- Returns a place at the front; false and the first contender; or nil, message, code, and whether the place made way.
 local function stand_once(client, seats, deadline, answered, stay)
   local place, message, code = seats:join(answered, not stay or client.runtime:now() >= deadline)
   if not place then

@@ -2,7 +2,7 @@
 ---
 --- A report is two nodes, made in one transaction: `PATH/reports/NAME`, which can be made once, whoever
 --- tries again, and `PATH/numbers/SEQ`. The smaller of the two counts is the number of reports, so a stray
---- child of either node is not one. Since the server gives the numbers, who waits knows which of them will
+--- child of either node is not one. Since the server gives the numbers, a waiter knows which of them will
 --- be the last, and watches that alone.
 ---
 --- Guarantees: a report counts once, whatever was lost on the way and however often it is made, and
@@ -106,7 +106,7 @@ local function look(self, event, deadline, answered)
     there, message, code = client:exists(self._numbers, { watch = event, deadline = answered })
     waits = false
   end
-  if there then -- the count may have changed just now; or somebody has made the number himself
+  if there then -- the count may have changed just now; or another program has created that node
     there, message, code = last_number(self, answered)
     waits = there == last
   end

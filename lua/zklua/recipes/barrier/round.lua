@@ -2,7 +2,7 @@
 ---
 --- Each party has an ephemeral node. Persistent children, those named as another recipe's, and unreadable ones that are
 --- not named as a party's are ignored.
---- `ready` is made by whoever sees that all are there, and says up
+--- `ready` is created by the party that sees that all are there, and says up
 --- to which zxid it has looked: whoever came later, even before `ready` itself, was not among those
 --- that were counted. To them it is the `ready` of an earlier round, as to anybody one is whose
 --- parties died before they could take it away: it is replaced, and nodes that old are not counted.

@@ -15,7 +15,7 @@ local retry = require "zklua.contender.retry"
 local stored = require "zklua.base.stored"
 local taken_items = require "zklua.recipes.queue.taken"
 
-local TRIES_MAX = 2 ^ 31 -- whatever somebody has written
+local TRIES_MAX = 2 ^ 31 -- limits a count that another program has written
 local GUARDS = 1 + generations.CHECKS -- operations before those that finish an item
 
 ---@class zklua.QueueItem
@@ -265,7 +265,7 @@ local function finish(item, how)
   return item:_gone()
 end
 
--- The result of `finish` for a caller to whom it is the same who has deleted the item.
+-- The result of `finish`, with true also if another client has deleted the item.
 local function finished(done, message, code)
   if done == nil then
     return nil, message, code
