@@ -170,16 +170,14 @@ end
 ---
 --- On failure none is left behind: what may exist is swept up in the background.
 ---@param want { parent: string, id: string, suffix: string, data: string, sequential: boolean,
----  proof: string|nil, shared: boolean|nil, siblings: string|nil }  shared: it does not go
----  with who has it made; siblings: as create in client/nodes.lua, a second result for Client:siblings
+---  proof: string|nil, siblings: string|nil }
+---  siblings: as create in client/nodes.lua, a second result for Client:siblings
 ---@return zklua.Ephemeral|nil, string|nil, string|nil
 function ephemeral.make(client, want, deadline)
   local node = { parent = want.parent, id = want.id, session = client:present_session(),
     unsure = false, proof = want.proof }
   parents.used(client)
-  if not want.shared then
-    ephemeral.tie(client, node)
-  end
+  ephemeral.tie(client, node)
   while true do
     local made, message, code = try(client, node, want, deadline)
     if made then
