@@ -186,11 +186,12 @@ void zkl_client_main_gone(struct zkl_client *client, size_t index)
     client->close_left = ZKL_CLOSE_FRAME_SIZE;
 }
 
-/* Without a link there is nothing to close the session with: it is left to expire, unless
- * requests wait that were promised an answer and may still have one. */
+/* Without a link the session is left to expire, unless the link was lost during the close, or
+ * requests wait that may still get an answer. */
 bool zkl_client_close_waits(const struct zkl_client *client)
 {
-    return zkl_session_lives(&client->session) && client->pendings.open_count > 0 &&
+    return zkl_session_lives(&client->session) &&
+           (client->close_links > 0 || client->pendings.open_count > 0) &&
            client->now_ms < client->session.close_deadline_ms;
 }
 
@@ -214,6 +215,7 @@ void zkl_client_lose_link(struct zkl_client *client, size_t index)
     }
     zkl_client_main_gone(client, index);
     reset_link(&client->links[zkl_session_probe(session)]);
+    if (client->close_links > 0) client->close_links--;
     bool again = !session->closing || zkl_client_close_waits(client);
     zkl_session_lost(session, index, reason, detail, again, client->now_ms);
     if (!again) zkl_client_finish(client, ZKL_CLOSED, ZKL_REASON_CLOSE, detail);

@@ -408,6 +408,28 @@ describe("a session", function()
       zk.sleep(0.01) -- the proxy closes its handles
     end)
 
+    for _, case in ipairs({
+      { "was cut without its knowledge", "cut" },
+      { "is lost with the request", "lose_request", "close" },
+      { "is lost with the reply", "lose_reply", "close" },
+    }) do
+      it("is closed on the server when its connection " .. case[1], function()
+        local p = proxy.start({ port = server.port })
+        finally(function()
+          p:stop()
+          zk.sleep(0.01) -- the proxy closes its handles
+        end)
+        local c = assert(zk.connect("127.0.0.1:" .. p.port, { session_timeout = 40 }))
+        local other = assert(zk.connect("127.0.0.1:" .. server.port))
+        local path = assert(c:create("/closing-", "", { ephemeral = true, sequential = true }))
+        p[case[2]](p, case[3])
+        assert.is_true(c:close(WAIT))
+        assert.is_false((other:exists(path)))
+        assert.equal("closed", c:state())
+        assert.equal(0, c:metrics().expiries)
+      end)
+    end
+
     it("is closed by the end of its scope on Lua 5.4", function()
       local c = assert(zk.connect("memory:"))
       local block = load("local c <close> = ... return c:state()")
