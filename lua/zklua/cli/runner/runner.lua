@@ -172,6 +172,9 @@ function Run:tell_who_stays()
   local runtime = self.runtime
   runtime:daemon(function()
     runtime:sleep(TASKS_TIMEOUT)
+    if self.closing then
+      return -- the program has ended, and closing its sessions has a time limit
+    end
     local last = self.main
     for _, task in pairs(runtime.tasks) do
       if not task.background and task.number > last.number then
