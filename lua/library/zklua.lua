@@ -1353,8 +1353,9 @@ function Client:resolve(path) end
 function Client:unwatch(path, kind, watch) end
 
 --- Closes the session. Requests already made are completed first, then the session's ephemeral nodes are deleted
---- immediately. If the connection is lost meanwhile, each server is tried once. The session is left to expire if none
---- answers in time, or if the client is already disconnected and has no requests. Closing a client twice is harmless.
+--- immediately. If the connection is lost meanwhile, each server is tried once, except on ClickHouse Keeper. The
+--- session is left to expire if none answers in time, or if the client is already disconnected and has no requests.
+--- Closing a client twice is harmless.
 ---
 --- A client that is still open when the Lua state is closed is closed in the same way, without waiting. `os.exit`
 --- closes the Lua state only if its second argument is `true`.

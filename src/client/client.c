@@ -296,7 +296,7 @@ void zkl_client_close(struct zkl_client *client, int64_t now_ms, int64_t deadlin
 
     /* The link may be dead without the caller's knowledge. Then each server is tried once. */
     bool has_link = session->attempts[session->main].phase >= ZKL_PHASE_AUTH;
-    if (has_link && !client->adaptation.single_link) client->close_links = 1 + session->endpoints.count;
+    if (has_link && !client->adaptation.single_link) session->close_links = 1 + session->endpoints.count;
     client->close_queued = true;
     client->close_xid = client->pendings.next_xid;
     struct zkl_request_header header = { client->close_xid, ZKL_OP_CLOSE_SESSION };

@@ -74,7 +74,6 @@ struct zkl_client {
 
     uint8_t close_frame[ZKL_CLOSE_FRAME_SIZE];
     size_t close_left;         /* bytes of it that were not sent */
-    size_t close_links;        /* links that it may still be sent on, the present one included */
     bool close_queued;         /* it goes out behind the last request */
     int32_t close_xid;
 

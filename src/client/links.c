@@ -110,6 +110,14 @@ static bool send_watches(struct zkl_client *client)
     return true;
 }
 
+/* Whether the client reconnects only to send closeSession. */
+static bool only_closes(const struct zkl_client *client)
+{
+    const struct zkl_session *session = &client->session;
+    return session->close_links > 0 && session->state == ZKL_DISCONNECTED &&
+           client->pendings.open_count == 0;
+}
+
 void zkl_client_advance(struct zkl_client *client)
 {
     struct zkl_attempt *attempt = &client->session.attempts[client->session.main];
@@ -124,7 +132,7 @@ void zkl_client_advance(struct zkl_client *client)
             return;
         } else if (attempt->phase == ZKL_PHASE_AUTH) {
             if (client->adaptation.probing) return;
-            attempt->phase = ZKL_PHASE_REARM;
+            attempt->phase = only_closes(client) ? ZKL_PHASE_READY : ZKL_PHASE_REARM;
         } else if (!zkl_list_empty(&client->watches.unasked)) {
             if (!send_watches(client)) return;
         } else {
@@ -191,7 +199,7 @@ void zkl_client_main_gone(struct zkl_client *client, size_t index)
 bool zkl_client_close_waits(const struct zkl_client *client)
 {
     return zkl_session_lives(&client->session) &&
-           (client->close_links > 0 || client->pendings.open_count > 0) &&
+           (client->session.close_links > 0 || client->pendings.open_count > 0) &&
            client->now_ms < client->session.close_deadline_ms;
 }
 
@@ -215,7 +223,7 @@ void zkl_client_lose_link(struct zkl_client *client, size_t index)
     }
     zkl_client_main_gone(client, index);
     reset_link(&client->links[zkl_session_probe(session)]);
-    if (client->close_links > 0) client->close_links--;
+    if (session->close_links > 0) session->close_links--;
     bool again = !session->closing || zkl_client_close_waits(client);
     zkl_session_lost(session, index, reason, detail, again, client->now_ms);
     if (!again) zkl_client_finish(client, ZKL_CLOSED, ZKL_REASON_CLOSE, detail);
@@ -236,6 +244,10 @@ static int32_t final_code(enum zkl_state state)
 void zkl_client_finish(struct zkl_client *client, enum zkl_state state, enum zkl_reason reason,
                        const char *detail)
 {
+    if (state != ZKL_CLOSED && only_closes(client)) { /* the first closeSession may have arrived */
+        state = ZKL_CLOSED;
+        reason = ZKL_REASON_CLOSE;
+    }
     int32_t code = final_code(state);
     zkl_session_end(&client->session, state, reason, detail);
     for (size_t i = 0; i < ZKL_LINK_COUNT; i++) reset_link(&client->links[i]);

@@ -102,12 +102,7 @@ static bool take_connect_response(struct zkl_client *client, size_t index, struc
         zkl_client_fail_link(client, index, ZKL_REASON_REFUSED, detail, true);
         break;
     case ZKL_DISOWNED:
-        /* With no request left, closeSession may have arrived, and only its answer was lost. */
-        if (client->close_links > 0 && client->pendings.open_count == 0) {
-            zkl_client_finish(client, ZKL_CLOSED, ZKL_REASON_CLOSE, NULL);
-        } else {
-            zkl_client_finish(client, ZKL_EXPIRED, ZKL_REASON_EXPIRED, detail);
-        }
+        zkl_client_finish(client, ZKL_EXPIRED, ZKL_REASON_EXPIRED, detail);
         break;
     }
     return false;

@@ -102,6 +102,7 @@ static int64_t patience(const struct zkl_session *session, int64_t most_ms)
  * order below its timeout: waiting must not be what ends it. */
 static int64_t pause_before_attempt(struct zkl_session *session)
 {
+    if (session->close_links > 0) return 0; /* a close has little time, and few attempts */
     int64_t eighth = session->timeout_ms / 8;
     if (session->failures == 0) {
         return zkl_random_below(&session->random, lesser(JITTER_AFTER_LOSS_MS, eighth));

@@ -14,6 +14,8 @@
  * any of them    a credential is refused                        AUTH_FAILED
  * any of them    close has ended                                CLOSED
  *
+ * A session that reconnects only to send closeSession stays DISCONNECTED, and ends as CLOSED.
+ *
  * phase of a link  moves on when
  * ---------------  ---------------------------------------------------------------
  * OPENING          the driver says connected; or the attempt's time is up: lost
@@ -88,6 +90,7 @@ struct zkl_session {
     bool readonly;        /* the main link's server has no quorum */
     bool closing;
     int64_t close_deadline_ms;
+    size_t close_links;   /* links that closeSession may still be sent on, the present one included */
     int64_t heard_ms;     /* last byte from a server that had granted the session */
     int64_t lost_ms;      /* when the link to such a server was given up */
     int64_t valid_until_ms;

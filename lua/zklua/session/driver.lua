@@ -14,7 +14,7 @@
 ---                            were since a session was granted
 ---   connect(deadline, link)  a stream as a scheduler's `connect` gives; or nil, message, CODE:
 ---                            HOPELESS where waiting would not help. After `link.dropped` nobody
----                            wants it any more
+---                            wants it any more. With `link.only_closes` it is not worth starting a server
 ---                            The code of a stream that fails later is REFUSED where its message says why
 ---   login()                  what answers the tokens of a server (login.lua), if the core was told to log in
 ---   stopped()                why who lets us in does not answer, if that can be seen
@@ -54,8 +54,8 @@ local REASONS = {
 local GONE_AT_ONCE = { [reasons.PEER_CLOSED] = true, [reasons.PEER_RESET] = true }
 
 --- `handler` has the methods reply(xid, code, a, b), state(name, reason, detail),
---- watch(type, path, kinds, zxid), trouble(why, hopeless), ended() and forked(), which must not
---- wait. While the field `detection` is set (detection.lua), the driver sends its probes, and then calls
+--- watch(type, path, kinds, zxid), trouble(why, hopeless), ended(), is_closing() and forked(), which
+--- must not wait. While the field `detection` is set (detection.lua), the driver sends its probes, and then calls
 --- detected(kind). If the handler has link_closed(), that is called after each connection. If it has the
 --- table `pending`, replies may go straight to the takers in it: see `deliver` of the core.
 ---@param transports table[]  in the order of the core's endpoints
@@ -327,6 +327,7 @@ function Driver:open(link, not_before)
   if link.dropped or self.handler:forked() then
     return
   end
+  link.only_closes = self.handler:is_closing() and core:pending() == 0
   local stream, message, code = transport:connect(scheduler.now() + self.timeout, link)
   if link.dropped or self.handler:forked() then
     if stream then

@@ -186,12 +186,12 @@ function Server:pause(not_before, tries)
   end
 end
 
-function Server:connect(deadline)
+function Server:connect(deadline, link)
   local scheduler = self.scheduler
   local pause, in_vain_since = PAUSE_FIRST, nil
   while true do
     local stream, message, code = scheduler.connect({ pipe = self.directory .. "/sock" }, deadline)
-    if stream or code == "TIMEOUT" then
+    if stream or code == "TIMEOUT" or link.only_closes then
       return stream, message, code
     end
     local time = scheduler.now()

@@ -295,7 +295,7 @@ end
 -- What stands before the message that is to be lost, and whether that one has come. Bytes are whole
 -- frames. Only calls are counted. A greeting is none, what is numbered below 0 (pings, credentials,
 -- watches armed again, events) is not of the program's own making, and a request of a type below 0
--- is the end of the session: were it lost, nothing but an expiry could end it.
+-- closes the session.
 local function before_lost(self, kind, bytes)
   local trouble, at = self.trouble, 1
   while at <= #bytes and (trouble[kind] or self.greeting[kind]) do

@@ -257,6 +257,11 @@ function Session:forked()
   return self.forks ~= zkcore.forks()
 end
 
+---@return boolean
+function Session:is_closing()
+  return self.connection.closed
+end
+
 -- For recipes ----------------------------------------------------------------
 
 --- Whether the session surely lives by our clock, read now.

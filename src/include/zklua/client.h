@@ -253,8 +253,8 @@ void zkl_client_unwatch(struct zkl_client *client, struct zkl_slice path, uint32
  * `deadline_ms` the link is dropped whatever came of it. Then STATE CLOSED and END. Without
  * a session on the link there is nothing to send: it ends at once and leaves a session that
  * may live to expire, unless requests wait for that session; for them, and no longer, it
- * goes on looking for a server. If the link is lost after this call, each server is tried
- * once for closeSession. */
+ * goes on looking for a server. If the session's link is lost after this call, there is one
+ * CONNECT for each server until closeSession is answered; the state stays DISCONNECTED. */
 void zkl_client_close(struct zkl_client *client, int64_t now_ms, int64_t deadline_ms);
 
 /* A new server list: stays, or moves with the probability that keeps the load even. */

@@ -422,11 +422,12 @@ describe("a session", function()
         local c = assert(zk.connect("127.0.0.1:" .. p.port, { session_timeout = 40 }))
         local other = assert(zk.connect("127.0.0.1:" .. server.port))
         local path = assert(c:create("/closing-", "", { ephemeral = true, sequential = true }))
+        local states = {}
+        c:on("state", function(state) states[#states + 1] = state end)
         p[case[2]](p, case[3])
         assert.is_true(c:close(WAIT))
         assert.is_false((other:exists(path)))
-        assert.equal("closed", c:state())
-        assert.equal(0, c:metrics().expiries)
+        assert.same({ "disconnected", "closed" }, states)
       end)
     end
 

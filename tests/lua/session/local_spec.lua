@@ -252,6 +252,13 @@ describe("local:", function()
   end)
 
   describe("a helper that is killed", function()
+    it("is not started again by a client that only closes", function()
+      local c, starts = connect(), count_starts()
+      place:signal("sigkill")
+      assert.is_true(c:close())
+      assert.equal(0, starts())
+    end)
+
     it("is started again, and sessions go on", function()
       local c = connect()
       local id, states = c:session().id, {}

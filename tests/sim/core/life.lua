@@ -111,6 +111,10 @@ end
 
 function Life.trouble() end
 
+function Life.is_closing()
+  return false -- only the transport of local: asks
+end
+
 function Life.forked()
   return false
 end
