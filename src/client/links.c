@@ -118,6 +118,16 @@ static bool only_closes(const struct zkl_client *client)
            client->pendings.open_count == 0;
 }
 
+/* The handshake has not extended the lease, so a ping that is due goes ahead of all requests.
+ * Returns false while the lease has run out: CONNECTED is not reported without one. */
+static bool renew_lease(struct zkl_client *client)
+{
+    const struct zkl_session *session = &client->session;
+    if (session->readonly || session->closing) return true;
+    if (zkl_session_needs_ping(session, client->now_ms)) zkl_client_send_ping(client);
+    return client->now_ms < session->valid_until_ms;
+}
+
 void zkl_client_advance(struct zkl_client *client)
 {
     struct zkl_attempt *attempt = &client->session.attempts[client->session.main];
@@ -131,7 +141,7 @@ void zkl_client_advance(struct zkl_client *client)
         } else if (client->auth.unanswered_count > 0) {
             return;
         } else if (attempt->phase == ZKL_PHASE_AUTH) {
-            if (client->adaptation.probing) return;
+            if (client->adaptation.probing || !renew_lease(client)) return;
             attempt->phase = only_closes(client) ? ZKL_PHASE_READY : ZKL_PHASE_REARM;
         } else if (!zkl_list_empty(&client->watches.unasked)) {
             if (!send_watches(client)) return;

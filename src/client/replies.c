@@ -139,12 +139,20 @@ static bool take_watch_event(struct zkl_client *client, size_t index, struct zkl
     return true;
 }
 
-static bool take_pong(struct zkl_client *client, size_t index)
+static bool take_pong(struct zkl_client *client, size_t index, int32_t code)
 {
     struct zkl_attempt *attempt = &client->session.attempts[index];
     if (attempt->ping_ms == ZKL_NEVER) return fail(client, index, "unexpected ping reply");
+    if (code != ZKL_CODE_OK) {
+        const char *detail = code == ZKL_CODE_SESSIONCLOSEDREQUIRESASLAUTH
+                                 ? "the server requires authentication"
+                                 : "the server rejected a ping";
+        zkl_client_fail_link(client, index, ZKL_REASON_REFUSED, detail, false);
+        return false;
+    }
     zkl_session_answered_at(&client->session, attempt->ping_ms);
     attempt->ping_ms = ZKL_NEVER;
+    zkl_client_advance(client);
     return false;
 }
 
@@ -339,7 +347,9 @@ static bool take_reply(struct zkl_client *client, size_t index, struct zkl_reade
         return false;
     }
     /* Any other may be answered by a server that has lost its leader, or before that knows of it. */
-    if (pending->op == ZKL_OP_SYNC) zkl_session_answered_at(session, pending->sent_ms);
+    if (pending->op == ZKL_OP_SYNC && header->code == ZKL_CODE_OK) {
+        zkl_session_answered_at(session, pending->sent_ms);
+    }
     return take_result(client, index, reader, header, pending);
 }
 
@@ -358,7 +368,7 @@ bool zkl_client_take_frame(struct zkl_client *client, size_t index, struct zkl_s
     case ZKL_XID_NOTIFICATION:
         return take_watch_event(client, index, &reader, header.zxid);
     case ZKL_XID_PING:
-        return take_pong(client, index);
+        return take_pong(client, index, header.code);
     case ZKL_XID_AUTH:
         return take_auth_answer(client, index, header.code);
     case ZKL_XID_SET_WATCHES:

@@ -205,6 +205,15 @@ static void take_over(struct zkl_session *session)
     session->probe_ms = ZKL_NEVER;
 }
 
+/* A quorum creates a session, but a leader that has lost its quorum still resumes one. So a
+ * reconnection can only shorten the lease, if this server grants a shorter timeout. */
+static void set_lease(struct zkl_session *session, const struct zkl_attempt *granted)
+{
+    int64_t until_ms = session->readonly ? 0 : granted->request_ms + session->timeout_ms;
+    bool is_new = granted->asked_id == 0;
+    session->valid_until_ms = is_new ? until_ms : lesser(session->valid_until_ms, until_ms);
+}
+
 enum zkl_verdict zkl_session_answered(struct zkl_session *session, size_t index,
                                       const struct zkl_connect_response *response,
                                       int64_t now_ms, const char **detail)
@@ -218,11 +227,10 @@ enum zkl_verdict zkl_session_answered(struct zkl_session *session, size_t index,
     session->timeout_ms = response->timeout_ms;
     session->readonly = response->readonly;
     if (!response->readonly) session->real = session->attached_once = true;
-    session->valid_until_ms = 0;
     session->heard_ms = granted->heard_ms = now_ms;
     granted->phase = ZKL_PHASE_AUTH;
     granted->deadline_ms = now_ms + greater((int64_t)session->timeout_ms * 2 / 3, 1);
-    zkl_session_answered_at(session, granted->request_ms);
+    set_lease(session, granted);
     zkl_endpoints_settle(&session->endpoints);
     return ZKL_GRANTED;
 }
@@ -383,7 +391,13 @@ static int64_t ping_time(const struct zkl_session *session, bool backlog)
     /* Also between requests: their answers do not show that the session lives. */
     int64_t shown_ms = session->readonly ? link->sent_ms
                                          : session->valid_until_ms - session->timeout_ms;
+    if (session->valid_until_ms == 0 && !session->readonly) return link->request_ms; /* no lease yet */
     return shown_ms + greater(interval_ms, 1);
+}
+
+bool zkl_session_needs_ping(const struct zkl_session *session, int64_t now_ms)
+{
+    return ping_time(session, false) <= now_ms;
 }
 
 static int64_t due_time(const struct zkl_session *session, enum zkl_due due, bool backlog)

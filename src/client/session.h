@@ -20,7 +20,7 @@
  * ---------------  ---------------------------------------------------------------
  * OPENING          the driver says connected; or the attempt's time is up: lost
  * HANDSHAKE        a ConnectResponse: granted, refused (lost), or expired
- * AUTH             every credential was answered
+ * AUTH             every credential was answered, and a ping too if the lease had run out
  * REARM            every watch was asked for again
  * READY            lost
  *
@@ -152,6 +152,8 @@ void zkl_session_start_probe(struct zkl_session *session, int64_t now_ms);
 
 /* An answer came to something that was sent at `sent_ms`. */
 void zkl_session_answered_at(struct zkl_session *session, int64_t sent_ms);
+/* Whether a ping is due on the main link, and none is in flight. */
+bool zkl_session_needs_ping(const struct zkl_session *session, int64_t now_ms);
 void zkl_session_heard(struct zkl_session *session, size_t index, int64_t now_ms);
 void zkl_session_sent(struct zkl_session *session, size_t index, int64_t now_ms);
 

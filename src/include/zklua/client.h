@@ -271,8 +271,9 @@ struct zkl_client_info {
     int64_t last_zxid;    /* of ordinary replies only: a multi sends several notifications
                              with one zxid, following them would skip the rest after a
                              reconnection (ZOOKEEPER-4655) */
-    int64_t valid_until_ms; /* send time of the last answered ping or sync plus the timeout; up to
-                               then the session cannot have expired. 0 without a session */
+    int64_t valid_until_ms; /* send time of the last answered ping or sync (at first, of the request
+                               for a new session) plus the timeout; up to then the session cannot
+                               have expired. A reconnection does not extend it. 0 without a session */
     size_t endpoint;      /* of the current link */
     size_t pending_count; /* requests without a reply */
     size_t watch_count;

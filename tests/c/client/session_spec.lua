@@ -226,6 +226,8 @@ describe("the session", function()
       assert.are.same({ "disconnect timeout", "state disconnected", "connect" }, w:events())
       assert.are.equal(world.SESSION, w:open().session_id)
       w:feed(world.session_frame())
+      w:drain()
+      w:answer_all()
       assert.are.same({ "state connected" }, w:events())
     end)
 
