@@ -215,6 +215,7 @@ core.stat = {} ---@type table
 ---@field readonly boolean|nil
 ---@field session { id: string, password: string }|nil  password: 32 hexadecimal digits
 ---@field seed integer|nil          for tests; random otherwise
+---@field failover_delay number|false|nil  seconds; false: off
 ---@field reply_max integer|nil     bytes
 ---@field request_max integer|nil   bytes
 ---@field pending_max integer|nil
@@ -342,7 +343,7 @@ function client:output(link) end
 
 --- Removes and returns the next event, in one of these forms:
 ---   nil
----   "connect", link, endpoint (1-based), not_before
+---   "connect", link, endpoint (1-based), not_before, true if the link is a failover probe
 ---   "disconnect", link, reason, detail|nil
 ---   "state", state, reason, detail|nil
 ---   "reply", xid, code|nil, a, b   nil code is success; a, b by operation:
@@ -429,6 +430,9 @@ function client:multi_read(operations, deadline, fail_fast, listings) end
 
 ---@param xid integer
 function client:cancel(xid) end
+--- Says that the caller recovers from CONNECTIONLOSS of this write, so that failover need not wait longer for it.
+---@param xid integer
+function client:repeatable(xid) end
 --- kind: 1 data, 2 exist, 4 child, 8 persistent, 16 recursive
 function client:unwatch(path, kind) end
 ---@param timeout number  seconds

@@ -58,6 +58,7 @@ struct zkl_client *zkl_client_new(const struct zkl_client_options *options, int6
         .output_size_max = or_default(options->output_size_max,
                                       fitting(ZKL_OUTPUT_SIZE_MAX_DEFAULT, options)),
         .now_ms = now_ms,
+        .failover = { .may_probe = options->readonly_allowed, .target = ZKL_ENDPOINT_NONE },
         .login_wanted = options->login,
         .held_link = ZKL_LINK_COUNT,
         .close_left = ZKL_CLOSE_FRAME_SIZE,
@@ -160,6 +161,7 @@ int zkl_client_feed(struct zkl_client *client, uint32_t link, const void *bytes,
     if (!zkl_buffer_append(&client->links[index].input, bytes, size)) return ZKL_E_NOMEM;
     client->bytes_in += size;
     zkl_session_heard(&client->session, index, client->now_ms);
+    if (client->links[index].skip_size > 0) client->failover.progress_ms = client->now_ms;
     return ZKL_OK;
 }
 
@@ -270,6 +272,12 @@ void zkl_client_cancel(struct zkl_client *client, int32_t xid, int64_t now_ms)
     }
 }
 
+void zkl_client_set_repeatable(struct zkl_client *client, int32_t xid)
+{
+    struct zkl_pending *pending = zkl_pendings_find(&client->pendings, xid);
+    if (pending != NULL) zkl_pendings_set_repeatable(&client->pendings, pending);
+}
+
 void zkl_client_unwatch(struct zkl_client *client, struct zkl_slice path, uint32_t kind,
                         int64_t now_ms)
 {
@@ -316,10 +324,12 @@ int zkl_client_set_endpoints(struct zkl_client *client, const struct zkl_slice *
     bool move;
     int status = zkl_session_set_endpoints(session, endpoints, count, &move);
     if (status != ZKL_OK) return status;
+    zkl_failover_reset(&client->failover);
     size_t probe = zkl_session_probe(session);
     const char *detail = "the server list has changed";
     if (session->attempts[probe].phase != ZKL_PHASE_NONE) {
-        zkl_client_fail_link(client, probe, ZKL_REASON_REBALANCE, detail, false);
+        zkl_client_fail_link(client, probe, ZKL_REASON_REBALANCE, detail,
+                             session->attempts[probe].anonymous);
     }
     if (move) {
         zkl_client_fail_link(client, session->main, ZKL_REASON_REBALANCE, detail, false);

@@ -140,6 +140,17 @@ size_t zkl_endpoints_next(struct zkl_endpoints *endpoints, struct zkl_random *ra
     return index;
 }
 
+void zkl_endpoints_postpone(struct zkl_endpoints *endpoints, size_t index)
+{
+    for (size_t i = 0; i + 1 < endpoints->count; i++) {
+        size_t *here = &endpoints->order[(endpoints->cursor + i) % endpoints->count];
+        size_t *next = &endpoints->order[(endpoints->cursor + i + 1) % endpoints->count];
+        if (*here != index) continue;
+        *here = *next;
+        *next = index;
+    }
+}
+
 void zkl_endpoints_settle(struct zkl_endpoints *endpoints)
 {
     endpoints->moving = false;

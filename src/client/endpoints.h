@@ -33,6 +33,8 @@ void zkl_endpoints_free(struct zkl_endpoints *endpoints);
 int zkl_endpoints_replace(struct zkl_endpoints *endpoints, const struct zkl_slice *names,
                           size_t count, struct zkl_random *random, size_t *current, bool *move);
 size_t zkl_endpoints_next(struct zkl_endpoints *endpoints, struct zkl_random *random);
+/* Puts an endpoint last in the order of attempts. */
+void zkl_endpoints_postpone(struct zkl_endpoints *endpoints, size_t index);
 /* A server took us: from here on round robin again. */
 void zkl_endpoints_settle(struct zkl_endpoints *endpoints);
 

@@ -6,6 +6,7 @@
  *   links.c     what is written beside requests: handshake, credentials, watches, pings;
  *               and what happens when a link or the session ends
  *   adapt.c     adapts requests to servers that lack operations
+ *   failover.c  leaves a silent server early
  *   events.c    the order in which things become events, and what time brings
  *   client.c    the other public calls: they note what happened */
 #ifndef ZKLUA_CLIENT_INTERNAL_H
@@ -14,6 +15,7 @@
 #include "base/buffer.h"
 #include "client/auth.h"
 #include "client/adapt.h"
+#include "client/failover.h"
 #include "client/pending.h"
 #include "client/session.h"
 #include "client/watches.h"
@@ -22,6 +24,7 @@
 #define ZKL_HANDSHAKE_SIZE_MAX 1024     /* a ConnectResponse has 37 bytes */
 #define ZKL_REARM_PATH_BYTES_MAX (128 * 1024)
 #define ZKL_CLOSE_FRAME_SIZE 12
+#define ZKL_PROBE_SESSION_TIMEOUT_MS 1000 /* servers raise it to their minimum */
 
 struct zkl_link {
     struct zkl_buffer input;
@@ -50,6 +53,7 @@ struct zkl_client {
     int64_t now_ms;
 
     struct zkl_session session;
+    struct zkl_failover failover;
     struct zkl_pendings pendings;
     struct zkl_watches watches;
     struct zkl_auth auth;

@@ -37,9 +37,10 @@ void zkl_client_send_handshake(struct zkl_client *client, size_t index)
     static const uint8_t no_password[ZKL_PASSWORD_SIZE];
     int64_t asked_id = session->attempts[index].asked_id;
     const uint8_t *password = asked_id != 0 ? session->password : no_password;
+    bool anonymous = session->attempts[index].anonymous;
     struct zkl_connect_request request = {
         .last_zxid_seen = session->last_zxid,
-        .timeout_ms = session->asked_timeout_ms,
+        .timeout_ms = anonymous ? ZKL_PROBE_SESSION_TIMEOUT_MS : session->asked_timeout_ms,
         .session_id = asked_id,
         .password = { password, ZKL_PASSWORD_SIZE },
         .readonly = session->readonly_allowed && index == session->main,
@@ -199,6 +200,7 @@ void zkl_client_main_gone(struct zkl_client *client, size_t index)
     zkl_pendings_lose(&client->pendings);
     requeue_credentials(client);
     zkl_watches_forget_server(&client->watches);
+    zkl_failover_reset(&client->failover);
     client->rearm_count = 0;
     client->login = ZKL_LOGIN_OVER;
     client->close_left = ZKL_CLOSE_FRAME_SIZE;
@@ -224,6 +226,7 @@ void zkl_client_lose_link(struct zkl_client *client, size_t index)
     if (index != session->main) {
         reset_link(&client->links[index]);
         zkl_session_lost(session, index, reason, detail, false, client->now_ms);
+        zkl_failover_probe_lost(client);
         return;
     }
     if (client->adaptation.single_link && !session->closing && zkl_session_is_ready(session)) {

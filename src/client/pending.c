@@ -139,9 +139,16 @@ static void drop_frame(struct zkl_pendings *pendings, struct zkl_pending *pendin
     pending->frame = NULL;
 }
 
+void zkl_pendings_set_repeatable(struct zkl_pendings *pendings, struct zkl_pending *pending)
+{
+    if (pending->unrepeatable && pending->place == ZKL_PLACE_SENT) pendings->unrepeatable_count--;
+    pending->unrepeatable = false;
+}
+
 void zkl_pendings_close(struct zkl_pendings *pendings, struct zkl_pending *pending)
 {
     if (pending->answered) return;
+    zkl_pendings_set_repeatable(pendings, pending); /* a loss can no longer change its result */
     pending->answered = true;
     zkl_map_remove(&pendings->by_xid, &pending->node);
     zkl_heap_remove(&pendings->deadlines, &pending->deadline);
@@ -270,6 +277,7 @@ static void move_to_sent(struct zkl_pendings *pendings, struct zkl_pending *pend
         return;
     }
     pending->place = ZKL_PLACE_SENT;
+    if (pending->unrepeatable) pendings->unrepeatable_count++;
     zkl_list_push(&pendings->sent, &pending->link);
 }
 

@@ -36,6 +36,7 @@ struct zkl_pending {
     bool one_way;          /* its reply does not come in order (auth) */
     bool flagged;          /* a read that asks the server for a watch of its own */
     bool numbered;         /* a create: the server appends a number to its path */
+    bool unrepeatable;     /* a write whose outcome its caller cannot find out after a loss */
     int32_t xid;
     int32_t op;
     int32_t code;          /* in `early` */
@@ -62,6 +63,7 @@ struct zkl_pendings {
     size_t queued_bytes;
     size_t count;          /* all, husks too */
     size_t open_count;     /* without a reply */
+    size_t unrepeatable_count; /* those of them that are unrepeatable, and were sent */
     size_t count_max;
     int32_t next_xid;
 
@@ -91,6 +93,7 @@ void zkl_pendings_answer_early(struct zkl_pendings *pendings, struct zkl_pending
                                int32_t code);
 /* The next of them as an event; false if there is none. */
 bool zkl_pendings_take_early(struct zkl_pendings *pendings, struct zkl_event *event);
+void zkl_pendings_set_repeatable(struct zkl_pendings *pendings, struct zkl_pending *pending);
 /* The REPLY was given: no deadline, no cancel any more. */
 void zkl_pendings_close(struct zkl_pendings *pendings, struct zkl_pending *pending);
 /* It leaves its list and, with its REPLY given, the world; the watch must be settled. */

@@ -89,12 +89,18 @@ static bool take_connect_response(struct zkl_client *client, size_t index, struc
         return false;
     }
 
+    if (client->session.attempts[index].anonymous) {
+        zkl_failover_take_probe_frame(client, &response);
+        return false;
+    }
     zkl_client_forget_provisional(client, index, &response);
     size_t main = client->session.main;
     const char *detail = NULL;
     switch (zkl_session_answered(&client->session, index, &response, client->now_ms, &detail)) {
     case ZKL_GRANTED:
         if (index != main) zkl_client_main_gone(client, main);
+        client->failover.progress_ms = client->now_ms;
+        client->failover.abandoned = 0;
         zkl_client_begin_login(client);
         zkl_client_advance(client);
         break;
@@ -350,12 +356,17 @@ static bool take_reply(struct zkl_client *client, size_t index, struct zkl_reade
     if (pending->op == ZKL_OP_SYNC && header->code == ZKL_CODE_OK) {
         zkl_session_answered_at(session, pending->sent_ms);
     }
+    zkl_failover_note_reply(&client->failover, pending);
     return take_result(client, index, reader, header, pending);
 }
 
 bool zkl_client_take_frame(struct zkl_client *client, size_t index, struct zkl_slice body)
 {
     client->frames_in++;
+    if (client->session.attempts[index].anonymous && client->failover.target != ZKL_ENDPOINT_NONE) {
+        zkl_failover_take_probe_frame(client, NULL);
+        return false;
+    }
     if (client->session.attempts[index].phase == ZKL_PHASE_HANDSHAKE) {
         return take_connect_response(client, index, body);
     }
@@ -364,9 +375,12 @@ bool zkl_client_take_frame(struct zkl_client *client, size_t index, struct zkl_s
     zkl_reply_header_read(&reader, &header);
     if (reader.failed) return fail(client, index, "frame too short for its header");
     if (zkl_client_take_rejection(client, index, &header)) return false;
-    switch (header.xid) {
-    case ZKL_XID_NOTIFICATION:
+    if (header.xid == ZKL_XID_NOTIFICATION) {
+        zkl_failover_note_event(client, body.size);
         return take_watch_event(client, index, &reader, header.zxid);
+    }
+    client->failover.progress_ms = client->now_ms;
+    switch (header.xid) {
     case ZKL_XID_PING:
         return take_pong(client, index, header.code);
     case ZKL_XID_AUTH:

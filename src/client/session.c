@@ -62,7 +62,9 @@ bool zkl_session_take_news(struct zkl_session *session, struct zkl_event *event)
     if (event->kind != ZKL_EVENT_CONNECT) return true;
     for (size_t i = 0; i < ZKL_LINK_COUNT; i++) { /* the list may have changed meanwhile */
         const struct zkl_attempt *attempt = &session->attempts[i];
-        if (attempt->link == event->link) event->endpoint = attempt->endpoint;
+        if (attempt->link != event->link) continue;
+        event->endpoint = attempt->endpoint;
+        if (attempt->anonymous) event->reason = ZKL_REASON_TIMEOUT;
     }
     return true;
 }
@@ -115,16 +117,17 @@ static int64_t pause_before_attempt(struct zkl_session *session)
     return zkl_random_below(&session->random, most);
 }
 
-static void attempt(struct zkl_session *session, size_t index, int64_t not_before_ms)
+static void attempt(struct zkl_session *session, size_t index, size_t endpoint,
+                    int64_t not_before_ms)
 {
     struct zkl_attempt *new = &session->attempts[index];
     ZKL_ASSERT(new->phase == ZKL_PHASE_NONE);
-    size_t endpoint = zkl_endpoints_next(&session->endpoints, &session->random);
     if (++session->last_link == 0) session->last_link = 1; /* 0 is no link */
     *new = (struct zkl_attempt) {
         .link = session->last_link,
         .phase = ZKL_PHASE_OPENING,
         .endpoint = endpoint,
+        .begin_ms = not_before_ms,
         .deadline_ms = not_before_ms + patience(session, OPENING_MAX_MS),
         .ping_ms = ZKL_NEVER,
     };
@@ -140,7 +143,8 @@ void zkl_session_start(struct zkl_session *session, int64_t now_ms)
     session->heard_ms = now_ms;
     session->probe_ms = ZKL_NEVER;
     session->close_deadline_ms = ZKL_NEVER;
-    attempt(session, session->main, now_ms);
+    session->next_endpoint = ZKL_ENDPOINT_NONE;
+    attempt(session, session->main, zkl_endpoints_next(&session->endpoints, &session->random), now_ms);
 }
 
 void zkl_session_opened(struct zkl_session *session, size_t index, int64_t now_ms)
@@ -148,9 +152,11 @@ void zkl_session_opened(struct zkl_session *session, size_t index, int64_t now_m
     struct zkl_attempt *opened = &session->attempts[index];
     ZKL_ASSERT(opened->phase == ZKL_PHASE_OPENING);
     opened->phase = ZKL_PHASE_HANDSHAKE;
-    opened->deadline_ms += patience(session, HANDSHAKE_MAX_MS) - patience(session, OPENING_MAX_MS);
+    opened->deadline_ms += opened->anonymous ? now_ms - opened->begin_ms
+                                             : patience(session, HANDSHAKE_MAX_MS) -
+                                                   patience(session, OPENING_MAX_MS);
     /* Until a server with a quorum has been seen, what we may have is known to nobody. */
-    opened->asked_id = session->real ? session->id : 0;
+    opened->asked_id = session->real && !opened->anonymous ? session->id : 0;
     opened->request_ms = opened->heard_ms = opened->sent_ms = now_ms;
 }
 
@@ -254,8 +260,25 @@ static void lost_probe(struct zkl_session *session, enum zkl_reason reason, cons
                        int64_t now_ms)
 {
     say_disconnect(session, zkl_session_probe(session), reason, detail);
+    if (session->attempts[zkl_session_probe(session)].anonymous) return;
     session->probe_delay_ms = lesser(2 * session->probe_delay_ms, PROBE_DELAY_MAX_MS);
     session->probe_ms = now_ms + session->probe_delay_ms;
+}
+
+/* A server that has timed out is tried after all others. */
+static void attempt_after_loss(struct zkl_session *session, enum zkl_reason reason, int64_t now_ms)
+{
+    size_t endpoint = session->next_endpoint;
+    session->next_endpoint = ZKL_ENDPOINT_NONE;
+    if (endpoint != ZKL_ENDPOINT_NONE) zkl_endpoints_postpone(&session->endpoints, endpoint);
+    if (reason == ZKL_REASON_TIMEOUT) {
+        zkl_endpoints_postpone(&session->endpoints, session->attempts[session->main].endpoint);
+    }
+    if (endpoint == ZKL_ENDPOINT_NONE) {
+        now_ms += pause_before_attempt(session);
+        endpoint = zkl_endpoints_next(&session->endpoints, &session->random);
+    }
+    attempt(session, session->main, endpoint, now_ms);
 }
 
 void zkl_session_lost(struct zkl_session *session, size_t index, enum zkl_reason reason,
@@ -275,13 +298,14 @@ void zkl_session_lost(struct zkl_session *session, size_t index, enum zkl_reason
         session->failures++;
     }
     say_disconnect(session, index, reason, detail);
-    say_disconnect(session, zkl_session_probe(session), reason,
-                   "the connection to the read-only server was lost");
+    size_t probe = zkl_session_probe(session);
+    if (session->attempts[probe].anonymous) say_disconnect(session, probe, ZKL_REASON_CLOSE, NULL);
+    say_disconnect(session, probe, reason, "the connection to the read-only server was lost");
     session->probe_ms = ZKL_NEVER;
     if (session->state == ZKL_CONNECTED || session->state == ZKL_READONLY) {
         say_state(session, ZKL_DISCONNECTED, reason, detail);
     }
-    if (again) attempt(session, index, now_ms + pause_before_attempt(session));
+    if (again) attempt_after_loss(session, reason, now_ms);
 }
 
 void zkl_session_end(struct zkl_session *session, enum zkl_state state, enum zkl_reason reason,
@@ -307,17 +331,27 @@ int zkl_session_set_endpoints(struct zkl_session *session, const struct zkl_slic
     return ZKL_OK;
 }
 
+size_t zkl_session_next_other(struct zkl_session *session)
+{
+    size_t endpoint;
+    do {
+        endpoint = zkl_endpoints_next(&session->endpoints, &session->random);
+    } while (endpoint == session->attempts[session->main].endpoint && session->endpoints.count > 1);
+    return endpoint;
+}
+
 void zkl_session_start_probe(struct zkl_session *session, int64_t now_ms)
 {
-    size_t index = zkl_session_probe(session);
     session->probe_ms = ZKL_NEVER;
-    attempt(session, index, now_ms);
-    struct zkl_attempt *probe = &session->attempts[index];
-    bool again = probe->endpoint == session->attempts[session->main].endpoint;
-    if (again && session->endpoints.count > 1) {
-        /* We know already that this one is read-only. */
-        probe->endpoint = zkl_endpoints_next(&session->endpoints, &session->random);
-    }
+    attempt(session, zkl_session_probe(session), zkl_session_next_other(session), now_ms);
+}
+
+void zkl_session_start_anonymous(struct zkl_session *session, int64_t patience_ms, int64_t now_ms)
+{
+    zkl_session_start_probe(session, now_ms);
+    struct zkl_attempt *probe = &session->attempts[zkl_session_probe(session)];
+    probe->anonymous = true;
+    probe->deadline_ms = now_ms + lesser(patience_ms, connect_timeout(session));
 }
 
 /* --- time ------------------------------------------------------------------- */

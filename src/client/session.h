@@ -24,8 +24,9 @@
  * REARM            every watch was asked for again
  * READY            lost
  *
- * The main link carries the session. The probe exists in READONLY only: it looks for a
- * writable server and becomes the main link when it is granted. */
+ * The main link carries the session. In READONLY the probe looks for a writable server, and
+ * becomes the main link when it is granted. Otherwise it is anonymous (failover.h): it stays in
+ * HANDSHAKE, and never becomes the main link. */
 #ifndef ZKLUA_CLIENT_SESSION_H
 #define ZKLUA_CLIENT_SESSION_H
 
@@ -49,6 +50,8 @@ struct zkl_attempt { /* one link, as the session sees it */
     uint32_t link;
     enum zkl_phase phase;
     size_t endpoint;
+    bool anonymous;       /* a probe that asks for a session of its own */
+    int64_t begin_ms;     /* when it may be opened */
     int64_t deadline_ms;  /* of OPENING and HANDSHAKE together; of AUTH */
     int64_t asked_id;     /* the session id in the ConnectRequest */
     int64_t request_ms;   /* when the ConnectRequest was sent */
@@ -99,6 +102,7 @@ struct zkl_session {
     struct zkl_attempt attempts[ZKL_LINK_COUNT];
     size_t main;          /* index of the main link; the other one is the probe */
     uint32_t last_link;
+    size_t next_endpoint; /* for the next attempt, without a pause; or ZKL_ENDPOINT_NONE */
     unsigned failures;    /* attempts since a link last worked */
     int64_t probe_ms;     /* when to probe next, or ZKL_NEVER */
     int64_t probe_delay_ms;
@@ -148,7 +152,11 @@ void zkl_session_end(struct zkl_session *session, enum zkl_state state, enum zkl
  * link's server; the probe's is always left. ZKL_E_ARGUMENT, ZKL_E_NOMEM. */
 int zkl_session_set_endpoints(struct zkl_session *session, const struct zkl_slice *endpoints,
                               size_t count, bool *move);
+/* The next endpoint other than the main link's, unless that is the only one. */
+size_t zkl_session_next_other(struct zkl_session *session);
 void zkl_session_start_probe(struct zkl_session *session, int64_t now_ms);
+/* Starts an anonymous probe, which has at most `patience_ms` to open and as much for its answer. */
+void zkl_session_start_anonymous(struct zkl_session *session, int64_t patience_ms, int64_t now_ms);
 
 /* An answer came to something that was sent at `sent_ms`. */
 void zkl_session_answered_at(struct zkl_session *session, int64_t sent_ms);

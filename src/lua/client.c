@@ -91,6 +91,16 @@ static void session_option(lua_State *L, struct zkl_client_options *options)
     options->session_id = (int64_t)id;
 }
 
+static int32_t failover_delay_option(lua_State *L)
+{
+    struct zkl_arg arg = option(L, "failover_delay");
+    if (lua_isnil(L, arg.index)) return ZKL_FAILOVER_DEFAULT;
+    if (!lua_toboolean(L, arg.index)) return ZKL_FAILOVER_OFF;
+    int64_t delay_ms = zkl_arg_time_ms(L, arg);
+    if (delay_ms < 1 || delay_ms > INT32_MAX) zkl_arg_refuse(L, arg, "out of range");
+    return (int32_t)delay_ms;
+}
+
 static uint64_t seed_option(lua_State *L)
 {
     struct zkl_arg arg = option(L, "seed");
@@ -132,10 +142,12 @@ int zkl_new_client(lua_State *L)
     binding->meter.allocation_limit = size_option(L, "allocation_limit", INT32_MAX);
     binding->request_size_max = options.request_size_max != 0 ? options.request_size_max
                                                               : ZKL_REQUEST_SIZE_MAX_DEFAULT;
+    int32_t failover_delay_ms = failover_delay_option(L);
     struct zkl_arg endpoints = option(L, "endpoints");
     options.endpoints = zkl_arg_endpoints(L, endpoints, &options.endpoint_count);
     binding->core = zkl_client_new(&options, time_of(binding));
     if (binding->core == NULL) return raise_memory_error(L);
+    (void)zkl_client_set_failover(binding->core, failover_delay_ms, true);
     lua_pushvalue(L, self);
     return 1;
 }
@@ -381,6 +393,14 @@ static int method_cancel(lua_State *L)
     return 0;
 }
 
+static int method_repeatable(lua_State *L)
+{
+    struct zkl_binding *binding = zkl_check_client(L);
+    int64_t xid = zkl_arg_integer(L, ZKL_ARG(2, "xid"), INT32_MIN, INT32_MAX, INT64_MAX);
+    zkl_client_set_repeatable(binding->core, (int32_t)xid);
+    return 0;
+}
+
 static int method_unwatch(lua_State *L)
 {
     struct zkl_binding *binding = zkl_check_client(L);
@@ -536,6 +556,7 @@ const luaL_Reg zkl_client_methods[] = {
     { "deadline", method_deadline },
     { "tick", method_tick },
     { "cancel", method_cancel },
+    { "repeatable", method_repeatable },
     { "unwatch", method_unwatch },
     { "close", method_close },
     { "set_endpoints", method_set_endpoints },

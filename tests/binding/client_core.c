@@ -247,6 +247,21 @@ static int client_cancel(lua_State *L)
     return 0;
 }
 
+static int client_set_failover(lua_State *L)
+{
+    struct subject *subject = check_subject(L);
+    int status = zkl_client_set_failover(subject->client, (int32_t)luaL_checknumber(L, 2),
+                                         lua_toboolean(L, 3));
+    lua_pushstring(L, STATUSES[status]);
+    return 1;
+}
+
+static int client_set_repeatable(lua_State *L)
+{
+    zkl_client_set_repeatable(check_subject(L)->client, (int32_t)luaL_checknumber(L, 2));
+    return 0;
+}
+
 static int client_unwatch(lua_State *L)
 {
     struct subject *subject = check_subject(L);
@@ -332,6 +347,8 @@ int zkl_testing_open_client(lua_State *L)
         { "deadline", client_deadline },
         { "submit", client_submit },
         { "cancel", client_cancel },
+        { "set_failover", client_set_failover },
+        { "set_repeatable", client_set_repeatable },
         { "unwatch", client_unwatch },
         { "close", client_close },
         { "set_endpoints", client_set_endpoints },

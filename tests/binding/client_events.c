@@ -67,6 +67,7 @@ void zkl_testing_push_event(lua_State *L, const struct zkl_event *event)
         zkl_testing_set_number(L, "link", event->link);
         zkl_testing_set_number(L, "endpoint", (double)event->endpoint);
         zkl_testing_set_number(L, "not_before", (double)event->not_before_ms);
+        set_string(L, "reason", REASONS[event->reason]);
         break;
     case ZKL_EVENT_DISCONNECT:
         zkl_testing_set_number(L, "link", event->link);

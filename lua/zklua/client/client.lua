@@ -35,7 +35,7 @@ local CONNECT = {
   on_error = "function",
   log = "function", id = "string", session = "table", fail_fast = "boolean",
   reply_max = "number", request_max = "number|string", repeatable = "boolean", wait = "boolean",
-  follow_config = "boolean",
+  follow_config = "boolean", failover_delay = "any",
 }
 
 --- Recipes are methods too; each file is loaded when it is first asked for.
@@ -83,6 +83,13 @@ local function check_reply_max(value)
   if value and not (value >= REPLY_MAX_LEAST and value <= REPLY_MAX_MOST and value % 1 == 0) then
     wrong(("reply_max must be an integer from %d to %d bytes"):format(REPLY_MAX_LEAST,
       REPLY_MAX_MOST))
+  end
+end
+
+local function check_failover_delay(value)
+  if value and not (type(value) == "number" and value >= 0.001 and value < 2 ^ 31 / 1000) then
+    wrong(("failover_delay must be from 0.001 to 2147483 seconds, or false to switch early failover off, not %s")
+      :format(type(value) == "number" and ("%g"):format(value) or "a " .. type(value)))
   end
 end
 
@@ -150,6 +157,7 @@ local function complete(options, place)
     wrong(("session_timeout must be from 0.001 to 2147483 seconds, not %g"):format(session_timeout))
   end
   check_reply_max(options.reply_max)
+  check_failover_delay(options.failover_delay)
   options.endpoints, options.chroot, options.tls = place.endpoints, place.chroot, place.tls
   options.acl = options.acl ~= nil and acls.encode(options.acl) or nil
 end

@@ -111,6 +111,7 @@ function Connection:begin(reattach)
     endpoints = self.endpoints,
     chroot = options.chroot,
     session_timeout = options.session_timeout,
+    failover_delay = options.failover_delay,
     readonly = options.readonly,
     reply_max = options.reply_max,
     request_max = self.request_max,

@@ -7,6 +7,9 @@
 --- Feed before tick: a deadline that has come lets the loop poll once more, so that an answer
 --- which waits in the socket counts before the core judges the silence.
 ---
+--- A link with `is_probe` only checks whether another server is serving (src/client/failover.h).
+--- It is not the session's connection, and the handler hears nothing of it.
+---
 --- What an endpoint is, a *transport* knows (tcp.lua, local.lua, memory.lua):
 ---
 ---   endpoint                 its name
@@ -67,12 +70,12 @@ function M.new(runtime, core, transports, timeout, handler)
     transports = transports,
     timeout = timeout, -- of one attempt
     handler = handler,
-    links = {}, -- number -> { transport, stream, output, dropped, failure }
+    links = {}, -- number -> { transport, stream, output, dropped, failure, is_probe }
     tries = 0, -- since a session was granted
     back = nil, -- an event while there is no connection: set when there is one, or never will be
     failures = {}, -- transport -> why it gave no session last time; of those that were tried
     event = runtime.scheduler.event(),
-    output = nil, -- the writer's event while there is a link
+    output = nil, -- the writer's event of the session's link, while that is open
     takers = {}, -- of replies that the core has delivered, until they are set
     poked = false,
     ended = false,
@@ -136,9 +139,9 @@ local function take_events(self)
       handler:watch(a, b, c, d)
     elseif kind == "connect" then
       local transport = self.transports[b]
-      self.links[a] = { number = a, transport = transport }
-      self.failures[transport] = self.failures[transport] or REASONS.timeout
-      self.scheduler.daemon(self.open, self, self.links[a], c)
+      self.links[a] = { number = a, transport = transport, is_probe = d }
+      self.failures[transport] = self.failures[transport] or not d and REASONS.timeout or nil
+      self.scheduler.daemon(d and self.probe or self.open, self, self.links[a], c)
     elseif kind == "login" then
       self.scheduler.daemon(self.log_in, self, self.links[a], b, c)
     elseif kind == "disconnect" then
@@ -182,19 +185,25 @@ local function end_detection(self)
   self.handler:detected(kind)
 end
 
+-- The session's link: the oldest, for a later one only looks for another server.
+local function main_link(self)
+  return self.links[sorted_keys(self.links)[1]]
+end
+
 function Driver:drop(number, reason, detail)
   local link = self.links[number]
   if not link then
     return
   end
   self.links[number], link.dropped = nil, true
-  if self.output == link.output then
-    self.output = nil
-  end
+  local main = main_link(self)
+  self.output = main and not main.is_probe and main.output or nil
   if link.stream then
     link.stream:close()
     link.output:set()
     link.guard = nil
+  end
+  if link.stream and not link.is_probe then
     if self.detection then
       self.not_before = self.detection:closed() and 0 or nil
       if self.detection.result then
@@ -219,15 +228,16 @@ end
 --- Who serves, or may do so next; nil: there is no connection.
 ---@return string|nil endpoint
 function Driver:endpoint()
-  local link = self.links[sorted_keys(self.links)[1]]
+  local link = main_link(self)
   return link and link.transport.endpoint
 end
 
---- The streams that are open.
+--- The streams that are open, without those of probes.
 function Driver:streams()
   local list = {}
   for _, number in ipairs(sorted_keys(self.links)) do
-    list[#list + 1] = self.links[number].stream
+    local link = self.links[number]
+    list[#list + 1] = not link.is_probe and link.stream or nil
   end
   return list
 end
@@ -319,15 +329,9 @@ local function new_guard(self, link)
   return guard
 end
 
-function Driver:open(link, not_before)
-  local scheduler, core, transport = self.scheduler, self.core, link.transport
-  self.tries = self.tries + 1
-  not_before, self.not_before = self.not_before or not_before, nil
-  transport:pause(not_before, self.tries)
-  if link.dropped or self.handler:forked() then
-    return
-  end
-  link.only_closes = self.handler:is_closing() and core:pending() == 0
+-- Opens the link's stream. Returns true unless the link has failed or was dropped.
+local function connect(self, link)
+  local scheduler, transport = self.scheduler, link.transport
   local stream, message, code = transport:connect(scheduler.now() + self.timeout, link)
   if link.dropped or self.handler:forked() then
     if stream then
@@ -342,13 +346,36 @@ function Driver:open(link, not_before)
   end
   link.stream = stream
   link.output = scheduler.event()
-  link.guard = new_guard(self, link)
-  core:connected(link.number)
-  link.first_probe = self.detection and self.detection:opened()
-  self.output = link.output
-  scheduler.daemon(self.write, self, link)
+  self.core:connected(link.number)
+  return true
+end
+
+local function serve(self, link)
+  self.scheduler.daemon(self.write, self, link)
   self.event:set()
   self:read(link)
+end
+
+function Driver:open(link, not_before)
+  self.tries = self.tries + 1
+  not_before, self.not_before = self.not_before or not_before, nil
+  link.transport:pause(not_before, self.tries)
+  if link.dropped or self.handler:forked() then
+    return
+  end
+  link.only_closes = self.handler:is_closing() and self.core:pending() == 0
+  if connect(self, link) then
+    link.guard = new_guard(self, link)
+    link.first_probe = self.detection and self.detection:opened()
+    self.output = main_link(self).output
+    serve(self, link)
+  end
+end
+
+function Driver:probe(link)
+  if not link.dropped and not self.handler:forked() and connect(self, link) then
+    serve(self, link)
+  end
 end
 
 -- REFUSED: the peer has said why, which is more than the core knows.
@@ -402,7 +429,7 @@ function Driver:read(link)
     if self.handler:forked() then
       return -- the socket is the parent's
     end
-    local detection = not link.dropped and self.detection
+    local detection = not link.dropped and not link.is_probe and self.detection
     if not core:feed(number, detection and detection:filter(bytes) or bytes) then
       return self:lost(link, "out of memory")
     elseif detection and detection.is_rejected then
@@ -413,6 +440,9 @@ function Driver:read(link)
     local before = core:pending()
     self:drain()
     self:poke()
+    if link.output ~= self.output then -- the second link's writer is not poked
+      link.output:set()
+    end
     local waiting = core:pending()
     local replies = before - waiting -- an event may answer for many
     if waiting >= BULK_MIN and replies * BULK_SHARE < waiting and #bytes < BULK_BYTES then
@@ -428,7 +458,7 @@ function Driver:write(link)
     local bytes = core:output(number)
     if bytes and link.first_probe then
       bytes, link.first_probe = bytes .. link.first_probe, nil
-    elseif not bytes and self.detection then
+    elseif not bytes and self.detection and not link.is_probe then
       bytes = self.detection:output()
     end
     if bytes then

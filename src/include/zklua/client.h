@@ -11,7 +11,8 @@
  * A link is one connection attempt, named by a number that is never used again:
  * calls that name a link which the client has given up are ignored, so a driver
  * need not order its callbacks. There is one link, and in read-only mode a second
- * one that looks for a writable server and takes the first one's place. Every CONNECT is
+ * one that looks for a writable server and takes the first one's place. (A driver can allow
+ * a second link for failover too: see zkl_client_set_failover.) Every CONNECT is
  * followed by exactly one DISCONNECT of its link, also when the driver reported the end.
  *
  * Promises (each is an assertion and a property of the simulation):
@@ -84,7 +85,7 @@ enum zkl_state {
 enum zkl_reason {
     ZKL_REASON_NONE,
     ZKL_REASON_DRIVER,    /* the driver reported it: refused, unresolved, reset, end of file */
-    ZKL_REASON_TIMEOUT,   /* no answer within the connect or read timeout */
+    ZKL_REASON_TIMEOUT,   /* no answer within the connect or read timeout, or the failover delay */
     ZKL_REASON_REFUSED,   /* closed before a session was granted: not serving, too many
                              connections, behind our zxid, read-only */
     ZKL_REASON_PROTOCOL,  /* bytes that are not ZooKeeper's: `detail` says which rule */
@@ -136,7 +137,7 @@ struct zkl_event {
     size_t endpoint;       /* CONNECT: index into the current list */
     int64_t not_before_ms; /* CONNECT */
     enum zkl_state state;  /* STATE */
-    enum zkl_reason reason; /* STATE, DISCONNECT */
+    enum zkl_reason reason; /* STATE, DISCONNECT; in a CONNECT, TIMEOUT marks a failover probe */
     const char *detail;    /* STATE, DISCONNECT: static text or NULL */
     int32_t xid;           /* REPLY */
     uint64_t user;         /* REPLY: as given to submit */
@@ -182,6 +183,25 @@ struct zkl_slice zkl_client_output(struct zkl_client *client, uint32_t link);
 /* `size` of them are on their way: from now on the requests inside may have happened. Call
  * it before the bytes leave, or at once: valid_until_ms counts from here. */
 void zkl_client_sent(struct zkl_client *client, uint32_t link, size_t size, int64_t now_ms);
+
+/* --- failover --------------------------------------------------------------- */
+
+#define ZKL_FAILOVER_DEFAULT 0 /* a sixth of the session timeout, from 400 ms to 1 s */
+#define ZKL_FAILOVER_OFF (-1)
+/* With several endpoints, the client leaves a server that has owed an answer for `delay_ms`. While
+ * a write is in flight it waits at least a third of the session timeout, because the move ends the
+ * write with CONNECTIONLOSS. With OFF it waits for two thirds of the timeout without any byte.
+ *
+ * `may_probe`: the driver can keep two links open. The client then moves only after another server
+ * has granted it a separate, short session on the second link. Otherwise it cannot tell a hung
+ * server from a stalled ensemble, and moves in both cases.
+ *
+ * Without this call the delay is the default, and may_probe is options.readonly_allowed.
+ * ZKL_E_ARGUMENT: another negative delay. */
+int zkl_client_set_failover(struct zkl_client *client, int32_t delay_ms, bool may_probe);
+/* Says that the caller recovers from CONNECTIONLOSS of this write, so that failover need not wait
+ * longer for it. The client does not send it again. An xid that is not outstanding is ignored. */
+void zkl_client_set_repeatable(struct zkl_client *client, int32_t xid);
 
 /* --- login ------------------------------------------------------------------ */
 

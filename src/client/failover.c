@@ -1,0 +1,273 @@
+/* Early failover: see failover.h. */
+#include <string.h>
+
+#include "client/internal.h"
+
+/* The default delay is a sixth of the session timeout, within these bounds. */
+#define DELAY_MIN_MS 400
+#define DELAY_MAX_MS 1000
+/* From the choice of a server to the move. When a stalled leader resumes, it answers the probe and
+ * our request together, and the request's reply may have the longer way. */
+#define GRACE_MS 200
+#define ROUND_PAUSE_FIRST_MS 250
+#define ROUND_PAUSE_MAX_MS 1000
+#define FALSE_ALARMS_FREE 2
+/* The slowest links on which a large request, or a backlog of watch events, is not silence. */
+#define UPLOAD_BYTES_PER_MS 256
+#define DOWNLOAD_BYTES_PER_MS 16
+
+static int64_t lesser(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static int64_t greater(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+static int64_t doubled(int64_t value, size_t times)
+{
+    return value << (times < 16 ? times : 16);
+}
+
+static const struct zkl_attempt *main_attempt(const struct zkl_client *client)
+{
+    return &client->session.attempts[client->session.main];
+}
+
+static bool is_probing(const struct zkl_client *client)
+{
+    const struct zkl_attempt *probe = &client->session.attempts[zkl_session_probe(&client->session)];
+    return probe->phase != ZKL_PHASE_NONE && probe->anonymous;
+}
+
+/* --- when a server counts as silent ------------------------------------------ */
+
+static bool may_leave(const struct zkl_client *client)
+{
+    static const uint8_t no_password[ZKL_PASSWORD_SIZE];
+    const struct zkl_session *session = &client->session;
+    if (client->failover.delay_ms == ZKL_FAILOVER_OFF || session->endpoints.count < 2 ||
+        client->adaptation.single_link || main_attempt(client)->phase == ZKL_PHASE_NONE) {
+        return false;
+    }
+    if (main_attempt(client)->phase < ZKL_PHASE_AUTH) return true;
+    /* On a read-only server the second link looks for a writable one already. ClickHouse Keeper,
+     * which a C program does not detect, cannot resume a session and gives it no password. */
+    return !session->readonly && memcmp(session->password, no_password, ZKL_PASSWORD_SIZE) != 0;
+}
+
+/* Whether the server owes an answer to a login, to credentials or to restored watches. */
+static bool awaits_setup(const struct zkl_client *client)
+{
+    if (client->login != ZKL_LOGIN_OVER) return client->login == ZKL_LOGIN_SERVER;
+    enum zkl_phase phase = main_attempt(client)->phase;
+    return client->auth.unanswered_count > 0 || client->rearm_count > 0 ||
+           (phase == ZKL_PHASE_AUTH && client->adaptation.probing);
+}
+
+/* Since when the main link has owed an answer and made no progress; ZKL_NEVER if it owes none. */
+static int64_t silent_since(const struct zkl_client *client)
+{
+    const struct zkl_attempt *attempt = main_attempt(client);
+    if (attempt->phase == ZKL_PHASE_OPENING) return attempt->begin_ms;
+    if (attempt->phase == ZKL_PHASE_HANDSHAKE) return attempt->request_ms;
+
+    const struct zkl_pending *oldest = zkl_pendings_first(&client->pendings.sent);
+    int64_t asked_ms = lesser(attempt->ping_ms, oldest != NULL ? oldest->sent_ms : ZKL_NEVER);
+    bool close_is_sent = client->close_queued && client->close_left == 0;
+    if (awaits_setup(client) || close_is_sent || client->pendings.run_sent > 0) {
+        asked_ms = lesser(asked_ms, attempt->sent_ms);
+    }
+    bool is_receiving = zkl_buffer_size(&client->links[client->session.main].input) > 0;
+    return greater(asked_ms, is_receiving ? attempt->heard_ms : client->failover.progress_ms);
+}
+
+static int64_t base_delay(const struct zkl_client *client)
+{
+    if (client->failover.delay_ms != ZKL_FAILOVER_DEFAULT) return client->failover.delay_ms;
+    return lesser(greater(client->session.timeout_ms / 6, DELAY_MIN_MS), DELAY_MAX_MS);
+}
+
+static size_t recent_false_alarms(const struct zkl_client *client, int64_t at_ms)
+{
+    const struct zkl_failover *failover = &client->failover;
+    bool is_recent = at_ms - failover->false_alarm_ms < client->session.timeout_ms / 3;
+    return is_recent ? failover->false_alarms : 0;
+}
+
+/* Whether the client waits for the same thing as before its last move. */
+static bool awaits_suspect(const struct zkl_client *client, const struct zkl_pending *oldest)
+{
+    const struct zkl_failover *failover = &client->failover;
+    return awaits_setup(client) || (oldest != NULL && oldest->op == failover->suspect_op &&
+                                    oldest->frame_size == failover->suspect_size);
+}
+
+/* How long a silence that began at `since_ms` may last. */
+static int64_t delay(const struct zkl_client *client, int64_t since_ms)
+{
+    const struct zkl_failover *failover = &client->failover;
+    const struct zkl_session *session = &client->session;
+    int64_t delay_ms = base_delay(client);
+    if (main_attempt(client)->phase < ZKL_PHASE_AUTH) {
+        /* Each abandoned request for a new session may leave one behind, so that backs off sooner. */
+        return doubled(delay_ms, zkl_session_lives(session)
+                                     ? failover->abandoned / session->endpoints.count
+                                     : 2 * failover->abandoned);
+    }
+    int64_t long_ms = greater(delay_ms, session->timeout_ms / 3);
+    const struct zkl_pending *oldest = zkl_pendings_first(&client->pendings.sent);
+    if (client->pendings.unrepeatable_count > 0 ||
+        (since_ms < failover->suspect_until_ms && awaits_suspect(client, oldest))) {
+        return long_ms;
+    }
+    size_t false_alarms = recent_false_alarms(client, since_ms);
+    if (false_alarms > FALSE_ALARMS_FREE) delay_ms = doubled(delay_ms, false_alarms - FALSE_ALARMS_FREE);
+    if (oldest != NULL) delay_ms += (int64_t)(oldest->frame_size / UPLOAD_BYTES_PER_MS);
+    return lesser(delay_ms, long_ms);
+}
+
+static int64_t alarm_time(const struct zkl_client *client)
+{
+    int64_t since_ms = may_leave(client) ? silent_since(client) : ZKL_NEVER;
+    return since_ms == ZKL_NEVER ? ZKL_NEVER : since_ms + delay(client, since_ms);
+}
+
+/* Events also come over a link that no longer carries our requests. So they count only for the time
+ * for which they may have kept a reply waiting behind them. */
+void zkl_failover_note_event(struct zkl_client *client, size_t size)
+{
+    struct zkl_failover *failover = &client->failover;
+    const struct zkl_pending *oldest = zkl_pendings_first(&client->pendings.sent);
+    int64_t asked_ms = oldest != NULL ? oldest->sent_ms : client->now_ms;
+    int64_t since_ms = greater(failover->progress_ms, lesser(asked_ms, main_attempt(client)->ping_ms));
+    failover->progress_ms = lesser(client->now_ms, since_ms + (int64_t)(size / DOWNLOAD_BYTES_PER_MS));
+}
+
+/* --- the search --------------------------------------------------------------- */
+
+void zkl_failover_reset(struct zkl_failover *failover)
+{
+    failover->searching = false;
+    failover->probe_count = 0;
+    failover->probe_ms = 0;
+    failover->target = ZKL_ENDPOINT_NONE;
+}
+
+static void choose(struct zkl_client *client, size_t endpoint)
+{
+    client->failover.target = endpoint;
+    client->failover.move_ms = client->now_ms + GRACE_MS;
+}
+
+/* With several other servers, one that is hung too must not hold up the rest. */
+static void start_probe(struct zkl_client *client)
+{
+    size_t others = client->session.endpoints.count - 1;
+    size_t round = client->failover.probe_count++ / others;
+    int64_t patience_ms = others > 1 ? doubled(DELAY_MAX_MS, round) : INT32_MAX;
+    zkl_session_start_anonymous(&client->session, patience_ms, client->now_ms);
+}
+
+void zkl_failover_probe_lost(struct zkl_client *client)
+{
+    struct zkl_failover *failover = &client->failover;
+    if (!failover->searching || !may_leave(client)) return;
+    size_t others = client->session.endpoints.count - 1;
+    if (failover->probe_count % others != 0) return;
+    int64_t pause_ms = doubled(ROUND_PAUSE_FIRST_MS, failover->probe_count / others - 1);
+    pause_ms = lesser(pause_ms, ROUND_PAUSE_MAX_MS);
+    failover->probe_ms = client->now_ms + pause_ms - zkl_random_below(&client->session.random, pause_ms / 2);
+}
+
+void zkl_failover_take_probe_frame(struct zkl_client *client,
+                                   const struct zkl_connect_response *response)
+{
+    size_t index = zkl_session_probe(&client->session);
+    if (response == NULL) {
+        zkl_client_fail_link(client, index, ZKL_REASON_CLOSE, NULL, true);
+    } else if (response->readonly || response->timeout_ms <= 0 || response->session_id == 0) {
+        zkl_client_fail_link(client, index, ZKL_REASON_REFUSED, "the server did not grant a session", true);
+    } else {
+        choose(client, client->session.attempts[index].endpoint);
+        const struct zkl_request close = { .op = ZKL_OP_CLOSE_SESSION };
+        (void)zkl_client_write_request(client, index, 1, &close);
+    }
+}
+
+static void end_probe(struct zkl_client *client)
+{
+    if (!is_probing(client)) return;
+    size_t index = zkl_session_probe(&client->session);
+    zkl_client_fail_link(client, index, ZKL_REASON_CLOSE, NULL, true);
+    zkl_client_lose_link(client, index);
+}
+
+/* Probes are writes, so an ensemble that is slow for everyone gets fewer and fewer of them. */
+static void call_off(struct zkl_client *client)
+{
+    struct zkl_failover *failover = &client->failover;
+    if (zkl_session_is_ready(&client->session)) {
+        failover->false_alarms = recent_false_alarms(client, client->now_ms) + 1;
+        failover->false_alarm_ms = client->now_ms;
+    }
+    zkl_failover_reset(failover);
+    end_probe(client);
+}
+
+static void move(struct zkl_client *client)
+{
+    struct zkl_failover *failover = &client->failover;
+    struct zkl_session *session = &client->session;
+    if (main_attempt(client)->phase >= ZKL_PHASE_AUTH) {
+        const struct zkl_pending *oldest = zkl_pendings_first(&client->pendings.sent);
+        failover->suspect_op = oldest != NULL ? oldest->op : 0;
+        failover->suspect_size = oldest != NULL ? oldest->frame_size : 0;
+        failover->suspect_until_ms = client->now_ms + session->timeout_ms;
+    } else if (!failover->may_probe) {
+        failover->abandoned++;
+    }
+    session->next_endpoint = failover->target;
+    end_probe(client);
+    zkl_client_fail_link(client, session->main, ZKL_REASON_TIMEOUT,
+                         failover->may_probe ? "another server is serving" : NULL, false);
+    zkl_client_lose_link(client, session->main);
+}
+
+int64_t zkl_failover_deadline(const struct zkl_client *client)
+{
+    const struct zkl_failover *failover = &client->failover;
+    int64_t alarm_ms = alarm_time(client);
+    if (!failover->searching) return alarm_ms;
+    if (alarm_ms > client->now_ms) return client->now_ms; /* the search is called off */
+    if (failover->target != ZKL_ENDPOINT_NONE) return failover->move_ms;
+    return is_probing(client) ? ZKL_NEVER : failover->probe_ms;
+}
+
+bool zkl_failover_run(struct zkl_client *client)
+{
+    struct zkl_failover *failover = &client->failover;
+    if (zkl_failover_deadline(client) > client->now_ms) return false;
+    if (!failover->searching) {
+        failover->searching = true;
+    } else if (alarm_time(client) > client->now_ms) {
+        call_off(client);
+    } else if (failover->target != ZKL_ENDPOINT_NONE) {
+        move(client);
+    } else if (failover->may_probe) {
+        start_probe(client);
+    } else {
+        choose(client, zkl_session_next_other(&client->session));
+    }
+    return true;
+}
+
+int zkl_client_set_failover(struct zkl_client *client, int32_t delay_ms, bool may_probe)
+{
+    if (delay_ms < ZKL_FAILOVER_OFF) return ZKL_E_ARGUMENT;
+    client->failover.delay_ms = delay_ms;
+    client->failover.may_probe = may_probe;
+    return ZKL_OK;
+}

@@ -1,0 +1,62 @@
+/* Leaves a server that has stopped answering, long before the session timeout would.
+ *
+ * When the main link has owed an answer for the failover delay, a search begins: the second link
+ * asks the other servers in turn for a short session of its own (a probe), and closes it. Only a
+ * quorum grants a session, so a probe that overtakes our request shows that the silence is this
+ * server's, and not a slow disk or a missing leader. The session then moves to that server. Any
+ * answer on the main link ends the search.
+ *
+ * A probe never carries the session's id: a hung server would resume the session when it wakes,
+ * and take it away from the server that has it by then.
+ *
+ * A driver that has only one link cannot probe. Its session moves to the next server unchecked. */
+#ifndef ZKLUA_CLIENT_FAILOVER_H
+#define ZKLUA_CLIENT_FAILOVER_H
+
+#include "client/pending.h"
+#include "wire/codec.h"
+#include "zklua/client.h"
+
+struct zkl_failover {
+    int32_t delay_ms;    /* or ZKL_FAILOVER_DEFAULT, ZKL_FAILOVER_OFF */
+    bool may_probe;
+    int64_t progress_ms; /* the main link's silence does not begin before this */
+
+    bool searching;
+    size_t probe_count;  /* of this search */
+    int64_t probe_ms;    /* when the next probe may start */
+    size_t target;       /* the endpoint to move to, or ZKL_ENDPOINT_NONE */
+    int64_t move_ms;     /* with a target */
+
+    /* These lengthen the delay, so that slowness is not taken for a hang again and again. */
+    size_t false_alarms;    /* recent searches that an answer has ended */
+    int64_t false_alarm_ms; /* the last of them */
+    size_t abandoned;       /* attempts that were left without a probe since the last grant */
+    int64_t suspect_until_ms; /* the last move may have been caused by a slow request: */
+    int32_t suspect_op;       /* this one; 0 once one like it has been answered */
+    size_t suspect_size;
+};
+
+/* When zkl_failover_run has something to do, or ZKL_NEVER. */
+int64_t zkl_failover_deadline(const struct zkl_client *client);
+/* Takes the next step if it is due; false: nothing was. */
+bool zkl_failover_run(struct zkl_client *client);
+/* Forgets the search. Its probe is the caller's to end. */
+void zkl_failover_reset(struct zkl_failover *failover);
+
+/* A frame on a probe's link. `response`: it is a ConnectResponse; NULL: it is the next one. */
+void zkl_failover_take_probe_frame(struct zkl_client *client,
+                                   const struct zkl_connect_response *response);
+void zkl_failover_probe_lost(struct zkl_client *client);
+/* A watch event of `size` bytes has come on the main link. */
+void zkl_failover_note_event(struct zkl_client *client, size_t size);
+
+static inline void zkl_failover_note_reply(struct zkl_failover *failover,
+                                           const struct zkl_pending *pending)
+{
+    if (pending->op == failover->suspect_op && pending->frame_size == failover->suspect_size) {
+        failover->suspect_op = 0;
+    }
+}
+
+#endif

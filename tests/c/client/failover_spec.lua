@@ -1,0 +1,501 @@
+-- Early failover of the client core, against scripted servers in virtual time.
+local world = require("c.client.world")
+
+local op = world.op
+local PROBE_SESSION = "0x77"
+
+-- A server's `mode` is "serves", "hung" (accepts and says nothing), "off" (connections hang) or "refuses".
+-- Its `latency(taken)` delays a reply, and those behind it; a handshake has no `op`.
+local Lab = {}
+Lab.__index = Lab
+
+local function new(options)
+  options = options or {}
+  local names, servers = {}, {}
+  for i = 1, options.servers or 3 do
+    names[i], servers[i - 1] = "s" .. i .. ":1", { mode = "serves", handshakes = {} }
+  end
+  local w = world.new({ endpoints = names, timeout = options.timeout or 30000, seed = options.seed })
+  if not options.one_link then
+    assert.are.equal("OK", w.client:set_failover(options.delay or 0, true))
+  end
+  return setmetatable({ w = w, servers = servers, links = {}, replies = {}, tried = {}, password = options.password,
+    losses = 0, probes = 0, closed_probes = 0, most_links = 0, frames = 0 }, Lab)
+end
+
+function Lab:take_events()
+  local w = self.w
+  for _, event in ipairs(w:drain()) do
+    if event.kind == "connect" then
+      local link = { number = event.link, server = self.servers[event.endpoint], opens = event.not_before, out = {},
+        is_probe = event.reason == "timeout" }
+      table.insert(self.links, link)
+      self.most_links = math.max(self.most_links, #self.links)
+      self.probes = self.probes + (link.is_probe and 1 or 0)
+      if not link.is_probe then
+        self.link, self.server = link, link.server
+        table.insert(self.tried, link.server)
+      end
+    elseif event.kind == "disconnect" then
+      for i, link in ipairs(self.links) do
+        if link.number == event.link then
+          table.remove(self.links, i)
+          break
+        end
+      end
+    elseif event.kind == "state" and event.state == "disconnected" then
+      self.losses = self.losses + 1
+    elseif event.kind == "reply" then
+      self.replies[event.xid] = { code = event.code, at = w.now }
+    end
+  end
+end
+
+function Lab:frame_for(link, taken)
+  if not taken.op then
+    table.insert(link.server.handshakes, taken)
+    return world.session_frame({ timeout_ms = taken.timeout_ms, password = self.password,
+      session_id = link.is_probe and PROBE_SESSION or nil, readonly = link.server.readonly })
+  elseif taken.op == op.close and link.is_probe then
+    self.closed_probes = self.closed_probes + 1
+  end
+  return world.reply_frame(taken.xid, taken.op, taken.xid > 0 and world.some_result(taken.op, taken.request.path) or nil)
+end
+
+function Lab:serve(link)
+  local w, server = self.w, link.server
+  if w.now < link.opens or server.mode == "off" and not link.is_open then
+    return
+  elseif server.mode == "refuses" then
+    return w.client:disconnected(link.number)
+  elseif not link.is_open then
+    link.is_open = true
+    w.client:connected(link.number)
+  end
+  for _, taken in ipairs(w:take(link.number)) do
+    self.frames = self.frames + 1
+    table.insert(link.out, { at = w.now + (server.latency and server.latency(taken) or 0),
+      bytes = self:frame_for(link, taken) })
+  end
+  while server.mode == "serves" and link.out[1] and link.out[1].at <= w.now do
+    w:feed(table.remove(link.out, 1).bytes, link.number)
+  end
+end
+
+-- Runs for `ms`, or until `is_done()`; returns how long that took.
+function Lab:run(ms, is_done)
+  local began = self.w.now
+  while true do
+    for _ = 1, 3 do
+      self:take_events()
+      for _, link in ipairs(self.links) do
+        self:serve(link)
+      end
+    end
+    self:take_events()
+    if self.w.now >= began + ms or is_done and is_done() then
+      return self.w.now - began
+    end
+    self.w:after(10)
+  end
+end
+
+function Lab:connect()
+  local took = self:run(60000, function() return self.w.state == "connected" end)
+  assert.are.equal("connected", self.w.state)
+  return took
+end
+
+-- Returns the request's code and how long it took.
+function Lab:await(xid)
+  local took = self:run(60000, function() return self.replies[xid] end)
+  return self.replies[xid].code, took
+end
+
+-- Reads until it succeeds, as a program would; returns how long that took.
+function Lab:read(submit)
+  local began = self.w.now
+  for _ = 1, 5 do
+    if self:await((submit or self.w.get)(self.w, "/a")) == "OK" then
+      return self.w.now - began
+    end
+  end
+  error("the read does not succeed")
+end
+
+function Lab:others(fields)
+  for _, server in pairs(self.servers) do
+    for name, value in pairs(server ~= self.server and fields or {}) do
+      server[name] = value
+    end
+  end
+end
+
+function Lab:everywhere(latency)
+  for _, server in pairs(self.servers) do
+    server.latency = latency
+  end
+end
+
+describe("early failover", function()
+  local lab, w
+  local function start(options)
+    lab = new(options)
+    w = lab.w
+  end
+  local function connected(options)
+    start(options)
+    lab:connect()
+    lab:run(2000)
+  end
+  after_each(function()
+    w:free()
+  end)
+
+  describe("leaves a hung server", function()
+    it("after another one has granted a probe a session of its own", function()
+      connected()
+      local hung = lab.server
+      hung.mode = "hung"
+      assert.are.equal(1200, lab:read())
+      assert.are_not.equal(hung, lab.server)
+      local probe, resumed = lab.server.handshakes[1], lab.server.handshakes[2]
+      assert.are.same({ nil, ("\0"):rep(16) }, { probe.session_id, probe.password })
+      assert.are.equal(world.SESSION, resumed.session_id)
+      assert.are.same({ 1, 1, 1 }, { lab.probes, lab.closed_probes, #lab.links })
+      assert.are.equal(world.SESSION, w.client:info().session_id)
+      assert.are.equal(30000, w.client:info().timeout)
+    end)
+
+    for _, timeout in ipairs({ 2000, 4000, 10000, 30000 }) do
+      it(("while idle, with a third of a %d ms lease to spare"):format(timeout), function()
+        connected({ timeout = timeout })
+        lab.server.mode = "hung"
+        lab:run(2 * timeout, function()
+          assert.is_true(w.client:info().valid_until - w.now > timeout / 3)
+        end)
+        assert.are.equal(1, lab.losses)
+      end)
+    end
+
+    it("again and again", function()
+      connected()
+      for _ = 1, 6 do
+        local hung = lab.server
+        hung.mode = "hung"
+        assert.are.equal(1200, lab:read())
+        hung.mode = "serves"
+      end
+    end)
+
+    it("past other servers that are dead or hung", function()
+      for seed = 1, 20 do
+        if seed > 1 then
+          w:free()
+        end
+        connected({ servers = 5, seed = seed })
+        lab.server.mode = "hung"
+        local modes = { "hung", "refuses" }
+        for i = 0, 4 do
+          lab.servers[i].mode = lab.servers[i] ~= lab.server and table.remove(modes) or lab.servers[i].mode
+        end
+        assert.is_true(lab:read() <= 2200)
+        assert.are.equal(2, #lab.tried)
+      end
+    end)
+
+    it("soon after the others have elected a leader", function()
+      connected()
+      lab.server.mode = "hung"
+      lab:others({ mode = "refuses" })
+      local xid = w:get("/a")
+      lab:run(10000)
+      assert.are.same({ 0, nil }, { lab.losses, lab.replies[xid] })
+      assert.is_true(lab.probes < 30)
+      lab:others({ mode = "serves" })
+      assert.is_true(lab:read() <= 1200)
+    end)
+
+    it("and tries it last afterwards", function()
+      for seed = 1, 10 do
+        if seed > 1 then
+          w:free()
+        end
+        connected({ servers = 5, seed = seed })
+        local hung = lab.server
+        hung.mode = "hung"
+        lab:others({ mode = "refuses" })
+        local xid = w:get("/a")
+        lab:run(1000)
+        local spare = lab.servers[0] == hung and lab.servers[1] or lab.servers[0]
+        spare.mode = "serves"
+        lab:await(xid)
+        lab:connect()
+        spare.mode, lab.tried = "refuses", {}
+        lab:run(5000, function() return lab.server == hung end)
+        assert.are.equal(5, #lab.tried)
+      end
+    end)
+
+    it("that still sends watch events but gets no requests", function()
+      connected()
+      lab:await(w:add_watch("/w"))
+      local deaf = lab.link
+      lab.server.mode = "hung"
+      local xid = w:get("/a")
+      local took = lab:run(5000, function()
+        if w.now % 100 == 0 then
+          w:feed(world.watch_frame(world.type.changed, "/w"), deaf.number)
+        end
+        return lab.replies[xid]
+      end)
+      assert.is_true(took < 1300)
+    end)
+
+    it("to close the session", function()
+      connected()
+      lab.server.mode = "hung"
+      w.client:close(w.now + 5000)
+      assert.are.equal(1200, lab:run(6000, function() return w.ended end))
+      assert.are.equal(world.SESSION, lab.server.handshakes[2].session_id)
+    end)
+
+    for _, mode in ipairs({ "hung", "off" }) do
+      it(("that is %s at the first connection"):format(mode), function()
+        start()
+        lab:take_events()
+        lab.server.mode = mode
+        assert.are.equal(1200, lab:connect())
+      end)
+    end
+
+    it("at a reconnection, although the attempts have been given more time", function()
+      connected()
+      local hung = lab.server
+      lab:others({ mode = "refuses" })
+      hung.mode = "refuses"
+      lab:run(3000)
+      hung.mode = "hung"
+      lab:run(10000, function() return lab.server == hung and lab.link.is_open end)
+      for _, server in pairs(lab.servers) do
+        server.mode = server == hung and "hung" or "serves"
+      end
+      assert.are.equal(1200, lab:connect())
+    end)
+
+    it("after the configured delay", function()
+      connected({ delay = 3000 })
+      lab.server.mode = "hung"
+      assert.are.equal(3200, lab:read())
+    end)
+  end)
+
+  describe("with a write in flight", function()
+    it("waits a third of the session timeout", function()
+      connected()
+      lab.server.mode = "hung"
+      assert.are.same({ "CONNECTIONLOSS", 10200 }, { lab:await(w:create("/n")) })
+    end)
+
+    it("waits as long if the write is behind a read", function()
+      connected()
+      lab.server.mode = "hung"
+      w:get("/a")
+      lab:run(1100)
+      assert.are.same({ "CONNECTIONLOSS", 9100 }, { lab:await(w:create("/n")) })
+    end)
+
+    it("does not wait for one that is marked as repeatable, before or after it is sent", function()
+      connected()
+      lab.server.mode = "hung"
+      w.client:set_repeatable(w:create("/m"))
+      local xid = w:create("/n")
+      lab:run(100)
+      w.client:set_repeatable(xid)
+      w.client:set_repeatable(xid)
+      assert.are.same({ "CONNECTIONLOSS", 1100 }, { lab:await(xid) })
+    end)
+
+    it("does not wait for one that has been answered, or has timed out", function()
+      connected()
+      lab:await(w:create("/m"))
+      lab.server.mode = "hung"
+      w:create("/n", { deadline = w.now + 500 })
+      assert.are.equal(1200, lab:read())
+    end)
+  end)
+
+  describe("stays", function()
+    local function assert_stayed(xid)
+      assert.are.equal("OK", (lab:await(xid)))
+      lab:run(3000)
+      assert.are.same({ 0, 1 }, { lab.losses, #lab.links })
+    end
+
+    it("for a slow write, without a probe", function()
+      connected()
+      lab.server.latency = function(taken) return taken.op == op.create and 9000 end
+      assert_stayed(w:create("/n"))
+      assert.are.equal(0, lab.probes)
+    end)
+
+    it("for a repeatable write that is slow on every server", function()
+      connected()
+      lab:everywhere(function(taken) return taken.op == op.ping and 0 or 3000 end)
+      local xid = w:create("/n")
+      w.client:set_repeatable(xid)
+      assert_stayed(xid)
+    end)
+
+    it("when a stalled leader answers the probe first", function()
+      connected()
+      local resumes = w.now + 1500
+      lab:everywhere(function() return resumes - w.now end)
+      lab.server.latency = function() return resumes + 150 - w.now end
+      assert_stayed(w:get("/a"))
+      assert.are.equal(1, lab.closed_probes)
+    end)
+
+    it("while a large reply trickles in", function()
+      connected()
+      lab.server.mode = "hung"
+      local xid = w:get("/a")
+      lab:run(0)
+      local bytes = table.remove(lab.link.out, 1).bytes
+      for i = 1, 15 do
+        lab:run(900)
+        w:feed(bytes:sub(i, i), lab.link.number)
+      end
+      w:feed(bytes:sub(16), lab.link.number)
+      lab.server.mode = "serves"
+      assert_stayed(xid)
+      assert.are.equal(0, lab.probes)
+    end)
+
+    it("while a backlog of watch events is ahead of the reply", function()
+      connected()
+      lab:await(w:add_watch("/w"))
+      lab.server.latency = function() return 4000 end
+      local xid = w:get("/a")
+      lab:run(3900, function()
+        w:feed(world.watch_frame(world.type.changed, "/w"):rep(10), lab.link.number)
+      end)
+      lab.server.latency = nil
+      assert_stayed(xid)
+      assert.are.equal(0, lab.probes)
+    end)
+
+    it("while a large repeatable write is on its way", function()
+      connected()
+      lab.server.latency = function() return 4000 end
+      local xid = w:submit({ op = op.set, path = "/a", data = ("x"):rep(1000000), version = -1 })
+      w.client:set_repeatable(xid)
+      assert_stayed(xid)
+    end)
+
+    it("when the client itself was paused", function()
+      connected()
+      local xid = w:get("/a")
+      lab:serve(setmetatable({ server = { mode = "hung" } }, { __index = lab.link }))
+      w:after(8000)
+      lab:take_events()
+      assert_stayed(xid)
+    end)
+
+    it("and sends only its pings over a round trip of 300 ms", function()
+      start({ timeout = 3000 })
+      lab:everywhere(function() return 300 end)
+      lab:connect()
+      lab.frames = 0
+      lab:run(60000)
+      assert.are.same({ 0, 0, 60 }, { lab.losses, lab.probes, lab.frames })
+    end)
+
+    it("if the other servers are read-only", function()
+      connected()
+      lab:others({ readonly = true })
+      lab.server.latency = function(taken) return taken.op == op.get and 5000 end
+      assert_stayed(w:get("/a"))
+    end)
+
+    for name, options in pairs({
+      ["with one server"] = { servers = 1 },
+      ["when it is switched off"] = { delay = -1 },
+      ["on a server that gives sessions no password, as Keeper does"] = { password = ("\0"):rep(16) },
+    }) do
+      it(name, function()
+        connected(options)
+        lab.server.latency = function(taken) return taken.op == op.get and 15000 end
+        assert_stayed(w:get("/a"))
+        assert.are.equal(0, lab.probes)
+      end)
+    end
+  end)
+
+  it("moves only once for a read that takes every server long", function()
+    connected()
+    lab:everywhere(function(taken) return taken.op == op.children and 5000 end)
+    assert.are.equal(1200 + 5000, lab:read(w.children))
+    assert.are.equal(1, lab.losses)
+  end)
+
+  it("sends few probes to an ensemble that stays slow", function()
+    connected()
+    lab:everywhere(function() return 1500 end)
+    for _ = 1, 40 do
+      lab:read()
+    end
+    assert.are.equal(0, lab.losses)
+    assert.is_true(lab.probes <= 15, lab.probes)
+  end)
+
+  it("begins its search again when the server list changes", function()
+    connected()
+    lab.server.mode = "hung"
+    local xid = w:get("/a")
+    lab:run(1100)
+    w.client:set_endpoints({ "s1:1", "s2:1", "s3:1" })
+    assert.are.same({ "CONNECTIONLOSS", 200 }, { lab:await(xid) })
+    assert.are.equal(2, lab.probes)
+  end)
+
+  it("rejects a negative delay", function()
+    start()
+    assert.are.equal("ARGUMENT", w.client:set_failover(-2, true))
+  end)
+
+  describe("for a driver that has not allowed a second link", function()
+    after_each(function()
+      assert.are.equal(1, lab.most_links)
+    end)
+
+    it("moves without a probe", function()
+      connected({ one_link = true })
+      lab.server.mode = "hung"
+      assert.are.equal(1200, lab:read())
+    end)
+
+    it("passes a hung server at the first connection", function()
+      start({ one_link = true })
+      lab:take_events()
+      lab.server.mode = "hung"
+      assert.are.equal(1200, lab:connect())
+    end)
+
+    it("stays for a slow write", function()
+      connected({ one_link = true })
+      lab.server.latency = function(taken) return taken.op == op.create and 9000 end
+      assert.are.equal("OK", (lab:await(w:create("/n"))))
+    end)
+
+    it("gets a session from servers that are all slow, and resumes it", function()
+      start({ one_link = true })
+      lab:everywhere(function(taken) return not taken.op and 2500 end)
+      assert.are.equal(1200 + 2500, lab:connect())
+      w.client:disconnected(lab.link.number)
+      lab:take_events()
+      lab:connect()
+      assert.are.equal(world.SESSION, w.client:info().session_id)
+    end)
+  end)
+end)
