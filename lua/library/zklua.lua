@@ -78,8 +78,9 @@
 --- | timeout of a call | the session timeout | `timeout` of the call or of the client |
 --- | timeout of a recipe's wait | none | `timeout` or `wait` of the call |
 --- | heartbeat (ping) interval | a third of the session timeout, at most 10 s | fixed |
---- | time before the next server is tried | 2 s if the host does not respond, 4 s if the server accepts the connection but sends nothing; after the first pass through the list, each server gets its share of the timeout | fixed |
---- | connection is considered dead | after 2/3 of the session timeout without a response | fixed |
+--- | silence before the client looks for another server | a sixth of the session timeout, from 0.4 s to 1 s | `failover_delay` |
+--- | time limit of a connection attempt | 2 s if the host does not respond, 4 s if the server accepts the connection but sends nothing; after the first pass through the list, each server gets its share of the timeout | fixed |
+--- | connection is considered dead, even if no other server is serving | after 2/3 of the session timeout without a response | fixed |
 --- | client considers its session expired | after 4/3 of the session timeout without a response, the second half of it disconnected | fixed |
 --- | delay between connection attempts | random, below 0.4 s at first and growing to below 5 s | fixed |
 --- | wait in `c:close` | 5 s, or the call timeout if that is shorter | `c:close(timeout)` |
@@ -220,6 +221,11 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---  writable one is found; default false
 ---@field follow_config boolean|nil  keep the server list up to date with /zookeeper/config, so that the client survives
 ---  the replacement of every server that it was given; default: `ZKLUA_FOLLOW_CONFIG`, else false
+---@field failover_delay number|false|nil  seconds for which a request, ping or handshake may stay unanswered before the
+---  client looks for another server; false switches that off. Default: a sixth of the session timeout, from 0.4 s to 1 s.
+---  The client waits at least a third of the timeout while an unrepeatable write is in flight, and for a request that has
+---  just caused a move. It adds 4 s for each MiB of the request, and waits longer after three searches in a row that the
+---  server's answer has ended. It never leaves a read-only server or ClickHouse Keeper early
 ---@field auth { [1]: string, [2]: string }[]|nil  credentials as scheme and ID pairs:
 ---  `{ { "digest", "user:password" } }`
 ---@field acl zklua.AclArgument|nil  default ACL of the nodes that this client creates; default "open"

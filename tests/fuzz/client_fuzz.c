@@ -29,7 +29,7 @@ static void *allocate(void *context, void *block, size_t old_size, size_t new_si
 struct run {
     struct zkl_client *client;
     int64_t now_ms;
-    uint32_t link; /* the last one that was asked for */
+    uint32_t link, other_link; /* the last two that were asked for */
     int open_count;
     bool final, ended;
     volatile uint8_t checksum; /* of all slices, so that they are read */
@@ -58,7 +58,10 @@ static void drain(struct run *run)
     while ((event = zkl_client_peek_event(run->client))->kind != ZKL_EVENT_NONE) {
         ZKL_ASSERT(!run->ended);
         ZKL_ASSERT(!run->final || event->kind == ZKL_EVENT_REPLY || event->kind == ZKL_EVENT_END);
-        if (event->kind == ZKL_EVENT_CONNECT) run->link = event->link;
+        if (event->kind == ZKL_EVENT_CONNECT) {
+            run->other_link = run->link;
+            run->link = event->link;
+        }
         if (event->kind == ZKL_EVENT_STATE) run->final = event->state >= ZKL_EXPIRED;
         if (event->kind == ZKL_EVENT_END) run->ended = true;
         if (event->kind == ZKL_EVENT_LOGIN) log_in(run, event);
@@ -105,7 +108,7 @@ static void submit(struct run *run, uint8_t choice)
 static void grant(struct run *run)
 {
     static const uint8_t response[41] = { 0, 0, 0, 37, 0, 0, 0, 0, 0, 0, 0x27, 0x10,
-                                          0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 16 };
+                                          0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 16, 1 };
     zkl_client_connected(run->client, run->link, run->now_ms);
     write_all(run);
     zkl_client_feed(run->client, run->link, response, sizeof response, run->now_ms);
@@ -146,7 +149,13 @@ static void step(struct run *run, uint8_t what, const uint8_t *bytes, size_t siz
                            UINT32_C(1) << (what >> 3) % 5, run->now_ms);
         break;
     case 7:
-        if (size > 2) zkl_client_close(run->client, run->now_ms, run->now_ms + 1000);
+        if (size > 2) {
+            zkl_client_close(run->client, run->now_ms, run->now_ms + 1000);
+        } else {
+            uint32_t link = run->link;
+            run->link = run->other_link;
+            run->other_link = link;
+        }
         break;
     }
     drain(run);

@@ -38,6 +38,7 @@ local function live(seed)
   local random = world.codec.random(seed)
   local w = world.new({ endpoints = { "a", "b", "c" }, timeout = 6000, seed = seed,
     pending_max = 200 })
+  w.client:set_failover(0, seed % 2 == 0)
   local calm = random.below(3) == 0
   local e = ensemble.new(w, random, {
     refuse = calm and 0 or random.below(200), reset = calm and 0 or random.below(30),
@@ -50,6 +51,9 @@ local function live(seed)
     for _ = 1, random.below(6) do
       local xid = submit(w, random)
       live_xids[#live_xids + 1] = xid
+      if xid and seed % 4 < 2 then
+        w.client:set_repeatable(xid)
+      end
     end
     if random.below(5) == 0 and #live_xids > 0 then
       w.client:cancel(table.remove(live_xids, random.below(#live_xids) + 1))

@@ -1,0 +1,108 @@
+-- Early failover over real sockets: each "server" of the connect string is a proxy in front of one real server.
+-- The timing rules are tested in virtual time, in tests/c/client/failover_spec.lua.
+local apache = require("support.apache")
+local certificates = require("support.certificates")
+local facades = require("zklua.facade")
+local fronts = require("support.tls_front")
+local proxy = require("support.proxy")
+local runtimes = require("zklua.runtime")
+
+describe("a client whose server hangs", function()
+  local zk, proxies, states, cleanups
+
+  before_each(function()
+    zk, proxies, states, cleanups = facades.new(runtimes.new({ log = function() end })), {}, {}, {}
+    for i = 1, 3 do
+      proxies[i] = proxy.start(apache.shared())
+    end
+  end)
+
+  after_each(function()
+    for _, one in ipairs(proxies) do
+      one:resume()
+    end
+    zk.runtime:close(1)
+    for _, one in ipairs(proxies) do
+      one:stop()
+    end
+    for _, cleanup in ipairs(cleanups) do
+      cleanup()
+    end
+  end)
+
+  -- Returns a client and the proxy that it is connected to.
+  local function connect(options, address_of)
+    local addresses, by_address = {}, {}
+    for i, one in ipairs(proxies) do
+      addresses[i] = address_of and address_of(one) or one.connect_string
+      by_address[addresses[i]] = one
+    end
+    options.session_timeout = 30
+    local c = assert(zk.connect(addresses, options))
+    c:on("state", function(state, reason)
+      states[#states + 1] = state .. (reason and ": " .. reason or "")
+    end)
+    return c, by_address[c.connection.session.driver:endpoint()]
+  end
+
+  local function assert_moves(c, hung)
+    local path, id = apache.fresh_path("failover"), c:session().id
+    local held = assert(c:lock(path):acquire())
+    zk.sleep(0.1)
+    hung:pause()
+    assert.equal(1, assert(c:exists(path, { timeout = 9 })).children_count)
+    assert.same({ "disconnected: no answer", "connected" }, states)
+    assert.equal(id, c:session().id)
+    assert.is_true(held:valid({ strict = true }))
+    assert(held:set(path, "still held"))
+  end
+
+  it("moves to another one and keeps its lock", function()
+    assert_moves(connect({}))
+  end)
+
+  it("probes through TLS", function()
+    local made = certificates.new()
+    made:issue("server", { hosts = "IP:127.0.0.1" })
+    cleanups[1] = function() made:remove() end
+    assert_moves(connect({ tls = { ca = made:file("ca.pem") } }, function(one)
+      local front = fronts.start(one.port,
+        { cert = made:file("server.pem"), key = made:file("server.key"), verify = "unchecked" })
+      cleanups[#cleanups + 1] = function() front:stop() end
+      return "tls:127.0.0.1:" .. front.port
+    end))
+  end)
+
+  it("keeps using its connection while probes fail", function()
+    local c, slow = connect({ failover_delay = 0.1 })
+    for _, one in ipairs(proxies) do
+      one:refuse(one ~= slow)
+    end
+    slow:pause()
+    local read = zk.spawn(c.exists, c, "/")
+    while c:metrics().attempts < 4 do
+      zk.sleep(0.02)
+    end
+    slow:resume()
+    assert(read:wait())
+    assert(c:exists("/", { timeout = 5 }))
+    assert.same({}, states)
+  end)
+
+  for name, delay in pairs({ ["switched off"] = false, ["set to 15 s"] = 15 }) do
+    it("stays with failover_delay " .. name, function()
+      local c, hung = connect({ failover_delay = delay })
+      hung:pause()
+      assert.equal("TIMEOUT", select(3, c:exists("/", { timeout = 2 })))
+      assert.same({}, states)
+    end)
+  end
+
+  it("rejects a failover_delay that is not a duration or false", function()
+    for _, value in ipairs({ 0, -1, 0 / 0, math.huge, true, "1" }) do
+      assert.error_matches(function()
+        zk.connect(proxies[1].connect_string, { failover_delay = value })
+      end, "failover_delay must be from 0.001 to 2147483 seconds, or false")
+    end
+  end)
+end)
