@@ -148,14 +148,6 @@ void zkl_failover_note_event(struct zkl_client *client, size_t size)
 
 /* --- the search --------------------------------------------------------------- */
 
-void zkl_failover_reset(struct zkl_failover *failover)
-{
-    failover->searching = false;
-    failover->probe_count = 0;
-    failover->probe_ms = 0;
-    failover->target = ZKL_ENDPOINT_NONE;
-}
-
 static void choose(struct zkl_client *client, size_t endpoint)
 {
     client->failover.target = endpoint;
@@ -169,17 +161,19 @@ static void start_probe(struct zkl_client *client)
     size_t round = client->failover.probe_count++ / others;
     int64_t patience_ms = others > 1 ? doubled(DELAY_MAX_MS, round) : INT32_MAX;
     zkl_session_start_anonymous(&client->session, patience_ms, client->now_ms);
+    client->failover.probe_ms = ZKL_NEVER;
 }
 
-void zkl_failover_probe_lost(struct zkl_client *client)
+/* After a failed probe the next follows at once, unless all other servers have been asked. */
+static void plan_probe(struct zkl_client *client)
 {
     struct zkl_failover *failover = &client->failover;
-    if (!failover->searching || !may_leave(client)) return;
     size_t others = client->session.endpoints.count - 1;
+    failover->probe_ms = client->now_ms;
     if (failover->probe_count % others != 0) return;
     int64_t pause_ms = doubled(ROUND_PAUSE_FIRST_MS, failover->probe_count / others - 1);
     pause_ms = lesser(pause_ms, ROUND_PAUSE_MAX_MS);
-    failover->probe_ms = client->now_ms + pause_ms - zkl_random_below(&client->session.random, pause_ms / 2);
+    failover->probe_ms += pause_ms - zkl_random_below(&client->session.random, pause_ms / 2);
 }
 
 void zkl_failover_take_probe_frame(struct zkl_client *client,
@@ -243,7 +237,8 @@ int64_t zkl_failover_deadline(const struct zkl_client *client)
     if (!failover->searching) return alarm_ms;
     if (alarm_ms > client->now_ms) return client->now_ms; /* the search is called off */
     if (failover->target != ZKL_ENDPOINT_NONE) return failover->move_ms;
-    return is_probing(client) ? ZKL_NEVER : failover->probe_ms;
+    if (is_probing(client)) return ZKL_NEVER;
+    return failover->probe_ms == ZKL_NEVER ? client->now_ms : failover->probe_ms;
 }
 
 bool zkl_failover_run(struct zkl_client *client)
@@ -256,6 +251,8 @@ bool zkl_failover_run(struct zkl_client *client)
         call_off(client);
     } else if (failover->target != ZKL_ENDPOINT_NONE) {
         move(client);
+    } else if (failover->probe_ms == ZKL_NEVER) {
+        plan_probe(client);
     } else if (failover->may_probe) {
         start_probe(client);
     } else {

@@ -13,6 +13,7 @@
 #ifndef ZKLUA_CLIENT_FAILOVER_H
 #define ZKLUA_CLIENT_FAILOVER_H
 
+#include "client/endpoints.h"
 #include "client/pending.h"
 #include "wire/codec.h"
 #include "zklua/client.h"
@@ -24,7 +25,7 @@ struct zkl_failover {
 
     bool searching;
     size_t probe_count;  /* of this search */
-    int64_t probe_ms;    /* when the next probe may start */
+    int64_t probe_ms;    /* when the next probe may start; ZKL_NEVER: not planned yet */
     size_t target;       /* the endpoint to move to, or ZKL_ENDPOINT_NONE */
     int64_t move_ms;     /* with a target */
 
@@ -42,12 +43,17 @@ int64_t zkl_failover_deadline(const struct zkl_client *client);
 /* Takes the next step if it is due; false: nothing was. */
 bool zkl_failover_run(struct zkl_client *client);
 /* Forgets the search. Its probe is the caller's to end. */
-void zkl_failover_reset(struct zkl_failover *failover);
+static inline void zkl_failover_reset(struct zkl_failover *failover)
+{
+    failover->searching = false;
+    failover->probe_count = 0;
+    failover->probe_ms = 0;
+    failover->target = ZKL_ENDPOINT_NONE;
+}
 
 /* A frame on a probe's link. `response`: it is a ConnectResponse; NULL: it is the next one. */
 void zkl_failover_take_probe_frame(struct zkl_client *client,
                                    const struct zkl_connect_response *response);
-void zkl_failover_probe_lost(struct zkl_client *client);
 /* A watch event of `size` bytes has come on the main link. */
 void zkl_failover_note_event(struct zkl_client *client, size_t size);
 

@@ -226,7 +226,6 @@ void zkl_client_lose_link(struct zkl_client *client, size_t index)
     if (index != session->main) {
         reset_link(&client->links[index]);
         zkl_session_lost(session, index, reason, detail, false, client->now_ms);
-        zkl_failover_probe_lost(client);
         return;
     }
     if (client->adaptation.single_link && !session->closing && zkl_session_is_ready(session)) {
