@@ -83,6 +83,18 @@ void zkl_multi_write_result(struct zkl_writer *writer, const struct zkl_result *
     zkl_result_write(writer, result);
 }
 
+/* ClickHouse Keeper answers a failed read with the read's own opcode, the code in the header, and no
+ * record. Callers get it in ZooKeeper's form. */
+static void read_result(struct zkl_reader *reader, const struct header *header,
+                        struct zkl_result *result)
+{
+    if (header->code != ZKL_CODE_OK && is_operation(ZKL_OP_MULTI_READ, header->op)) {
+        *result = (struct zkl_result) { .op = ZKL_OP_ERROR, .number = header->code };
+    } else {
+        zkl_result_read(reader, header->op, result);
+    }
+}
+
 /* The records that have passed, or nothing after a failure. The loop is bounded by the frame: each turn
  * takes a header off it. */
 static struct zkl_vector read_records(struct zkl_reader *reader, int32_t op, bool are_results)
@@ -96,7 +108,7 @@ static struct zkl_vector read_records(struct zkl_reader *reader, int32_t op, boo
         if (!(are_results ? is_result(op, header.op) : is_operation(op, header.op))) {
             reader->failed = true;
         } else if (are_results) {
-            zkl_result_read(reader, header.op, &result);
+            read_result(reader, &header, &result);
         } else {
             zkl_request_read(reader, header.op, &operation);
         }
@@ -141,7 +153,7 @@ bool zkl_multi_next_result(struct zkl_vector *results, struct zkl_result *result
     if (results->count <= 0) return false;
     struct header header;
     struct zkl_reader reader = open_record(results, &header);
-    zkl_result_read(&reader, header.op, result);
+    read_result(&reader, &header, result);
     zkl_vector_advance(results, &reader);
     return true;
 }

@@ -126,6 +126,13 @@ describe("a multi's results", function()
     assert.is_nil(wire.decode(bytes, "result", MULTI))
   end)
 
+  it("of a multiRead may have their error in the header alone, as from ClickHouse Keeper", function()
+    local bytes = header(4, false, -101) .. header(8, false, OK) .. int(1) .. str("a") .. header(8, false, -102) .. END
+    local items = { { op = -1, number = -101 }, { op = 8, items = { "a" } }, { op = -1, number = -102 } }
+    assert.same({ op = MULTI_READ, items = items }, (wire.decode(bytes, "result", MULTI_READ)))
+    assert.is_nil(wire.decode(header(4, false, -101) .. END, "result", MULTI))
+  end)
+
   it("of containers and of nodes with a ttl are those of create2", function()
     local bytes = wire.encode({ { "result", { op = MULTI, items = {
       { op = 19, path = "/c" }, { op = 21, path = "/t" },
