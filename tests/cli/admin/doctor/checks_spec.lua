@@ -21,6 +21,14 @@ local function found(checks, subject)
   return list
 end
 
+local function check_named(checks, name)
+  for _, check in ipairs(checks) do
+    if check.name == name then
+      return check
+    end
+  end
+end
+
 -- A server that is well, as ward.lua gives it, with changes: { mntr = { ... } }.
 local function server(changes)
   local one = {
@@ -82,6 +90,18 @@ describe("the checks of a server", function()
       assert.same(case[1], list[1])
     end)
   end
+
+  it("do not count the reconnection that version detection costs each new client of ZooKeeper 3.6", function()
+    for _, case in ipairs({
+      { "3.6.4", "standalone", sessions = 5000, {} }, { "3.6.4", "follower", sessions = 4000, {} },
+      { "3.6.4", "standalone", sessions = 4000, { "note returns" } },
+      { "3.6.4", "follower", sessions = 100, { "note returns" } },
+      { "3.7.2", "standalone", sessions = 5000, { "note returns" } },
+    }) do
+      assert.same(case[3], found({ check_named(server_checks, "returns") }, server({ version = case[1], mode = case[2],
+        mntr = { connection_revalidate_count = 5000, connection_request_count = 5000 + case.sessions } })))
+    end
+  end)
 
   it("do not take a moment for a state", function()
     assert.same({}, found(server_checks, server({

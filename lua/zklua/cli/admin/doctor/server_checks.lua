@@ -22,6 +22,17 @@ local function average(server, name, enough)
   return number >= enough and sum / number or nil
 end
 
+-- Resumed sessions, without those that version detection may have caused: ZooKeeper 3.6 closes the connection of each
+-- new zklua process once. In an ensemble the session may then move, so a member can get more than its share of those.
+local function reconnections(server)
+  local returns = server.mntr.connection_revalidate_count or 0
+  if not (server.version or ""):find("^3%.6%.") then
+    return returns
+  end
+  local sessions = math.max(0, (server.mntr.connection_request_count or math.huge) - returns)
+  return math.max(0, returns - sessions * (server.mode == "standalone" and 1 or 2))
+end
+
 -- Who has most of something: his name and how much.
 local function greatest(numbers)
   local name, most = nil, 0
@@ -125,7 +136,7 @@ return {
   {
     name = "returns", fine = "clients rarely reconnect", needs = { "mntr" }, counters = true,
     look = function(server, tell)
-      local returns, seconds = server.mntr.connection_revalidate_count or 0, (server.mntr.uptime or 0) / 1000
+      local returns, seconds = reconnections(server), (server.mntr.uptime or 0) / 1000
       local alive = math.max(1, server.mntr.num_alive_connections or 0)
       if returns < limits.RETURNS or returns / math.max(seconds / 3600, 1) / alive < limits.RETURNS_AN_HOUR then
         return
