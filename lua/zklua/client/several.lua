@@ -89,6 +89,13 @@ end
 -- The codes of a multi-read whose request or reply is too long.
 local TOO_LONG = { MARSHALLINGERROR = true, LIMIT = true, TOOLARGE = true }
 
+-- Whether a multi-read that has failed with `code` is to be repeated as single reads. ClickHouse Keeper may reject all
+-- of it for one forbidden node.
+local function needs_single_reads(self, code)
+  local server = self.connection.server
+  return code == "UNIMPLEMENTED" and server:lacks("multi_read") or code == "NOAUTH" and server.keeper
+end
+
 local function check_reads(self, list)
   check.value(list, "table", "list")
   local operations = {}
@@ -125,7 +132,7 @@ function M.attach(Client)
       function(link, deadline, fail_fast)
         return link:multi_read(operations, deadline, fail_fast)
       end)
-    if code == "UNIMPLEMENTED" and self.connection.server:lacks("multi_read") then
+    if needs_single_reads(self, code) then
       results, message, code = fallbacks.read_many(self, operations, call)
     end
     if not results then
@@ -193,7 +200,7 @@ function M.attach(Client)
       function(link, deadline, fail_fast)
         return link:multi_read(operations, deadline, fail_fast, true)
       end)
-    if results and #results == #list or not results and not (TOO_LONG[code] or code == "UNIMPLEMENTED") then
+    if results and #results == #list or not results and not (TOO_LONG[code] or needs_single_reads(self, code)) then
       return results, message, code
     end
     results = {}
