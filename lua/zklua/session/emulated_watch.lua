@@ -2,6 +2,8 @@
 ---
 --- Each node has a data watch and a child watch. When one fires, its event is passed on and the watch is set again.
 --- The stat in that reply shows what happened in between: the missing event is added, and a `gap` if there were more.
+--- On ClickHouse Keeper a node's `cversion` also counts the writes to its children, and a sequential create is reported
+--- as the creation of its prefix.
 --- All of this runs inside the session's driver and never waits.
 local deadlines = require "zklua.task.deadline"
 local errors = require "zklua.base.errors"
@@ -24,6 +26,10 @@ local KINDS = { exists = { 1, 2 }, children = { 4 } } -- of watches.lua, by the 
 ---@field cversion integer|nil  likewise; nil: the first listing reports nothing
 ---@field names table<string, boolean>|nil  of the last listing
 ---@field name_count integer|nil  of `names`
+---@field surplus integer|nil  on Keeper: steps of `cversion` that neither a name nor a write to a child accounts for
+---@field checks integer|nil  of `surplus` that are still to come
+---@field is_announced boolean|nil  a "children" event was passed on since the last listing
+---@field was_reported boolean|nil  Keeper has reported its creation, which may be false
 ---@field is_listed boolean|nil  its child watch is set or on its way
 ---@field is_dropped boolean|nil
 
@@ -114,10 +120,19 @@ end
 
 -- Replies ----------------------------------------------------------------------
 
+local function note_writes(node, count)
+  local parent = node.parent
+  if parent and parent.surplus then
+    parent.surplus = parent.surplus - count
+  end
+end
+
 local function take_stat(self, node, stat, is_first_pass)
   if not stat then
     if node.exists or node.parent then
       return deleted(self, node)
+    elseif node.was_reported then -- it has come and gone, or is the prefix of a sequential node
+      missed(self)
     end
     node.exists = false
     return
@@ -128,6 +143,7 @@ local function take_stat(self, node, stat, is_first_pass)
     created(self, node)
   end
   if node.version and node.version ~= stat.version then
+    note_writes(node, stat.version - node.version)
     emit(self, "changed", node.path)
     if node.version + 1 ~= stat.version then
       missed(self)
@@ -140,16 +156,13 @@ local function take_stat(self, node, stat, is_first_pass)
   end
 end
 
--- Watches the new children. Returns how many names have come or gone since the last listing.
-local function take_names(self, node, list, is_first_pass)
-  local names, children, unwatched, added = node.names or {}, node.children, {}, 0
+-- Returns how many names have come or gone since the last listing.
+local function take_names(node, list)
+  local names, added = node.names or {}, 0
   for i = 1, #list do
     local name = list[i]
     if not names[name] then
       names[name], added = true, added + 1
-    end
-    if not children[name] then
-      unwatched[#unwatched + 1] = name
     end
   end
   local missing = (node.name_count or 0) + added - #list
@@ -160,6 +173,16 @@ local function take_names(self, node, list, is_first_pass)
     end
   end
   node.names, node.name_count = names, #list
+  return added + missing
+end
+
+local function watch_new_children(self, node, list, is_first_pass)
+  local children, unwatched = node.children, {}
+  for i = 1, #list do
+    if not children[list[i]] then
+      unwatched[#unwatched + 1] = list[i]
+    end
+  end
   table.sort(unwatched)
   for _, name in ipairs(unwatched) do
     local child = add(self, paths.child(node.path, name), node, is_first_pass)
@@ -167,19 +190,45 @@ local function take_names(self, node, list, is_first_pass)
       created(self, child)
     end
   end
-  return added + missing
 end
 
-local function take_children(self, node, list, stat, is_first_pass)
-  local changes = node.cversion and stat.cversion - node.cversion or 0
-  node.cversion = stat.cversion
-  local reported = 1
-  if self.listener.recursive then
-    reported = take_names(self, node, list, is_first_pass)
-  elseif changes ~= 0 then
-    emit(self, "children", node.path)
+-- For a watch that is not recursive.
+local function take_children(self, node, list, stat)
+  local announced, changes = node.is_announced and 1 or 0, node.cversion and stat.cversion - node.cversion
+  if self.connection.server.keeper then -- an event without a difference in the names: one has come and gone
+    local differences = take_names(node, list)
+    changes = changes and (differences > 0 and differences or 2 * announced)
   end
-  if changes > reported then
+  node.cversion, node.is_announced = stat.cversion, false
+  if changes and changes ~= announced then
+    emit(self, "children", node.path)
+    if changes > announced + 1 then
+      missed(self)
+    end
+  end
+end
+
+-- For a recursive watch. On Keeper, the surplus may be writes to children whose stats are still to be read, so it is
+-- checked behind those reads.
+local function take_subtree(self, node, list, stat, is_first_pass)
+  local surplus = (node.cversion and stat.cversion - node.cversion or 0) - take_names(node, list)
+  node.cversion = stat.cversion
+  watch_new_children(self, node, list, is_first_pass)
+  if self.connection.server.keeper and not self.listener.state_only then
+    node.surplus = math.max(0, (node.surplus or 0) + surplus)
+    if node.surplus > 0 then
+      node.checks = (node.checks or 0) + 1
+      read(self, node, "check")
+    end
+  elseif surplus > 0 then
+    missed(self)
+  end
+end
+
+local function check_surplus(self, node)
+  node.checks = node.checks - 1
+  if node.checks == 0 and node.surplus > 0 then
+    node.surplus = 0
     missed(self)
   end
 end
@@ -189,15 +238,21 @@ local function fired(self, node, op, event)
   if node.is_dropped or not self.session.alive then
     return
   elseif type == "deleted" then
+    if node.exists == false then -- Keeper has not reported its sequential create
+      missed(self)
+    end
     deleted(self, node, event.zxid)
     return send(self)
+  elseif type == "created" and self.connection.server.keeper then -- the next stat tells whether it is true
+    node.was_reported = true
   elseif type == "created" then
     created(self, node, event.zxid)
   elseif type == "changed" then
     node.version = node.version and node.version + 1
+    note_writes(node, 1)
     emit(self, type, node.path, event.zxid)
   elseif type == "children" and not self.listener.recursive then
-    node.cversion = node.cversion + 1
+    node.is_announced = true
     emit(self, type, node.path, event.zxid)
   end
   read(self, node, op)
@@ -233,8 +288,11 @@ local function take(self, job, code, a, b)
     self:fail(code)
   elseif op == "exists" then
     take_stat(self, node, not code and a or nil, is_first_pass)
+  elseif op == "check" then
+    check_surplus(self, node)
   elseif not code then -- otherwise the data watch reports the deletion
-    take_children(self, node, a, b, is_first_pass)
+    local take_listing = self.listener.recursive and take_subtree or take_children
+    take_listing(self, node, a, b, is_first_pass)
   end
 end
 
@@ -253,7 +311,8 @@ end
 
 local function submit(self, job)
   local node, op, session = job[1], job[2], self.session
-  local xid, refusal = session.core[op](session.core, node.path, true,
+  local sets_watch = op ~= "check"
+  local xid, refusal = session.core[sets_watch and op or "exists"](session.core, node.path, sets_watch,
     self.connection.runtime:now() + deadlines.FOREVER, false)
   if not xid then
     return self.connection.closed or self:fail(refusal)
@@ -262,9 +321,11 @@ local function submit(self, job)
   session:on_reply(xid, function(code, a, b)
     if session == self.session and session.alive then
       self.in_flight = self.in_flight - 1
-      self.connection.watches:armed({ op = op, path = node.path, target = node, receive = function(event)
-        fired(self, node, op, event)
-      end }, code)
+      if sets_watch then
+        self.connection.watches:armed({ op = op, path = node.path, target = node, receive = function(event)
+          fired(self, node, op, event)
+        end, has_parent_watch = node.parent ~= nil }, code)
+      end
       take(self, job, code, a, b)
       settle(self, job)
       send(self)

@@ -6,6 +6,7 @@
 local emulated_watch = require "zklua.session.emulated_watch"
 local readable = require "zklua.base.readable"
 local paths = require "zklua.base.path"
+local sequential_watch = require "zklua.session.sequential_watch"
 local sorted_keys = require "zklua.base.sorted_keys"
 local wrong = require "zklua.base.wrong"
 
@@ -52,7 +53,7 @@ local function append(lists, path, item)
   end
 end
 
--- Takes off the first item that `matches`; true if there was one.
+-- Takes off the first item that `matches`, and returns it; false if there is none.
 local function take(lists, path, matches)
   local list = lists[path]
   for i, item in ipairs(list or {}) do
@@ -61,7 +62,7 @@ local function take(lists, path, matches)
       if #list == 0 then
         lists[path] = nil
       end
-      return true
+      return item
     end
   end
   return false
@@ -103,6 +104,9 @@ function Watches:armed(watcher, code)
     kind = DATA
   elseif watcher.op == "exists" and code == "NONODE" then
     kind = EXIST
+    if self.connection.server.keeper and not watcher.has_parent_watch then
+      watcher.stop = sequential_watch.start(self, watcher.path)
+    end
   end
   if kind then
     append(self[kind], watcher.path, watcher)
@@ -111,6 +115,9 @@ end
 
 local function call(self, watcher, event)
   local target = watcher.target
+  if watcher.stop then
+    watcher.stop()
+  end
   if watcher.receive then
     watcher.receive(event)
   elseif type(target) == "function" then
@@ -132,6 +139,9 @@ function Watches:remove(path, kind, target)
     if found then
       self.connection.session.core:unwatch(path, one)
       self.connection.session.driver:poke()
+      if found.stop then
+        found.stop()
+      end
       return true
     end
   end
