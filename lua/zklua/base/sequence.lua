@@ -11,7 +11,8 @@ sequence.MAX = 2147483647
 sequence.NEGATIVE_FROM = 1000000000
 
 --- Returns the number that the next sequential child gets. A stat's `cversion` is twice the counter minus the number
---- of children, in 32 bits, so it is negative in the second half of the counter's range.
+--- of children, in 32 bits, so it is negative in the second half of the counter's range. On ClickHouse Keeper it also
+--- counts the writes to the children, so the result is only an upper bound there.
 ---@param stat { cversion: number, children_count: number }
 ---@return integer
 function sequence.next(stat)

@@ -110,6 +110,13 @@ function Features:lacks(name)
   return kind.minor < M.FEATURES[name].since
 end
 
+--- Whether a child of the root belongs to the server itself.
+---@param name string
+---@return boolean
+function Features:is_system_name(name)
+  return name == "zookeeper" or self.keeper and name == "keeper"
+end
+
 --- Tells a core client what it may send.
 ---@param core table
 function Features:apply(core)

@@ -72,7 +72,7 @@ end
 ---@param describe function
 local function counter_check(name, list, fine, describe)
   return {
-    name = name, fine = fine,
+    name = name, fine = fine, needs = { list },
     look = function(nodes, tell)
       table.sort(nodes[list], by("used"))
       local more = tell_some(nodes[list], tell, describe)

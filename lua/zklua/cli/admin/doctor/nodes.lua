@@ -14,6 +14,7 @@ local VERSIONS = { "version", "aversion" }
 ---@class zklua.admin.Nodes
 ---@field count integer      nodes that were looked at
 ---@field stopped string|nil  where it stopped, with more to come
+---@field sequences { path: string, used: number }[]|nil  nil: the server does not show its sequence counters
 ---@field quotas { path: string, limits: table, used: table, gone: boolean }[]|nil
 ---@field orphans { path: string, owner: string }[]|nil  ephemeral nodes without a session
 
@@ -40,7 +41,7 @@ function Nodes:add(node)
     parent.seen, parent.bytes = parent.seen + 1, parent.bytes + #paths.name(path) + NAME_BYTES
   end
   local used = sequence.next({ cversion = node.cversion or 0, children_count = node.children_count or 0 })
-  if used >= limits.COUNTER_NOTE then
+  if self.sequences and used >= limits.COUNTER_NOTE then
     self.sequences[#self.sequences + 1] = { path = path, used = used }
   end
   for _, kind in ipairs(VERSIONS) do

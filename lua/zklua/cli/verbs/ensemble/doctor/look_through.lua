@@ -64,6 +64,9 @@ end
 function M.nodes(sh, client, server)
   local found, meter = nodes.new(), progress.new(sh, "nodes checked")
   found.denied = denials.new()
+  if client.connection.server.keeper then -- see base/sequence.lua
+    found.sequences = nil
+  end
   local ok, stopped, code = walks.new(client, "/", { closed = found.denied.add }):visit(limits.NODES, function(node)
     found:add(node)
     meter:add(1)
