@@ -48,6 +48,7 @@ local PROBES = { [7] = request(107), [6] = request(103, "/zookeeper"), [5] = req
 ---@field doubt "silence"|nil  set if `minor` was last lowered without a reply
 ---@field may_be_keeper boolean  the next probe reads Keeper's node
 ---@field is_early boolean  the next connection sends its probe with the ConnectRequest
+---@field skips_login boolean|nil  so do the connections after it, as long as the server rejects their probes
 ---@field has_sasl boolean
 ---@field result zklua.ServerKind|nil
 ---@field asked string|nil  the probe that awaits its reply
@@ -75,11 +76,17 @@ end
 --- Starts on a new connection. Returns what is to follow the ConnectRequest.
 ---@return string
 function Detection:opened()
-  self.asked = self.is_early and PROBES[self.minor] or nil
+  local is_early = self.is_early or self.skips_login and self.is_rejected
+  self.asked, self.skips_login = is_early and PROBES[self.minor] or nil, is_early and self.skips_login
   self.is_early, self.is_rejected, self.is_granted, self.was_answered = false, false, false, false
   self.is_logged_in, self.api_version = not self.has_sasl, nil
   self.input, self.left, self.is_ours = "", 0, false
   return self.asked or ""
+end
+
+--- Detects the version from the next connection on without waiting for the SASL login, which does not succeed.
+function Detection:skip_login()
+  self.is_early, self.skips_login = true, true
 end
 
 --- Returns the next probe, if one is due. Call it when the core has nothing to send.
@@ -159,7 +166,7 @@ function Detection:is_done()
   return self.result ~= nil and not self.is_rejected and self.input == "" and (self.left == 0 or not self.is_ours)
 end
 
---- Notes the end of the connection. Returns whether a probe has caused it, so that there is no reason to back off.
+--- Notes the end of the connection. Returns whether a probe has caused it: then it is no failure of the server.
 ---@return boolean
 function Detection:closed()
   local asked = self.asked
