@@ -105,6 +105,12 @@ function frames.read_i32(bytes, at)
   return number >= 2 ^ 31 and number - 2 ^ 32 or number
 end
 
+--- Returns the string at `at`, and the position after it.
+function frames.read_string(bytes, at)
+  local after = at + 4 + math.max(frames.read_i32(bytes, at), 0)
+  return bytes:sub(at + 4, after - 1), after
+end
+
 --- The bodies of whole frames, and what is left over.
 function frames.split(bytes)
   local bodies, at = {}, 1

@@ -3,17 +3,20 @@
 --- * An unknown operation: Apache answers UNIMPLEMENTED and closes the connection. Keeper closes it without an answer.
 --- * An unknown operation inside a multi: Apache answers MARSHALLINGERROR. Keeper closes the connection.
 --- * Create flags above 3: 3.4 answers BADARGUMENTS. Keeper ignores the higher bits.
+--- * 3.4 closes the connection without an answer when it rejects a SASL token.
 --- * 3.4 has no /zookeeper/config. Keeper has /keeper/api_version, and no /zookeeper.
 --- * Keeper gives a new session to a client that asks for its old one. The old one keeps its nodes until it times out.
 --- * Keeper without a leader answers the handshake with protocol version 42 and session ID -1, and closes.
+--- * old_keeper.lua has the differences in Keeper's replies.
 local frames = require("support.frames")
+local old_keeper = require("support.old_keeper")
 local replies = require("support.old_four_letter")
 local uv = require("luv")
 
-local i32, read_i32 = frames.i32, frames.read_i32
+local i32, read_i32, read_string = frames.i32, frames.read_i32, frames.read_string
 
 local CREATE, DELETE, EXISTS, GET, SET, GET_ACL, CHILDREN, CHILDREN2, CHECK, MULTI = 1, 2, 3, 4, 5, 6, 8, 12, 13, 14
-local CREATE_TTL = 21
+local CREATE_TTL, MULTI_READ, SASL = 21, 22, 102
 local MARSHALLING_ERROR, UNIMPLEMENTED, BAD_ARGUMENTS, NO_NODE = -5, -6, -8, -101
 
 local function set_of(list)
@@ -30,18 +33,12 @@ local KNOWN = {
   ["3.5"] = set_of(BASE .. "101 102 15 16 17 18 19 21"),
   keeper = set_of(BASE .. "16 22"),
 }
-local CREATES, READS = set_of("1 15 19 21"), set_of("3 4 6 8 12")
+local CREATES, READS, HAS_PATH = set_of("1 15 19 21"), set_of("3 4 6 8 12"), set_of("1 2 3 4 5 6 7 8 12 13")
 local NO_LEADER = frames.frame(i32(42) .. i32(10000) .. ("\255"):rep(8) .. frames.string(("\0"):rep(16)))
 local KEEPER_NODES = {
   ["/keeper"] = { data = "", children = { "api_version" } },
   ["/keeper/api_version"] = { data = "2", children = {} },
 }
-
--- Returns the string at `at`, and the position after it.
-local function read_string(body, at)
-  local after = at + 4 + math.max(read_i32(body, at), 0)
-  return body:sub(at + 4, after - 1), after
-end
 
 local function skip_string(body, at)
   return (select(2, read_string(body, at)))
@@ -58,25 +55,29 @@ local function flags_position(body, at)
   return at
 end
 
--- Lists the operations of a request, as { op, flags = the position of a create's flags }.
+-- Describes the operation whose record is at `at`, and returns the position after that record if a multi can have it.
+local function operation_at(op, body, at)
+  local operation = { op = op, at = at, path = HAS_PATH[op] and read_string(body, at) or nil }
+  if CREATES[op] then
+    operation.flags = flags_position(body, at)
+    operation.is_sequential = read_i32(body, operation.flags) % 4 >= 2
+    return operation, operation.flags + (op == CREATE_TTL and 12 or 4)
+  elseif op == SET then
+    return operation, skip_string(body, skip_string(body, at)) + 4
+  elseif op == DELETE or op == CHECK then
+    return operation, skip_string(body, at) + 4
+  end
+  return operation, READS[op] and skip_string(body, at) + 1
+end
+
+-- Lists the operations of a request, as { op, at, path, is_sequential, flags = the position of a create's flags }.
 local function operations(op, body)
-  if op ~= MULTI then
-    return { { op = op, flags = CREATES[op] and flags_position(body, 9) } }
+  if op ~= MULTI and op ~= MULTI_READ then
+    return { (operation_at(op, body, 9)) }
   end
   local list, at = {}, 9
-  while body:byte(at + 4) == 0 do
-    local inner = { op = read_i32(body, at) }
-    list[#list + 1], at = inner, at + 9
-    if CREATES[inner.op] then
-      inner.flags = flags_position(body, at)
-      at = inner.flags + (inner.op == CREATE_TTL and 12 or 4)
-    elseif inner.op == SET then
-      at = skip_string(body, skip_string(body, at)) + 4
-    elseif inner.op == DELETE or inner.op == CHECK then
-      at = skip_string(body, at) + 4
-    else
-      break
-    end
+  while at and body:byte(at + 4) == 0 do
+    list[#list + 1], at = operation_at(read_i32(body, at), body, at + 9)
   end
   return list
 end
@@ -143,7 +144,8 @@ end
 
 function Connection:request(body)
   local kind, xid, op = self.proxy.kind, read_i32(body, 1), read_i32(body, 5)
-  for _, each in ipairs(operations(op, body)) do
+  local list = operations(op, body)
+  for _, each in ipairs(op == MULTI_READ and { { op = op } } or list) do
     if not KNOWN[kind][each.op] then
       self.proxy.log:write(op == MULTI and "multi " or "", ("%d\n"):format(each.op))
       if kind ~= "keeper" and op == MULTI then
@@ -161,8 +163,15 @@ function Connection:request(body)
       end
       body = body:sub(1, each.flags - 1) .. i32(flags % 4) .. body:sub(each.flags + 4)
     end
+    if kind == "keeper" and each.op == CREATE and each.path:find("^/zookeeper/") then -- give it a missing parent
+      body = body:sub(1, each.at + 4) .. "_" .. body:sub(each.at + 6)
+    end
   end
-  if READS[op] then
+  if op == SASL and kind == "3.4" then
+    self.edits[xid] = function(reply)
+      return read_i32(reply, 13) == 0 and reply or self:close()
+    end
+  elseif READS[op] then
     local path = read_string(body, 9)
     local code, record = system_reply(kind, op, path)
     if code then
@@ -171,6 +180,9 @@ function Connection:request(body)
       self.edits[xid] = kind == "keeper" and path == "/" and renaming("zookeeper", "keeper")
         or kind == "3.4" and path == "/zookeeper" and renaming("config", nil) or nil
     end
+  end
+  if self.proxy.keeper then
+    self.proxy.keeper:request(self, body, list)
   end
   self.server:write(frames.frame(body))
 end
@@ -196,8 +208,7 @@ function Connection:from_client(bytes)
       self:close()
     else
       self.has_session = true
-      self.server:write(frames.frame(self.proxy.kind == "keeper" and body:sub(1, 16) .. frames.i64(0) .. body:sub(25)
-        or body))
+      self.server:write(frames.frame(self.proxy.keeper and self.proxy.keeper:connect_request(body) or body))
     end
   end
 end
@@ -213,7 +224,15 @@ function Connection:from_server(bytes)
     local xid = read_i32(body, 1)
     local edit = self.edits[xid]
     self.edits[xid] = nil
-    self.client:write(frames.frame(edit and edit(body) or body))
+    if self.proxy.keeper then
+      body = self.proxy.keeper:reply(self, body)
+    end
+    if edit then
+      body = edit(body)
+    end
+    if body then
+      self.client:write(frames.frame(body))
+    end
   end
 end
 
@@ -248,12 +267,13 @@ function old_proxy.serve(kind, port, target, log)
   require("zklua.core").survive_broken_pipes()
   assert(KNOWN[kind], "no such kind of server")
   local proxy = { kind = kind, connections = {}, log = assert(io.open(log, "a")) }
+  proxy.keeper = kind == "keeper" and old_keeper.new(proxy.connections) or nil
   proxy.log:setvbuf("line")
   local listener, input = uv.new_tcp(), uv.new_pipe(false)
   assert(listener:bind("127.0.0.1", port))
   assert(listener:listen(128, function()
     local connection = setmetatable({ proxy = proxy, client = uv.new_tcp(), server = uv.new_tcp(), requests = "",
-      replies = "", edits = {} }, Connection)
+      replies = "", edits = {}, asked = {}, watched = {} }, Connection)
     listener:accept(connection.client)
     connection.server:connect("127.0.0.1", target, function(failure)
       if failure then

@@ -72,13 +72,14 @@ function OldServer:stop()
 end
 
 --- Starts the real Apache ZooKeeper 3.4.13, which `tools/setup apache` unpacks.
+---@param flags string|nil  more flags for Java
 ---@return tests.ApacheServer
-function old_server.start_real_3_4()
+function old_server.start_real_3_4(flags)
   return apache.start({ tick_time = 200, session_min = 400, command = function(dir)
     return ("java -cp '%s' -Xmx96m -XX:+UseSerialGC -XX:-UsePerfData -XX:TieredStopAtLevel=1 -Dzookeeper.forceSync=no"
       .. " -Djava.net.preferIPv4Stack=true -Dorg.slf4j.simpleLogger.defaultLogLevel=warn"
-      .. " -Dzookeeper.jmx.log4j.disable=true org.apache.zookeeper.server.ZooKeeperServerMain '%s/zoo.cfg'"):format(
-      java.class_path("slf4j-api slf4j-simple", java.V3_4), dir)
+      .. " -Dzookeeper.jmx.log4j.disable=true %s org.apache.zookeeper.server.ZooKeeperServerMain '%s/zoo.cfg'"):format(
+      java.class_path("slf4j-api slf4j-simple", java.V3_4), flags or "", dir)
   end })
 end
 

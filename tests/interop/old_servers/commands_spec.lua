@@ -130,6 +130,7 @@ for _, kind in ipairs(old_server.KINDS) do
       local report = doctor:finish().stdout
       assert.matches("not run +request latency is low", report)
       assert.matches("ok +there is no request backlog", report)
+      assert.matches((kind == "keeper" and "not run" or "ok") .. " +no sequence counter", report)
       assert.equal(kind ~= "keeper", report:find("no longer receives fixes") ~= nil, report)
       assert.is_nil(report:find("incomplete") or report:find("in the middle"), report)
     end)
