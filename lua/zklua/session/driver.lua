@@ -70,7 +70,7 @@ function M.new(runtime, core, transports, timeout, handler)
     transports = transports,
     timeout = timeout, -- of one attempt
     handler = handler,
-    links = {}, -- number -> { transport, stream, output, dropped, failure, is_probe }
+    links = {}, -- number -> { transport, stream, output, dropped, failure, is_probe, token }
     tries = 0, -- since a session was granted
     back = nil, -- an event while there is no connection: set when there is one, or never will be
     failures = {}, -- transport -> why it gave no session last time; of those that were tried
@@ -82,6 +82,8 @@ function M.new(runtime, core, transports, timeout, handler)
     worked = false, -- there was a connection
     refusal = nil, -- why there is no login: a sentence
     detection = nil,
+    probed_at = -math.huge, -- when version detection last made a step
+    closed_logins = nil, -- closed_logins.lua; the owner sets it if the core logs in
     not_before = nil, -- replaces the core's time for the next attempt
   }, Driver)
 end
@@ -205,7 +207,10 @@ function Driver:drop(number, reason, detail)
   end
   if link.stream and not link.is_probe then
     if self.detection then
-      self.not_before = self.detection:closed() and 0 or nil
+      self.not_before = nil
+      if self.detection:closed() then
+        self.not_before, self.probed_at, self.failures[link.transport] = 0, self.scheduler.now(), nil
+      end
       if self.detection.result then
         end_detection(self)
       end
@@ -269,7 +274,9 @@ function Driver:look(back)
         self.handler:trouble(link.transport.endpoint .. ": " .. why, true)
       end
     end
-    if waited == PATIENCE then
+    if waited == PATIENCE and self.scheduler.now() < self.probed_at + PATIENCE then -- the delay is our own
+      waited = waited - pause
+    elseif waited == PATIENCE then
       self.handler:trouble(self:explain(), false)
     end
   end
@@ -381,6 +388,9 @@ end
 -- REFUSED: the peer has said why, which is more than the core knows.
 function Driver:lost(link, message, code)
   if not link.dropped and not self.handler:forked() then
+    if link.token then
+      message, link.token = self.closed_logins:lost(link.token, message, self.detection), nil
+    end
     link.failure = code == "REFUSED" and message or link.failure
     self.failures[link.transport] = message
     self.core:disconnected(link.number)
@@ -394,7 +404,13 @@ function Driver:log_in(link, round, token)
   local core, endpoint = self.core, link.transport.endpoint
   link.login = link.login or link.transport:login()
   self.refusal = endpoint .. ": " .. link.login:refusal()
-  local state, answer = link.login:answer(round, token, link)
+  link.token = nil
+  local state, answer
+  if round == 0 and self.closed_logins:take_rejection() then
+    state, answer = "failed", link.login:refusal() .. " (ZooKeeper 3.4 closes the connection on each attempt)"
+  else
+    state, answer = link.login:answer(round, token, link)
+  end
   if link.dropped or self.handler:forked() then
     return
   end
@@ -403,8 +419,10 @@ function Driver:log_in(link, round, token)
     if not core:login(link.number, answer) then
       return self:lost(link, "out of memory")
     end
+    link.token = answer or ""
   elseif state == "done" then
     self.refusal = nil
+    self.closed_logins:accepted()
     core:logged_in(link.number)
     if self.detection then
       self.detection.is_logged_in = true
@@ -460,6 +478,7 @@ function Driver:write(link)
       bytes, link.first_probe = bytes .. link.first_probe, nil
     elseif not bytes and self.detection and not link.is_probe then
       bytes = self.detection:output()
+      self.probed_at = bytes and self.scheduler.now() or self.probed_at
     end
     if bytes then
       local ok, message, code = stream:write(bytes)

@@ -2,6 +2,7 @@
 --- that wait for an answer. A client outlives it when it renews itself; what hangs on a session,
 --- like a lock, keeps to one of these.
 local zkcore = require "zklua.core"
+local closed_logins = require "zklua.session.closed_logins"
 local connect_string = require "zklua.session.connect_string"
 local detections = require "zklua.session.detection"
 local drivers = require "zklua.session.driver"
@@ -64,6 +65,7 @@ function M.new(connection, core_options)
   }, Session)
   self.driver = drivers.new(connection.runtime, core, transports_of(connection, core_options.endpoints),
     core_options.session_timeout, self)
+  self.driver.closed_logins = core_options.login and closed_logins.new(connection.server, not core_options.session)
   connection.server:apply(core)
   if connection.server.needs_probe then
     local is_early = not (core_options.login or core_options.session or connection.credentials[1]
