@@ -59,7 +59,8 @@ function Lab:frame_for(link, taken)
   elseif taken.op == op.close and link.is_probe then
     self.closed_probes = self.closed_probes + 1
   end
-  return world.reply_frame(taken.xid, taken.op, taken.xid > 0 and world.some_result(taken.op, taken.request.path) or nil)
+  local result = taken.xid > 0 and world.some_result(taken.op, taken.request.path) or nil
+  return world.reply_frame(taken.xid, taken.op, result)
 end
 
 function Lab:serve(link)
