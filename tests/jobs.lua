@@ -146,6 +146,7 @@ local FILES = {
   { "interop/hosts", "hosts", "hosts luajit", "hosts utilities" },
   { "interop/membership", "*", "system" },
   { "interop/old_servers", "*", "apache" },
+  { "interop/old_servers", "login", "apache", "sasl" },
   { "interop/resty", "*", "hosts" },
   { "interop/resty", "wrong_use", "hosts", "apache" },
   { "interop/stress", "*", "system apache" },

@@ -310,6 +310,8 @@ static bool take_result(struct zkl_client *client, size_t index, struct zkl_read
         malformed = reader->failed || reader->at != reader->end ||
                     !localize(client, pending, &result);
         if (pending->op == ZKL_OP_ADD_WATCH && !malformed) code = result.number;
+        /* An empty ACL lets anyone in, but cannot be set. ClickHouse Keeper stores the open ACL so. */
+        if (pending->op == ZKL_OP_GET_ACL && result.items.count == 0) result.items = zkl_acl_open();
     }
     if (malformed) {
         zkl_client_settle_watch(client, pending, 0);

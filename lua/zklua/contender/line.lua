@@ -146,7 +146,9 @@ local function neighbours(self, deadline)
   if not listing then
     return nil, stat, code
   end
-  self._view.counter = sequences.next(stat)
+  if not self._client.connection.server.keeper then -- there it is only an upper bound
+    self._view.counter = sequences.next(stat)
+  end
   entries, message, code =
     siblings.contenders(line, siblings.around(line, listing, node, self.sequence), self._view, deadline)
   return entries, entries and listing or message, code

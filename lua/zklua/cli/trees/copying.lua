@@ -88,7 +88,7 @@ end
 local function bring(self, new, old)
   local writer, path = self.writer, new.path
   local data = not new.null and new.data or nil
-  local sequence = new.sequence or new.cversion and dump.sequence(new)
+  local sequence = new.sequence or new.cversion and self.from:shows_counters() and dump.sequence(new) or nil
   if writer then
     local ok, message, code = count_on(self, path, sequence)
     if not ok then
@@ -224,7 +224,7 @@ local function is_blank(client, path)
     return true, "absent"
   elseif path == "/" then
     local names = client:children("/") or {}
-    return not names[1] or not names[2] and names[1] == "zookeeper"
+    return not names[1] or not names[2] and client.connection.server:is_system_name(names[1])
   end
   return stat.children_count == 0 and stat.data_length == 0
 end
@@ -319,7 +319,7 @@ end
 local function write_lines(sh, from, options, write)
   local writer = dump.writer(function(path, code)
     return from:leaves_out(path, code)
-  end)
+  end, from:shows_counters())
   local next_lines, path, code = lines_of(from, options, writer)
   if not next_lines then
     return nil, path, code

@@ -3,10 +3,10 @@
 ---
 --- A counter moves only when a child is made, so children are made and deleted until it is where it has to
 --- be.
-local dump = require "zklua.cli.trees.dump"
 local paths = require "zklua.base.path"
 local pipelines = require "zklua.client.pipeline"
 local progress = require "zklua.cli.display.progress"
+local sequences = require "zklua.base.sequence"
 
 local M = {}
 
@@ -76,13 +76,32 @@ local function step(client, list, meter)
   return commit()
 end
 
+-- On ClickHouse Keeper a stat gives only bounds of the counter. This uses up a number, and returns the next.
+local function measure(client, parent)
+  local prefix = paths.child(parent, CHILD)
+  local path, message, code = client:create(prefix, "", { sequential = true, ephemeral = true })
+  local ok = path
+  if path then
+    ok, message, code = client:delete(path, { missing_ok = true })
+  end
+  return ok and (sequences.after(prefix, path) or 0) + 1, message, code
+end
+
 -- Those whose counter is behind, and by how much: a list of { path, steps, at }.
 local function behind(client, counters)
-  local pipeline, list = pipelines.new(client), {}
-  local function answered(parent, code, stat)
-    local at = not code and dump.sequence(stat) or 0
-    if not code and counters.next[parent] > at then
+  local pipeline, list, unsure = pipelines.new(client), {}, {}
+  local function compare(parent, at)
+    if counters.next[parent] > at then
       list[#list + 1] = { parent, counters.next[parent] - at, at }
+    end
+  end
+  local function answered(parent, code, stat)
+    if code or stat.children_count >= counters.next[parent] then -- each child has used a number
+      return
+    elseif client.connection.server.keeper and stat.cversion ~= stat.children_count then
+      unsure[#unsure + 1] = parent
+    else
+      compare(parent, sequences.next(stat))
     end
   end
   for _, parent in ipairs(counters.parents) do
@@ -93,6 +112,14 @@ local function behind(client, counters)
     pipeline:ask("exists", pipeline:resolve(parent), false, answered, parent)
   end
   local ok, message, code = pipeline:finish()
+  for _, parent in ipairs(ok and unsure or {}) do
+    local at
+    at, message, code = measure(client, parent)
+    if not at then
+      return nil, message, code
+    end
+    compare(parent, at)
+  end
   return ok and list, message, code
 end
 

@@ -43,10 +43,11 @@ Writer.__index = Writer
 --- What makes the lines.
 ---@param leaves_out (fun(path: string, code: string): boolean)|nil  whether they go on without a node that
 ---  may not be read
-function M.writer(leaves_out)
+---@param shows_counters boolean  the stats of the nodes give their sequence counters
+function M.writer(leaves_out, shows_counters)
   local open = acls.encode("open")
   return setmetatable({ open = open, acls = { [open] = "" }, count = 0, ephemeral = 0,
-    leaves_out = leaves_out }, Writer)
+    leaves_out = leaves_out, shows_counters = shows_counters }, Writer)
 end
 
 -- There are few, and many nodes.
@@ -73,7 +74,7 @@ end
 function Writer:line(path, node)
   local data, acl, null, owner = node.data, node.acl, node.null, node.ephemeral_owner
   local quoted = not null and quote(data)
-  local sequence = node.sequence or (node.cversion or 0) ~= 0 and M.sequence(node) or 0
+  local sequence = node.sequence or self.shows_counters and (node.cversion or 0) ~= 0 and M.sequence(node) or 0
   self.count = self.count + 1
   self.ephemeral = self.ephemeral + (owner and 1 or 0)
   return "{" .. (acl and acl_of(self, acl, path) or "")
@@ -244,6 +245,9 @@ local function problem_of(self, record)
     return record.data == nil and "a node has no data field" or "data must be a string or null; in jq, use tojson"
   end
   local acl = record.acl
+  if type(acl) == "table" and acl ~= json.null and next(acl) == nil then -- open, as 0.4 wrote it for ClickHouse Keeper
+    acl = nil
+  end
   local ok, encoded = true, nil
   if acl or not self.open then
     ok, encoded = pcall(acls.encode, acl or "open")

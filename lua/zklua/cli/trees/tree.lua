@@ -71,6 +71,12 @@ function Tree:contains(other)
   return path ~= nil and self.servers == other.servers and (other.path .. "/"):sub(1, #path) == path
 end
 
+--- Whether the stats of its nodes give their sequence counters: see base/sequence.lua.
+---@return boolean
+function Tree:shows_counters()
+  return not (self.client and self.client.connection.server.keeper)
+end
+
 --- The absolute path of a node by that which it has from this tree's root on.
 function Tree:at(path)
   return self.path == "/" and path or path == "/" and self.path or self.path .. path

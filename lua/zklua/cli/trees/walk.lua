@@ -44,6 +44,7 @@ function M.new(client, path, options)
   local self = setmetatable({
     options = options, runtime = client.runtime, pipeline = pipelines.new(client, RUNS_MAX),
     hides = not options.system and client:resolve(path) == "/" and not client.connection.options.chroot,
+    server = client.connection.server,
     start = path, ahead = 0, names = 1, bytes = 0, size = SIZE_FIRST,
     run = { from = 1, to = 0 }, -- what `next` is in
   }, Walk)
@@ -132,7 +133,7 @@ local function take_names(gap, code, names)
   end
   if self.hides and gap.parent == "/" then
     for i = #names, 1, -1 do
-      if names[i] == "zookeeper" then
+      if self.server:is_system_name(names[i]) then
         table.remove(names, i)
       end
     end

@@ -5,7 +5,8 @@
 --- seconds and session; in between our own clock goes on from there. When in the time between question
 --- and answer the server has looked at its clock is not known. So there are two answers: it is no earlier
 --- than the one, for who takes what is due, and no later than the other, for who says when that is. The
---- clocks of an ensemble's members may differ: it is its leader's.
+--- clocks of an ensemble's members may differ: it is its leader's. ClickHouse Keeper has no /zookeeper, so there the
+--- node is a child of the client's root.
 local core = require "zklua.core"
 local retry = require "zklua.contender.retry"
 
@@ -16,9 +17,13 @@ local clock = {}
 
 -- One question: the server's time, when it was asked and when it was answered.
 local function ask(client, deadline)
-  local path, asked = "/zookeeper/zklua-" .. core.random_hex(8), client.runtime:now()
+  local is_keeper = client.connection.server.keeper
+  local path, asked = (is_keeper and "/zklua-" or "/zookeeper/zklua-") .. core.random_hex(8), client.runtime:now()
   local results, message, code = client:root():transaction():create(path, "", { ephemeral = true })
     :set(path, ""):delete(path):commit({ deadline = deadline, repeatable = false })
+  if code == "NONODE" and client.connection.server.keeper then -- it was not detected yet, or the chroot is missing
+    return nil, select(2, client:root():ensure("/", { deadline = deadline }))
+  end
   return results and { time = results[2].stat.mtime, at = client.runtime:now(), asked = asked }, message, code
 end
 

@@ -55,7 +55,7 @@ local function survey(sh, args)
     end
     local names, why, reason = client:children("/")
     for _, name in ipairs(names or {}) do
-      if name ~= "zookeeper" then
+      if not client.connection.server:is_system_name(name) then
         names, why, reason = add(client, paths.child("/", name))
       end
     end
