@@ -225,7 +225,7 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---  client looks for another server; false switches that off. Default: a sixth of the session timeout, from 0.4 s to 1 s.
 ---  The client waits at least a third of the timeout while an unrepeatable write is in flight, and for a request that has
 ---  just caused a move. It adds 4 s for each MiB of the request, and waits longer after three searches in a row that the
----  server's answer has ended. It never leaves a read-only server or ClickHouse Keeper early
+---  server's answer has ended. It never leaves a read-only server or ClickHouse Keeper (experimental) early
 ---@field auth { [1]: string, [2]: string }[]|nil  credentials as scheme and ID pairs:
 ---  `{ { "digest", "user:password" } }`
 ---@field acl zklua.AclArgument|nil  default ACL of the nodes that this client creates; default "open"
@@ -1056,14 +1056,14 @@ function Client:sync(path, options) end
 
 --- A feature that not every server has, with the version of Apache ZooKeeper that added it.
 ---@alias zklua.Feature
----| "session_resume" # a session survives the loss of its connection; all versions, but not ClickHouse Keeper
+---| "session_resume" # a session survives the loss of its connection; not on ClickHouse Keeper (experimental)
 ---| "create2" # 3.5. Without it, `c:create` needs a second request for the stat
 ---| "containers" # 3.5. Without it, `container = true` fails, except in `c:ensure`
 ---| "ttl" # 3.5. The servers must also enable TTL nodes
 ---| "config" # 3.5
 ---| "reconfig" # 3.5. The servers must also set reconfigEnabled=true
 ---| "remove_watches" # 3.5. Without it, the server keeps a removed watch until it fires or the connection closes
----| "multi_read" # 3.6, and ClickHouse Keeper if its feature flags include it. Without it, `c:read_many` is not atomic
+---| "multi_read" # 3.6, and ClickHouse Keeper (experimental) if enabled. Without it, `c:read_many` is not atomic
 ---| "persistent_watches" # 3.6. Without it, `c:watch`, `c:live` and `c:cache` use one-shot watches
 ---| "count" # 3.6. Without it, `c:count` lists every node of the subtree
 ---| "ephemerals" # 3.6
@@ -1359,9 +1359,9 @@ function Client:resolve(path) end
 function Client:unwatch(path, kind, watch) end
 
 --- Closes the session. Requests already made are completed first, then the session's ephemeral nodes are deleted
---- immediately. If the connection is lost meanwhile, each server is tried once, except on ClickHouse Keeper. The
---- session is left to expire if none answers in time, or if the client is already disconnected and has no requests.
---- Closing a client twice is harmless.
+--- immediately. If the connection is lost meanwhile, each server is tried once, except on ClickHouse Keeper
+--- (experimental). The session is left to expire if none answers in time, or if the client is already disconnected and
+--- has no requests. Closing a client twice is harmless.
 ---
 --- A client that is still open when the Lua state is closed is closed in the same way, without waiting. `os.exit`
 --- closes the Lua state only if its second argument is `true`.
@@ -1392,10 +1392,10 @@ function Client:close(timeout) end
 --- event after each reconnection; read the node again then if you need its current state. `c:live` and `c:cache` do
 --- that for you.
 ---
---- Before ZooKeeper 3.6 and on ClickHouse Keeper, the client sets one-shot watches on every watched node, and sets each
---- again when it fires. Changes in between are reported late, without a zxid and not always in order; if there were
---- several, a "gap" event follows. If the node at `path` is deleted, created and deleted again within that time, only
---- the first deletion is reported.
+--- Before ZooKeeper 3.6 and on ClickHouse Keeper (experimental), the client sets one-shot watches on every watched
+--- node, and sets each again when it fires. Changes in between are reported late, without a zxid and not always in
+--- order; if there were several, a "gap" event follows. If the node at `path` is deleted, created and deleted again
+--- within that time, only the first deletion is reported.
 ---
 --- ```lua
 --- local stream = assert(c:watch("/app", { recursive = true }))
