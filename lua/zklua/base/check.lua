@@ -1,5 +1,6 @@
 --- Option tables and single values are checked where they come in, so that a typing mistake is
 --- found at the line that made it.
+local by_caller = require "zklua.base.by_caller"
 local sorted_keys = require "zklua.base.sorted_keys"
 local wrong = require "zklua.base.wrong"
 
@@ -72,7 +73,7 @@ function check.options(given, kinds)
         .. "parentheses, (c:get(path)), to pass only the data")
     elseif not kind then
       wrong(("unknown option %q; valid options: %s"):format(tostring(name), names_of(kinds)))
-    elseif type(value) ~= kind then
+    elseif type(value) ~= kind and value ~= by_caller then
       check.value(value, kind, name)
     end
   end

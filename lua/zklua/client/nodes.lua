@@ -271,13 +271,16 @@ local function create(self, path, data, options, siblings)
   end
   local tries, code, real, stat, list = 0, nil, nil, nil, nil
   repeat
-    if once then
+    if once == true then
       code, real, stat = repeatable.write(self, task,
         { "create", full, core_data(data), acl, mode, ttl }, deadline, fail_fast)
     else
       local session = connection.session
       local xid, refusal = session.core:create(full, core_data(data), acl, mode, ttl, deadline,
         fail_fast)
+      if once then -- base/by_caller.lua
+        repeatable.mark(session.core, xid)
+      end
       if siblings and xid then
         local list_xid = session.core:listing(full_path(self, siblings), false, deadline, fail_fast)
         list = list_xid and session:begin(task, list_xid)
@@ -334,13 +337,16 @@ local function set(self, path, data, options)
   end
   for try = 1, SET_TRIES do
     local code, stat
-    if once then
+    if once == true then
       code, stat = repeatable.write(self, task, { "set", full, core_data(data), version or -1 },
         deadline, fail_fast)
     else
       local session = connection.session
       local xid, refusal = session.core:set(full, core_data(data), version or -1, deadline,
         fail_fast)
+      if once then -- base/by_caller.lua
+        repeatable.mark(session.core, xid)
+      end
       code, stat = session:await(task, xid, refusal)
     end
     if not code then
@@ -375,11 +381,14 @@ local function delete(self, path, options)
     return nil, message, why
   end
   local code, a
-  if once then
+  if once == true then
     code, a = repeatable.write(self, task, { "delete", full, version or -1 }, deadline, fail_fast)
   else
     local session = connection.session
     local xid, refusal = session.core:delete(full, version or -1, deadline, fail_fast)
+    if once then -- base/by_caller.lua
+      repeatable.mark(session.core, xid)
+    end
     code, a = session:await(task, xid, refusal)
   end
   if not code then

@@ -14,6 +14,8 @@ local M = {}
 --- Enough for a server some milliseconds away, and little for one to keep.
 M.SIZE = 1000
 
+local WRITES = { delete = true, multi = true }
+
 ---@param client zklua.Client
 ---@param size integer|nil  so many are `full`
 ---@param call { deadline: number|nil, fail_fast: boolean|nil }|nil  of each request
@@ -48,6 +50,9 @@ local function send(pipeline, request)
     xid, refusal = core[request.op](core, request.path, request.deadline, pipeline.fail_fast, true)
   end
   if xid then
+    if WRITES[request.op] and not pipeline.fail_fast then
+      core:repeatable(xid)
+    end
     session:expect(xid, request)
   else
     request.code, request.a = refusal, nil

@@ -36,6 +36,19 @@ function M.is_proof(path)
   return path:sub(1, #PROOF) == PROOF
 end
 
+--- Tells the core that the caller resolves a CONNECTIONLOSS of the write that it has just submitted. Such a write does
+--- not keep the session at a silent server. Returns its last two arguments, which are the results of the submit.
+---@param link table  the session's core
+---@param xid integer|nil
+---@param refusal string|nil
+---@return integer|nil xid, string|nil refusal
+function M.mark(link, xid, refusal)
+  if xid then
+    link:repeatable(xid)
+  end
+  return xid, refusal
+end
+
 -- Proofs -------------------------------------------------------------------------
 
 -- A proof, the whole transaction, and how many of its operations are for the proof.
@@ -61,7 +74,7 @@ end
 -- Nobody waits for this. What cannot be deleted now goes with the session.
 local function remove(session, proof)
   local xid = session.core:delete(proof.path, -1, core.now() + session.connection.timeout, false)
-  if xid then
+  if M.mark(session.core, xid) then
     session:on_reply(xid, function() end)
   end
 end
@@ -237,7 +250,7 @@ local function send(client, session, task, whole, own, deadline, fail_fast)
   local lost = false
   while true do
     local sent = lost and own and revocation(whole, own) or whole
-    local xid, refusal = session.core:multi(sent, deadline, fail_fast and not lost)
+    local xid, refusal = M.mark(session.core, session.core:multi(sent, deadline, fail_fast and not lost))
     local code, results, failed_at = session:await(task, xid, refusal)
     if code == "MARSHALLINGERROR" then
       fallbacks.probe_after_malformed(session, task, deadline)

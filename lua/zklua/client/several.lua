@@ -1,5 +1,6 @@
 --- Operations that are more than one request, or about more than one node: whole paths, and many nodes at once.
 --- update.lua has read-modify-write.
+local by_caller = require "zklua.base.by_caller"
 local fallbacks = require "zklua.client.fallbacks"
 local nodes = require "zklua.client.nodes"
 local check = require "zklua.base.check"
@@ -118,7 +119,7 @@ function M.attach(Client)
     paths.check(path, "path")
     local call = self:limits(options, ENSURE)
     call.acl, call.container = options and options.acl, options and options.container
-    call.repeatable = false
+    call.repeatable = not call.fail_fast and by_caller
     return ensure(self, path, call, call.deadline)
   end
 

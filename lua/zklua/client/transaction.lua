@@ -144,9 +144,12 @@ local function feature_of(operations, code)
   end
 end
 
-local function send(client, task, operations, deadline, fail_fast)
+local function send(client, task, operations, deadline, fail_fast, once)
   local session = client.connection.session
   local xid, refusal = session.core:multi(operations, deadline, fail_fast)
+  if once then -- base/by_caller.lua
+    repeatable.mark(session.core, xid)
+  end
   local code, results, failed_at = session:await(task, xid, refusal)
   if code == "MARSHALLINGERROR" then
     fallbacks.probe_after_malformed(session, task, deadline)
@@ -170,8 +173,12 @@ function Transaction:commit(options)
   if not task then
     return nil, message, why
   end
-  local code, results, failed_at = (once and repeatable.commit or send)(client, task, operations,
-    deadline, fail_fast)
+  local code, results, failed_at
+  if once == true then
+    code, results, failed_at = repeatable.commit(client, task, operations, deadline, fail_fast)
+  else
+    code, results, failed_at = send(client, task, operations, deadline, fail_fast, once)
+  end
   if code == "ARGUMENT" then
     nodes.refused(self.paths[1])
   elseif code then

@@ -67,9 +67,9 @@ end
 
 -- NOTCONNECTED means that it was not applied.
 local function set(client, path, data, version, deadline, once)
-  if not once then
+  if once ~= true then
     return versions.set(client, path, data, { version = version, deadline = deadline, fail_fast = true,
-      repeatable = false })
+      repeatable = once or false })
   end
   local transaction = client:transaction()
   versions.add_set(transaction, path, data, version)
@@ -91,7 +91,7 @@ end
 --- nothing was written and the attempt has to be repeated.
 ---@param data string
 ---@param stat zklua.Stat|nil  nil: create the node
----@param once boolean|nil  find out the outcome after a lost reply
+---@param once boolean|table|nil  true: find out the outcome after a lost reply; or base/by_caller.lua
 ---@return zklua.Stat|false|nil, string|nil message, string|nil code
 function Update:write(data, stat, once)
   local client, path, call, options = self._client, self._path, self._call, self._options

@@ -34,7 +34,7 @@ end
 ---@param client zklua.Client
 ---@param path string
 ---@param data string
----@param options { version: integer, deadline: number|nil, fail_fast: boolean|nil, repeatable: boolean|nil }
+---@param options { version: integer, deadline: number|nil, fail_fast: boolean|nil, repeatable: any }
 ---@return zklua.Stat|nil stat, string|nil message, string|nil code
 function versions.set(client, path, data, options)
   if options.version ~= ANY then

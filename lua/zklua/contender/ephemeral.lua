@@ -10,6 +10,7 @@
 --- the caller's deadline and cancellation do not reach it, it is tried again after every
 --- reconnection, and it ends with the session, because the node does too. Nothing is ever done
 --- on a later session.
+local by_caller = require "zklua.base.by_caller"
 local deadlines = require "zklua.task.deadline"
 local errors = require "zklua.base.errors"
 local parents = require "zklua.contender.parents"
@@ -129,10 +130,10 @@ function ephemeral.settled(node, path, stat)
   return settle(node, paths.name(path), path, stat)
 end
 
--- Never repeatable: what is lost is found by its id, or is known to be gone.
+-- Needs no proof: what is lost is found by its id, or is known to be gone.
 local function create(client, node, want, deadline)
   return client:create(paths.child(node.parent, node.id .. want.suffix), want.data,
-    { ephemeral = true, sequential = want.sequential, deadline = deadline, repeatable = false },
+    { ephemeral = true, sequential = want.sequential, deadline = deadline, repeatable = by_caller },
     want.siblings)
 end
 
@@ -223,7 +224,7 @@ local function delete(client, node, path, timeout)
   if successor then
     successor:set() -- it runs once the delete is sent: see ephemeral.wake_early
   end
-  return client:delete(path, { missing_ok = true, timeout = timeout })
+  return client:delete(path, { missing_ok = true, timeout = timeout, repeatable = by_caller })
 end
 
 -- Deletes what is known of the node, or what carries its id. true when there is nothing left.

@@ -16,6 +16,7 @@
 --- A child that contends in a dialect that ours does not count, or may do so in one that nobody
 --- knows, would be overlooked, and would overlook us: FOREIGN (see siblings.lua). Joining fails with LIMIT when the
 --- sequence counter is exhausted (see exhausted.lua).
+local by_caller = require "zklua.base.by_caller"
 local dialects = require "zklua.contender.dialect"
 local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.exhausted"
@@ -215,7 +216,7 @@ function Place:_thin_out(deadline)
   for _, entry in ipairs(found or {}) do
     self._alike[entry.name] = nil
     if entry.name ~= node.name then
-      self._client:delete(entry.path, { missing_ok = true, deadline = deadline })
+      self._client:delete(entry.path, { missing_ok = true, deadline = deadline, repeatable = by_caller })
     end
   end
   self._crowded = nil

@@ -9,6 +9,7 @@
 --- most two requests for each of them, spread over JITTER.
 --- Errors: FOREIGN, where the node is not ephemeral: a folder, or a line's.
 --- Connection loss, cancellation, loss: as for line.lua.
+local by_caller = require "zklua.base.by_caller"
 local ephemeral = require "zklua.contender.ephemeral"
 local parents = require "zklua.contender.parents"
 local retry = require "zklua.contender.retry"
@@ -124,7 +125,7 @@ function Place:_try(deadline)
   local mine = { ephemeral = true }
   local results, message, code, index = client:transaction()
     :create(node.reusable, node.data, mine):create(node.path, node.data, mine)
-    :commit({ deadline = deadline })
+    :commit({ deadline = deadline, repeatable = by_caller })
   if results then
     node.unsure = true -- until we have seen it under our own session
     return self:_taken(deadline)

@@ -8,6 +8,7 @@
 --- * A successor deletes the old guards, and only then raises the version and starts its term.
 ---
 --- A `node` here is the zklua.Ephemeral of the guard, with the leader node's path in `reusable`.
+local by_caller = require "zklua.base.by_caller"
 local ephemeral = require "zklua.contender.ephemeral"
 local layouts = require "zklua.layouts.layouts"
 local parents = require "zklua.contender.parents"
@@ -96,13 +97,13 @@ function pair.confirm(client, node, deadline)
     return stat, message, code
   end
   for _, path in ipairs(guards) do
-    done, message, code = client:delete(path, { missing_ok = true, deadline = deadline })
+    done, message, code = client:delete(path, { missing_ok = true, deadline = deadline, repeatable = by_caller })
     if not done and code ~= "NOAUTH" then
       return nil, message, code
     end
   end
   done, message, code, index = client:transaction():check(node.path)
-    :set(node.reusable, node.data, { version = stat.version }):commit({ deadline = deadline })
+    :set(node.reusable, node.data, { version = stat.version }):commit({ deadline = deadline, repeatable = by_caller })
   if code == "NONODE" or done and not ephemeral.is_same(node, done[2].stat) then
     return lost(index == 1 and node.path or node.reusable)
   elseif done or code == "NOAUTH" then -- a node that its owner may not write stays at version 0
@@ -127,15 +128,15 @@ local function delete(client, node, timeout)
     if stat == nil then
       break
     elseif not stat then
-      return client:delete(node.path, { missing_ok = true, deadline = deadline })
+      return client:delete(node.path, { missing_ok = true, deadline = deadline, repeatable = by_caller })
     end
     done, message, code, index = client:transaction():delete(node.path)
-      :delete(node.reusable, { version = stat.version }):commit({ deadline = deadline })
+      :delete(node.reusable, { version = stat.version }):commit({ deadline = deadline, repeatable = by_caller })
     if done or not node.session.alive then
       return true
     elseif code == "NONODE" and index == 1 then -- without a guard, the delete could hit a successor's node
       message, code = select(2, client:create(node.path, node.data,
-        { ephemeral = true, deadline = deadline, repeatable = false }))
+        { ephemeral = true, deadline = deadline, repeatable = by_caller }))
     end
   end
   return nil, message, code

@@ -7,6 +7,7 @@
 --- Deleting it is safe: the server refuses while it has a child, and a contender that comes too late gets NONODE and
 --- creates it again. Sequence numbers then restart, with no contender left to compare them to. Fencing tokens are
 --- zxids, which keep growing.
+local by_caller = require "zklua.base.by_caller"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 
@@ -46,7 +47,7 @@ local function create_marked(client, path, deadline)
   local parent = paths.parent(path)
   while parent do
     local ok, message, code, index = client:transaction():create(path, ""):set(path, "")
-      :commit({ deadline = deadline, repeatable = false })
+      :commit({ deadline = deadline, repeatable = by_caller })
     if ok or code == "NODEEXISTS" then
       return true
     elseif code == "NOAUTH" or index == 2 then
@@ -83,7 +84,7 @@ local function delete_empty(client, path, deadline)
     local stat = client:exists(path, { deadline = deadline, fail_fast = true })
     if not (stat and stat.children_count == 0 and stat.data_length == 0 and stat.version == MARKED_VERSION
       and stat.aversion == 0 and stat.czxid == stat.mzxid and client:delete(path,
-        { version = MARKED_VERSION, deadline = deadline, fail_fast = true, repeatable = false })) then
+        { version = MARKED_VERSION, deadline = deadline, fail_fast = true, repeatable = by_caller })) then
       return
     end
     path = paths.parent(path) --[[@as string]]

@@ -1,5 +1,6 @@
 --- How a wait goes on where a call has failed: which failures pass, how long to leave it, and what a
 --- new session means to whoever waits for others.
+local by_caller = require "zklua.base.by_caller"
 local containers = require "zklua.contender.containers"
 local errors = require "zklua.base.errors"
 local exhausted = require "zklua.contender.exhausted"
@@ -74,7 +75,12 @@ function retry.pass_number(client, parent, deadline)
     return nil, message, code
   end
   local child = paths.child(parent, "passed")
-  return client:transaction():create(child):delete(child):commit({ deadline = deadline })
+  local results
+  repeat -- passing over one number more does no harm
+    results, message, code = client:transaction():create(child):delete(child)
+      :commit({ deadline = deadline, repeatable = by_caller })
+  until code ~= "CONNECTIONLOSS"
+  return results, message, code
 end
 
 --- Whether what an expiry has ended can go on: the client has a new session.

@@ -12,6 +12,7 @@
 --- Errors: TIMEOUT, NOAUTH. Connection loss and loss of the session: goes on. A report that is cancelled
 --- or out of time may have been made; it is safe to make it again. Costs a write for a report; for who
 --- waits two requests, one when all have reported, and two every RECHECK seconds.
+local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local exhausted = require "zklua.contender.exhausted"
@@ -61,7 +62,7 @@ end
 function Countdown:report(name, options)
   local client, path = self._client, paths.named(self._reports, name == nil and self._name or name)
   local call = client:limits(options)
-  call.repeatable = false -- its name settles what was lost
+  call.repeatable = by_caller -- its name settles what was lost
   return retry.insist(client, "reporting to " .. self._path, report, self, path, call)
 end
 

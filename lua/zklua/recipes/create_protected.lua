@@ -2,6 +2,7 @@
 ---
 --- "Protected" is Curator's term: the name contains a UUID, by which the node is found after a lost reply. A node
 --- belongs to one session, and nothing here continues on the next. lua/library/zklua.lua has the contract.
+local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local dialects = require "zklua.contender.dialect"
@@ -102,7 +103,7 @@ local function read_predecessors(self, limits)
       -- An attempt that seemed lost has arrived after all. Waiting for it would be a deadlock.
       local deleted
       deleted, message, code = client:delete(paths.child(node.parent, name),
-        { missing_ok = true, deadline = limits.deadline, fail_fast = limits.fail_fast })
+        { missing_ok = true, deadline = limits.deadline, fail_fast = limits.fail_fast, repeatable = by_caller })
       return nil, not deleted and message or nil, code
     end
   end

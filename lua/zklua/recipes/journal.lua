@@ -15,6 +15,7 @@
 --- Cancelled: the place of the reader is noted, its lock given up. Costs: an entry one request, the first of an
 --- object two; a reader two or three for each change, and one to note its place. Trimming: a list each tenth of
 --- `keep`, some ten questions, and two requests for each hundred.
+local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local exhausted = require "zklua.contender.exhausted"
@@ -116,9 +117,10 @@ local function trim(self, now, limit)
       transaction:delete(path_of(self, numbers[i]))
     end
     local ok, _, code = transaction:commit({ deadline = limit.deadline, fail_fast = limit.fail_fast,
-      repeatable = false })
+      repeatable = by_caller })
     for i = first, code == "NOTEMPTY" and last or 0 do -- somebody's nodes are no reason to keep all
-      ok = client:delete(path_of(self, numbers[i]), { recursive = true, missing_ok = true, deadline = limit.deadline })
+      ok = client:delete(path_of(self, numbers[i]),
+        { recursive = true, missing_ok = true, deadline = limit.deadline, repeatable = by_caller })
     end
     if not ok then
       return

@@ -16,6 +16,7 @@
 ---
 --- The node is looked after for as long as there is the client, whether or not anybody has what
 --- was handed out.
+local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local gone = require "zklua.contender.gone"
@@ -65,7 +66,7 @@ local function make(self, deadline)
     local before = self._may_have_node
     self._may_have_node = true -- set first, since the host may end this coroutine during the call
     local made, stat, code =
-      client:create(path, self._data, { ephemeral = true, deadline = deadline })
+      client:create(path, self._data, { ephemeral = true, deadline = deadline, repeatable = by_caller })
     self._may_have_node = before or not NOT_CREATED[code]
     if made then
       self._owners = {} -- no earlier session has the node
@@ -74,7 +75,7 @@ local function make(self, deadline)
     local message = stat
     if code == "NODEEXISTS" then
       stat, message, code = client:exists(path, limit)
-      local write = stat and { version = stat.version, deadline = deadline, repeatable = false }
+      local write = stat and { version = stat.version, deadline = deadline, repeatable = by_caller }
       if stat and session.id and stat.ephemeral_owner == session.id then
         -- By a create whose reply was lost; or by this program, elsewhere and with other data.
         made = client:get(path, limit) == self._data
@@ -89,7 +90,7 @@ local function make(self, deadline)
         -- In one, so that others never miss it. The next attempt finds it made.
         self._may_have_node = true
         made, message, code = client:transaction():delete(path, { version = stat.version })
-          :create(path, self._data, { ephemeral = true }):commit({ deadline = deadline, repeatable = false })
+          :create(path, self._data, { ephemeral = true }):commit({ deadline = deadline, repeatable = by_caller })
       elseif stat then
         return nil, ("NODEEXISTS: %s already exists and does not belong to this session"):format(path), "NODEEXISTS"
       end
@@ -159,8 +160,8 @@ local function remove(self)
     local stat, message, code = client:exists(path, { fresh = true, fail_fast = false, deadline = client:never() })
     local is_gone = stat ~= nil
     if stat and is_own(self, stat) then
-      is_gone, message, code = client:delete(path,
-        { version = stat.version, missing_ok = true, repeatable = false, fail_fast = false, deadline = client:never() })
+      is_gone, message, code = client:delete(path, { version = stat.version, missing_ok = true,
+        repeatable = by_caller, fail_fast = false, deadline = client:never() })
     end
     if is_gone then
       parents.child_deleted(client, paths.parent(path))
@@ -251,7 +252,7 @@ function Member:set(data, options)
       return true -- is being healed, with the new data
     elseif stat then
       stat, message, code = client:set(path, self._data,
-        { version = stat.version, deadline = call.deadline, fail_fast = call.fail_fast, repeatable = false })
+        { version = stat.version, deadline = call.deadline, fail_fast = call.fail_fast, repeatable = by_caller })
     end
     if stat or code == "NONODE" then
       return true

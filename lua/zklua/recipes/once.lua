@@ -16,6 +16,7 @@
 --- while it ran, or before its success was noted), and a call's.
 --- Cancelled while waiting: nothing was done. While it runs: a run that has failed, whatever fn says, for
 --- it may not have looked. When it has ended: done, and noted.
+local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local containers = require "zklua.contender.containers"
@@ -75,7 +76,7 @@ local function look(self, held, at)
     if run.state == "running" then
       run.state = "failed"
       run.reason = GONE
-      held:set(run.path, text_of("failed", run.id, GONE))
+      held:set(run.path, text_of("failed", run.id, GONE), { repeatable = by_caller })
     end
     if run.state == "ok" then
       last, tries = run, 0
@@ -85,7 +86,7 @@ local function look(self, held, at)
   end
   for i = 1, keep do
     if runs[i] ~= last then
-      held:delete(runs[i].path, { missing_ok = true })
+      held:delete(runs[i].path, { missing_ok = true, repeatable = by_caller })
     end
   end
   if last and at - last.start < self._every then

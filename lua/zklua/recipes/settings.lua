@@ -13,6 +13,7 @@
 --- Errors: BADDATA (the check), BADVERSION (`version`), a call's. A lost reply of `publish` is settled; if
 --- the session ends just then it is CONNECTIONLOSS, may have happened. Followers go on over lost connections
 --- and sessions. Cancelled: nothing is left. Costs: publish four requests; a follower one for each version.
+local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local followers = require "zklua.recipes.settings.follower"
@@ -111,7 +112,7 @@ end
 -- Takes away what it can of the first of these nodes.
 local function sweep(client, list, limit)
   for i = 1, math.min(#list, SWEPT) do
-    client:delete(list[i], { recursive = true, missing_ok = true, deadline = limit.deadline })
+    client:delete(list[i], { recursive = true, missing_ok = true, deadline = limit.deadline, repeatable = by_caller })
   end
 end
 

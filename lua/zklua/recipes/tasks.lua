@@ -21,6 +21,7 @@
 --- Workers run their own functions and commands; a node only names which. Connection loss: goes on. Loss of
 --- the session: its tasks are taken over, and it takes others on the next one. Cancellation: all is let go.
 --- Costs: 13 requests for a task, one more for each report, and for each worker two reads of what changes.
+local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local closing = require "zklua.base.closing"
 local colon = require "zklua.base.colon"
@@ -135,11 +136,14 @@ end
 
 --- Takes a task away, wherever it is; who works on it stops.
 function Tasks:remove(name, options)
-  local call, ok, message, code = self._client:limits(options), true, nil, nil
-  call.missing_ok = true
+  local client = self._client
+  local call, ok, message, code = client:limits(options), true, nil, nil
+  call.missing_ok, call.repeatable = true, by_caller
   for _, folder in ipairs({ "Tasks", "Failed", "Status" }) do
     if ok then
-      ok, message, code = self._client:delete(paths.named(self[folder], name), call)
+      repeat
+        ok, message, code = client:delete(paths.named(self[folder], name), call)
+      until code ~= "CONNECTIONLOSS"
     end
   end
   return ok, message, code

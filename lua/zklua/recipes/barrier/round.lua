@@ -8,6 +8,7 @@
 --- parties died before they could take it away: it is replaced, and nodes that old are not counted.
 --- Whoever takes it away writes once more to the nodes that came in between: they may look when it
 --- has gone, and know of nothing but its coming.
+local by_caller = require "zklua.base.by_caller"
 local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.exhausted"
 local layouts = require "zklua.layouts.layouts"
@@ -123,7 +124,7 @@ local function open(self, old, zxid, deadline)
   if old and old.version == 0 then
     transaction:set(self._ready, COUNTED:format(zxid))
   end
-  local ok, message, code, index = transaction:commit({ deadline = deadline })
+  local ok, message, code, index = transaction:commit({ deadline = deadline, repeatable = by_caller })
   if code == "NONODE" and index == 1 then
     return deleted(self)
   elseif ok or code == "NODEEXISTS" or code == "NONODE" or code == "BADVERSION" then
@@ -291,7 +292,7 @@ local function go(self, last, listing, deadline)
           transaction:set(paths.child(self._path, name), self._passed_over[name])
         end
       end
-      ok, message, code, index = transaction:commit({ deadline = deadline })
+      ok, message, code, index = transaction:commit({ deadline = deadline, repeatable = by_caller })
       if code == "NONODE" and index > 2 then
         return nil -- who came in between has gone; look again
       elseif code ~= "NONODE" and code ~= "BADVERSION" and code ~= "NOAUTH" then
@@ -299,7 +300,7 @@ local function go(self, last, listing, deadline)
       end
     end
   end
-  return client:delete(path, { missing_ok = true, deadline = deadline })
+  return client:delete(path, { missing_ok = true, deadline = deadline, repeatable = by_caller })
 end
 
 -- Returns the lowest and the highest name of the parties that we may have to wait for.

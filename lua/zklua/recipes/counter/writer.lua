@@ -3,6 +3,7 @@
 --- All handles and views of a connection share one writer for a path, which exists only while calls wait. It is a task
 --- of the library, so a caller can time out, be cancelled or be killed by its host without affecting the others. It
 --- reads the node, applies the waiting calls to the data in their order of arrival, and writes the last result.
+local by_caller = require "zklua.base.by_caller"
 local closing = require "zklua.base.closing"
 local contentions = require "zklua.client.contention"
 local in_order = require "zklua.base.in_order"
@@ -111,7 +112,7 @@ local function attempt(self)
   local batch, changed = combine(self, data)
   local written, message = batch[1] and true, nil
   if changed then
-    written, message, code = update:write(changed, stat, not batch[1].is_spare)
+    written, message, code = update:write(changed, stat, not batch[1].is_spare or by_caller)
   end
   for _, call in ipairs(batch) do
     local number, has_failed = self.calls[call], written == nil and call.is_in_write

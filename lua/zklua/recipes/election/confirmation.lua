@@ -9,7 +9,10 @@
 ---
 --- The confirmation is only for observers. A candidate never reads it, and leads even if the server refuses it.
 local acl_text = require "zklua.client.acl_text"
+local acls = require "zklua.client.acl"
+local nodes = require "zklua.client.nodes"
 local paths = require "zklua.base.path"
+local repeatable = require "zklua.client.repeatable"
 local roster = require "zklua.contender.roster"
 
 local PROMISE = "1ead1ead1ead" -- 80 random bits remain
@@ -66,7 +69,12 @@ function M.confirm(line, node, deadline)
   if not promises(node.name) then
     return true
   end
-  local stat, message, code = line.client:set_acl(node.path, own_acl(line.client), { version = 0, deadline = deadline })
+  local client = line.client
+  local path, acl = client:resolve(node.path), acls.encode(own_acl(client))
+  local stat, message, code = nodes.ask(client, "set_acl", node.path, { deadline = deadline }, nil, false,
+    function(link, limit, fail_fast)
+      return repeatable.mark(link, link:set_acl(path, acl, 0, limit, fail_fast))
+    end)
   if stat or REFUSED[code] then
     return true
   end

@@ -7,6 +7,7 @@
 --- One attempt claims a batch of items in one transaction. Several attempts can be sent together, each starting one
 --- item later. They all count up the worker's version, so only the first that finds its items free succeeds. That
 --- keeps the order of the queue, and lets a consumer overtake faster ones that would always be one item ahead.
+local by_caller = require "zklua.base.by_caller"
 local each = require "zklua.task.each"
 local ephemeral = require "zklua.contender.ephemeral"
 local generations = require "zklua.recipes.queue.generation"
@@ -120,7 +121,7 @@ function Claims:attempt(names, ids, first)
     claims[i] = claim
   end
   -- A later attempt must not wait for a connection: it would pass over the items of earlier ones that were lost.
-  local _, message, code, index = transaction:commit({ deadline = client:never(), repeatable = false,
+  local _, message, code, index = transaction:commit({ deadline = client:never(), repeatable = by_caller,
     fail_fast = first > 1 or nil })
   return { claims = claims, message = message, code = code, index = index }
 end

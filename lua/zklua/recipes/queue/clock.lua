@@ -7,6 +7,7 @@
 --- than the one, for who takes what is due, and no later than the other, for who says when that is. The
 --- clocks of an ensemble's members may differ: it is its leader's. ClickHouse Keeper has no /zookeeper, so there the
 --- node is a child of the client's root.
+local by_caller = require "zklua.base.by_caller"
 local core = require "zklua.core"
 local retry = require "zklua.contender.retry"
 
@@ -20,7 +21,7 @@ local function ask(client, deadline)
   local is_keeper = client.connection.server.keeper
   local path, asked = (is_keeper and "/zklua-" or "/zookeeper/zklua-") .. core.random_hex(8), client.runtime:now()
   local results, message, code = client:root():transaction():create(path, "", { ephemeral = true })
-    :set(path, ""):delete(path):commit({ deadline = deadline, repeatable = false })
+    :set(path, ""):delete(path):commit({ deadline = deadline, repeatable = by_caller })
   if code == "NONODE" and client.connection.server.keeper then -- it was not detected yet, or the chroot is missing
     return nil, select(2, client:root():ensure("/", { deadline = deadline }))
   end

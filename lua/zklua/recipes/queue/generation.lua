@@ -7,6 +7,7 @@
 --- The parent of the claims cannot be replaced unnoticed, because each transaction also checks a child of it.
 ---
 --- The same transaction deletes the claims of the earlier queue, which would block the new items of their names.
+local by_caller = require "zklua.base.by_caller"
 local items = require "zklua.recipes.queue.items"
 local null = require "zklua.client.null"
 local paths = require "zklua.base.path"
@@ -53,7 +54,7 @@ local function mark(client, place, claims, parent)
   for i = 1, math.min(#old, FREED_MAX) do
     transaction:delete(old[i])
   end
-  results, message, code = transaction:commit({ deadline = deadline, repeatable = false })
+  results, message, code = transaction:commit({ deadline = deadline, repeatable = by_caller })
   return results and { stat = results[1].stat, changes = 0, items = results[1].stat.version,
     claims = results[2].stat.version, has_freed = old[1] ~= nil }, message, code
 end

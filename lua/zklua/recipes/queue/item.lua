@@ -3,6 +3,7 @@
 --- The names of an item and of its claim can come back. So both nodes are read and compared just before the item is
 --- deleted, and the transaction checks that the queue is still the same one (see generation.lua).
 local aside = require "zklua.recipes.queue.aside"
+local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local core = require "zklua.core"
@@ -90,7 +91,7 @@ end
 function Item:_count(tries)
   local client, path = self._client, paths.child(self._place.tries, paths.name(self._path))
   local noted = ("%d %s"):format(tries, core.format_zxid(self._czxid))
-  local limit = { deadline = client:never() }
+  local limit = { deadline = client:never(), repeatable = by_caller }
   while true do
     local transaction = self:transaction()
     local ok, message, code = transaction[self._counted and "set" or "create"](transaction, path,
@@ -140,7 +141,7 @@ end
 -- Sends the transaction that deletes item and claim: true, or nil to compare and send again, or nil, message, code.
 local function delete(item, limit, how)
   local client, place, lease = item._client, item._place, item._lease
-  local once = how.needs_proof and not lease.consumer.lacks_proofs or false
+  local once = how.needs_proof and not lease.consumer.lacks_proofs
   local transaction = generations.add_checks(client:transaction():check(lease.worker), place, lease.generation)
   transaction:delete(item._node.path):delete(item._path)
   if item._counted then
@@ -150,7 +151,7 @@ local function delete(item, limit, how)
     how.more(transaction)
   end
   item._is_unsure = true
-  local done, message, code, index = transaction:commit({ deadline = limit.deadline, repeatable = once })
+  local done, message, code, index = transaction:commit({ deadline = limit.deadline, repeatable = once or by_caller })
   item._is_unsure = retry.MAYBE[code] or code == "SESSIONEXPIRED"
   if once and code == "NOAUTH" and not index then
     lease.consumer.lacks_proofs = true
@@ -280,7 +281,7 @@ local function is_left(item)
   local limit = client:limits({ fail_fast = false })
   while client:present_session().alive do
     local ok, _, code = client:delete(item._lease.worker,
-      { missing_ok = true, deadline = limit.deadline, fail_fast = false })
+      { missing_ok = true, deadline = limit.deadline, fail_fast = false, repeatable = by_caller })
     local stat
     if ok then
       stat, _, code = client:exists(item._path, limit)

@@ -5,6 +5,7 @@
 --- PATH-__lock__. A client looks after it has joined its own wait queue, and reads the other dialect's waiters before
 --- its permits. A waiter leaves its queue only when it has its permit, so of two zklua clients the one that joined
 --- later always finds the other. The reads are separate requests because ZooKeeper 3.5 has no multi-read.
+local by_caller = require "zklua.base.by_caller"
 local layouts = require "zklua.layouts.layouts"
 local paths = require "zklua.base.path"
 local stats = require "zklua.contender.stats"
@@ -151,7 +152,8 @@ end
 ---@param deadline number
 function survey.remove_folders(permits, deadline)
   for _, place in ipairs(permits.layout == CURATOR and { CURATOR.waiting, CURATOR.holders } or {}) do
-    permits.client:delete(permits.path .. place, { deadline = deadline }) -- NOTEMPTY: its last user deletes it
+    -- NOTEMPTY: its last user deletes it
+    permits.client:delete(permits.path .. place, { deadline = deadline, repeatable = by_caller })
   end
 end
 

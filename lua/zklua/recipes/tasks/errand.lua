@@ -7,6 +7,7 @@
 ---
 --- A task that is deleted and created again under the same name is another task. ZooKeeper cannot make a delete depend
 --- on a node's czxid, so that is read before each attempt to delete the task.
+local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local core = require "zklua.core"
@@ -78,7 +79,8 @@ local function write(self, state, data)
     put(self, transaction, places.failed, self._data)
   end
   put(self, transaction, places.status, data)
-  local ok, message, code, index = transaction:commit({ repeatable = not is_over, deadline = client:never() })
+  local ok, message, code, index =
+    transaction:commit({ repeatable = not is_over or by_caller, deadline = client:never() })
   if code == "NONODE" and index and index > 1 then -- the folders may have been deleted
     for _, path in ipairs({ places.status, places.failed }) do
       local made, why, what = client:ensure(paths.parent(path), { deadline = client:never() })

@@ -1,6 +1,7 @@
 --- What is noted of all tasks at once: to be looked at, and to be thrown away when it is old.
 ---
 --- `places` has the paths of the folders: Tasks, Workers, Status and Failed.
+local by_caller = require "zklua.base.by_caller"
 local core = require "zklua.core"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
@@ -95,7 +96,7 @@ function ledger.tidy(client, places, keep)
   end
   table.sort(old, function(a, b) return a.sequence > b.sequence end)
   for i = keep + 1, #old do
-    client:delete(paths.child(places.Status, old[i].name), { missing_ok = true })
+    client:delete(paths.child(places.Status, old[i].name), { missing_ok = true, repeatable = by_caller })
   end
 end
 
