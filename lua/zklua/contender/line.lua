@@ -200,7 +200,7 @@ function Place:_look(deadline)
     self.made_way = entries and entries[1] and self._line.was_passed and self._line:was_passed() -- of candidates.lua
     return deleted(node)
   end
-  self._first = first and first.name
+  self._first, self.was_blocked = first and first.name, self.was_blocked or first ~= nil
   if not near then
     return false, listing
   end
@@ -224,18 +224,18 @@ function Place:_thin_out(deadline)
 end
 
 -- Looks once and waits once. true: at the front. false, name: the time is over, and who is first.
--- nil: look again, or a failure with message and code.
-function Place:_step(deadline, stay)
-  local client = self._client
-  local near, first, code = self:_look(deadline)
+-- nil: look again, or a failure with message and code. The first look has until `answered`, if that is given.
+function Place:_step(deadline, stay, answered)
+  local client, limit = self._client, not self.was_blocked and answered or deadline
+  local near, first, code = self:_look(limit)
   if self._crowded and near then
     local ok, message, what = self:_thin_out(deadline)
     return nil, not ok and message or nil, what
   elseif near == false then
     local line, listing = self._line, first
-    local front, message, what = self:_verify(deadline)
+    local front, message, what = self:_verify(limit)
     if front and line.may_lead then -- of candidates.lua
-      front, message, what, self.made_way = line:may_lead(self.node, listing, deadline)
+      front, message, what, self.made_way = line:may_lead(self.node, listing, limit)
     end
     listing:release()
     return front, message, what
@@ -275,11 +275,12 @@ end
 --- with the name of the first in line. Unless the answer is true the place has been given up.
 ---@param deadline number  of the whole wait
 ---@param stay boolean
+---@param answered number|nil  the limit for finding out whether there is a predecessor; default: `deadline`
 ---@return boolean|nil front, string|nil message, string|nil code
-function Place:wait(deadline, stay)
+function Place:wait(deadline, stay, answered)
   local runtime = self._client.runtime
   local front, message, code = retry.persist(self._client, self.node.session,
-    "while waiting for " .. self._line.path, self._step, self, deadline, stay)
+    "while waiting for " .. self._line.path, self._step, self, deadline, stay, answered)
   if code == "TIMEOUT" and self._first and runtime:now() >= deadline then
     front, message, code = false, self._first, nil -- the time ran out between two waits
   end

@@ -139,20 +139,21 @@ function Place:_try(deadline)
   return nil, message, code
 end
 
-local function step(place, event, deadline, stay)
-  local taken, message, code = place:_try(deadline)
+local function step(place, event, deadline, stay, answered)
+  local taken, message, code = place:_try(not place.was_blocked and answered or deadline)
   if taken == false and stay then
+    place.was_blocked = true
     return place._office:wait_change(event, deadline)
   end
   return taken, message, code
 end
 
 --- As for a place in line: true, false (not in time), or nil, message, code.
-function Place:wait(deadline, stay)
+function Place:wait(deadline, stay, answered)
   local client = self._client
   ephemeral.tie(client, self.node)
   local taken, message, code = retry.persist(client, self.node.session,
-    "waiting for " .. self._office.path, step, self, client.runtime:event(), deadline, stay)
+    "waiting for " .. self._office.path, step, self, client.runtime:event(), deadline, stay, answered)
   if not taken and self.node.unsure then
     ephemeral.sweep(client, self.node)
   elseif not taken then

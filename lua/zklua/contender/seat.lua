@@ -24,6 +24,9 @@ local function stand_once(client, seats, deadline, answered, stay)
   else
     front, message, code = place:wait(answered, false)
   end
+  if code == "TIMEOUT" and stay and place.was_blocked and client.runtime:now() >= deadline then
+    code = "UNCONFIRMED" -- the time ran out between two waits
+  end
   return front and place or front, message, code, place.made_way
 end
 
@@ -55,7 +58,10 @@ local function take(client, seats, deadline, stay, answered)
     retry.on_each(client, stand, client, seats, deadline, answered, stay)
   if place == false then
     return false, seats:busy(message), "BUSY"
-  elseif code == "UNCONFIRMED" or code == "TIMEOUT" and runtime:now() >= deadline and deadline < answered then
+  elseif code == "TIMEOUT" and runtime:now() >= answered and not runtime:current():interrupted() then
+    return nil, ("TIMEOUT: the server did not answer in time; %s %s was not acquired"):format(seats.what, seats.path),
+      code
+  elseif code == "UNCONFIRMED" then
     return false, ("BUSY: could not confirm before the timeout that %s %s was acquired"):format(seats.what, seats.path),
       "BUSY"
   elseif not place then
@@ -64,8 +70,8 @@ local function take(client, seats, deadline, stay, answered)
   return place.hand_out and place:hand_out() or Held.new(client, place.node, seats, seats.held_options)
 end
 
---- The deadline is that of our turn: impatience is BUSY, and never "may have happened". Who only looks has
---- said how long that may take.
+--- The result is BUSY only if the server has shown a rival, which a place notes in `was_blocked`. Until then requests
+--- have until `answered`, and silence is TIMEOUT. Neither leaves a node behind.
 ---@param seats table  of line.lua, office.lua or permits.lua; its `held_options` are for held.lua, unless
 ---  its places hand something out by themselves
 ---@param stay boolean  wait until `deadline`, or only look

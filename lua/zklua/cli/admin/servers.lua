@@ -38,8 +38,9 @@ function M.ask(runtime, endpoints, word, seconds)
 end
 
 -- The list of the ensemble as a session reads it, for a server that refuses `conf`; nil: there is none in time.
+-- A session may spend one second on a hung server before it tries the next.
 local function read_config(sh)
-  local _, text = sh.runtime:timeout(LOOK, function()
+  local _, text = sh.runtime:timeout(1 + LOOK, function()
     local client = sh:client()
     return client and client:config() or nil
   end)

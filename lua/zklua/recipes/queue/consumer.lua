@@ -38,6 +38,7 @@ local PAUSE_MAX, PAUSE_ROUNDS = 0.025, 16 -- for at most so many seconds, and so
 ---@field private overdue table  those whose time is up, which wait for a reading to confirm EMPTY
 ---@field private arrivals integer  the number of the newest take
 ---@field private checked integer  the newest take for which a reading has found nothing
+---@field private contended integer  the newest take for which a race was lost to another consumer
 ---@field private held integer  items that were handed out and have not ended
 ---@field private watch table|nil  the event that the watches set
 ---@field private wake table|nil  the event that the task waits for
@@ -62,7 +63,7 @@ end
 function M.new(source, place, key)
   return setmetatable({ client = source.client, key = key, supply = supply.new(source),
     claims = claims.new(source.client, place), waiting = handlers.new(), overdue = handlers.new(), arrivals = 0,
-    checked = 0, held = 0 }, Consumer)
+    checked = 0, contended = 0, held = 0 }, Consumer)
 end
 
 --- Called when an item that was handed out is finished, released or lost.
@@ -200,6 +201,7 @@ function Consumer:serve()
     return nil, message, code
   end
   self.supply:settle(outcome)
+  self.contended = self.supply.losses > 0 and self.arrivals or 0
   ---@type zklua.OpenedItem[]|nil
   local results = { outcome.unreadable == names[1] and self.claims:unreadable(names[1], "NOAUTH") or nil }
   if outcome.claims[1] then
@@ -290,9 +292,12 @@ function Consumer:await(take, deadline, answered)
     message, code = select(2, connection:failed("NOTCONNECTED", nil, "take", path))
   elseif woken == false and take.number <= self.checked then
     self:answer_empty(take)
+  elseif woken == false and take.number <= self.contended then
+    message, code = ("EMPTY: queue %s gave no item before the timeout: contention with other consumers"):format(path),
+      "EMPTY"
   elseif woken == false then
-    message, code = ("EMPTY: queue %s gave no item before the timeout: %s"):format(path, self.supply.losses > 0
-      and "contention with other consumers" or "the server has not answered"), "EMPTY"
+    message, code = ("TIMEOUT: the server did not answer in time; no item was taken from queue %s"):format(path),
+      "TIMEOUT"
   end
   self:answer(take, nil, message, code)
 end

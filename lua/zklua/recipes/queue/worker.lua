@@ -80,10 +80,23 @@ local function work(item, fn, options)
   return item:release()
 end
 
+--- As `queue:take`, for a caller that stops working at EMPTY. During a wait, a hung server looks like a queue to which
+--- nothing is added, so the queue is read once more after it.
+---@param queue zklua.Queue
+---@param wait number|nil  seconds; default: no limit
+---@return zklua.Item|nil item, string|nil message, string|nil code
+function M.take(queue, wait)
+  local item, message, code = queue:take(wait or math.huge)
+  if code == "EMPTY" and wait > 0 then
+    return queue:take(0)
+  end
+  return item, message, code
+end
+
 -- One task's share: true at the end of the work, or nil, message, code.
 local function share(queue, fn, options)
   while true do
-    local item, message, code = queue:take(options.wait or math.huge)
+    local item, message, code = M.take(queue, options.wait)
     if item then
       item, message, code = work(item, fn, options)
     end

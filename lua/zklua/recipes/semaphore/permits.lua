@@ -260,6 +260,7 @@ function Place:_step(event, deadline, answered)
   elseif not event then
     return false
   end
+  self.was_blocked = true
   local woken, why, what = event:wait_until(deadline)
   if woken == false then
     return false
@@ -272,6 +273,7 @@ function Place:wait(deadline, stay, answered)
   local client, permits = self._client, self._permits
   answered = answered or deadline
   local ours, message, code = turn.wait(permits, self._place, stay and deadline or nil, answered)
+  self.was_blocked = self._place.was_blocked
   if ours then
     local event = stay and client.runtime:event() or nil
     ours, message, code = retry.persist(client, self._place.node.session, "waiting for " .. permits.path,

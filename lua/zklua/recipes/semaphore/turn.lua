@@ -94,8 +94,8 @@ function turn.wait(permits, place, deadline, answered)
   local front, message, code
   if deadline then
     local start = client.runtime:now()
-    front, message, code = retry.persist(client, session, where, place._step, place, deadline, true)
-    if front ~= false and code ~= "TIMEOUT" then
+    front, message, code = retry.persist(client, session, where, place._step, place, deadline, true, answered)
+    if front ~= false and not (code == "TIMEOUT" and place.was_blocked) then
       return front, message, code
     elseif deadline - start >= STALL or not session.connected then
       return false

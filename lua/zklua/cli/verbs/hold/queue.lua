@@ -4,6 +4,7 @@ local duration = require "zklua.cli.display.duration"
 local hold = require "zklua.cli.verbs.hold.run"
 local input = require "zklua.cli.shell.input"
 local values = require "zklua.cli.display.values"
+local workers = require "zklua.recipes.queue.worker"
 
 -- `id` is the consumer's id that other clients see; nil: the client's.
 local function open(client, path, args, id)
@@ -85,7 +86,7 @@ end)
 local function take(sh, client, path, args, wait)
   local queue, some = open(client, path, args), nil
   repeat
-    local item, message, code = queue:take({ wait = wait })
+    local item, message, code = workers.take(queue, wait)
     if code == "EMPTY" and some then
       return true
     elseif not item then

@@ -30,8 +30,9 @@ local ASK, MARGIN, GRACE = 1 / 10, 1 / 6, 1 / 6
 --- A follower of Apache's tells the leader once in half a tick who is alive, and a tick is 2 s. Of a
 --- short timeout, a quarter.
 local MARGIN_LEAST, MARGIN_MOST = 1, 1 / 4
---- Seconds that there are to reach a server, however short the wait for others is to be.
-local REACH_LEAST = 1
+--- Seconds that there are to reach a server, however short the wait for others is to be; and with a list of
+--- servers, in which each hung one takes up to a second.
+local REACH_LEAST, REACH_LIST = 1, 3
 --- Seconds for what a command that was ended leaves behind, to end as well.
 local LEFTOVERS = 2
 --- Seconds of waiting for an earlier command on `local:` until a warning is logged and polling slows down.
@@ -99,7 +100,9 @@ function M.client(sh, wait)
   if not seconds then
     return client_of(sh)
   end
-  seconds = math.max(seconds, REACH_LEAST)
+  local named = (sh.root or sh)._connect.servers or servers.find(sh.runtime.servers, sh.runtime.scheduler.machine)
+  local is_list = type(named) == "table" or named and named:find(",", 1, true)
+  seconds = math.max(seconds, is_list and REACH_LIST or REACH_LEAST)
   local ok, client, message, code = sh.runtime:timeout(seconds, client_of, sh)
   if not ok then
     return nil, ("TIMEOUT: could not connect to a server within %g s"):format(seconds), "TIMEOUT"

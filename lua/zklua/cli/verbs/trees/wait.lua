@@ -45,7 +45,7 @@ local function await(sh, client, stream, deadline, seconds)
 end
 
 -- Looks at the node now, after each change, and now and then for changes that fire no watch (client/recheck.lua).
--- True, or nil, message, CODE.
+-- True, or nil, message, CODE, and whether the server has ever answered.
 local function wait(sh, client, path, is_met, deadline)
   local stream, message, code = client:watch(path)
   local seen = false -- after the first answer, an outage is waited out
@@ -60,15 +60,17 @@ local function wait(sh, client, path, is_met, deadline)
       sh:emit({ path = path, data = data, stat = data and stat or nil })
       return true
     end
-    seen, message, code = await(sh, client, stream, deadline or math.huge, again and RETRY or recheck.INTERVAL)
-    if not seen then
+    local woken
+    seen = true
+    woken, message, code = await(sh, client, stream, deadline or math.huge, again and RETRY or recheck.INTERVAL)
+    if not woken then
       break
     end
   end
   if stream then
     stream:close()
   end
-  return nil, message, code
+  return nil, message, code, seen
 end
 
 return {
@@ -109,9 +111,9 @@ order of JSON.]],
     if not client then
       return nil, message, code
     end
-    local ok
-    ok, message, code = wait(sh, client, path, is_met, deadline)
-    if code == "TIMEOUT" then
+    local ok, seen
+    ok, message, code, seen = wait(sh, client, path, is_met, deadline)
+    if code == "TIMEOUT" and seen then
       return nil, ("TIMEOUT: %s %s after %s"):format(path, state,
         args.timeout:find("%a") and args.timeout or args.timeout .. "s"), code
     end
