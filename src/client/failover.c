@@ -12,6 +12,7 @@
 #define ROUND_PAUSE_FIRST_MS 250
 #define ROUND_PAUSE_MAX_MS 1000
 #define FALSE_ALARMS_FREE 2
+#define RETRY_WITHIN_MS 2000 /* of a reconnection */
 /* The slowest links on which a large request, or a backlog of watch events, is not silence. */
 #define UPLOAD_BYTES_PER_MS 256
 #define DOWNLOAD_BYTES_PER_MS 16
@@ -97,12 +98,18 @@ static size_t recent_false_alarms(const struct zkl_client *client, int64_t at_ms
     return is_recent ? failover->false_alarms : 0;
 }
 
-/* Whether the client waits for the same thing as before its last move. */
-static bool awaits_suspect(const struct zkl_client *client, const struct zkl_pending *oldest)
+/* Whether the client has just moved and waits for the same thing again. Then that is slow on every
+ * server, and another move would keep it from ever being answered. */
+static bool awaits_suspect(const struct zkl_client *client, int64_t since_ms)
 {
     const struct zkl_failover *failover = &client->failover;
-    return awaits_setup(client) || (oldest != NULL && oldest->op == failover->suspect_op &&
-                                    oldest->frame_size == failover->suspect_size);
+    const struct zkl_session *session = &client->session;
+    if (session->attach_count + !zkl_session_is_ready(session) != failover->moved_attach) return false;
+    const struct zkl_pending *oldest = zkl_pendings_first(&client->pendings.sent);
+    return awaits_setup(client) ||
+           (oldest != NULL && oldest->op == failover->suspect_op &&
+            oldest->frame_size == failover->suspect_size &&
+            since_ms - main_attempt(client)->ready_ms < RETRY_WITHIN_MS);
 }
 
 /* How long a silence that began at `since_ms` may last. */
@@ -118,11 +125,8 @@ static int64_t delay(const struct zkl_client *client, int64_t since_ms)
                                      : 2 * failover->abandoned);
     }
     int64_t long_ms = greater(delay_ms, session->timeout_ms / 3);
+    if (client->pendings.unrepeatable_count > 0 || awaits_suspect(client, since_ms)) return long_ms;
     const struct zkl_pending *oldest = zkl_pendings_first(&client->pendings.sent);
-    if (client->pendings.unrepeatable_count > 0 ||
-        (since_ms < failover->suspect_until_ms && awaits_suspect(client, oldest))) {
-        return long_ms;
-    }
     size_t false_alarms = recent_false_alarms(client, since_ms);
     if (false_alarms > FALSE_ALARMS_FREE) delay_ms = doubled(delay_ms, false_alarms - FALSE_ALARMS_FREE);
     if (oldest != NULL) delay_ms += (int64_t)(oldest->frame_size / UPLOAD_BYTES_PER_MS);
@@ -219,7 +223,7 @@ static void move(struct zkl_client *client)
         const struct zkl_pending *oldest = zkl_pendings_first(&client->pendings.sent);
         failover->suspect_op = oldest != NULL ? oldest->op : 0;
         failover->suspect_size = oldest != NULL ? oldest->frame_size : 0;
-        failover->suspect_until_ms = client->now_ms + session->timeout_ms;
+        failover->moved_attach = session->attach_count + 1;
     } else if (!failover->may_probe) {
         failover->abandoned++;
     }

@@ -33,8 +33,8 @@ struct zkl_failover {
     size_t false_alarms;    /* recent searches that an answer has ended */
     int64_t false_alarm_ms; /* the last of them */
     size_t abandoned;       /* attempts that were left without a probe since the last grant */
-    int64_t suspect_until_ms; /* the last move may have been caused by a slow request: */
-    int32_t suspect_op;       /* this one; 0 once one like it has been answered */
+    uint64_t moved_attach;  /* the session's attach_count on the link that the last move leads to */
+    int32_t suspect_op;     /* the request that may have caused it; 0 once one like it is answered */
     size_t suspect_size;
 };
 

@@ -440,6 +440,24 @@ describe("early failover", function()
     assert.are.equal(1, lab.losses)
   end)
 
+  it("moves again for a request that was not retried after the last move", function()
+    connected()
+    for _ = 1, 2 do
+      local hung = lab.server
+      hung.mode = "hung"
+      assert.are.same({ "CONNECTIONLOSS", 1200 }, { lab:await(w:get("/a")) })
+      hung.mode = "serves"
+      lab:run(2000)
+    end
+  end)
+
+  it("moves only once for credentials that take every server long", function()
+    start()
+    lab:everywhere(function(taken) return taken.op == op.auth and 5000 end)
+    w:auth("user:password")
+    assert.are.equal(1200 + 5000, lab:connect())
+  end)
+
   it("sends few probes to an ensemble that stays slow", function()
     connected()
     lab:everywhere(function() return 1500 end)
