@@ -42,6 +42,7 @@ local LAST_WORDS = 0.2 -- seconds that the end of a process waits for the server
 
 local LOOK_AFTER = 0.5 -- seconds without a connection until a first look at what keeps it away
 local PATIENCE = 1 -- and until that is told
+local PATIENCE_SILENT = 2.5 -- the same if a server of a list is silent: the others are tried only after a second
 
 --- What people read about links that the core gave up.
 local REASONS = {
@@ -260,10 +261,20 @@ function Driver:explain()
   return table.concat(parts, "; ")
 end
 
+-- Seconds without a connection until that is logged.
+local function patience(self)
+  for _, transport in ipairs(self.transports) do
+    if self.failures[transport] == REASONS.timeout and self.transports[2] then
+      return PATIENCE_SILENT
+    end
+  end
+  return PATIENCE
+end
+
 --- Looks after a connection that does not come, less and less often. A process that is stopped lets
 --- everybody in and answers nobody. And whoever waits hears early, and once, what he waits for.
 function Driver:look(back)
-  local waited, pause = 0, LOOK_AFTER
+  local waited, pause, is_told = 0, LOOK_AFTER, false
   while not back:wait(self.scheduler.now() + pause) and not self.handler:forked() do
     waited, pause = waited + pause, math.max(waited, pause)
     for _, number in ipairs(sorted_keys(self.links)) do
@@ -274,9 +285,9 @@ function Driver:look(back)
         self.handler:trouble(link.transport.endpoint .. ": " .. why, true)
       end
     end
-    if waited == PATIENCE and self.scheduler.now() < self.probed_at + PATIENCE then -- the delay is our own
-      waited = waited - pause
-    elseif waited == PATIENCE then
+    local is_detecting = self.scheduler.now() < self.probed_at + PATIENCE -- the delay is our own
+    if not is_told and not is_detecting and waited >= patience(self) then
+      is_told = true
       self.handler:trouble(self:explain(), false)
     end
   end

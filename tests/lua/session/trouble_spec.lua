@@ -45,6 +45,19 @@ describe("without a connection", function()
     assert.same({ "1 s: could not connect to any server yet: 10.0.0.1:2181: no response" }, logged)
   end)
 
+  it("nothing is logged if the client gets past a hung server by itself", function()
+    local other = processes.start(world, { name = "other", main = function(zk) zk.sleep(99) end })
+    local accepted = 0
+    networks.of(world):listen(other.scheduler, "10.0.0.5:2181", function() accepted = accepted + 1 end)
+    run(function(zk)
+      for _ = 1, 10 do
+        assert(zk.connect("10.0.0.5,10.0.0.1")):close()
+      end
+    end)
+    assert.is_true(accepted > 0)
+    assert.same({}, logged)
+  end)
+
   it("one hears of a server that hangs up at once, and why that may be", function()
     local other = processes.start(world, { name = "other", main = function(zk) zk.sleep(9) end })
     networks.of(world):listen(other.scheduler, "10.0.0.5:2181", function(stream) stream:close() end)
