@@ -35,6 +35,7 @@ local zk = {}
 ---  "zklua_stream" in `stream {}`. Several ensembles can use the same one
 ---@field session_timeout number|nil  session timeout to request, in seconds; default 10
 ---@field timeout number|nil  default time limit of a call, in seconds; default 1
+---@field failover_delay number|false|nil  as for `zk.connect`; default 0.5, so that a call outlasts a move
 
 --- Configures an ensemble. Call it in `init_worker_by_lua_block`, once for each ensemble. It does not wait for a
 --- connection, so nginx also starts while ZooKeeper is down. Raises an error if an option is invalid or the shared

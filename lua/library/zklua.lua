@@ -1962,7 +1962,8 @@ local Lock = {}
 --- The time limit of a recipe call that waits. A number can be passed instead of this table, and means `wait`.
 ---@class zklua.WaitOptions
 ---@field wait number|nil  seconds to wait; default: no limit. Finding out whether the wait succeeded can take longer if
----  the server is slow, up to the client's `timeout`
+---  the server is slow, up to the client's `timeout`. Without an answer by then, the error is TIMEOUT or NOTCONNECTED:
+---  BUSY and EMPTY always rest on an answer
 ---@field timeout number|nil  another name for `wait`
 ---@field deadline number|nil  alternative to `wait`: a time on the `zk.now()` clock
 
@@ -2669,7 +2670,8 @@ function Queue:peek(options) end
 ---@field tasks integer|nil  number of items to process concurrently; default 1
 ---@field tries integer|nil  number of failed attempts after which an item is dead-lettered; default: no limit
 ---@field pause number|nil  seconds before a failed item is requeued; default 1
----@field wait number|nil  return `true` after this many seconds without an item; default: no limit
+---@field wait number|nil  return `true` after this many seconds without an item, once the server has confirmed
+---  that none is ready; default: no limit
 
 --- Runs a consumer: calls `fn(item)` for each item, in separate tasks. The item is complete when `fn` returns. `fn` can
 --- also finish the item itself with `done`, `release` or `fail`.

@@ -19,7 +19,7 @@ end
 function M.new()
   local runtime = runtimes.new({
     scheduler = require("zklua.scheduler.ngx").new(),
-    connect = { session_timeout = 10, timeout = 1 },
+    connect = { session_timeout = 10, timeout = 1, failover_delay = 0.5 }, -- a move fits in a call's timeout
     log = log,
     on_error = function(_, trace)
       ngx.log(ngx.ERR, "zklua: ", trace)

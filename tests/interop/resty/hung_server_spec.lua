@@ -10,6 +10,7 @@ local LOCATIONS = {
   write = [[ ngx.print(zk.client():set("/s/b", "") and "ok" or "failed") ]],
   lock = [[ ngx.print(select(3, zk.client():lock("/l"):with(function() end)) or "ok") ]],
   session = [[ ngx.print(zk.client():sync() and zk.client():session().id or "") ]],
+  limits = [[ local options = zk.client().connection.options; ngx.print(options.failover_delay, " ", options.timeout) ]],
   timers = [[ ngx.print(ngx.timer.running_count()) ]],
 }
 
@@ -63,6 +64,13 @@ describe("nginx with a hung server #once", function()
       eventually("/session", session)
       eventually("/timers", timers)
       assert.is_nil(server:log():find("%[error%]"), server:log())
+    end)
+  end
+
+  for options, expected in pairs({ [""] = "0.5 1", ["failover_delay = false"] = "false 1" }) do
+    it(("has a failover delay and a call timeout of %s with { %s }"):format(expected, options), function()
+      start(options)
+      eventually("/limits", expected)
     end)
   end
 
