@@ -53,6 +53,19 @@ function M.options(options)
   return options
 end
 
+--- Returns the argument of core.sasl.
+---@param options table  from M.options
+---@param host string|nil  the server's name, as Kerberos knows it
+---@return table
+function M.exchange_options(options, host)
+  return {
+    mechanism = options.mechanism or not options.user and KERBEROS or nil,
+    user = options.user, password = options.password, keytab = options.keytab, principal = options.principal,
+    tickets = options.tickets, service = options.service, jaas = options.jaas, section = options.section,
+    host = host,
+  }
+end
+
 -- One login -----------------------------------------------------------------------
 
 local Login = {}
@@ -94,13 +107,8 @@ function Login:answer(round, token, link)
   elseif self.over then
     return "done" -- Kerberos is content, and a server says so once more
   elseif round == 0 then
-    local options, message = self.options, nil
-    self.exchange, message = core.sasl({
-      mechanism = options.mechanism or not options.user and KERBEROS or nil,
-      user = options.user, password = options.password, keytab = options.keytab, principal = options.principal,
-      tickets = options.tickets, service = options.service, jaas = options.jaas, section = options.section,
-      host = self.host,
-    })
+    local message
+    self.exchange, message = core.sasl(M.exchange_options(self.options, self.host))
     if not self.exchange then
       return "failed", message
     end

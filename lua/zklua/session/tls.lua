@@ -43,6 +43,18 @@ function M.options(options)
   return options
 end
 
+--- Reads the files into a context that is not shared. Returns it, or nil and a message.
+---@param options table  from M.options
+---@return userdata|nil, string|nil
+function M.new_context(options)
+  return core.tls({
+    ca = options.ca, ca_password = options.ca_password or options.password, cert = options.cert,
+    key = options.key, password = options.password, ciphers = options.ciphers,
+    min_version = options.min_version and version_of(options.min_version),
+    verify = options.verify == false and "unchecked" or "required",
+  })
+end
+
 --- What connections with the same options share: what is in the files. OpenSSL takes longer to read the system's
 --- authorities than to shake hands. Nil, and what is wrong with a file, or that there is no OpenSSL.
 ---@param runtime table
@@ -56,12 +68,7 @@ function M.context(runtime, options)
   local context = runtime.tls_contexts[key]
   local message
   if not context then
-    context, message = core.tls({
-      ca = options.ca, ca_password = options.ca_password or options.password, cert = options.cert,
-      key = options.key, password = options.password, ciphers = options.ciphers,
-      min_version = options.min_version and version_of(options.min_version),
-      verify = options.verify == false and "unchecked" or "required",
-    })
+    context, message = M.new_context(options)
     runtime.tls_contexts[key] = context
     return context, message
   end
