@@ -62,6 +62,7 @@ function M.new(options)
     local_servers = {}, -- endpoint -> what reaches this user's server
     administrators = {}, -- endpoint -> who asks that very server what it tells its superuser alone; false: he is none
     tls_contexts = {}, -- options -> what connections with the same ones share
+    told_of_max_block = false, -- see session/keepalive.lua
     on_local = options.on_local,
     private_count = 0,
     interrupted = false, -- by Ctrl-C, which ends the waits of the main thread
@@ -438,14 +439,14 @@ function Runtime:report_stall(seconds, co)
     who = "task " .. (task and task:label() or "?")
   end
   local place = place_of(co)
-  local message = ("%s blocked the event loop for %.1f s%s; sessions send no heartbeats meanwhile: use zk.run for "
-    .. "commands and zk.pause in long loops")
-    :format(who, seconds, place and ", until " .. place or "")
+  local message = ("%s blocked the event loop for %.1f s%s; "):format(who, seconds, place and ", until " .. place or "")
   local ours = true -- the runtime's own log, for all that have none
   for _, connection in ipairs(in_order(self.connections)) do
-    if seconds > connection.session_timeout / 3 and (connection.options.log or ours) then
+    local advice = seconds > connection.session_timeout / 3
+      and require("zklua.session.keepalive").stall_advice(connection, seconds)
+    if advice and (connection.options.log or ours) then
       ours = ours and connection.options.log ~= nil
-      connection:log("warning", message)
+      connection:log("warning", message .. advice)
     end
   end
 end

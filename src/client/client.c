@@ -169,7 +169,7 @@ struct zkl_slice zkl_client_output(struct zkl_client *client, uint32_t link)
 {
     struct zkl_slice nothing = { NULL, 0 };
     size_t index = find_link(client, link);
-    if (index == ZKL_LINK_COUNT) return nothing;
+    if (index == ZKL_LINK_COUNT || client->superseded) return nothing;
     const struct zkl_buffer *prelude = &client->links[index].prelude;
     if (zkl_buffer_size(prelude) > 0) {
         return (struct zkl_slice) { zkl_buffer_start(prelude), zkl_buffer_size(prelude) };

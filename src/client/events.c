@@ -214,6 +214,7 @@ static bool produce(struct zkl_client *client)
         if (produce_from_frames(client, zkl_session_probe(session))) return true;
         if (session->news_count > 0) continue;
         if (lose_ended_link(client) || end_close(client)) continue;
+        if (client->superseded) return false;
         if (zkl_failover_run(client) || run_timers(client)) continue;
         return produce_timeout(client);
     }
@@ -256,7 +257,7 @@ static bool something_waits(const struct zkl_client *client)
 int64_t zkl_client_deadline(const struct zkl_client *client)
 {
     if (something_waits(client)) return client->now_ms;
-    if (zkl_state_is_final(client->session.state)) return ZKL_NEVER;
+    if (zkl_state_is_final(client->session.state) || client->superseded) return ZKL_NEVER;
     int64_t deadline_ms = zkl_session_deadline(&client->session, has_backlog(client));
     int64_t failover_ms = zkl_failover_deadline(client);
     if (failover_ms < deadline_ms) deadline_ms = failover_ms;

@@ -7,6 +7,7 @@
  *               and what happens when a link or the session ends
  *   adapt.c     adapts requests to servers that lack operations
  *   failover.c  leaves a silent server early
+ *   handover.c  lends the session to a second client
  *   events.c    the order in which things become events, and what time brings
  *   client.c    the other public calls: they note what happened */
 #ifndef ZKLUA_CLIENT_INTERNAL_H
@@ -69,6 +70,10 @@ struct zkl_client {
     bool adapted;       /* the host has set `adaptation` */
     bool provisional;   /* the session was created while the host was probing */
     int32_t unknown_op; /* see zkl_client_take_unknown_op */
+
+    bool superseded;           /* see zkl_client_supersede */
+    size_t successor_endpoint; /* as given there */
+    uint64_t drained_bytes;    /* bytes_in at the last zkl_client_drain_superseded */
 
     struct zkl_event event;    /* shown by peek_event while event_ready */
     bool event_ready;

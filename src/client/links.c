@@ -228,6 +228,12 @@ void zkl_client_lose_link(struct zkl_client *client, size_t index)
         zkl_session_lost(session, index, reason, detail, false, client->now_ms);
         return;
     }
+    if (client->superseded) {
+        client->superseded = false;
+        reason = ZKL_REASON_REBALANCE;
+        detail = "another thread has kept the session alive";
+        session->next_endpoint = client->successor_endpoint % session->endpoints.count;
+    }
     if (client->adaptation.single_link && !session->closing && zkl_session_is_ready(session)) {
         zkl_client_finish(client, ZKL_EXPIRED, ZKL_REASON_EXPIRED,
                           "the connection was lost, and this server cannot resume a session");

@@ -1,4 +1,5 @@
-/* What the files of the binding share. Nothing in this folder calls Lua, waits or yields.
+/* What the files of the binding share. Nothing in this folder calls Lua or yields, and only the
+ * recall of a keepalive thread and core.drain wait, briefly.
  *
  * Every C function of the module has the same two first upvalues: the metatable of its class
  * (of clients, where it is no method), so that checking `self` is one comparison, and the array
@@ -10,6 +11,7 @@
 #include "lua/system.h"
 #include "wire/codec.h"
 #include "zklua/client.h"
+#include "zklua/sasl.h"
 
 #define ZKL_UPVALUE_METATABLE lua_upvalueindex(1)
 #define ZKL_UPVALUE_WORDS lua_upvalueindex(2)
@@ -109,6 +111,7 @@ enum { ZKL_ROWS_MAX = 64, ZKL_ROWS_RUN_MAX = 1000 };
 struct zkl_binding {
     struct zkl_client *core; /* NULL once collected */
     struct zkl_system *system;
+    struct zkl_keepalive *keepalive; /* NULL: no thread */
     struct zkl_meter meter;
     unsigned forks;     /* of this process when the client was made */
     bool busy;          /* inside event or output: see check_driver in client.c */
@@ -141,6 +144,12 @@ int zkl_method_gc(lua_State *L);
 int zkl_push_submitted(lua_State *L, struct zkl_binding *binding, int status, int32_t xid);
 /* Makes room for `size` bytes in the scratch, whose contents stay. */
 bool zkl_reserve_scratch(struct zkl_binding *binding, size_t size);
+
+/* keepalive_methods.c. The first two are for a binding that has a thread: see keepalive.h. */
+void zkl_check_in(struct zkl_binding *binding);
+void zkl_end_keepalive(struct zkl_binding *binding);
+void zkl_read_info(struct zkl_binding *binding, struct zkl_client_info *info); /* with its lease */
+extern const luaL_Reg zkl_keepalive_methods[];
 
 /* rows.c. The rows that a reply belongs to, NULL for others; the reply as part of them, which gives the
  * event's values when it was the last, and else none; and the end of a client that still has some. */
@@ -228,6 +237,8 @@ struct zkl_system *zkl_system_of(lua_State *L);
 /* tls.c: core.tls, and the classes of what it gives */
 int zkl_tls_context(lua_State *L);
 void zkl_register_tls(lua_State *L);
+/* Takes the context out of the object at the absolute `index`, which is useless afterwards. */
+struct zkl_tls_context *zkl_tls_take_context(lua_State *L, int index);
 /* A class of objects that nobody but the collector frees. `gc` may be NULL. */
 void zkl_new_class(lua_State *L, const char *name, lua_CFunction gc, const luaL_Reg *methods);
 
@@ -235,6 +246,11 @@ void zkl_new_class(lua_State *L, const char *name, lua_CFunction gc, const luaL_
 int zkl_sasl_exchange(lua_State *L);
 int zkl_is_private(lua_State *L);
 void zkl_register_sasl(lua_State *L);
+/* The options in the table at 1, whose strings stay alive with it. */
+struct zkl_sasl_options zkl_sasl_fields(lua_State *L);
+/* zkl_sasl_new, with what a JAAS file says unless `file` is NULL. For any thread. */
+struct zkl_sasl *zkl_sasl_open(const char *file, const char *section,
+                               struct zkl_sasl_options *options, char *message);
 
 /* output_file.c: core.output_file, and the class of what it returns */
 int zkl_output_file(lua_State *L);
@@ -268,6 +284,7 @@ int zkl_split_member_line(lua_State *L);
 int zkl_survive_broken_pipes(lua_State *L);
 /* fork.c: core.isolate_socket, core.isolate_loop */
 int zkl_isolate_socket(lua_State *L);
+bool zkl_isolate_descriptor(int fd); /* for any thread; false: see errno */
 int zkl_isolate_loop(lua_State *L);
 /* lookup.c: core.lookup */
 int zkl_lookup(lua_State *L);

@@ -28,6 +28,7 @@ static struct zkl_binding *check_driver(lua_State *L)
 {
     struct zkl_binding *binding = zkl_check_client(L);
     if (binding->busy) luaL_error(L, "a finalizer cannot drive a client that is being driven");
+    if (binding->keepalive != NULL) zkl_check_in(binding);
     return binding;
 }
 
@@ -157,6 +158,7 @@ int zkl_method_gc(lua_State *L)
 {
     struct zkl_binding *binding = lua_touserdata(L, 1);
     struct zkl_allocator allocator = zkl_meter_allocator(&binding->meter);
+    if (binding->keepalive != NULL) zkl_end_keepalive(binding);
     if (binding->core != NULL) zkl_client_free(binding->core);
     binding->core = NULL;
     zkl_drop_rows(L, binding);
@@ -436,7 +438,7 @@ static int method_info(lua_State *L)
     struct zkl_binding *binding = zkl_check_client(L);
     struct zkl_conversion conversion = { L, binding, false };
     struct zkl_client_info info;
-    zkl_client_info(binding->core, &info);
+    zkl_read_info(binding, &info);
     lua_createtable(L, 0, 10);
     zkl_push_state(L, info.state);
     lua_setfield(L, -2, "state");
@@ -462,7 +464,7 @@ static int method_valid(lua_State *L)
 {
     struct zkl_binding *binding = zkl_check_client(L);
     struct zkl_client_info info;
-    zkl_client_info(binding->core, &info);
+    zkl_read_info(binding, &info);
     lua_pushboolean(L, time_of(binding) < info.valid_until_ms);
     return 1;
 }

@@ -10,6 +10,7 @@
 #include "lua/binding.h"
 
 #include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -100,17 +101,24 @@ static bool reserve(size_t fd)
     return true;
 }
 
-int zkl_isolate_socket(lua_State *L)
+bool zkl_isolate_descriptor(int fd)
 {
-    int fd = (int)zkl_arg_integer(L, ZKL_ARG(1, "fd"), 0, INT32_MAX, -1);
     struct stat file;
-    if (fstat(fd, &file) != 0) return luaL_argerror(L, 1, "not an open descriptor");
+    if (fstat(fd, &file) != 0) return false;
     watch_forks();
     lock();
     bool reserved = reserve((size_t)fd);
     if (reserved) sockets[fd] = (struct identity) { file.st_dev, file.st_ino };
     unlock();
-    return reserved ? 0 : luaL_error(L, "not enough memory");
+    return reserved;
+}
+
+int zkl_isolate_socket(lua_State *L)
+{
+    int fd = (int)zkl_arg_integer(L, ZKL_ARG(1, "fd"), 0, INT32_MAX, -1);
+    if (zkl_isolate_descriptor(fd)) return 0;
+    if (errno == EBADF) return luaL_argerror(L, 1, "not an open descriptor");
+    return luaL_error(L, "not enough memory");
 }
 
 /* Fills in the loop of L and uv_loop_fork, from the library that contains `of_luv`. */

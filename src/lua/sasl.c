@@ -83,20 +83,23 @@ static struct zkl_sasl *new_by_file(const char *file, const char *section,
     return sasl;
 }
 
+struct zkl_sasl *zkl_sasl_open(const char *file, const char *section,
+                               struct zkl_sasl_options *options, char *message)
+{
+    if (file == NULL) return zkl_sasl_new(options, message);
+    return new_by_file(file, section != NULL ? section : "Client", options, message);
+}
+
 /* ---- Exchanges. */
 
-int zkl_sasl_exchange(lua_State *L)
+struct zkl_sasl_options zkl_sasl_fields(lua_State *L)
 {
     static const char *const words[] = { "DIGEST-MD5", "GSSAPI", NULL };
-    char message[ZKL_SASL_MESSAGE_SIZE];
-    luaL_checktype(L, 1, LUA_TTABLE);
-    lua_settop(L, 1);
     lua_getfield(L, 1, "mechanism");
     int mechanism = luaL_checkoption(L, -1, words[0], words);
     lua_getfield(L, 1, "server");
     bool is_server = lua_toboolean(L, -1);
-    const char *file = zkl_text_field(L, "jaas"), *section = zkl_text_field(L, "section");
-    struct zkl_sasl_options options = {
+    return (struct zkl_sasl_options) {
         .is_server = is_server,
         .mechanism = (enum zkl_sasl_mechanism)mechanism,
         .service = zkl_text_field(L, "service"),
@@ -107,13 +110,20 @@ int zkl_sasl_exchange(lua_State *L)
         .keytab = zkl_text_field(L, "keytab"),
         .tickets = zkl_text_field(L, "tickets"),
     };
+}
+
+int zkl_sasl_exchange(lua_State *L)
+{
+    char message[ZKL_SASL_MESSAGE_SIZE];
+    luaL_checktype(L, 1, LUA_TTABLE);
+    lua_settop(L, 1);
+    const char *file = zkl_text_field(L, "jaas"), *section = zkl_text_field(L, "section");
+    struct zkl_sasl_options options = zkl_sasl_fields(L);
     struct exchange *self = zkl_new_userdata(L, sizeof(*self));
     *self = (struct exchange) { NULL, false };
     luaL_getmetatable(L, class);
     lua_setmetatable(L, -2);
-    self->sasl = file != NULL
-                     ? new_by_file(file, section != NULL ? section : "Client", &options, message)
-                     : zkl_sasl_new(&options, message);
+    self->sasl = zkl_sasl_open(file, section, &options, message);
     self->may_block = options.mechanism == ZKL_SASL_GSSAPI;
     if (self->sasl != NULL) return 1;
     lua_pushnil(L);

@@ -54,6 +54,16 @@ int zkl_tls_context(lua_State *L)
     return 1;
 }
 
+struct zkl_tls_context *zkl_tls_take_context(lua_State *L, int index)
+{
+    struct holder *holder = luaL_checkudata(L, index, context_class);
+    struct zkl_tls_context *context = holder->context;
+    holder->context = NULL;
+    lua_pushnil(L); /* no method may be called on it any more */
+    lua_setmetatable(L, index);
+    return context;
+}
+
 static struct zkl_tls_context *check_context(lua_State *L)
 {
     return ((struct holder *)luaL_checkudata(L, 1, context_class))->context;

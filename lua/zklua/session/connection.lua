@@ -58,7 +58,7 @@ local function dismiss(self)
 end
 
 --- options: endpoints, chroot, session_timeout, timeout, readonly, auth, acl (encoded),
---- on_expire, on_error, log, session, fail_fast, repeatable
+--- on_expire, on_error, log, session, fail_fast, repeatable, max_block (from keepalive.option)
 function M.new(runtime, options)
   local self = setmetatable({
     runtime = runtime,
@@ -90,6 +90,9 @@ function M.new(runtime, options)
     is_simulated or connect_string.kind(options.endpoints[1]) ~= "tcp")
   enlist(self)
   self:begin(options.session)
+  if options.max_block then
+    require("zklua.session.keepalive").start(self)
+  end
   if options.follow_config then
     require("zklua.session.follow_config").start(self)
   end
@@ -157,8 +160,10 @@ function Connection:wait_connected(timeout)
   local deadline = runtime:now() + timeout
   self.waiting = task
   local message, code
-  while not self.session.connected do
-    if self.session.ended_code then
+  while not self.session.connected or self.unusable do
+    if self.unusable then -- see keepalive.lua
+      message, code = self.unusable[1], self.unusable[2]
+    elseif self.session.ended_code then
       code = self.session.ended_code
       if code == "AUTHFAILED" then
         local refused, refusal = self.credentials[self.accepted + 1], self.session.driver.refusal
@@ -440,7 +445,7 @@ function Connection:reopen()
     options[name] = value
   end
   options.session, options.auth, options.on_expire, options.log = nil, self.credentials, "stop", function() end
-  options.endpoints, options.follow_config = self.endpoints, false
+  options.endpoints, options.follow_config, options.max_block = self.endpoints, false, nil
   return M.new(self.runtime, options)
 end
 

@@ -47,6 +47,7 @@ describe("resty.zklua #once", function()
     { "a start with a colon", 'servers = "127.0.0.1:1" } zk:start{ servers = "127.0.0.1:1"',
       "start is a function: call it with a dot, as in zk.start{ ... }" },
     { "an unknown option", 'servers = "127.0.0.1:1", caches = { "/" }', 'unknown option "caches"; valid options: ' },
+    { "max_block", 'servers = "127.0.0.1:1", max_block = 30', "max_block is not supported in nginx" },
     { "no server", 'cache = { "/flags" }', "no server is specified" },
     { "a cache that is no path", 'servers = "127.0.0.1:1", cache = { "flags" }', "cache must start with '/'" },
     { "a member that is no path", 'servers = "127.0.0.1:1", member = { "10.0.0.7:80" }', "member must be a string" },

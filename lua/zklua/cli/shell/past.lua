@@ -80,7 +80,7 @@ function M.open(sh, args)
   self.directory, self.runtime, self.server = directory, sh.runtime, server
   self.endpoint = sh.runtime:private_memory(server)
   self.chroot = not args.data and select(2, sh:endpoints()) or "" -- --data names all of a server
-  self.client, message, code = sh:connect(self.endpoint .. self.chroot)
+  self.client, message, code = sh:connect(self.endpoint .. self.chroot, { max_block = false })
   return self.client and self, message, code
 end
 

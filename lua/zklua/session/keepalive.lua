@@ -1,0 +1,152 @@
+--- `max_block`: a thread keeps each session of a client alive while the program is blocked (src/lua/keepalive.h).
+--- This file reads the option, starts the threads and checks in with them.
+local connect_string = require "zklua.session.connect_string"
+local core = require "zklua.core"
+local logins = require "zklua.session.login"
+local tls = require "zklua.session.tls"
+local wrong = require "zklua.base.wrong"
+
+local M = {}
+
+local VARIABLE = "ZKLUA_MAX_BLOCK"
+local SECONDS_MAX = 2147483
+local CHECK_INS = 12 -- in a session timeout: ZKL_CHECK_INS_PER_TIMEOUT
+local DRAIN_PAUSE = 0.002 -- seconds between reads of a superseded connection; more than the driver's GATHER
+local CLOSE_TIMEOUT = 1 -- seconds, for a session on Keeper
+
+---@class zklua.MaxBlock
+---@field seconds number
+---@field name string  of the option or the variable, for messages
+
+---@param given any
+---@return number|false seconds, string name
+local function read(given)
+  local text = os.getenv(VARIABLE) or ""
+  if given == nil and text ~= "" then
+    local seconds = core.parse_duration(text, 1)
+    if not (seconds and seconds <= SECONDS_MAX) then
+      wrong(("%s must be from 0 to %d seconds, or a duration such as 5m, not %q"):format(VARIABLE, SECONDS_MAX, text))
+    end
+    return seconds or false, VARIABLE
+  elseif given and not (type(given) == "number" and given >= 0 and given <= SECONDS_MAX) then
+    wrong(("max_block must be from 0 to %d seconds, or false, not %s")
+      :format(SECONDS_MAX, type(given) == "number" and ("%g"):format(given) or "a " .. type(given)))
+  end
+  return given or false, "max_block"
+end
+
+--- Returns the setting of a new client, or nil if it needs no thread. Raises if it is invalid, or cannot work there.
+---@param runtime table
+---@param given any  the option
+---@param endpoint string  the client's first
+---@return zklua.MaxBlock|nil
+function M.option(runtime, given, endpoint)
+  local seconds, name = read(given)
+  if not seconds or seconds == 0 or runtime.scheduler.world then -- a blocking call takes no virtual time
+    return nil
+  elseif runtime.scheduler.serves_requests then
+    wrong(name .. " is not supported in nginx, where a blocking call stalls every request of the worker; remove it")
+  elseif connect_string.kind(endpoint) ~= "memory" then
+    return { seconds = seconds, name = name }
+  end
+  local message = name .. " does not apply to memory:, whose server is blocked together with the program"
+  if name ~= VARIABLE then
+    wrong(message .. "; remove the option")
+  elseif not runtime.told_of_max_block then
+    runtime.told_of_max_block = true
+    runtime:log("warning", message)
+  end
+  return nil
+end
+
+-- Returns why there is no thread, or nil.
+---@param connection table
+---@return string|nil
+local function start_thread(connection)
+  local options, context, message = connection.options, nil, nil
+  if options.tls then
+    context, message = tls.new_context(options.tls) -- a context serves one thread
+    if not context then
+      return message
+    end
+  end
+  local access = options.sasl and logins.exchange_options(options.sasl) or {}
+  access.optional = options.sasl and options.sasl.required == false
+  access.server_name = options.tls and options.tls.server_name
+  local started = connection.session.core:keep_alive(options.max_block.seconds, access, context)
+  return not started and "too many threads or open files" or nil
+end
+
+-- Shows the thread that the loop turns. After a takeover, it ends the old connection when that has been read.
+---@param session table
+local function check_in(session)
+  local scheduler, ended = session.runtime.scheduler, session.runtime.scheduler.event()
+  session:on_end(function()
+    ended:set()
+  end)
+  local is_draining = false
+  while session.alive and not session:forked() do
+    local was_draining = is_draining
+    is_draining = session.core:check_in()
+    if is_draining then
+      scheduler.sleep(DRAIN_PAUSE)
+      scheduler.sleep(0)
+    else
+      if was_draining then
+        session.driver.event:set()
+      end
+      ended:wait(scheduler.now() + session.timeout / CHECK_INS)
+    end
+  end
+end
+
+--- Gives each session of a connection its thread, as soon as it is connected. Where that is not possible, it closes
+--- the connection and sets its field `unusable` to a message and a code.
+---@param connection table
+function M.start(connection)
+  local name, served = connection.options.max_block.name, nil
+  connection:observe(function()
+    local session = connection.session
+    if not session.connected or session == served or connection.closed then
+      return
+    end
+    served = session
+    local code, why = "UNIMPLEMENTED", nil
+    if connection.server.keeper then
+      why = " is not supported on ClickHouse Keeper, which cannot resume a session; remove it, or use ZooKeeper"
+    else
+      code, why = "LIMIT", start_thread(connection)
+      why = why and " cannot start its thread: " .. why
+    end
+    if not why then
+      return connection.runtime.scheduler.daemon(check_in, session)
+    end
+    connection.unusable = { ("%s: %s%s"):format(code, name, why), code }
+    if not connection.waiting then
+      connection:log("error", connection.unusable[1] .. "; closing the client")
+    end
+    connection:close_soon(CLOSE_TIMEOUT)
+  end)
+end
+
+--- Returns what the warning about a stall says after naming the culprit, or nil if the session was kept.
+---@param connection table
+---@param seconds number  of the stall
+---@return string|nil
+function M.stall_advice(connection, seconds)
+  local max_block, session = connection.options.max_block, connection.session
+  if not max_block then
+    local can_keep = not connection.server.keeper and connect_string.kind(connection.endpoints[1]) ~= "memory"
+      and not connection.runtime.scheduler.serves_requests
+    return "sessions send no heartbeats meanwhile: use zk.run for commands and zk.pause in long loops"
+      .. (can_keep and ", or set max_block in zk.connect" or "")
+  elseif seconds > max_block.seconds then
+    return ("sessions send no heartbeats after %g s: raise %s"):format(max_block.seconds, max_block.name)
+  elseif session.id and not session:forked() and not session:valid() then
+    return ("%s could not keep the session alive: %s"):format(max_block.name,
+      session.core:keepalive_trouble() or "no heartbeat was answered in time")
+  end
+  return nil
+end
+
+return M

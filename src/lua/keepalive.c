@@ -1,0 +1,361 @@
+/* The keepalive thread, and what it shares with the program: see keepalive.h. */
+#define _POSIX_C_SOURCE 200809L
+
+#include "lua/keepalive.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/handover.h"
+#include "host/portable.h"
+
+enum {
+    /* How long a recalled thread waits for the answer to its ConnectRequest. A server that took it
+     * after the program's would move the session away from the program. */
+    RECALL_MAX_MS = 500,
+    CLOSE_MAX_MS = 200, /* as LAST_WORDS in session/driver.lua */
+    TEXT_COUNT = 9
+};
+
+enum mode {
+    IDLE,     /* until the program has been away too long */
+    SERVING,  /* the thread runs a clone */
+    RECALLED, /* the program is about to reconnect; IDLE when the thread's link is gone */
+    CLOSING   /* the program has ended; IDLE when the session is closed */
+};
+
+struct zkl_keepalive {
+    struct zkl_access access; /* the thread's */
+    int64_t max_block_ms;
+    int wake[2]; /* a pipe to the thread */
+
+    pthread_mutex_t mutex; /* guards the rest; never held across I/O */
+    bool is_ended;         /* the thread frees all this */
+    enum mode mode;
+    int64_t until_ms;         /* of RECALLED and CLOSING */
+    int64_t seen_ms;          /* the last check-in */
+    struct zkl_client *model; /* for clones, and never driven; NULL: nothing to resume */
+    struct zkl_handover_info program;
+    bool has_lease;    /* the thread has changed program.lease */
+    bool has_attached; /* the thread has sent a ConnectRequest since the last check-in */
+    bool is_refused;   /* and a server has rejected the session or the credentials */
+    size_t endpoint;   /* the thread's server */
+    char trouble[ZKL_TROUBLE_SIZE];
+};
+
+static const struct zkl_allocator allocator = { zkl_realloc, NULL };
+
+static int64_t clock_ms(void)
+{
+    return zkl_monotonic_us() / 1000;
+}
+
+static int64_t lesser(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static void lock(struct zkl_keepalive *keepalive)
+{
+    pthread_mutex_lock(&keepalive->mutex);
+}
+
+static void unlock(struct zkl_keepalive *keepalive)
+{
+    pthread_mutex_unlock(&keepalive->mutex);
+}
+
+/* --- memory ------------------------------------------------------------------- */
+
+static const char **text_at(struct zkl_access *access, size_t index)
+{
+    struct zkl_sasl_options *sasl = &access->sasl;
+    const char **texts[TEXT_COUNT] = {
+        &access->server_name, &access->jaas,    &access->section, &sasl->service, &sasl->user,
+        &sasl->password,      &sasl->principal, &sasl->keytab,    &sasl->tickets,
+    };
+    return texts[index];
+}
+
+static bool copy_texts(struct zkl_access *access)
+{
+    bool ok = true;
+    for (size_t i = 0; i < TEXT_COUNT; i++) {
+        const char **text = text_at(access, i);
+        if (*text != NULL && (*text = strdup(*text)) == NULL) ok = false;
+    }
+    return ok;
+}
+
+static void destroy(struct zkl_keepalive *keepalive)
+{
+    for (size_t i = 0; i < TEXT_COUNT; i++) {
+        char *text = (char *)(uintptr_t)*text_at(&keepalive->access, i);
+        if (text != NULL) zkl_wipe(text, strlen(text));
+        free(text);
+    }
+    for (size_t i = 0; i < 2; i++) {
+        if (keepalive->wake[i] >= 0) close(keepalive->wake[i]);
+    }
+    zkl_tls_context_free(keepalive->access.tls);
+    zkl_client_free(keepalive->model);
+    pthread_mutex_destroy(&keepalive->mutex);
+    free(keepalive);
+}
+
+/* --- times; with the mutex ---------------------------------------------------- */
+
+static int64_t interval_ms(const struct zkl_keepalive *keepalive)
+{
+    return keepalive->program.timeout_ms / ZKL_CHECK_INS_PER_TIMEOUT + 1;
+}
+
+/* From then on the program has missed a check-in. */
+static int64_t blocked_ms(const struct zkl_keepalive *keepalive)
+{
+    return keepalive->seen_ms + 2 * interval_ms(keepalive);
+}
+
+/* A block may last a third of the session timeout without a takeover, unless that would leave less
+ * than a third of the lease for connecting. */
+static int64_t takeover_ms(const struct zkl_keepalive *keepalive)
+{
+    int64_t third_ms = keepalive->program.timeout_ms / 3;
+    int64_t due_ms = lesser(keepalive->seen_ms + interval_ms(keepalive) + third_ms,
+                            keepalive->program.lease.valid_until_ms - third_ms);
+    return due_ms > blocked_ms(keepalive) ? due_ms : blocked_ms(keepalive);
+}
+
+static int64_t limit_ms(const struct zkl_keepalive *keepalive)
+{
+    return keepalive->mode <= SERVING ? keepalive->seen_ms + keepalive->max_block_ms
+                                      : keepalive->until_ms;
+}
+
+/* --- the thread --------------------------------------------------------------- */
+
+static void wait_for(const struct zkl_keepalive *keepalive, struct pollfd socket, int64_t until_ms)
+{
+    struct pollfd wanted[] = { { keepalive->wake[0], POLLIN, 0 }, socket };
+    int64_t left_ms = lesser(until_ms - clock_ms(), INT_MAX);
+    char bytes[16];
+    if (poll(wanted, 2, left_ms > 0 ? (int)left_ms : 0) <= 0 || wanted[0].revents == 0) return;
+    ssize_t ignored = read(keepalive->wake[0], bytes, sizeof bytes);
+    (void)ignored;
+}
+
+/* Returns whether the thread may send a ConnectRequest. If so, the program's links are superseded. */
+static bool may_attach(struct zkl_keepalive *keepalive)
+{
+    lock(keepalive);
+    int64_t now_ms = clock_ms();
+    bool may = keepalive->mode == SERVING && now_ms >= blocked_ms(keepalive) &&
+               now_ms < limit_ms(keepalive);
+    if (may) keepalive->has_attached = true;
+    unlock(keepalive);
+    return may;
+}
+
+/* Passes the clone's state on. Returns the time at which the thread must leave the session. */
+static int64_t report(struct zkl_keepalive *keepalive, struct zkl_client *clone,
+                      enum zkl_reason end, const char *trouble)
+{
+    struct zkl_handover_info info;
+    zkl_client_handover_info(clone, &info);
+    lock(keepalive);
+    enum mode mode = keepalive->mode;
+    bool is_over = info.state >= ZKL_EXPIRED;
+    struct zkl_lease *lease = &keepalive->program.lease;
+    if (mode == SERVING && end == ZKL_REASON_EXPIRED) {
+        lease->valid_until_ms = 0;
+        keepalive->has_lease = true;
+    } else if (mode == SERVING && !is_over && info.has_link && !info.is_shaking) {
+        *lease = info.lease;
+        keepalive->has_lease = true;
+    }
+    keepalive->endpoint = info.endpoint;
+    if (end == ZKL_REASON_EXPIRED || end == ZKL_REASON_AUTH) keepalive->is_refused = true;
+    snprintf(keepalive->trouble, sizeof keepalive->trouble, "%s", trouble);
+    int64_t until_ms = is_over || (mode == RECALLED && !info.is_shaking) ? 0 : limit_ms(keepalive);
+    unlock(keepalive);
+    if (mode == CLOSING) zkl_client_close(clone, clock_ms(), until_ms);
+    return until_ms;
+}
+
+/* Drives a clone until it has ended or is no longer wanted. */
+static void serve(struct zkl_keepalive *keepalive, struct zkl_client *clone,
+                  struct zkl_keepalive_link *link)
+{
+    enum zkl_reason end = ZKL_REASON_NONE;
+    for (;;) {
+        int64_t now_ms = clock_ms();
+        if (zkl_keepalive_link_advance(link, now_ms)) {
+            if (!may_attach(keepalive)) return;
+            zkl_keepalive_link_attach(link, now_ms);
+        }
+        zkl_client_tick(clone, now_ms);
+        const struct zkl_event *event;
+        while ((event = zkl_client_peek_event(clone))->kind != ZKL_EVENT_NONE) {
+            if (event->kind == ZKL_EVENT_STATE && event->state >= ZKL_EXPIRED) end = event->reason;
+            zkl_keepalive_link_obey(link, event, now_ms);
+            zkl_client_pop_event(clone);
+        }
+        int64_t until_ms = report(keepalive, clone, end, zkl_keepalive_link_trouble(link));
+        if (clock_ms() >= until_ms) return;
+        struct pollfd socket;
+        until_ms = lesser(until_ms, zkl_keepalive_link_flush(link, &socket, now_ms));
+        wait_for(keepalive, socket, lesser(until_ms, zkl_client_deadline(clone)));
+    }
+}
+
+/* Called with the mutex, and releases it meanwhile. A clone that gives up by its own clock is followed
+ * by another: servers that restart give the session a new timeout. */
+static void take_over(struct zkl_keepalive *keepalive)
+{
+    struct zkl_client *clone = zkl_client_clone(keepalive->model, clock_ms(), &allocator,
+                                                (uint64_t)zkl_monotonic_us());
+    if (clone == NULL) return;
+    zkl_client_set_lease(clone, keepalive->program.lease);
+    keepalive->mode = SERVING;
+    unlock(keepalive);
+    struct zkl_keepalive_link *link = zkl_keepalive_link_new(&keepalive->access, clone);
+    if (link != NULL) serve(keepalive, clone, link);
+    zkl_keepalive_link_free(link);
+    zkl_client_free(clone);
+    lock(keepalive);
+    keepalive->mode = IDLE;
+}
+
+static void *run(void *argument)
+{
+    struct zkl_keepalive *keepalive = argument;
+    lock(keepalive);
+    while (!keepalive->is_ended) {
+        int64_t now_ms = clock_ms();
+        if (keepalive->model != NULL && !keepalive->is_refused &&
+            now_ms >= takeover_ms(keepalive) && now_ms < limit_ms(keepalive)) {
+            take_over(keepalive);
+        }
+        /* A check-in wakes nobody, and never makes a takeover due sooner than this. */
+        int64_t until_ms = clock_ms() + 2 * interval_ms(keepalive);
+        if (takeover_ms(keepalive) > clock_ms())
+            until_ms = lesser(until_ms, takeover_ms(keepalive));
+        if (keepalive->is_ended) break;
+        unlock(keepalive);
+        wait_for(keepalive, (struct pollfd) { -1, 0, 0 }, until_ms);
+        lock(keepalive);
+    }
+    unlock(keepalive);
+    destroy(keepalive);
+    return NULL;
+}
+
+/* --- the program -------------------------------------------------------------- */
+
+static void wake(const struct zkl_keepalive *keepalive)
+{
+    ssize_t ignored = write(keepalive->wake[1], "", 1); /* a full pipe wakes the thread as well */
+    (void)ignored;
+}
+
+/* Makes a serving thread leave the session, and waits for that. Called with the mutex. */
+static void dismiss(struct zkl_keepalive *keepalive, enum mode mode, int64_t patience_ms)
+{
+    if (keepalive->mode != SERVING) return;
+    keepalive->mode = mode;
+    keepalive->until_ms = clock_ms() + patience_ms;
+    wake(keepalive);
+    while (keepalive->mode == mode && clock_ms() < keepalive->until_ms) {
+        unlock(keepalive);
+        poll(NULL, 0, 1);
+        lock(keepalive);
+    }
+}
+
+static bool open_pipe(int ends[2])
+{
+    if (pipe(ends) != 0) return false;
+    for (size_t i = 0; i < 2; i++) {
+        fcntl(ends[i], F_SETFD, FD_CLOEXEC);
+        fcntl(ends[i], F_SETFL, O_NONBLOCK);
+    }
+    return true;
+}
+
+static void take_lease(struct zkl_keepalive *keepalive, struct zkl_client *client)
+{
+    if (keepalive->has_lease) zkl_client_set_lease(client, keepalive->program.lease);
+    keepalive->has_lease = false;
+}
+
+bool zkl_keepalive_check_in(struct zkl_keepalive *keepalive, struct zkl_client *client)
+{
+    struct zkl_handover_info info;
+    lock(keepalive);
+    take_lease(keepalive, client);
+    if (keepalive->has_attached) zkl_client_supersede(client, keepalive->endpoint);
+    keepalive->has_attached = keepalive->is_refused = false;
+    keepalive->seen_ms = clock_ms();
+    zkl_client_handover_info(client, &info);
+    const struct zkl_handover_info *known = &keepalive->program;
+    if (keepalive->model == NULL || !info.is_resumable || info.endpoints != known->endpoints ||
+        info.credential_count != known->credential_count || info.timeout_ms != known->timeout_ms) {
+        zkl_client_free(keepalive->model);
+        keepalive->model = info.is_resumable ? zkl_client_clone(client, 0, &allocator, 0) : NULL;
+    }
+    keepalive->program = info;
+    if (info.has_link) {
+        dismiss(keepalive, RECALLED, lesser(RECALL_MAX_MS, interval_ms(keepalive)));
+    }
+    unlock(keepalive);
+    return info.state < ZKL_EXPIRED;
+}
+
+struct zkl_keepalive *zkl_keepalive_start(const struct zkl_access *access, int64_t max_block_ms,
+                                          struct zkl_client *client)
+{
+    struct zkl_keepalive *keepalive = calloc(1, sizeof *keepalive);
+    if (keepalive == NULL || pthread_mutex_init(&keepalive->mutex, NULL) != 0) {
+        zkl_tls_context_free(access->tls);
+        free(keepalive);
+        return NULL;
+    }
+    keepalive->access = *access;
+    keepalive->max_block_ms = max_block_ms;
+    keepalive->wake[0] = keepalive->wake[1] = -1;
+    zkl_keepalive_check_in(keepalive, client);
+    if (copy_texts(&keepalive->access) && open_pipe(keepalive->wake) &&
+        zkl_start_thread(run, keepalive)) {
+        return keepalive;
+    }
+    destroy(keepalive);
+    return NULL;
+}
+
+void zkl_keepalive_take_lease(struct zkl_keepalive *keepalive, struct zkl_client *client)
+{
+    lock(keepalive);
+    take_lease(keepalive, client);
+    unlock(keepalive);
+}
+
+void zkl_keepalive_trouble(struct zkl_keepalive *keepalive, char trouble[ZKL_TROUBLE_SIZE])
+{
+    lock(keepalive);
+    memcpy(trouble, keepalive->trouble, ZKL_TROUBLE_SIZE);
+    unlock(keepalive);
+}
+
+void zkl_keepalive_end(struct zkl_keepalive *keepalive)
+{
+    lock(keepalive);
+    dismiss(keepalive, CLOSING, CLOSE_MAX_MS);
+    keepalive->is_ended = true;
+    wake(keepalive);
+    unlock(keepalive);
+}
