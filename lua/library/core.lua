@@ -336,6 +336,20 @@ function client:adapt(probing, single_link, opcodes) end
 --- Returns the opcode that a server has rejected as unknown since the last call, if any.
 ---@return integer|nil
 function client:unknown_op() end
+--- Starts the thread that keeps the session alive while the client is not driven (src/lua/keepalive.h). It ends with
+--- the session. Returns false if there is no memory, descriptor or thread.
+---@param max_block number  seconds
+---@param access table  the options of `core.sasl`; `optional` if a server without SASL will do; `server_name` for TLS
+---@param context userdata|nil  from `core.tls`; the thread takes it over, and it cannot be used any more
+---@return boolean
+function client:keep_alive(max_block, access, context) end
+--- Tells that thread that the loop turns. Returns true while a link that the thread has superseded may still have
+--- replies: poll, and call it again.
+---@return boolean
+function client:check_in() end
+--- Returns why that thread last had no connection, if it has had none since.
+---@return string|nil
+function client:keepalive_trouble() end
 --- Returns the next bytes to write and marks them as sent, or nil if there are none.
 ---@param link integer
 ---@return string|nil bytes

@@ -226,6 +226,10 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---  The client waits at least a third of the timeout while an unrepeatable write is in flight, and for a request that has
 ---  just caused a move. It adds 4 s for each MiB of the request, and waits longer after three searches in a row that the
 ---  server's answer has ended. It never leaves a read-only server or ClickHouse Keeper (experimental) early
+---@field max_block number|false|nil  seconds for which another thread keeps the session alive while the program is
+---  blocked, as in `os.execute` or a LuaSocket call; up to 2,147,483. After that the session expires. With 0 or false no
+---  thread starts. Default: `ZKLUA_MAX_BLOCK`, else 0. It raises an error in nginx and on `memory:`, and fails with
+---  UNIMPLEMENTED on ClickHouse Keeper
 ---@field auth { [1]: string, [2]: string }[]|nil  credentials as scheme and ID pairs:
 ---  `{ { "digest", "user:password" } }`
 ---@field acl zklua.AclArgument|nil  default ACL of the nodes that this client creates; default "open"
