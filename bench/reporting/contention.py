@@ -83,18 +83,19 @@ class Call(NamedTuple):
 
 
 class Worker:
-    def __init__(self, command: Sequence[object]) -> None:
+    def __init__(self, command: Sequence[object], name: str = "") -> None:
+        self.name = name or "the worker " + " ".join(map(str, command))
         self.process = subprocess.Popen([str(word) for word in command], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                         text=True, preexec_fn=die_with_parent)
 
     def send(self, *words: object) -> None:
         print(*words, file=self.process.stdin, flush=True)
 
-    def receive(self) -> str:
+    def receive(self, timeout_s: float = REPLY_TIMEOUT_S) -> str:
         output = self.process.stdout
-        line = str(output.readline()) if output and select.select([output], [], [], REPLY_TIMEOUT_S)[0] else ""
+        line = str(output.readline()) if output and select.select([output], [], [], timeout_s)[0] else ""
         if not line:
-            sys.exit("the worker %r exited, or did not reply within %d s" % (self.process.args, REPLY_TIMEOUT_S))
+            sys.exit("%s exited, or did not reply within %d s" % (self.name, timeout_s))
         return line
 
     def calls(self) -> list[Call]:

@@ -15,6 +15,7 @@ CONTENDERS = ["zklua", "kazoo", "curator"]
 # The heading of each part's section, in the order of the page.
 HEADINGS = {"server": "Standalone server", "ensemble": "Ensemble of three", "footprint": "Memory and restart time",
             "clients": "Clients", "locks": "Locks", "contention": "Queues and counters under contention",
+            "failover": "Failover of a lock holder", "healthy": "Needless failovers under load",
             "recipes": "Recipes as they grow", "nginx": "Loading a cache in nginx"}
 NOT_AHEAD = "Where zklua is not ahead"
 # What each figure of a request benchmark is called, and whether more is better.
@@ -25,6 +26,7 @@ CONTENTION_FIGURES = {"rate": ("per second", True), "slowest_ms": ("slowest call
 PHASES = {"start": "the first worker reads the nodes from ZooKeeper", "first": "a new worker makes its first read",
           "reload": "a new worker takes over the reading after a reload",
           "burst": "a fifth of the nodes change", "idle": "nothing changes"}
+WORKLOADS = {"read": "reads", "lock": "lock calls", "write": "writes", "idle": "none"}
 MARGIN = 1.1  # a smaller lead is within the variation between rounds
 GROWTH_MAX = 2
 MIB = 2 ** 20
@@ -76,6 +78,49 @@ def contention_table(part: Part, subjects: list[str]) -> str:
             rows.append([row["label"], NAMES.get(subject, subject),
                          *(number(figures[figure]) if figure in figures else "-" for figure, _ in columns)])
     return table(["workload", "client", *(name for _, name in columns)], rows)
+
+
+def fault_label(case: dict[str, str]) -> list[str]:
+    return [NAMES[case["servers"]].split()[0], "{role} {fault}".format(**case)]
+
+
+def longest_pause(part: Part, case: str, subject: str) -> float:
+    return max(part.values(case, subject, "pause_s"))
+
+
+def failover_table(part: Part, subjects: list[str]) -> str:
+    """The ratios divide the pause of the first subject by those of the others."""
+    def pause(case: str, subject: str) -> str:
+        return ("" if all(part.values(case, subject, "resumed")) else ">") + "%.1f" % longest_pause(part, case, subject)
+
+    subjects = [subject for subject in subjects if any(subject in case for case in part.rounds.values())]
+    rows = []
+    for case, workload in itertools.product(part.settings["cases"], part.settings["workloads"]):
+        name, elections = "%s %s" % (case["name"], workload), part.values(case["name"], "servers", "election_s")
+        own, *others = (longest_pause(part, name, subject) for subject in subjects)
+        rows.append([*fault_label(case), "%.1f" % max(elections) if elections else "-", WORKLOADS[workload],
+                     " / ".join(pause(name, subject) for subject in subjects),
+                     " / ".join("%.2f" % (own / other) for other in others) or "-",
+                     " / ".join("%d" % sum(part.values(name, subject, "kept")) for subject in subjects)])
+    names = [NAMES.get(subject, subject) for subject in subjects]
+    return table(["servers", "fault", "new leader after, s", "calls", "longest pause, s (%s)" % " / ".join(names),
+                  "ratio to " + (" / ".join(names[1:]) or "others"),
+                  "locks kept, of %d (%s)" % (part.settings["rounds"], " / ".join(names))], rows)
+
+
+def healthy_table(part: Part, subjects: list[str]) -> str:
+    rows = []
+    for servers, workload, subject in itertools.product(part.settings["servers"], part.settings["workloads"], subjects):
+        case = "%s %s" % (servers, workload)
+        calls, failed, moves, connections, kept = (
+            int(sum(part.values(case, subject, figure)))
+            for figure in ("calls", "failed", "moves", "connections", "kept"))
+        busy = ["{:,}".format(calls), str(failed), "%.2f" % longest_pause(part, case, subject)]
+        rows.append([NAMES[servers].split()[0], NAMES.get(subject, subject), WORKLOADS[workload],
+                     *(["-"] * len(busy) if workload == "idle" else busy), str(moves), str(connections - moves),
+                     "%d of %d" % (kept, len(part.values(case, subject, "kept")))])
+    return table(["servers", "client", "calls", "completed", "failed", "longest pause, s", "moves", "probes",
+                  "locks kept"], rows)
 
 
 def hardware(part: Part) -> str:
@@ -277,6 +322,38 @@ class Page:
                 for figure, (name, more_is_better) in CONTENTION_FIGURES.items():
                     if figure in own:
                         self.judge("%s: %s" % (row["label"], name), peer, own[figure], other[figure], more_is_better)
+
+    def failover(self) -> None:
+        part = self.results["failover"]
+        self.text("""Each client holds a lock in a session with a timeout of 30 s, and knows all three servers of an
+            ensemble. It reads a node, or acquires and releases a second lock, and sleeps for {interval_s:g} s after
+            each call. Then the server that it is connected to is killed, is stopped with SIGSTOP, or becomes
+            unreachable because all its packets are dropped. The servers have `tickTime=2000`, `initLimit=10` and
+            `syncLimit=5`, and are connected by virtual Ethernet links.""".format(**part.settings))
+        self.text("""A pause is the time between two successful calls, so it includes the sleep. The table has the
+            longest in {rounds} of {seconds:g} s; `>` marks one that had not ended by then. A ratio below 1 means
+            that zklua paused less. No client can write before the ensemble has a new leader.
+            [More benchmarks](benchmarks.md#failover) describes the method.""".format(
+            rounds="one round" if part.settings["rounds"] == 1 else "%d rounds" % part.settings["rounds"],
+            seconds=part.settings["seconds"]))
+        self.blocks.append(failover_table(part, CONTENDERS))
+        labels = {"%s %s" % (case["name"], workload): "%s servers, %s, %s" % (*fault_label(case), WORKLOADS[workload])
+                  for case in part.settings["cases"] for workload in part.settings["workloads"]}
+        for (case, label), peer in itertools.product(labels.items(), CONTENDERS[1:]):
+            self.judge(label + ": longest pause, s", peer, longest_pause(part, case, "zklua"),
+                       longest_pause(part, case, peer), False)
+        kept = {subject: sum(sum(part.values(case, subject, "kept")) for case in labels) for subject in CONTENDERS}
+        for peer in CONTENDERS[1:]:
+            self.judge("all faults: locks kept", peer, kept["zklua"], kept[peer], True)
+
+    def healthy(self) -> None:
+        part = self.results["healthy"]
+        self.text("""A client should not leave a server that is only slow. Here no server fails for {seconds:g} s, while
+            {busy_loops} busy loops compete with both ensembles and their clients for the CPUs. Each row has two lock
+            holders with default settings, one at a follower and one at the leader. A busy one sleeps for
+            {interval_s:g} s after each call. A move is a reconnection of the session. A probe is any other new
+            connection: the client opens one to find out whether another server is serving.""".format(**part.settings))
+        self.blocks.append(healthy_table(part, ["zklua"]))
 
     def recipes(self) -> None:
         part = self.results["recipes"]

@@ -12,6 +12,7 @@ from types import ModuleType
 from typing import Any, Callable, Iterable
 
 import contention as contention_bench
+import failover as failover_bench
 import machine
 import workloads
 from peers import ROOT, Apache, InMemory, Zklua, alternate, parse, run
@@ -40,6 +41,8 @@ class Scale:
     long_rounds: int = 1  # hand-offs, recipes, and the peers under contention
     seconds: float = 0.4
     contention_s: float = contention_bench.Settings.seconds
+    fault_s: float = failover_bench.Settings.seconds
+    healthy_s: float = failover_bench.HEALTHY_S
     warm_up_s: float = 20
     nodes: tuple[int, ...] = (20000, 200000)
     sessions: int = 5000
@@ -49,7 +52,7 @@ class Scale:
 
 
 SMOKE = Scale(rounds=1, slow_rounds=1, seconds=0.05, warm_up_s=0.5, nodes=(1000, 5000), sessions=200, waiters=(100,),
-              cached_nodes=2000, divisor=20, contention_s=0.2)
+              cached_nodes=2000, divisor=20, contention_s=0.2, fault_s=3, healthy_s=2)
 
 
 def benchmark(name: str) -> ModuleType:
@@ -207,6 +210,17 @@ def contention(session: Session) -> None:
                              contention_bench.PEERS, settings)
 
 
+def failover(session: Session) -> None:
+    failover_bench.measure_faults(session.part, session.stack,
+                                  {name: one.executable for name, one in session.releases.items()},
+                                  failover_bench.PEERS,
+                                  failover_bench.Settings(session.scale.slow_rounds, session.scale.fault_s))
+
+
+def healthy(session: Session) -> None:
+    failover_bench.measure_healthy(session.part, session.stack, {"zklua": CURRENT.executable}, session.scale.healthy_s)
+
+
 def recipes(session: Session) -> None:
     session.part.settings.update(workloads=[], rounds=session.scale.long_rounds)
     known = workloads.find()
@@ -231,4 +245,5 @@ def nginx(session: Session) -> None:
 
 
 PARTS: dict[str, Callable[[Session], None]] = {
-    part.__name__: part for part in (server, ensemble, footprint, clients, locks, contention, recipes, nginx)}
+    part.__name__: part
+    for part in (server, ensemble, footprint, clients, locks, contention, failover, healthy, recipes, nginx)}

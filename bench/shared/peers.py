@@ -156,6 +156,7 @@ class ZooKeeper(Server):
     snapshots = "data/version-2/snapshot.*"
     unfinished = "data/version-2/.zklua-tmp-snapshot.*"
     membership = ""  # lines of zoo.cfg
+    host = "127.0.0.1"  # `start` works only with this one
 
     def __init__(self, build, parent=None, snap_count=100000000):
         self.snap_count = snap_count
@@ -165,10 +166,10 @@ class ZooKeeper(Server):
         self.configuration = self.directory + "/zoo.cfg"
         os.makedirs(self.directory + "/data", exist_ok=True)
         pathlib.Path(self.configuration).write_text(
-            "dataDir=%s/data\nclientPort=%d\nclientPortAddress=127.0.0.1\ntickTime=2000\n"
+            "dataDir=%s/data\nclientPort=%d\nclientPortAddress=%s\ntickTime=2000\n"
             "maxSessionTimeout=600000\nmaxClientCnxns=0\nadmin.enableServer=false\n"
             "4lw.commands.whitelist=*\nsnapCount=%d\n%s"
-            % (self.directory, self.port, self.snap_count, self.membership))
+            % (self.directory, self.port, self.host, self.snap_count, self.membership))
 
     def join(self, number, lines):
         """From its next start on it is a member: the one of `lines` with this number."""
@@ -183,11 +184,11 @@ class ZooKeeper(Server):
     def version(self):
         return self.status(r"version: ([\d.]+)")
 
-    def status(self, pattern):
-        """The group of `pattern` in the reply to srvr, or None."""
+    def status(self, pattern, word=b"srvr"):
+        """The group of `pattern` in the reply to a four-letter word, or None."""
         try:
-            with socket.create_connection(("127.0.0.1", self.port), 2) as connection:
-                connection.sendall(b"srvr")
+            with socket.create_connection((self.host, self.port), 2) as connection:
+                connection.sendall(word)
                 with connection.makefile() as answer:
                     found = re.search(pattern, answer.read())
             return found and found.group(1)

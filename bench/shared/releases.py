@@ -25,6 +25,8 @@ class Release:
 CURRENT = Release("zklua", ROOT)
 BASELINE_HELP = ("also measure an earlier release: a version of tests/package/releases/list.lua, which is built from "
                  "the git history, or the directory of a source tree that has build/release; may be repeated")
+CLIENT_HELP = ("zklua (this checkout), kazoo, curator, a release such as 0.4, or the path of a zklua executable; may "
+               "be repeated (default: the first three)")
 
 
 def baseline(text: str) -> Release:
@@ -39,6 +41,13 @@ def baseline(text: str) -> Release:
         sys.exit("--baseline %s: expected one of %s, or a directory with build/release/zklua"
                  % (text, ", ".join(commits)))
     return release
+
+
+def executable(client: str) -> pathlib.Path:
+    """The zklua that a --client option names."""
+    if client != "zklua" and pathlib.Path(client).is_file():
+        return pathlib.Path(client).resolve()
+    return (CURRENT if client == "zklua" else baseline(client)).executable
 
 
 def build_commit(commit: str) -> pathlib.Path:

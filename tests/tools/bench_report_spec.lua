@@ -3,10 +3,11 @@ local cjson = require("cjson")
 local uv = require("luv")
 local program = require("support.program")
 
-local MORE_IS_BETTER = { "rate", "share" }
+local MORE_IS_BETTER = { "rate", "share", "kept", "resumed", "calls" }
 local LESS_IS_BETTER = { "p50_us", "p99_us", "cpu_us", "rss_kb", "server_us", "first_ms", "data_bytes", "session_bytes",
   "watch_bytes", "restarted", "restart_s", "from_log_s", "memory_kb", "max_ms", "cpu_ms", "echo_p50_us",
-  "echo_p99_us", "sync_p50_us", "sync_p99_us", "count", "slowest_ms", "requests" }
+  "echo_p99_us", "sync_p50_us", "sync_p99_us", "count", "slowest_ms", "requests", "pause_s", "failed", "moves",
+  "connections" }
 -- How many times worse than zklua each subject is, in every figure.
 local FACTORS = { zklua = 1, ["zklua-jit"] = 1, ["zklua-apart"] = 1, floor = 0.25, ["0.3"] = 7.77, apache = 2,
   c_client = 2, kazoo = 2, curator = 2 }
@@ -46,6 +47,11 @@ describe("bench/report --saved #once", function()
         { name = "queue", label = "queue, 1 worker", base = "queue", processes = 1 },
         { name = "queue-8", label = "queue, 8 processes", base = "queue", processes = 8 },
       } }, { "queue", "queue-8" }),
+      failover = part({ interval_s = 0.1, workloads = { "read" }, cases = {
+        { name = "apache-leader-stopped", servers = "apache", role = "leader", fault = "stopped" },
+      } }, { "apache-leader-stopped read" }),
+      healthy = part({ interval_s = 0.01, busy_loops = 4, servers = { "zklua" }, workloads = { "read" } },
+        { "zklua read" }),
       recipes = part({ workloads = { { name = "lock", title = "Take a lock", sizes = { 2, 20 } } } },
         { "lock 2", "lock 20" }),
       nginx = part({ nodes = 10 }, { "reload" }),
@@ -132,6 +138,33 @@ describe("bench/report --saved #once", function()
 
     rounds.curator[1].slowest_ms = 200
     has(report().page, "| Queues and counters under contention | queue, 8 processes: slowest call, ms | Curator | 2 |")
+  end)
+
+  it("shows the longest pause after a fault, the locks kept, and the moves without a fault", function()
+    local function round(pause_s, kept, resumed)
+      return { pause_s = pause_s, kept = kept, resumed = resumed }
+    end
+    results.failover.settings.rounds = 2
+    results.failover.rounds = {
+      ["apache-leader-stopped"] = { servers = { { election_s = 10.2 }, { election_s = 10.6 } } },
+      ["apache-leader-stopped read"] = {
+        zklua = { round(11, true, true), round(12, false, true) },
+        ["0.3"] = { round(24, true, true), round(1, true, true) },
+        kazoo = { round(20, true, true), round(48, false, false) },
+        curator = { round(6, true, true), round(5, true, true) },
+      },
+    }
+    results.healthy.rounds["zklua read"].zklua = {
+      { calls = 900, failed = 0, pause_s = 0.25, moves = 0, connections = 2, kept = true },
+      { calls = 800, failed = 1, pause_s = 1.5, moves = 1, connections = 2, kept = true },
+    }
+    local result = report()
+    assert.equal(0, result.code, result.stderr)
+    has(result.page, "| Apache | leader stopped | 10.6 | reads | 12.0 / >48.0 / 6.0 | 0.25 / 2.00 | 1 / 1 / 2 |")
+    has(result.page, "| Apache servers, leader stopped, reads: longest pause, s | Curator | 2 | behind |")
+    has(result.page, "| all faults: locks kept | Curator | 0.5 | behind |")
+    has(result.page, "| zklua | zklua | reads | 1,700 | 1 | 1.50 | 1 | 3 | 2 of 2 |")
+    has(result.stdout, "| 12.0 / 24.0 / >48.0 / 6.0 | 0.50 / 0.25 / 2.00 |")
   end)
 
   describe("with results for one part only", function()

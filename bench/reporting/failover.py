@@ -1,0 +1,159 @@
+"""Runs the trials of bench/failover, with a faulty server or with none, and computes their figures."""
+import contextlib
+import dataclasses
+import itertools
+import json
+import pathlib
+import random
+import subprocess
+import sys
+import tempfile
+import time
+from typing import Any, Optional, Sequence
+
+from contention import Worker
+from peers import CURATOR_CLASS_PATH, ROOT, die_with_parent, run
+from releases import CURRENT
+from results import Figures, Part
+
+PROGRAMS = ROOT / "bench" / "failover"
+ISOLATED = ["unshare", "--map-root-user", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
+PEERS = ("kazoo", "curator")
+SERVERS = ("apache", "zklua")
+ROLES = ("follower", "leader")
+WORKLOADS = ("read", "lock")
+INTERVAL_S = 0.1  # between two calls
+# The interval of each workload without a fault. `idle` makes no call.
+HEALTHY_WORKLOADS = {"read": 0.01, "lock": 0.01, "write": 0.01, "idle": 1.0}
+HEALTHY_S = 600
+BUSY_LOOPS = 4
+START_TIMEOUT_S = 600
+SETTLE_S = 5  # after the last start
+STAGGER_S = 2  # between the faults of ensembles that run side by side
+Event = tuple[float, str]
+
+
+@dataclasses.dataclass(frozen=True)
+class Case:
+    servers: str
+    role: str = ""
+    fault: str = ""
+
+    @property
+    def name(self) -> str:
+        return "-".join(dataclasses.astuple(self))
+
+
+CASES = [Case(*words) for words in itertools.product(SERVERS, ROLES, ("killed", "stopped", "unreachable"))]
+
+
+@dataclasses.dataclass(frozen=True)
+class Settings:
+    rounds: int = 3
+    seconds: float = 45  # syncLimit, the session timeout and a tick: by then an abandoned session has expired
+
+
+def holder_figures(observed: dict[str, Any], begin: float, end: float) -> Figures:
+    """A pause is the time between two successful calls. One that has not ended counts until `end`."""
+    events: list[Event] = observed["events"]
+    successes = [moment for moment, event in events if event == "ok" and moment <= end]
+    pause, until = max((later - earlier, later) for earlier, later in zip(successes, [*successes[1:], end])
+                       if later > begin)
+    words = [event.split()[0] for moment, event in events if moment >= begin]
+    return {"pause_s": pause, "resumed": until < end, "kept": observed["same_node"] and "lost" not in words,
+            "calls": sum(1 for moment in successes if moment >= begin), "failed": words.count("failed"),
+            "moves": words.count("disconnected"), "connections": observed["connections"]}
+
+
+def timeline(events: list[Event], begin: float) -> str:
+    """Leaves out repeated events, and successes that follow another within half a second."""
+    shown = [(moment, event) for (before, previous), (moment, event) in zip(events, events[1:])
+             if moment >= begin and (event != previous or (event == "ok" and moment - before > 0.5))]
+    return "; ".join("%.2f %s" % (moment - begin, event) for moment, event in shown)
+
+
+def holder_commands(stack: contextlib.ExitStack, executables: dict[str, pathlib.Path],
+                    peers: Sequence[str]) -> dict[str, list[str]]:
+    commands = {client: [str(path), str(PROGRAMS / "zklua_holder.lua")] for client, path in executables.items()}
+    if "kazoo" in peers:
+        commands["kazoo"] = [sys.executable, str(PROGRAMS / "kazoo_holder.py")]
+    if "curator" in peers:
+        classes = stack.enter_context(tempfile.TemporaryDirectory(prefix="zklua-bench-"))
+        run(["javac", "-cp", CURATOR_CLASS_PATH, "-d", classes, PROGRAMS / "CuratorHolder.java"])
+        commands["curator"] = ["java", "-cp", "%s:%s" % (classes, CURATOR_CLASS_PATH), "CuratorHolder"]
+    return commands
+
+
+class Trial:
+    """Starts bench/failover/trial.py. Closing `stack` stops it and removes its files."""
+
+    def __init__(self, stack: contextlib.ExitStack, case: Case, holders: list[dict[str, Any]]) -> None:
+        self.case, self.holders, self.begin, self.end = case, holders, 0.0, 0.0
+        directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="zklua-bench-", ignore_cleanup_errors=True))
+        plan = {**dataclasses.asdict(case), "holders": holders, "build": str(CURRENT.build), "directory": directory}
+        self.worker = Worker([*ISOLATED, sys.executable, "-B", PROGRAMS / "trial.py", json.dumps(plan)],
+                             name="the trial " + case.name.rstrip("-"))
+        stack.callback(self.worker.stop)
+
+    def schedule(self, begin: float, seconds: float) -> None:
+        self.begin, self.end = begin, begin + seconds
+        self.worker.send(self.begin, self.end)
+
+    def collect(self, part: Part) -> None:
+        time.sleep(max(self.end - time.monotonic(), 0))
+        result = json.loads(self.worker.receive())
+        elected: Optional[float] = result["elected"]
+        if elected:
+            part.add(self.case.name, "servers", {"election_s": elected - self.begin})
+        for holder, observed in zip(self.holders, result["holders"]):
+            name = "%s %s" % (self.case.name if self.case.fault else self.case.servers, holder["workload"])
+            part.add(name, holder["client"], holder_figures(observed, self.begin, self.end))
+            part.settings.setdefault("timelines", []).append("%s, %s at the %s: %s" % (
+                name, holder["client"], holder["role"], timeline(observed["events"], self.begin)))
+
+
+def wait_until_ready(trials: list[Trial]) -> float:
+    """Returns the time from which to measure."""
+    for trial in trials:
+        trial.worker.receive(START_TIMEOUT_S)
+    return time.monotonic() + SETTLE_S
+
+
+def measure_faults(part: Part, stack: contextlib.ExitStack, executables: dict[str, pathlib.Path], peers: Sequence[str],
+                   settings: Settings, cases: Sequence[Case] = CASES) -> None:
+    """The cases of one role run side by side. No process starts while they are measured."""
+    part.settings.update(dataclasses.asdict(settings), interval_s=INTERVAL_S, workloads=WORKLOADS,
+                         cases=[{**dataclasses.asdict(case), "name": case.name} for case in cases])
+    commands = holder_commands(stack, executables, peers)
+    for _, role in itertools.product(range(settings.rounds), dict.fromkeys(case.role for case in cases)):
+        with contextlib.ExitStack() as batch:
+            trials = [Trial(batch, case, [
+                {"client": client, "command": command, "role": case.role, "workload": workload, "interval": INTERVAL_S}
+                for client, command in commands.items() for workload in WORKLOADS
+            ]) for case in cases if case.role == role]
+            begin = wait_until_ready(trials)
+            # A random order varies the time between a client's last ping and the fault.
+            for number, trial in enumerate(random.sample(trials, len(trials))):
+                trial.schedule(begin + number * STAGGER_S, settings.seconds)
+            for trial in trials:
+                trial.collect(part)
+
+
+def measure_healthy(part: Part, stack: contextlib.ExitStack, executables: dict[str, pathlib.Path], seconds: float,
+                    servers: Sequence[str] = SERVERS) -> None:
+    """Each workload has a holder at a follower and one at the leader. They are saved as two rounds."""
+    part.settings.update(seconds=seconds, busy_loops=BUSY_LOOPS, servers=servers, workloads=list(HEALTHY_WORKLOADS),
+                         interval_s=HEALTHY_WORKLOADS["read"])
+    holders = [{"client": client, "command": command, "role": role, "workload": workload, "interval": interval}
+               for client, command in holder_commands(stack, executables, []).items()
+               for workload, interval in HEALTHY_WORKLOADS.items() for role in ROLES]
+    trials = [Trial(stack, Case(kind), holders) for kind in servers]
+    begin = wait_until_ready(trials)
+    for _ in range(BUSY_LOOPS):
+        loop = subprocess.Popen(["sh", "-c", "while :; do :; done"], preexec_fn=die_with_parent)
+        stack.callback(loop.wait)
+        stack.callback(loop.kill)
+    for trial in trials:
+        trial.schedule(begin, seconds)
+    for trial in trials:
+        trial.collect(part)
