@@ -32,9 +32,9 @@ public class CuratorHolder {
         String path = arguments[1], workload = arguments[2];
         long intervalMs = Math.round(Double.parseDouble(arguments[3]) * 1000);
         CuratorFramework client = connect(arguments[0]);
-        new InterProcessMutex(client, path).acquire();
         client.getConnectionStateListenable().addListener(
             (ignored, state) -> report(state.name().toLowerCase(Locale.ROOT)));
+        new InterProcessMutex(client, path).acquire();
         InterProcessMutex other = new InterProcessMutex(client, path + "-other");
         while (true) {
             try {

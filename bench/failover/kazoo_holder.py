@@ -29,8 +29,8 @@ def main() -> None:
     servers, path, workload, interval = sys.argv[1:]
     logging.disable()
     client = connect(servers)
-    client.Lock(path).acquire()
     client.add_listener(lambda state: report(state.lower()))
+    client.Lock(path).acquire()
     other = client.Lock(path + "-other")
     while True:
         try:

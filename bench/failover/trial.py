@@ -172,9 +172,11 @@ def main() -> None:
         holder.check()
     opened = [holder.connections() - count for holder, count in zip(holders, opened)]
     after = lock_nodes(others[0], holders)
+    for holder in holders:
+        holder.process.kill()
     print(json.dumps({"elected": elected, "holders": [
         {"events": list(holder.events), "connections": count, "same_node": old == new}
         for holder, count, old, new in zip(holders, opened, before, after)]}), flush=True)
 
 
-main()  # the end of this process ends its PID namespace, with the servers and holders
+main()  # the end of this process ends its PID namespace, with the servers

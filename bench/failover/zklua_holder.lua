@@ -23,8 +23,8 @@ end
 
 io.stdout:setvbuf("line")
 local client = connect()
-local held, other = assert(client:lock(path):acquire()), client:lock(path .. "-other")
 client:on("state", function(state, reason) report(state .. (reason and " " .. reason or "")) end)
+local held, other = assert(client:lock(path):acquire()), client:lock(path .. "-other")
 zk.spawn(function()
   held.lost:wait()
   report("lost")

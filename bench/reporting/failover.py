@@ -24,12 +24,13 @@ ROLES = ("follower", "leader")
 WORKLOADS = ("read", "lock")
 INTERVAL_S = 0.1  # between two calls
 # The interval of each workload without a fault. `idle` makes no call.
-HEALTHY_WORKLOADS = {"read": 0.01, "lock": 0.01, "write": 0.01, "idle": 1.0}
+HEALTHY_WORKLOADS = {"read": 0.01, "lock": 0.01, "write": 0.01, "idle": 86400}
 HEALTHY_S = 600
 BUSY_LOOPS = 4
 START_TIMEOUT_S = 600
 SETTLE_S = 5  # after the last start
 STAGGER_S = 2  # between the faults of ensembles that run side by side
+ATTEMPTS_MAX = 3  # of a case whose holders lose their connection before the fault
 Event = tuple[float, str]
 
 
@@ -63,6 +64,11 @@ def holder_figures(observed: dict[str, Any], begin: float, end: float) -> Figure
     return {"pause_s": pause, "resumed": until < end, "kept": observed["same_node"] and "lost" not in words,
             "calls": sum(1 for moment in successes if moment >= begin), "failed": words.count("failed"),
             "moves": words.count("disconnected"), "connections": observed["connections"]}
+
+
+def has_left_early(events: list[Event], begin: float) -> bool:
+    """Whether a holder may be at another server when the fault comes. Its pause would then mean nothing."""
+    return any(moment < begin and event.split()[0] in ("disconnected", "suspended") for moment, event in events)
 
 
 def timeline(events: list[Event], begin: float) -> str:
@@ -99,9 +105,15 @@ class Trial:
         self.begin, self.end = begin, begin + seconds
         self.worker.send(self.begin, self.end)
 
-    def collect(self, part: Part) -> None:
+    def collect(self, part: Part) -> bool:
+        """Adds the figures to `part`. Returns False, and adds none, if the trial has to be repeated."""
         time.sleep(max(self.end - time.monotonic(), 0))
         result = json.loads(self.worker.receive())
+        early = {holder["client"] for holder, observed in zip(self.holders, result["holders"])
+                 if has_left_early(observed["events"], self.begin)}
+        if early and self.case.fault:
+            print("%s: %s disconnected before the fault" % (self.case.name, ", ".join(sorted(early))), file=sys.stderr)
+            return False
         elected: Optional[float] = result["elected"]
         if elected:
             part.add(self.case.name, "servers", {"election_s": elected - self.begin})
@@ -110,6 +122,7 @@ class Trial:
             part.add(name, holder["client"], holder_figures(observed, self.begin, self.end))
             part.settings.setdefault("timelines", []).append("%s, %s at the %s: %s" % (
                 name, holder["client"], holder["role"], timeline(observed["events"], self.begin)))
+        return True
 
 
 def wait_until_ready(trials: list[Trial]) -> float:
@@ -119,24 +132,34 @@ def wait_until_ready(trials: list[Trial]) -> float:
     return time.monotonic() + SETTLE_S
 
 
+def run_side_by_side(part: Part, commands: dict[str, list[str]], cases: list[Case], seconds: float) -> list[Case]:
+    """Returns the cases that have to be repeated. No server or holder starts while others are measured."""
+    with contextlib.ExitStack() as stack:
+        trials = [Trial(stack, case, [
+            {"client": client, "command": command, "role": case.role, "workload": workload, "interval": INTERVAL_S}
+            for client, command in commands.items() for workload in WORKLOADS
+        ]) for case in cases]
+        begin = wait_until_ready(trials)
+        # A random order varies the time between a client's last ping and the fault.
+        for number, trial in enumerate(random.sample(trials, len(trials))):
+            trial.schedule(begin + number * STAGGER_S, seconds)
+        repeated = [trial.case for trial in trials if not trial.collect(part)]
+    return repeated
+
+
 def measure_faults(part: Part, stack: contextlib.ExitStack, executables: dict[str, pathlib.Path], peers: Sequence[str],
                    settings: Settings, cases: Sequence[Case] = CASES) -> None:
-    """The cases of one role run side by side. No process starts while they are measured."""
+    """The cases of one role run together, so that only half of the servers are JVMs."""
     part.settings.update(dataclasses.asdict(settings), interval_s=INTERVAL_S, workloads=WORKLOADS,
                          cases=[{**dataclasses.asdict(case), "name": case.name} for case in cases])
     commands = holder_commands(stack, executables, peers)
-    for _, role in itertools.product(range(settings.rounds), dict.fromkeys(case.role for case in cases)):
-        with contextlib.ExitStack() as batch:
-            trials = [Trial(batch, case, [
-                {"client": client, "command": command, "role": case.role, "workload": workload, "interval": INTERVAL_S}
-                for client, command in commands.items() for workload in WORKLOADS
-            ]) for case in cases if case.role == role]
-            begin = wait_until_ready(trials)
-            # A random order varies the time between a client's last ping and the fault.
-            for number, trial in enumerate(random.sample(trials, len(trials))):
-                trial.schedule(begin + number * STAGGER_S, settings.seconds)
-            for trial in trials:
-                trial.collect(part)
+    for _, role in itertools.product(range(settings.rounds), ROLES):
+        left = [case for case in cases if case.role == role]
+        for _ in range(ATTEMPTS_MAX):
+            if left:
+                left = run_side_by_side(part, commands, left, settings.seconds)
+        if left:
+            sys.exit("%s was disturbed %d times: use an idle machine" % (left[0].name, ATTEMPTS_MAX))
 
 
 def measure_healthy(part: Part, stack: contextlib.ExitStack, executables: dict[str, pathlib.Path], seconds: float,

@@ -40,6 +40,11 @@ describe("the failover benchmark #once", function()
       evaluate([=[[figures([(9, "ok")], same_node=False)["kept"], figures([(9, "ok"), (11, "lost")])["kept"]]]=]))
   end)
 
+  it("repeats a trial only if a holder was disconnected before the fault", function()
+    assert.same({ true, true, false }, evaluate([=[[has_left_early(events, 10) for events in (
+      [(9, "disconnected no answer")], [(9, "suspended")], [(8, "connected"), (9, "ok"), (11, "suspended")])]]=]))
+  end)
+
   local it_with_network = capabilities.guard("user_network")
 
   it_with_network("drops the packets of the connected server without a sign to its clients #slow", function()
