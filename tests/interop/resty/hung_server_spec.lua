@@ -10,7 +10,7 @@ local LOCATIONS = {
   write = [[ ngx.print(zk.client():set("/s/b", "") and "ok" or "failed") ]],
   lock = [[ ngx.print(select(3, zk.client():lock("/l"):with(function() end)) or "ok") ]],
   session = [[ ngx.print(zk.client():sync() and zk.client():session().id or "") ]],
-  limits = [[ local options = zk.client().connection.options; ngx.print(options.failover_delay, " ", options.timeout) ]],
+  limits = [[ local given = zk.client().connection.options; ngx.print(given.failover_delay, " ", given.timeout) ]],
   timers = [[ ngx.print(ngx.timer.running_count()) ]],
 }
 
