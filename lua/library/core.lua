@@ -452,7 +452,8 @@ function client:unwatch(path, kind) end
 ---@param timeout number  seconds
 function client:close(timeout) end
 ---@param endpoints string[]
-function client:set_endpoints(endpoints) end
+---@param stays boolean|nil  leave the present server only if it is not in the list, and not to balance the load
+function client:set_endpoints(endpoints, stays) end
 
 --- state, session id "0x..." or nil, password (hexadecimal), timeout (seconds), last_zxid,
 --- valid_until (seconds), endpoint (1-based), pending, watches, memory (bytes held in C)

@@ -315,14 +315,14 @@ void zkl_client_close(struct zkl_client *client, int64_t now_ms, int64_t deadlin
     ZKL_ASSERT(writer.size == ZKL_CLOSE_FRAME_SIZE);
 }
 
-int zkl_client_set_endpoints(struct zkl_client *client, const struct zkl_slice *endpoints,
-                             size_t count, int64_t now_ms)
+static int replace_endpoints(struct zkl_client *client, const struct zkl_slice *endpoints,
+                             size_t count, bool rebalance, int64_t now_ms)
 {
     zkl_client_note_time(client, now_ms);
     struct zkl_session *session = &client->session;
     if (zkl_state_is_final(session->state)) return ZKL_E_ENDED;
     bool move;
-    int status = zkl_session_set_endpoints(session, endpoints, count, &move);
+    int status = zkl_session_set_endpoints(session, endpoints, count, rebalance, &move);
     if (status != ZKL_OK) return status;
     zkl_failover_reset(&client->failover);
     size_t probe = zkl_session_probe(session);
@@ -338,6 +338,18 @@ int zkl_client_set_endpoints(struct zkl_client *client, const struct zkl_slice *
         client->event.endpoint = session->attempts[session->main].endpoint;
     }
     return ZKL_OK;
+}
+
+int zkl_client_set_endpoints(struct zkl_client *client, const struct zkl_slice *endpoints,
+                             size_t count, int64_t now_ms)
+{
+    return replace_endpoints(client, endpoints, count, true, now_ms);
+}
+
+int zkl_client_learn_endpoints(struct zkl_client *client, const struct zkl_slice *endpoints,
+                               size_t count, int64_t now_ms)
+{
+    return replace_endpoints(client, endpoints, count, false, now_ms);
 }
 
 /* --- to look at ------------------------------------------------------------------------ */

@@ -51,6 +51,10 @@ static inline void zkl_failover_reset(struct zkl_failover *failover)
     failover->target = ZKL_ENDPOINT_NONE;
 }
 
+/* As zkl_client_set_endpoints, but the session leaves its server only if that is not in the list. */
+int zkl_client_learn_endpoints(struct zkl_client *client, const struct zkl_slice *endpoints,
+                               size_t count, int64_t now_ms);
+
 /* A frame on a probe's link. `response`: it is a ConnectResponse; NULL: it is the next one. */
 void zkl_failover_take_probe_frame(struct zkl_client *client,
                                    const struct zkl_connect_response *response);

@@ -319,13 +319,17 @@ void zkl_session_end(struct zkl_session *session, enum zkl_state state, enum zkl
 }
 
 int zkl_session_set_endpoints(struct zkl_session *session, const struct zkl_slice *endpoints,
-                              size_t count, bool *move)
+                              size_t count, bool rebalance, bool *move)
 {
     struct zkl_attempt *main = &session->attempts[session->main];
     size_t current = main->endpoint;
     int status = zkl_endpoints_replace(&session->endpoints, endpoints, count, &session->random,
                                        &current, move);
     if (status != ZKL_OK) return status;
+    if (!rebalance && current != ZKL_ENDPOINT_NONE) {
+        *move = false;
+        zkl_endpoints_settle(&session->endpoints);
+    }
     main->endpoint = current != ZKL_ENDPOINT_NONE ? current : 0; /* gone: it will be left */
     session->attempts[zkl_session_probe(session)].endpoint = 0;
     return ZKL_OK;

@@ -151,7 +151,7 @@ void zkl_session_end(struct zkl_session *session, enum zkl_state state, enum zkl
 /* A new list: the links' endpoints are indices into it from now on. *move: leave the main
  * link's server; the probe's is always left. ZKL_E_ARGUMENT, ZKL_E_NOMEM. */
 int zkl_session_set_endpoints(struct zkl_session *session, const struct zkl_slice *endpoints,
-                              size_t count, bool *move);
+                              size_t count, bool rebalance, bool *move);
 /* The next endpoint other than the main link's, unless that is the only one. */
 size_t zkl_session_next_other(struct zkl_session *session);
 void zkl_session_start_probe(struct zkl_session *session, int64_t now_ms);

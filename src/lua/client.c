@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/adapt.h"
+#include "client/failover.h"
 
 /* --- memory ------------------------------------------------------------------- */
 
@@ -426,9 +427,11 @@ static int method_close(lua_State *L)
 static int method_set_endpoints(lua_State *L)
 {
     struct zkl_binding *binding = check_driver(L);
+    bool stays = lua_toboolean(L, 3);
     size_t count;
     const struct zkl_slice *endpoints = zkl_arg_endpoints(L, ZKL_ARG(2, "endpoints"), &count);
-    int status = zkl_client_set_endpoints(binding->core, endpoints, count, time_of(binding));
+    int status = stays ? zkl_client_learn_endpoints(binding->core, endpoints, count, time_of(binding))
+                       : zkl_client_set_endpoints(binding->core, endpoints, count, time_of(binding));
     if (status == ZKL_E_NOMEM) return raise_memory_error(L);
     return 0;
 }

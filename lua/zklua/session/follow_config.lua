@@ -1,8 +1,8 @@
 --- The option `follow_config`: keeps a client's server list up to date with /zookeeper/config.
 ---
---- A new list takes effect when the connection is next lost. Moving earlier would balance the load sooner, but would
---- fail the writes in flight. A given server stays in the list until the ensemble has listed it and then dropped it:
---- one that was never listed may be a load balancer, or the only address that this host can reach.
+--- The client keeps its connection, even to a server that is no longer listed. A move would balance the load sooner, but
+--- would fail the writes in flight. A given server stays in the list until the ensemble has listed it and then
+--- dropped it: one that was never listed may be a load balancer, or the only address that this host can reach.
 local connect_string = require "zklua.session.connect_string"
 local members = require "zklua.session.members"
 
@@ -13,7 +13,7 @@ local PATH = "/zookeeper/config"
 ---@field given string[]  the endpoints of the connect string
 ---@field was_listed table<string, boolean>  for each given endpoint, whether a configuration has named it
 ---@field watching table|nil  the session that has the watch, or has asked for it
----@field outdated table|nil  a session that still has an earlier list
+---@field outdated table|nil  a session whose list still has its present server, which was removed
 ---@field failure string|nil  the error code that was logged last
 
 local M = {}
@@ -46,12 +46,29 @@ local function endpoints_of(self, text)
   return endpoints
 end
 
+-- Gives the session the list at once, for early failover and the keepalive thread need it before the connection is lost.
+---@param self zklua.ConfigFollower
+---@param session table
+local function update(self, session)
+  local present, endpoints = session.driver:endpoint(), {}
+  for _, endpoint in ipairs(self.connection.endpoints) do
+    endpoints[#endpoints + 1] = endpoint
+    present = endpoint ~= present and present or nil
+  end
+  if present then
+    endpoints[math.min(#endpoints + 1, connect_string.ENDPOINTS_MAX)] = present
+  end
+  self.outdated = present and session
+  session:set_endpoints(endpoints)
+end
+
 ---@param self zklua.ConfigFollower
 ---@param text string
 local function adopt(self, text)
   local connection, endpoints = self.connection, endpoints_of(self, text)
   if endpoints and table.concat(endpoints, ",") ~= table.concat(connection.endpoints, ",") then
-    connection.endpoints, self.outdated = endpoints, connection.session
+    connection.endpoints = endpoints
+    update(self, connection.session)
     connection:log("info", "the server list is now " .. table.concat(endpoints, ","))
   end
 end

@@ -76,10 +76,10 @@ function M.new(connection, core_options)
   return self
 end
 
---- Replaces the server list. The core may leave the present server, to balance the load.
+--- Replaces the server list. The core leaves the present server only if that is not in the list.
 function Session:set_endpoints(endpoints)
   local transports = transports_of(self.connection, endpoints)
-  self.core:set_endpoints(endpoints)
+  self.core:set_endpoints(endpoints, true)
   self.driver.transports = transports
   self.driver:poke()
 end
