@@ -222,14 +222,12 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---@field follow_config boolean|nil  keep the server list up to date with /zookeeper/config, so that the client survives
 ---  the replacement of every server that it was given; default: `ZKLUA_FOLLOW_CONFIG`, else false
 ---@field failover_delay number|false|nil  seconds for which a request, ping or handshake may stay unanswered before the
----  client looks for another server; false switches that off. Default: a sixth of the session timeout, from 0.4 s to 1 s.
----  The client waits at least a third of the timeout while an unrepeatable write is in flight, and for a request that has
----  just caused a move. It adds 4 s for each MiB of the request, and waits longer after three searches in a row that the
----  server's answer has ended. It never leaves a read-only server or ClickHouse Keeper (experimental) early
+---  client looks for another server; false switches that off. Default: `ZKLUA_FAILOVER_DELAY`, else a sixth of the session
+---  timeout, from 0.4 s to 1 s. The manual's page "Limits" lists the cases in which the client waits longer
 ---@field max_block number|false|nil  seconds for which another thread keeps the session alive while the program is
 ---  blocked, as in `os.execute` or a LuaSocket call; up to 2,147,483. After that the session expires. With 0 or false no
 ---  thread starts. Default: `ZKLUA_MAX_BLOCK`, else 0. It raises an error in nginx and on `memory:`, and fails with
----  UNIMPLEMENTED on ClickHouse Keeper
+---  UNIMPLEMENTED on ClickHouse Keeper (experimental)
 ---@field auth { [1]: string, [2]: string }[]|nil  credentials as scheme and ID pairs:
 ---  `{ { "digest", "user:password" } }`
 ---@field acl zklua.AclArgument|nil  default ACL of the nodes that this client creates; default "open"
@@ -579,7 +577,7 @@ function Channel:close() end
 ---@field truncated boolean|nil  true if an output exceeded `limit`
 
 --- Runs a child process while sessions keep sending heartbeats. Use it instead of `os.execute` and `io.popen`, which
---- block the heartbeats and can cause a lock to be lost. A non-zero exit status is a result, not a failure. On
+--- block the heartbeats and, without `max_block`, can cause a lock to be lost. A non-zero exit status is a result, not a failure. On
 --- cancellation or timeout, the child is sent SIGTERM and then SIGKILL, and has exited when the call returns.
 ---
 --- ```lua

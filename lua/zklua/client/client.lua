@@ -87,13 +87,6 @@ local function check_reply_max(value)
   end
 end
 
-local function check_failover_delay(value)
-  if value and not (type(value) == "number" and value >= 0.001 and value < 2 ^ 31 / 1000) then
-    wrong(("failover_delay must be from 0.001 to 2147483 seconds, or false to switch early failover off, not %s")
-      :format(type(value) == "number" and ("%g"):format(value) or "a " .. type(value)))
-  end
-end
-
 -- Endpoints and chroot of `servers`, else of what the runtime, the user or the machine names; and
 -- whether nobody named any. `secure` is the option `tls`; where a program has none, the user's counts for
 -- those that are in a network.
@@ -158,7 +151,6 @@ local function complete(options, place)
     wrong(("session_timeout must be from 0.001 to 2147483 seconds, not %g"):format(session_timeout))
   end
   check_reply_max(options.reply_max)
-  check_failover_delay(options.failover_delay)
   options.endpoints, options.chroot, options.tls = place.endpoints, place.chroot, place.tls
   options.acl = options.acl ~= nil and acls.encode(options.acl) or nil
 end
@@ -183,6 +175,7 @@ function Client.options(runtime, servers, options)
   if options ~= nil then
     check.value(options, "table", "options")
   end
+  local failover_delay = options and options.failover_delay
   options = merged(runtime.scheduler.defaults, runtime.connect_defaults, options or {})
   local place, unnamed = find_servers(runtime, servers or options.servers, options.tls)
   options.sasl = find_login(runtime.scheduler.machine, place.endpoints[1], options.sasl)
@@ -191,6 +184,9 @@ function Client.options(runtime, servers, options)
   options.request_max, problem = servers_of.request_max(options.request_max, runtime.scheduler.machine)
   if not problem then
     options.follow_config, problem = servers_of.follow_config(options.follow_config)
+  end
+  if not problem then
+    options.failover_delay, problem = servers_of.failover_delay(failover_delay, options.failover_delay)
   end
   if problem then
     wrong(problem)

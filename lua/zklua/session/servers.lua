@@ -16,6 +16,8 @@ local tls = require "zklua.session.tls"
 
 local M = {}
 
+local FAILOVER_DELAY_MAX = 2147483 -- seconds
+
 local SYSTEM_FILE = "/etc/zklua.conf"
 local KINDS = { server = "string", servers = "table", aliases = "table", verbs = "table", history = "string",
   history_size = "string", tls = "boolean|table", sasl = "boolean|table", request_max = "number|string" }
@@ -222,6 +224,29 @@ function M.follow_config(given)
     return given
   end
   return switch_of("ZKLUA_FOLLOW_CONFIG")
+end
+
+--- Returns the failover delay in seconds, or false: `given`, else what the environment says, else the runtime's
+--- default, which may be nil. Or nil and what is wrong.
+---@param given any
+---@param default number|false|nil
+---@return number|false|nil, string|nil
+function M.failover_delay(given, default)
+  local text = given == nil and os.getenv("ZKLUA_FAILOVER_DELAY") or ""
+  if text == "off" or given == false then
+    return false
+  elseif given == nil and text == "" then
+    return default
+  end
+  local seconds = given or core.parse_duration(text, 1)
+  if type(seconds) == "number" and seconds >= 0.001 and seconds <= FAILOVER_DELAY_MAX then
+    return seconds
+  elseif not given then
+    return nil, ("ZKLUA_FAILOVER_DELAY must be from 0.001 to %d seconds, a duration such as 500ms, or off, not %q")
+      :format(FAILOVER_DELAY_MAX, text)
+  end
+  return nil, ("failover_delay must be from 0.001 to %d seconds, or false to switch early failover off, not %s")
+    :format(FAILOVER_DELAY_MAX, type(given) == "number" and ("%g"):format(given) or "a " .. type(given))
 end
 
 -- What the environment says of `name`, "tls" or "sasl": ZKLUA_TLS=on or off, ZKLUA_TLS_CA=FILE and so on for

@@ -4,6 +4,7 @@ local apache = require("support.apache")
 local certificates = require("support.certificates")
 local facades = require("zklua.facade")
 local fronts = require("support.tls_front")
+local program = require("support.program")
 local proxy = require("support.proxy")
 local runtimes = require("zklua.runtime")
 
@@ -97,6 +98,18 @@ describe("a client whose server hangs", function()
       assert.same({}, states)
     end)
   end
+
+  it("takes the delay from ZKLUA_FAILOVER_DELAY, unless the program sets it", function()
+    local function run(value, option)
+      local code = ('print(assert(zk.connect("memory:", { failover_delay = %s })).connection.options.failover_delay)')
+      return program.run({ program.zklua(), "-e", code:format(option) }, { env = { ZKLUA_FAILOVER_DELAY = value } })
+    end
+    assert.equal("0.25\n", run("250ms", "nil").stdout)
+    assert.equal("false\n", run("off", "nil").stdout)
+    assert.equal("nil\n", run("", "nil").stdout)
+    assert.equal("0.5\n", run("off", "0.5").stdout)
+    assert.matches('ZKLUA_FAILOVER_DELAY must be from 0.001 .* or off, not "0"', run("0", "nil").stderr)
+  end)
 
   it("rejects a failover_delay that is not a duration or false", function()
     for _, value in ipairs({ 0, -1, 0 / 0, math.huge, true, "1" }) do
