@@ -1,11 +1,10 @@
 /* Early failover: see failover.h. */
 #include <string.h>
 
+#include "base/bounds.h"
 #include "client/internal.h"
 
-/* The default delay is a sixth of the session timeout, within these bounds. */
-#define DELAY_MIN_MS 400
-#define DELAY_MAX_MS 1000
+#define PROBE_PATIENCE_MS 1000 /* in the first round; it doubles with each */
 /* From the choice of a server to the move. When a stalled leader resumes, it answers the probe and
  * our request together, and the request's reply may have the longer way. */
 #define GRACE_MS 200
@@ -16,16 +15,6 @@
 /* The slowest links on which a large request, or a backlog of watch events, is not silence. */
 #define UPLOAD_BYTES_PER_MS 256
 #define DOWNLOAD_BYTES_PER_MS 16
-
-static int64_t lesser(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t greater(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 static int64_t doubled(int64_t value, size_t times)
 {
@@ -88,7 +77,8 @@ static int64_t silent_since(const struct zkl_client *client)
 static int64_t base_delay(const struct zkl_client *client)
 {
     if (client->failover.delay_ms != ZKL_FAILOVER_DEFAULT) return client->failover.delay_ms;
-    return lesser(greater(client->session.timeout_ms / 6, DELAY_MIN_MS), DELAY_MAX_MS);
+    return lesser(greater(client->session.timeout_ms / 6, ZKL_FAILOVER_DELAY_MIN_MS),
+                  ZKL_FAILOVER_DELAY_MAX_MS);
 }
 
 static size_t recent_false_alarms(const struct zkl_client *client, int64_t at_ms)
@@ -129,7 +119,12 @@ static int64_t delay(const struct zkl_client *client, int64_t since_ms)
     const struct zkl_pending *oldest = zkl_pendings_first(&client->pendings.sent);
     size_t false_alarms = recent_false_alarms(client, since_ms);
     if (false_alarms > FALSE_ALARMS_FREE) delay_ms = doubled(delay_ms, false_alarms - FALSE_ALARMS_FREE);
-    if (oldest != NULL) delay_ms += (int64_t)(oldest->frame_size / UPLOAD_BYTES_PER_MS);
+    if (oldest != NULL) {
+        delay_ms += (int64_t)(oldest->frame_size / UPLOAD_BYTES_PER_MS);
+    } else if (!failover->may_probe && failover->delay_ms == ZKL_FAILOVER_DEFAULT) {
+        /* An unchecked move may be needless, and no request waits: only the lease has to be saved. */
+        delay_ms = greater(delay_ms, session->timeout_ms / 6);
+    }
     return lesser(delay_ms, long_ms);
 }
 
@@ -163,7 +158,7 @@ static void start_probe(struct zkl_client *client)
 {
     size_t others = client->session.endpoints.count - 1;
     size_t round = client->failover.probe_count++ / others;
-    int64_t patience_ms = others > 1 ? doubled(DELAY_MAX_MS, round) : INT32_MAX;
+    int64_t patience_ms = others > 1 ? doubled(PROBE_PATIENCE_MS, round) : INT32_MAX;
     zkl_session_start_anonymous(&client->session, patience_ms, client->now_ms);
     client->failover.probe_ms = ZKL_NEVER;
 }

@@ -18,6 +18,10 @@
 #include "wire/codec.h"
 #include "zklua/client.h"
 
+/* The default delay is a sixth of the session timeout, within these bounds. */
+#define ZKL_FAILOVER_DELAY_MIN_MS 400
+#define ZKL_FAILOVER_DELAY_MAX_MS 1000
+
 struct zkl_failover {
     int32_t delay_ms;    /* or ZKL_FAILOVER_DEFAULT, ZKL_FAILOVER_OFF */
     bool may_probe;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/bounds.h"
 #include "base/memory.h"
 #include "client/internal.h"
 
@@ -49,11 +50,8 @@ static bool copy_credentials(struct zkl_client *clone, const struct zkl_client *
  * short session timeout it leaves a silent server sooner than by default. */
 static int32_t failover_delay(const struct zkl_client *client)
 {
-    enum { SHORT_TIMEOUT_MS = 10000 };
-    int32_t timeout_ms = client->session.timeout_ms;
-    bool is_default = client->failover.delay_ms == ZKL_FAILOVER_DEFAULT;
-    return is_default && timeout_ms < SHORT_TIMEOUT_MS ? timeout_ms / 10
-                                                       : client->failover.delay_ms;
+    if (client->failover.delay_ms != ZKL_FAILOVER_DEFAULT) return client->failover.delay_ms;
+    return (int32_t)lesser(client->session.timeout_ms / 10, ZKL_FAILOVER_DELAY_MAX_MS);
 }
 
 struct zkl_client *zkl_client_clone(const struct zkl_client *client, int64_t now_ms,

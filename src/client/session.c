@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/bounds.h"
+
 #define CONNECT_TIMEOUT_MIN_MS 1000
 #define OPENING_MAX_MS 2000
 /* With the opening. Not less: a session that comes late, and to nobody, costs all servers a write. */
@@ -70,16 +72,6 @@ bool zkl_session_take_news(struct zkl_session *session, struct zkl_event *event)
 }
 
 /* --- attempts --------------------------------------------------------------- */
-
-static int64_t lesser(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t greater(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 /* So that all servers can be asked in time, and one that is silent does not cost a living
  * session more than a third of what it has. */

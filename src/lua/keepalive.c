@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/bounds.h"
 #include "client/handover.h"
 #include "host/portable.h"
 
@@ -53,11 +54,6 @@ static const struct zkl_allocator allocator = { zkl_realloc, NULL };
 static int64_t clock_ms(void)
 {
     return zkl_monotonic_us() / 1000;
-}
-
-static int64_t lesser(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
 }
 
 static void lock(struct zkl_keepalive *keepalive)

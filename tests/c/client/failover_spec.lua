@@ -494,6 +494,12 @@ describe("early failover", function()
       assert.are.equal(1200, lab:read())
     end)
 
+    it("gives a ping a sixth of the session timeout", function()
+      connected({ one_link = true })
+      lab.server.mode = "hung"
+      assert.are.equal(8000 + 5200, lab:run(20000, function() return lab.losses > 0 end))
+    end)
+
     it("passes a hung server at the first connection", function()
       start({ one_link = true })
       lab:take_events()
