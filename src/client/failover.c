@@ -26,7 +26,7 @@ static const struct zkl_attempt *main_attempt(const struct zkl_client *client)
     return &client->session.attempts[client->session.main];
 }
 
-static bool is_probing(const struct zkl_client *client)
+static bool has_open_probe(const struct zkl_client *client)
 {
     const struct zkl_attempt *probe = &client->session.attempts[zkl_session_probe(&client->session)];
     return probe->phase != ZKL_PHASE_NONE && probe->anonymous;
@@ -160,7 +160,7 @@ static void start_probe(struct zkl_client *client)
     size_t round = client->failover.probe_count++ / others;
     int64_t patience_ms = others > 1 ? doubled(PROBE_PATIENCE_MS, round) : INT32_MAX;
     zkl_session_start_anonymous(&client->session, patience_ms, client->now_ms);
-    client->failover.probe_ms = ZKL_NEVER;
+    client->failover.next_probe_ms = ZKL_NEVER;
 }
 
 /* After a failed probe the next follows at once, unless all other servers have been asked. */
@@ -168,11 +168,11 @@ static void plan_probe(struct zkl_client *client)
 {
     struct zkl_failover *failover = &client->failover;
     size_t others = client->session.endpoints.count - 1;
-    failover->probe_ms = client->now_ms;
+    failover->next_probe_ms = client->now_ms;
     if (failover->probe_count % others != 0) return;
     int64_t pause_ms = doubled(ROUND_PAUSE_FIRST_MS, failover->probe_count / others - 1);
     pause_ms = lesser(pause_ms, ROUND_PAUSE_MAX_MS);
-    failover->probe_ms += pause_ms - zkl_random_below(&client->session.random, pause_ms / 2);
+    failover->next_probe_ms += pause_ms - zkl_random_below(&client->session.random, pause_ms / 2);
 }
 
 void zkl_failover_take_probe_frame(struct zkl_client *client,
@@ -192,7 +192,7 @@ void zkl_failover_take_probe_frame(struct zkl_client *client,
 
 static void end_probe(struct zkl_client *client)
 {
-    if (!is_probing(client)) return;
+    if (!has_open_probe(client)) return;
     size_t index = zkl_session_probe(&client->session);
     zkl_client_fail_link(client, index, ZKL_REASON_CLOSE, NULL, true);
     zkl_client_lose_link(client, index);
@@ -236,8 +236,8 @@ int64_t zkl_failover_deadline(const struct zkl_client *client)
     if (!failover->searching) return alarm_ms;
     if (alarm_ms > client->now_ms) return client->now_ms; /* the search is called off */
     if (failover->target != ZKL_ENDPOINT_NONE) return failover->move_ms;
-    if (is_probing(client)) return ZKL_NEVER;
-    return failover->probe_ms == ZKL_NEVER ? client->now_ms : failover->probe_ms;
+    if (has_open_probe(client)) return ZKL_NEVER;
+    return failover->next_probe_ms == ZKL_NEVER ? client->now_ms : failover->next_probe_ms;
 }
 
 bool zkl_failover_run(struct zkl_client *client)
@@ -250,7 +250,7 @@ bool zkl_failover_run(struct zkl_client *client)
         call_off(client);
     } else if (failover->target != ZKL_ENDPOINT_NONE) {
         move(client);
-    } else if (failover->probe_ms == ZKL_NEVER) {
+    } else if (failover->next_probe_ms == ZKL_NEVER) {
         plan_probe(client);
     } else if (failover->may_probe) {
         start_probe(client);

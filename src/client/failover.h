@@ -29,7 +29,7 @@ struct zkl_failover {
 
     bool searching;
     size_t probe_count;  /* of this search */
-    int64_t probe_ms;    /* when the next probe may start; ZKL_NEVER: not planned yet */
+    int64_t next_probe_ms;    /* when the next probe may start; ZKL_NEVER: not planned yet */
     size_t target;       /* the endpoint to move to, or ZKL_ENDPOINT_NONE */
     int64_t move_ms;     /* with a target */
 
@@ -51,7 +51,7 @@ static inline void zkl_failover_reset(struct zkl_failover *failover)
 {
     failover->searching = false;
     failover->probe_count = 0;
-    failover->probe_ms = 0;
+    failover->next_probe_ms = 0;
     failover->target = ZKL_ENDPOINT_NONE;
 }
 

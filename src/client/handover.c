@@ -23,7 +23,7 @@ void zkl_client_handover_info(const struct zkl_client *client, struct zkl_handov
         .endpoint = session->attempts[session->main].endpoint,
         .is_resumable = zkl_session_lives(session) && !client->adaptation.single_link,
         .has_link = phase >= ZKL_PHASE_HANDSHAKE && !client->superseded,
-        .is_shaking = phase == ZKL_PHASE_HANDSHAKE,
+        .in_handshake = phase == ZKL_PHASE_HANDSHAKE,
         .endpoints = (uintptr_t)session->endpoints.list,
     };
     const struct zkl_list *list = &client->auth.list;

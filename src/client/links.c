@@ -121,7 +121,7 @@ static bool only_closes(const struct zkl_client *client)
 
 /* The handshake has not extended the lease, so a ping that is due goes ahead of all requests.
  * Returns false while the lease has run out: CONNECTED is not reported without one. */
-static bool renew_lease(struct zkl_client *client)
+static bool confirm_lease(struct zkl_client *client)
 {
     const struct zkl_session *session = &client->session;
     if (session->readonly || session->closing) return true;
@@ -142,7 +142,7 @@ void zkl_client_advance(struct zkl_client *client)
         } else if (client->auth.unanswered_count > 0) {
             return;
         } else if (attempt->phase == ZKL_PHASE_AUTH) {
-            if (client->adaptation.probing || !renew_lease(client)) return;
+            if (client->adaptation.probing || !confirm_lease(client)) return;
             attempt->phase = only_closes(client) ? ZKL_PHASE_READY : ZKL_PHASE_REARM;
         } else if (!zkl_list_empty(&client->watches.unasked)) {
             if (!send_watches(client)) return;

@@ -66,7 +66,7 @@ bool zkl_session_take_news(struct zkl_session *session, struct zkl_event *event)
         const struct zkl_attempt *attempt = &session->attempts[i];
         if (attempt->link != event->link) continue;
         event->endpoint = attempt->endpoint;
-        if (attempt->anonymous) event->reason = ZKL_REASON_TIMEOUT;
+        if (attempt->anonymous) event->reason = ZKL_REASON_PROBE;
     }
     return true;
 }

@@ -24,7 +24,8 @@ static int64_t time_of(const struct zkl_binding *binding)
 }
 
 /* The same for the calls that release what event or output are looking at. Making a Lua
- * value can run finalizers, and a finalizer can call anything. */
+ * value can run finalizers, and a finalizer can call anything.
+ * These calls also check in with the keepalive thread, and may briefly wait for its recall. */
 static struct zkl_binding *check_driver(lua_State *L)
 {
     struct zkl_binding *binding = zkl_check_client(L);

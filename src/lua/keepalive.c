@@ -170,14 +170,14 @@ static int64_t report(struct zkl_keepalive *keepalive, struct zkl_client *clone,
     if (mode == SERVING && end == ZKL_REASON_EXPIRED) {
         lease->valid_until_ms = 0;
         keepalive->has_lease = true;
-    } else if (mode == SERVING && !is_over && info.has_link && !info.is_shaking) {
+    } else if (mode == SERVING && !is_over && info.has_link && !info.in_handshake) {
         *lease = info.lease;
         keepalive->has_lease = true;
     }
     keepalive->endpoint = info.endpoint;
     if (end == ZKL_REASON_EXPIRED || end == ZKL_REASON_AUTH) keepalive->is_refused = true;
     snprintf(keepalive->trouble, sizeof keepalive->trouble, "%s", trouble);
-    int64_t until_ms = is_over || (mode == RECALLED && !info.is_shaking) ? 0 : limit_ms(keepalive);
+    int64_t until_ms = is_over || (mode == RECALLED && !info.in_handshake) ? 0 : limit_ms(keepalive);
     unlock(keepalive);
     if (mode == CLOSING) zkl_client_close(clone, clock_ms(), until_ms);
     return until_ms;

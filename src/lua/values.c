@@ -454,7 +454,7 @@ int zkl_push_event(struct zkl_conversion *c, const struct zkl_event *event)
         lua_pushinteger(L, event->link);
         lua_pushinteger(L, (lua_Integer)event->endpoint + 1);
         lua_pushnumber(L, (lua_Number)event->not_before_ms / 1000.0);
-        if (event->reason != ZKL_REASON_TIMEOUT) return 4;
+        if (event->reason != ZKL_REASON_PROBE) return 4;
         lua_pushboolean(L, 1);
         return 5;
     case ZKL_EVENT_DISCONNECT:

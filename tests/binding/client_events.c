@@ -9,7 +9,7 @@ static const char *const STATES[] = { "connecting", "connected", "readonly", "di
                                       "expired", "authfailed", "closed" };
 static const char *const REASONS[] = { "none", "driver", "timeout", "refused",
                                        "protocol", "nomem", "expired", "expired_here",
-                                       "auth", "rebalance", "close" };
+                                       "auth", "rebalance", "close", "probe" };
 
 const char *zkl_testing_state_name(enum zkl_state state)
 {

@@ -42,9 +42,9 @@ end
 ---@param xid integer|nil
 ---@param refusal string|nil
 ---@return integer|nil xid, string|nil refusal
-function M.mark(link, xid, refusal)
+function M.mark(client_core, xid, refusal)
   if xid then
-    link:repeatable(xid)
+    client_core:repeatable(xid)
   end
   return xid, refusal
 end

@@ -70,8 +70,8 @@ local function take(client, seats, deadline, stay, answered)
   return place.hand_out and place:hand_out() or Held.new(client, place.node, seats, seats.held_options)
 end
 
---- The result is BUSY only if the server has shown a rival, which a place notes in `was_blocked`. Until then requests
---- have until `answered`, and silence is TIMEOUT. Neither leaves a node behind.
+--- The result is BUSY only if the server has shown a rival, which a place notes in `was_blocked`, or that the place
+--- was lost. Until then requests have until `answered`, and silence is TIMEOUT. Neither leaves a node behind.
 ---@param seats table  of line.lua, office.lua or permits.lua; its `held_options` are for held.lua, unless
 ---  its places hand something out by themselves
 ---@param stay boolean  wait until `deadline`, or only look

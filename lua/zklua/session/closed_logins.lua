@@ -13,7 +13,7 @@ local CLOSED_BY_PEER = { [reasons.PEER_CLOSED] = true, [reasons.PEER_RESET] = tr
 
 ---@class zklua.ClosedLogins
 ---@field server zklua.ServerFeatures
----@field may_probe boolean  a server that requires a login ends the session on a probe, so it must be a new one
+---@field may_detect boolean  a server that requires a login ends the session on a probe, so it must be a new one
 ---@field count integer  logins in a row that the server has closed after receiving credentials
 local ClosedLogins = {}
 ClosedLogins.__index = ClosedLogins
@@ -22,7 +22,7 @@ ClosedLogins.__index = ClosedLogins
 ---@param is_new boolean  the session is not a resumed one
 ---@return zklua.ClosedLogins
 function M.new(server, is_new)
-  return setmetatable({ server = server, may_probe = is_new, count = 0 }, ClosedLogins)
+  return setmetatable({ server = server, may_detect = is_new, count = 0 }, ClosedLogins)
 end
 
 ---@param self zklua.ClosedLogins
@@ -42,7 +42,7 @@ function ClosedLogins:lost(token, reason, detection)
     return reason
   end
   self.count = token ~= "" and CLOSED_BY_PEER[reason] and self.count + 1 or 0
-  if self.count == DETECT_AFTER and detection and self.may_probe then
+  if self.count == DETECT_AFTER and detection and self.may_detect then
     detection:skip_login()
   end
   local minor = self.count > 0 and minor_version(self)
@@ -52,7 +52,7 @@ end
 
 --- Notes a successful login.
 function ClosedLogins:accepted()
-  self.count, self.may_probe = 0, false
+  self.count, self.may_detect = 0, false
 end
 
 --- Returns whether the server has rejected the credentials, and then counts from zero again.

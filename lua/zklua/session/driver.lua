@@ -8,7 +8,7 @@
 --- which waits in the socket counts before the core judges the silence.
 ---
 --- A link with `is_probe` only checks whether another server is serving (src/client/failover.h).
---- It is not the session's connection, and the handler hears nothing of it.
+--- It is not the session's connection, so version detection and the handler's link_closed skip it.
 ---
 --- What an endpoint is, a *transport* knows (tcp.lua, local.lua, memory.lua):
 ---
@@ -83,7 +83,7 @@ function M.new(runtime, core, transports, timeout, handler)
     worked = false, -- there was a connection
     refusal = nil, -- why there is no login: a sentence
     detection = nil,
-    probed_at = -math.huge, -- when version detection last made a step
+    detected_at = -math.huge, -- when version detection last made a step
     closed_logins = nil, -- closed_logins.lua; the owner sets it if the core logs in
     not_before = nil, -- replaces the core's time for the next attempt
   }, Driver)
@@ -210,7 +210,7 @@ function Driver:drop(number, reason, detail)
     if self.detection then
       self.not_before = nil
       if self.detection:closed() then
-        self.not_before, self.probed_at, self.failures[link.transport] = 0, self.scheduler.now(), nil
+        self.not_before, self.detected_at, self.failures[link.transport] = 0, self.scheduler.now(), nil
       end
       if self.detection.result then
         end_detection(self)
@@ -285,7 +285,7 @@ function Driver:look(back)
         self.handler:trouble(link.transport.endpoint .. ": " .. why, true)
       end
     end
-    local is_detecting = self.scheduler.now() < self.probed_at + PATIENCE -- the delay is our own
+    local is_detecting = self.scheduler.now() < self.detected_at + PATIENCE -- the delay is our own
     if not is_told and not is_detecting and waited >= patience(self) then
       is_told = true
       self.handler:trouble(self:explain(), false)
@@ -390,6 +390,7 @@ function Driver:open(link, not_before)
   end
 end
 
+--- Opens a failover probe's link at once: the pauses and counts of `open` are for the session's.
 function Driver:probe(link)
   if not link.dropped and not self.handler:forked() and connect(self, link) then
     serve(self, link)
@@ -489,7 +490,7 @@ function Driver:write(link)
       bytes, link.first_probe = bytes .. link.first_probe, nil
     elseif not bytes and self.detection and not link.is_probe then
       bytes = self.detection:output()
-      self.probed_at = bytes and self.scheduler.now() or self.probed_at
+      self.detected_at = bytes and self.scheduler.now() or self.detected_at
     end
     if bytes then
       local ok, message, code = stream:write(bytes)

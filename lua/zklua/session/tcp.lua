@@ -1,7 +1,8 @@
 --- `host:port` -- a server anywhere. Its addresses are asked for anew at every attempt, and each
 --- attempt begins with the next of them. What a transport has to offer stands in driver.lua.
 ---
---- `tls:host:port` is the same through TLS.
+--- `tls:host:port` is the same through TLS. The keepalive thread has its own copy of these rules, and of login.lua's:
+--- src/lua/keepalive_link.c.
 local connect_string = require "zklua.session.connect_string"
 local logins = require "zklua.session.login"
 local servers = require "zklua.session.servers"

@@ -95,7 +95,8 @@ enum zkl_reason {
                               and no link for the last half of it */
     ZKL_REASON_AUTH,      /* a credential was refused */
     ZKL_REASON_REBALANCE, /* we move to another server on purpose */
-    ZKL_REASON_CLOSE      /* close() was called */
+    ZKL_REASON_CLOSE,     /* close() was called, or a probe is no longer needed */
+    ZKL_REASON_PROBE      /* only in a CONNECT: the link is a failover probe */
 };
 
 enum zkl_event_kind {
@@ -137,7 +138,7 @@ struct zkl_event {
     size_t endpoint;       /* CONNECT: index into the current list */
     int64_t not_before_ms; /* CONNECT */
     enum zkl_state state;  /* STATE */
-    enum zkl_reason reason; /* STATE, DISCONNECT; in a CONNECT, TIMEOUT marks a failover probe */
+    enum zkl_reason reason; /* STATE, DISCONNECT; CONNECT: NONE or PROBE */
     const char *detail;    /* STATE, DISCONNECT: static text or NULL */
     int32_t xid;           /* REPLY */
     uint64_t user;         /* REPLY: as given to submit */

@@ -28,7 +28,7 @@ function Lab:take_events()
   for _, event in ipairs(w:drain()) do
     if event.kind == "connect" then
       local link = { number = event.link, server = self.servers[event.endpoint], opens = event.not_before, out = {},
-        is_probe = event.reason == "timeout" }
+        is_probe = event.reason == "probe" }
       table.insert(self.links, link)
       self.most_links = math.max(self.most_links, #self.links)
       self.probes = self.probes + (link.is_probe and 1 or 0)

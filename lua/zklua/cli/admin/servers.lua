@@ -9,7 +9,7 @@ local words = require "zklua.cli.admin.words"
 local M = {}
 
 local SERVERS_MAX = 255 -- more than an ensemble has
-local LOOK = 1 -- seconds for finding out who else there is; a server that hangs costs no more
+local LOOK = 1 -- seconds for finding out who else there is; see also read_config
 
 ---@class zklua.admin.Answer
 ---@field endpoint string

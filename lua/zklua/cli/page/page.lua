@@ -28,7 +28,7 @@ local M = {}
 ---  1970, and the same on the runtime's clock
 
 local GRACE = 1 -- seconds before anybody is told that no server answers: a client that goes to another is back at once
-local SESSION = 10 -- seconds; nothing hangs on the session, and a server that hangs is noticed after two thirds of them
+local SESSION = 10 -- seconds; nothing hangs on the session, and a hung server is noticed within two thirds of them
 
 -- What no waiting helps against, by code: a page has no place for passwords.
 local LOCKED = {

@@ -100,9 +100,8 @@ function M.client(sh, wait)
   if not seconds then
     return client_of(sh)
   end
-  local named = (sh.root or sh)._connect.servers or servers.find(sh.runtime.servers, sh.runtime.scheduler.machine)
-  local is_list = type(named) == "table" or named and named:find(",", 1, true)
-  seconds = math.max(seconds, is_list and REACH_LIST or REACH_LEAST)
+  local endpoints = sh:endpoints()
+  seconds = math.max(seconds, endpoints and endpoints[2] and REACH_LIST or REACH_LEAST)
   local ok, client, message, code = sh.runtime:timeout(seconds, client_of, sh)
   if not ok then
     return nil, ("TIMEOUT: could not connect to a server within %g s"):format(seconds), "TIMEOUT"
