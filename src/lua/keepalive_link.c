@@ -56,6 +56,7 @@ struct zkl_keepalive_link {
     uint16_t port;
     struct zkl_lookup *resolved;
     size_t tried; /* of its addresses */
+    size_t first; /* the address that this attempt began with */
     int socket;
     struct zkl_tls *tls;
     struct zkl_sasl *sasl;
@@ -143,7 +144,7 @@ static void dial_next(struct zkl_keepalive_link *link, int64_t now_ms)
     for (const struct addrinfo *at = first; at != NULL; at = at->ai_next) count++;
     while (link->tried < count) {
         const struct addrinfo *at = first;
-        size_t skipped = (link->servers[link->endpoint].attempts + link->tried++) % count;
+        size_t skipped = (link->first + link->tried++) % count;
         while (skipped-- > 0) at = at->ai_next;
         union {
             struct sockaddr_in v4;
@@ -191,8 +192,8 @@ static void finish_lookup(struct zkl_keepalive_link *link, int64_t now_ms)
     link->resolved = server->lookup;
     link->tried = 0;
     server->lookup = NULL;
+    link->first = server->attempts++;
     dial_next(link, now_ms);
-    server->attempts++;
 }
 
 static void finish_dial(struct zkl_keepalive_link *link, int64_t now_ms)
