@@ -150,8 +150,8 @@ static bool may_attach(struct zkl_keepalive *keepalive)
 {
     lock(keepalive);
     int64_t now_ms = clock_ms();
-    bool may = keepalive->mode == SERVING && now_ms >= blocked_ms(keepalive) &&
-               now_ms < limit_ms(keepalive);
+    bool is_blocked = keepalive->mode == SERVING && now_ms >= blocked_ms(keepalive);
+    bool may = (is_blocked || keepalive->mode == CLOSING) && now_ms < limit_ms(keepalive);
     if (may) keepalive->has_attached = true;
     unlock(keepalive);
     return may;
@@ -179,7 +179,7 @@ static int64_t report(struct zkl_keepalive *keepalive, struct zkl_client *clone,
     snprintf(keepalive->trouble, sizeof keepalive->trouble, "%s", trouble);
     int64_t until_ms = is_over || (mode == RECALLED && !info.in_handshake) ? 0 : limit_ms(keepalive);
     unlock(keepalive);
-    if (mode == CLOSING) zkl_client_close(clone, clock_ms(), until_ms);
+    if (mode == CLOSING && info.has_link) zkl_client_close(clone, clock_ms(), until_ms);
     return until_ms;
 }
 
@@ -217,7 +217,7 @@ static void take_over(struct zkl_keepalive *keepalive)
                                                 (uint64_t)zkl_monotonic_us());
     if (clone == NULL) return;
     zkl_client_set_lease(clone, keepalive->program.lease);
-    keepalive->mode = SERVING;
+    if (keepalive->mode == IDLE) keepalive->mode = SERVING;
     unlock(keepalive);
     struct zkl_keepalive_link *link = zkl_keepalive_link_new(&keepalive->access, clone);
     if (link != NULL) serve(keepalive, clone, link);
@@ -233,8 +233,9 @@ static void *run(void *argument)
     lock(keepalive);
     while (!keepalive->is_ended) {
         int64_t now_ms = clock_ms();
-        if (keepalive->model != NULL && !keepalive->is_refused &&
-            now_ms >= takeover_ms(keepalive) && now_ms < limit_ms(keepalive)) {
+        bool is_due = keepalive->mode == CLOSING || now_ms >= takeover_ms(keepalive);
+        if (keepalive->model != NULL && !keepalive->is_refused && is_due &&
+            now_ms < limit_ms(keepalive)) {
             take_over(keepalive);
         }
         /* A check-in wakes nobody, and never makes a takeover due sooner than this. */
@@ -259,10 +260,9 @@ static void wake(const struct zkl_keepalive *keepalive)
     (void)ignored;
 }
 
-/* Makes a serving thread leave the session, and waits for that. Called with the mutex. */
+/* Makes the thread leave or close the session, and waits for that. Called with the mutex. */
 static void dismiss(struct zkl_keepalive *keepalive, enum mode mode, int64_t patience_ms)
 {
-    if (keepalive->mode != SERVING) return;
     keepalive->mode = mode;
     keepalive->until_ms = clock_ms() + patience_ms;
     wake(keepalive);
@@ -305,7 +305,7 @@ bool zkl_keepalive_check_in(struct zkl_keepalive *keepalive, struct zkl_client *
         keepalive->model = info.is_resumable ? zkl_client_clone(client, 0, &allocator, 0) : NULL;
     }
     keepalive->program = info;
-    if (info.has_link) {
+    if (info.has_link && keepalive->mode == SERVING) {
         dismiss(keepalive, RECALLED, lesser(RECALL_MAX_MS, interval_ms(keepalive)));
     }
     unlock(keepalive);
@@ -350,7 +350,11 @@ void zkl_keepalive_trouble(struct zkl_keepalive *keepalive, char trouble[ZKL_TRO
 void zkl_keepalive_end(struct zkl_keepalive *keepalive)
 {
     lock(keepalive);
-    dismiss(keepalive, CLOSING, CLOSE_MAX_MS);
+    /* After max_block the thread is idle, but the program's connection is superseded all the same. */
+    bool has_taken = keepalive->has_attached || keepalive->program.is_superseded;
+    if (keepalive->mode == SERVING || (has_taken && keepalive->program.state < ZKL_EXPIRED)) {
+        dismiss(keepalive, CLOSING, CLOSE_MAX_MS);
+    }
     keepalive->is_ended = true;
     wake(keepalive);
     unlock(keepalive);

@@ -29,7 +29,7 @@ bool zkl_keepalive_check_in(struct zkl_keepalive *keepalive, struct zkl_client *
 void zkl_keepalive_take_lease(struct zkl_keepalive *keepalive, struct zkl_client *client);
 /* Copies why the thread last had no connection, or "". */
 void zkl_keepalive_trouble(struct zkl_keepalive *keepalive, char trouble[ZKL_TROUBLE_SIZE]);
-/* Ends the thread. If it has the session it closes that first, because the program's connection no
+/* Ends the thread. If it has taken the session it closes that first, because the program's connection no
  * longer can. */
 void zkl_keepalive_end(struct zkl_keepalive *keepalive);
 

@@ -142,6 +142,8 @@ function M.stall_advice(connection, seconds)
       .. (can_keep and ", or set max_block in zk.connect" or "")
   elseif seconds > max_block.seconds then
     return ("sessions send no heartbeats after %g s: raise %s"):format(max_block.seconds, max_block.name)
+  elseif connection.state == "readonly" then
+    return max_block.name .. " does not keep a session on a read-only server"
   elseif session.id and not session:forked() and not session:valid() then
     return ("%s could not keep the session alive: %s"):format(max_block.name,
       session.core:keepalive_trouble() or "no heartbeat was answered in time")

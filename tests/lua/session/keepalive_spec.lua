@@ -186,6 +186,22 @@ describe("max_block", function()
     end
   end)
 
+  it("closes the session when the program ends after a call that was a little too long", function()
+    local servers = apache.shared().connect_string
+    local one = holder.start(servers, [[
+      options.session_timeout, options.max_block = 12, 6.5
+      local other = assert(zk.connect(c.connection.endpoints, options))
+      assert(other:create(path .. "/ephemeral", "", { ephemeral = true }))
+      os.execute("sleep 7")]])
+    holder.output(one)
+    local c = assert(zk.connect(servers, { log = function() end }))
+    local deadline = zk.now() + 4 -- the thread has left a lease of at least 7.5 s
+    while c:exists(one.path .. "/ephemeral") do
+      assert.is_true(zk.now() < deadline)
+      zk.sleep(0.01)
+    end
+  end)
+
   it("lets a signal or os.exit end the program during the takeover", function()
     local servers = apache.shared().connect_string
     local killed, exits = holder.start(servers, TOLD), holder.start(servers, "block_until_told() os.exit(3)")
