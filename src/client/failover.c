@@ -13,7 +13,7 @@
 #define FALSE_ALARMS_FREE 2
 #define RETRY_WITHIN_MS 2000 /* of a reconnection */
 /* The slowest links on which a large request, or a backlog of watch events, is not silence. */
-#define UPLOAD_BYTES_PER_MS 256
+#define UPLOAD_MS_PER_KIB 20
 #define DOWNLOAD_BYTES_PER_MS 16
 
 static int64_t doubled(int64_t value, size_t times)
@@ -114,18 +114,19 @@ static int64_t delay(const struct zkl_client *client, int64_t since_ms)
                                      ? failover->abandoned / session->endpoints.count
                                      : 2 * failover->abandoned);
     }
-    int64_t long_ms = greater(delay_ms, session->timeout_ms / 3);
-    if (client->pendings.unrepeatable_count > 0 || awaits_suspect(client, since_ms)) return long_ms;
     const struct zkl_pending *oldest = zkl_pendings_first(&client->pendings.sent);
+    int64_t upload_ms = oldest != NULL ? (int64_t)(oldest->frame_size / 1024) * UPLOAD_MS_PER_KIB : 0;
+    int64_t long_ms = greater(delay_ms, session->timeout_ms / 3);
+    if (client->pendings.unrepeatable_count > 0 || awaits_suspect(client, since_ms)) {
+        return upload_ms + long_ms;
+    }
     size_t false_alarms = recent_false_alarms(client, since_ms);
     if (false_alarms > FALSE_ALARMS_FREE) delay_ms = doubled(delay_ms, false_alarms - FALSE_ALARMS_FREE);
-    if (oldest != NULL) {
-        delay_ms += (int64_t)(oldest->frame_size / UPLOAD_BYTES_PER_MS);
-    } else if (!failover->may_probe && failover->delay_ms == ZKL_FAILOVER_DEFAULT) {
+    if (oldest == NULL && !failover->may_probe && failover->delay_ms == ZKL_FAILOVER_DEFAULT) {
         /* An unchecked move may be needless, and no request waits: only the lease has to be saved. */
         delay_ms = greater(delay_ms, session->timeout_ms / 6);
     }
-    return lesser(delay_ms, long_ms);
+    return upload_ms + lesser(delay_ms, long_ms);
 }
 
 static int64_t alarm_time(const struct zkl_client *client)

@@ -386,13 +386,15 @@ describe("early failover", function()
       assert.are.equal(0, lab.probes)
     end)
 
-    it("while a large repeatable write is on its way", function()
-      connected()
-      lab.server.latency = function() return 4000 end
-      local xid = w:submit({ op = op.set, path = "/a", data = ("x"):rep(1000000), version = -1 })
-      w.client:set_repeatable(xid)
-      assert_stayed(xid)
-    end)
+    for _, kind in ipairs({ "repeatable", "unrepeatable" }) do
+      it(("while a large %s write crosses a link of 64 kB/s"):format(kind), function()
+        connected()
+        lab.server.latency = function(taken) return taken.op == op.set and 900000 / 64 end
+        local xid = w:submit({ op = op.set, path = "/a", data = ("x"):rep(900000), version = -1 })
+        w.client:set_repeatable(kind == "repeatable" and xid or 0)
+        assert_stayed(xid)
+      end)
+    end
 
     it("when the client itself was paused", function()
       connected()
