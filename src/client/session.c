@@ -276,6 +276,9 @@ static void attempt_after_loss(struct zkl_session *session, enum zkl_reason reas
 void zkl_session_lost(struct zkl_session *session, size_t index, enum zkl_reason reason,
                       const char *detail, bool again, int64_t now_ms)
 {
+    if (reason == ZKL_REASON_REFUSED && session->refused_ms <= session->heard_ms) {
+        session->refused_ms = now_ms;
+    }
     if (index != session->main) {
         lost_probe(session, reason, detail, now_ms);
         return;
@@ -377,13 +380,15 @@ void zkl_session_sent(struct zkl_session *session, size_t index, int64_t now_ms)
 
 /* Who stood still, suspended with his machine say, has heard nothing either, and a server that
  * stood still with him has the session as ever: so there is always time to ask. A link that fell
- * silent leaves just as much. */
+ * silent leaves just as much. Servers that begin to refuse after a silence have given up a hung
+ * leader, and the next one will renew every session: their election gets a third of the timeout. */
 static int64_t expiry_time(const struct zkl_session *session)
 {
     bool granted = session->attempts[session->main].phase >= ZKL_PHASE_AUTH;
     if (granted || !zkl_session_lives(session) || !session->attached_once) return ZKL_NEVER;
-    return greater(session->heard_ms + (int64_t)session->timeout_ms * 4 / 3,
-                   session->lost_ms + (int64_t)session->timeout_ms * 2 / 3);
+    int64_t time_ms = greater(session->heard_ms + (int64_t)session->timeout_ms * 4 / 3,
+                              session->lost_ms + (int64_t)session->timeout_ms * 2 / 3);
+    return greater(time_ms, session->refused_ms + session->timeout_ms / 3);
 }
 
 /* Silence for two thirds leaves a third to find another server. A ping that is not

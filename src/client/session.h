@@ -10,7 +10,8 @@
  * DISCONNECTED   as CONNECTING                                  CONNECTED or READONLY
  * DISCONNECTED   a server disowns the session, or nothing was   EXPIRED
  *   (CONNECTING)   heard for 4/3 of the timeout, the last half
- *                  of it without a link
+ *                  of it without a link, the last quarter after
+ *                  the first refusal
  * any of them    a credential is refused                        AUTH_FAILED
  * any of them    close has ended                                CLOSED
  *
@@ -96,6 +97,7 @@ struct zkl_session {
     size_t close_links;   /* links that closeSession may still be sent on, the present one included */
     int64_t heard_ms;     /* last byte from a server that had granted the session */
     int64_t lost_ms;      /* when the link to such a server was given up */
+    int64_t refused_ms;   /* when a server first refused a session after heard_ms */
     int64_t valid_until_ms;
     int64_t last_zxid;
 

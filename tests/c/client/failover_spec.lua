@@ -217,6 +217,30 @@ describe("early failover", function()
       assert.is_true(lab:read() <= 1200)
     end)
 
+    it("in time to save a session that is as short as the ensemble's wait for its leader", function()
+      for seed = 1, 33 do
+        if seed > 1 then
+          w:free()
+        end
+        start({ timeout = 10000, seed = seed })
+        lab:connect()
+        lab:run(seed * 100)
+        local leader = lab.server
+        local function followers(mode)
+          for _, server in pairs(lab.servers) do
+            server.mode = server == leader and "hung" or mode
+          end
+        end
+        followers("hung")
+        lab:run(9900)
+        followers("refuses")
+        lab:run(700)
+        followers("serves")
+        lab:run(5000)
+        assert.are.equal("connected", w.state, "seed " .. seed)
+      end
+    end)
+
     it("and tries it last afterwards", function()
       for seed = 1, 10 do
         if seed > 1 then
