@@ -176,16 +176,17 @@ static void plan_probe(struct zkl_client *client)
     failover->next_probe_ms += pause_ms - zkl_random_below(&client->session.random, pause_ms / 2);
 }
 
-void zkl_failover_take_probe_frame(struct zkl_client *client,
+void zkl_failover_take_probe_frame(struct zkl_client *client, size_t index,
                                    const struct zkl_connect_response *response)
 {
-    size_t index = zkl_session_probe(&client->session);
+    struct zkl_attempt *probe = &client->session.attempts[index];
     if (response == NULL) {
         zkl_client_fail_link(client, index, ZKL_REASON_CLOSE, NULL, true);
     } else if (response->readonly || response->timeout_ms <= 0 || response->session_id == 0) {
         zkl_client_fail_link(client, index, ZKL_REASON_REFUSED, "the server did not grant a session", true);
     } else {
-        choose(client, client->session.attempts[index].endpoint);
+        probe->has_own_session = true;
+        if (index != client->session.main) choose(client, probe->endpoint);
         const struct zkl_request close = { .op = ZKL_OP_CLOSE_SESSION };
         (void)zkl_client_write_request(client, index, 1, &close);
     }

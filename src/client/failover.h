@@ -9,7 +9,8 @@
  * A probe never carries the session's id: a hung server would resume the session when it wakes,
  * and take it away from the server that has it by then.
  *
- * A driver that has only one link cannot probe. Its session moves to the next server unchecked. */
+ * A driver that has only one link cannot search. Its session moves to the next server unchecked. The
+ * client of a keepalive thread (handover.h) does so too, but probes on the main link before it resumes. */
 #ifndef ZKLUA_CLIENT_FAILOVER_H
 #define ZKLUA_CLIENT_FAILOVER_H
 
@@ -60,7 +61,7 @@ int zkl_client_learn_endpoints(struct zkl_client *client, const struct zkl_slice
                                size_t count, int64_t now_ms);
 
 /* A frame on a probe's link. `response`: it is a ConnectResponse; NULL: it is the next one. */
-void zkl_failover_take_probe_frame(struct zkl_client *client,
+void zkl_failover_take_probe_frame(struct zkl_client *client, size_t index,
                                    const struct zkl_connect_response *response);
 /* A watch event of `size` bytes has come on the main link. */
 void zkl_failover_note_event(struct zkl_client *client, size_t size);

@@ -15,12 +15,13 @@ static const struct zkl_credential *credential_at(const struct zkl_list *at)
 void zkl_client_handover_info(const struct zkl_client *client, struct zkl_handover_info *info)
 {
     const struct zkl_session *session = &client->session;
-    enum zkl_phase phase = session->attempts[session->main].phase;
+    const struct zkl_attempt *main = &session->attempts[session->main];
+    enum zkl_phase phase = main->anonymous ? ZKL_PHASE_OPENING : main->phase;
     *info = (struct zkl_handover_info) {
         .state = session->state,
         .lease = { session->valid_until_ms, session->heard_ms },
         .timeout_ms = session->timeout_ms,
-        .endpoint = session->attempts[session->main].endpoint,
+        .endpoint = main->endpoint,
         .is_resumable = zkl_session_lives(session) && !client->adaptation.single_link,
         .has_link = phase >= ZKL_PHASE_HANDSHAKE && !client->superseded,
         .in_handshake = phase == ZKL_PHASE_HANDSHAKE,
@@ -78,6 +79,8 @@ struct zkl_client *zkl_client_clone(const struct zkl_client *client, int64_t now
     zkl_release(allocator, names, count * sizeof *names);
     if (clone == NULL) return NULL;
     clone->session.asked_timeout_ms = session->asked_timeout_ms;
+    /* A hung server must not get the session's id: it would take the session away when it wakes. */
+    clone->session.probes_first = clone->session.attempts[clone->session.main].anonymous = count > 1;
     clone->session.last_zxid = session->last_zxid;
     (void)zkl_client_set_failover(clone, failover_delay(client), false);
     if (copy_credentials(clone, client)) return clone;

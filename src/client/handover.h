@@ -28,8 +28,8 @@ struct zkl_handover_info {
 void zkl_client_handover_info(const struct zkl_client *client, struct zkl_handover_info *info);
 
 /* A new client that resumes the same session, with the same servers and accepted credentials, and
- * without requests or watches. It has one link at a time and never creates a session. NULL: out of
- * memory. */
+ * without requests or watches. It has one link at a time, and creates a session only to probe a
+ * server before it resumes this one there. NULL: out of memory. */
 struct zkl_client *zkl_client_clone(const struct zkl_client *client, int64_t now_ms,
                                     const struct zkl_allocator *allocator, uint64_t seed);
 /* The name of the endpoint in a CONNECT event. */

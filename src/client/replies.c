@@ -90,7 +90,7 @@ static bool take_connect_response(struct zkl_client *client, size_t index, struc
     }
 
     if (client->session.attempts[index].anonymous) {
-        zkl_failover_take_probe_frame(client, &response);
+        zkl_failover_take_probe_frame(client, index, &response);
         return false;
     }
     zkl_client_forget_provisional(client, index, &response);
@@ -365,8 +365,8 @@ static bool take_reply(struct zkl_client *client, size_t index, struct zkl_reade
 bool zkl_client_take_frame(struct zkl_client *client, size_t index, struct zkl_slice body)
 {
     client->frames_in++;
-    if (client->session.attempts[index].anonymous && client->failover.target != ZKL_ENDPOINT_NONE) {
-        zkl_failover_take_probe_frame(client, NULL);
+    if (client->session.attempts[index].has_own_session) {
+        zkl_failover_take_probe_frame(client, index, NULL);
         return false;
     }
     if (client->session.attempts[index].phase == ZKL_PHASE_HANDSHAKE) {

@@ -260,17 +260,19 @@ static void lost_probe(struct zkl_session *session, enum zkl_reason reason, cons
 /* A server that has timed out is tried after all others. */
 static void attempt_after_loss(struct zkl_session *session, enum zkl_reason reason, int64_t now_ms)
 {
-    size_t endpoint = session->next_endpoint;
+    const struct zkl_attempt lost = session->attempts[session->main];
+    bool is_checked = lost.has_own_session && reason != ZKL_REASON_TIMEOUT;
+    size_t endpoint = is_checked ? lost.endpoint : session->next_endpoint;
     session->next_endpoint = ZKL_ENDPOINT_NONE;
     if (endpoint != ZKL_ENDPOINT_NONE) zkl_endpoints_postpone(&session->endpoints, endpoint);
-    if (reason == ZKL_REASON_TIMEOUT) {
-        zkl_endpoints_postpone(&session->endpoints, session->attempts[session->main].endpoint);
-    }
+    if (reason == ZKL_REASON_TIMEOUT) zkl_endpoints_postpone(&session->endpoints, lost.endpoint);
     if (endpoint == ZKL_ENDPOINT_NONE) {
         now_ms += pause_before_attempt(session);
         endpoint = zkl_endpoints_next(&session->endpoints, &session->random);
     }
     attempt(session, session->main, endpoint, now_ms);
+    session->attempts[session->main].anonymous =
+        session->probes_first && !session->closing && !is_checked;
 }
 
 void zkl_session_lost(struct zkl_session *session, size_t index, enum zkl_reason reason,

@@ -27,7 +27,7 @@
  *
  * The main link carries the session. In READONLY the probe looks for a writable server, and
  * becomes the main link when it is granted. Otherwise it is anonymous (failover.h): it stays in
- * HANDSHAKE, and never becomes the main link. */
+ * HANDSHAKE, and never becomes the main link. With `probes_first`, so is the main link at first. */
 #ifndef ZKLUA_CLIENT_SESSION_H
 #define ZKLUA_CLIENT_SESSION_H
 
@@ -52,6 +52,7 @@ struct zkl_attempt { /* one link, as the session sees it */
     enum zkl_phase phase;
     size_t endpoint;
     bool anonymous;       /* a probe that asks for a session of its own */
+    bool has_own_session; /* and has been granted it */
     int64_t begin_ms;     /* when it may be opened */
     int64_t deadline_ms;  /* of OPENING and HANDSHAKE together; of AUTH */
     int64_t asked_id;     /* the session id in the ConnectRequest */
@@ -83,6 +84,7 @@ struct zkl_session {
     struct zkl_endpoints endpoints;
     int32_t asked_timeout_ms;
     bool readonly_allowed;
+    bool probes_first;    /* the main link probes each server before it names the session there */
 
     enum zkl_state state;
     int64_t id;

@@ -4,9 +4,11 @@ local apache = require("support.apache")
 local certificates = require("support.certificates")
 local facades = require("zklua.facade")
 local fronts = require("support.tls_front")
+local holder = require("support.holder")
 local program = require("support.program")
 local proxy = require("support.proxy")
 local runtimes = require("zklua.runtime")
+local uv = require("luv")
 
 describe("a client whose server hangs", function()
   local zk, proxies, states, cleanups
@@ -98,6 +100,31 @@ describe("a client whose server hangs", function()
       assert.same({}, states)
     end)
   end
+
+  it("does not name its session to a hung server during a blocking call", function()
+    local hung, handshakes = uv.new_tcp(), {}
+    assert(hung:bind("127.0.0.1", 0))
+    cleanups[1] = function() hung:close() end
+    hung:listen(16, function()
+      local peer = uv.new_tcp()
+      hung:accept(peer)
+      cleanups[#cleanups + 1] = function() peer:close() end
+      peer:read_start(function(_, bytes)
+        handshakes[#handshakes + 1] = bytes
+      end)
+    end)
+    local servers, holders = { apache.shared().connect_string, "127.0.0.1:" .. hung:getsockname().port }, {}
+    for i = 1, 8 do -- each thread begins at a random server
+      holders[i] = holder.start(table.concat(servers, ","), "print('holds') block() report()")
+      holders[i]:says("holds")
+    end
+    for _, one in ipairs(holders) do
+      assert.equal("holds\nvalid\twritten\n", holder.output(one))
+    end
+    for _, bytes in ipairs(handshakes) do
+      assert.equal(("\0"):rep(8), bytes:sub(21, 28))
+    end
+  end)
 
   it("takes the delay from ZKLUA_FAILOVER_DELAY, unless the program sets it", function()
     local function run(value, option)
