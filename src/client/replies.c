@@ -149,6 +149,12 @@ static bool take_pong(struct zkl_client *client, size_t index, int32_t code)
 {
     struct zkl_attempt *attempt = &client->session.attempts[index];
     if (attempt->ping_ms == ZKL_NEVER) return fail(client, index, "unexpected ping reply");
+    if (code == ZKL_CODE_CONNECTIONLOSS || code == ZKL_CODE_OPERATIONTIMEOUT) {
+        /* ClickHouse Keeper commits each ping, and fails one during a leader change. */
+        attempt->ping_ms = ZKL_NEVER;
+        attempt->ping_failed_ms = client->now_ms;
+        return false;
+    }
     if (code != ZKL_CODE_OK) {
         const char *detail = code == ZKL_CODE_SESSIONCLOSEDREQUIRESASLAUTH
                                  ? "the server requires authentication"

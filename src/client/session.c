@@ -10,6 +10,7 @@
 /* With the opening. Not less: a session that comes late, and to nobody, costs all servers a write. */
 #define HANDSHAKE_MAX_MS 4000
 #define PING_INTERVAL_MAX_MS 10000
+#define PING_RETRY_MS 500
 #define PROBE_DELAY_MIN_MS 100
 #define PROBE_DELAY_MAX_MS 60000
 /* A link that worked for less did not work: else a server that accepts, grants and closes
@@ -428,8 +429,9 @@ static int64_t ping_time(const struct zkl_session *session, bool backlog)
     /* Also between requests: their answers do not show that the session lives. */
     int64_t shown_ms = session->readonly ? link->sent_ms
                                          : session->valid_until_ms - session->timeout_ms;
-    if (session->valid_until_ms == 0 && !session->readonly) return link->request_ms; /* no lease yet */
-    return shown_ms + greater(interval_ms, 1);
+    bool has_no_lease = session->valid_until_ms == 0 && !session->readonly;
+    int64_t due_ms = has_no_lease ? link->request_ms : shown_ms + greater(interval_ms, 1);
+    return link->ping_failed_ms == 0 ? due_ms : greater(due_ms, link->ping_failed_ms + PING_RETRY_MS);
 }
 
 bool zkl_session_needs_ping(const struct zkl_session *session, int64_t now_ms)

@@ -60,6 +60,7 @@ struct zkl_attempt { /* one link, as the session sees it */
     int64_t ready_ms;
     int64_t heard_ms, sent_ms;
     int64_t ping_ms;      /* when the ping in flight was sent, or ZKL_NEVER */
+    int64_t ping_failed_ms; /* when one was last answered with an error, or 0 */
 };
 
 /* What time has brought. */

@@ -75,6 +75,21 @@ describe("the lease", function()
     assert.are.equal(w.now + 2000, lease())
   end)
 
+  for name, code in pairs({ CONNECTIONLOSS = -4, OPERATIONTIMEOUT = -7 }) do
+    it("is renewed by another ping on the same connection after one fails with " .. name, function()
+      w:after(3000)
+      w:drain()
+      w:answer(w:take()[1], code)
+      assert.are.same({}, w:events())
+      assert.are.same({ granted_until, w.now + 500 }, { lease(), w.client:deadline() })
+      w:after(500)
+      w:drain()
+      w:answer_all()
+      w:drain()
+      assert.are.equal(w.now + 9000, lease())
+    end)
+  end
+
   for name, code in pairs({ SESSIONEXPIRED = -112, SESSIONMOVED = -118 }) do
     it("is not extended by a ping that fails with " .. name, function()
       w:after(3000)
