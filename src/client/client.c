@@ -58,7 +58,11 @@ struct zkl_client *zkl_client_new(const struct zkl_client_options *options, int6
         .output_size_max = or_default(options->output_size_max,
                                       fitting(ZKL_OUTPUT_SIZE_MAX_DEFAULT, options)),
         .now_ms = now_ms,
-        .failover = { .may_probe = options->readonly_allowed, .target = ZKL_ENDPOINT_NONE },
+        .failover = {
+            .may_probe = options->readonly_allowed,
+            .only_for_reads = !options->readonly_allowed,
+            .target = ZKL_ENDPOINT_NONE,
+        },
         .login_wanted = options->login,
         .held_link = ZKL_LINK_COUNT,
         .close_left = ZKL_CLOSE_FRAME_SIZE,

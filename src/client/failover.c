@@ -34,6 +34,13 @@ static bool has_open_probe(const struct zkl_client *client)
 
 /* --- when a server counts as silent ------------------------------------------ */
 
+/* Whether the oldest request is a read (or is marked as repeatable), and no write would be lost. */
+static bool awaits_read(const struct zkl_client *client)
+{
+    const struct zkl_pending *oldest = zkl_pendings_first(&client->pendings.sent);
+    return oldest != NULL && oldest->op != ZKL_OP_SYNC && client->pendings.unrepeatable_count == 0;
+}
+
 static bool may_leave(const struct zkl_client *client)
 {
     static const uint8_t no_password[ZKL_PASSWORD_SIZE];
@@ -42,6 +49,7 @@ static bool may_leave(const struct zkl_client *client)
         client->adaptation.single_link || main_attempt(client)->phase == ZKL_PHASE_NONE) {
         return false;
     }
+    if (client->failover.only_for_reads && !awaits_read(client)) return false;
     if (main_attempt(client)->phase < ZKL_PHASE_AUTH) return true;
     /* On a read-only server the second link looks for a writable one already. ClickHouse Keeper,
      * which a C program does not detect, cannot resume a session and gives it no password. */
@@ -122,10 +130,6 @@ static int64_t delay(const struct zkl_client *client, int64_t since_ms)
     }
     size_t false_alarms = recent_false_alarms(client, since_ms);
     if (false_alarms > FALSE_ALARMS_FREE) delay_ms = doubled(delay_ms, false_alarms - FALSE_ALARMS_FREE);
-    if (oldest == NULL && !failover->may_probe && failover->delay_ms == ZKL_FAILOVER_DEFAULT) {
-        /* An unchecked move may be needless, and no request waits: only the lease has to be saved. */
-        delay_ms = greater(delay_ms, session->timeout_ms / 6);
-    }
     return upload_ms + lesser(delay_ms, long_ms);
 }
 
@@ -267,5 +271,6 @@ int zkl_client_set_failover(struct zkl_client *client, int32_t delay_ms, bool ma
     if (delay_ms < ZKL_FAILOVER_OFF) return ZKL_E_ARGUMENT;
     client->failover.delay_ms = delay_ms;
     client->failover.may_probe = may_probe;
+    client->failover.only_for_reads = false;
     return ZKL_OK;
 }

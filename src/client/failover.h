@@ -9,8 +9,9 @@
  * A probe never carries the session's id: a hung server would resume the session when it wakes,
  * and take it away from the server that has it by then.
  *
- * A driver that has only one link cannot search. Its session moves to the next server unchecked. The
- * client of a keepalive thread (handover.h) does so too, but probes on the main link before it resumes. */
+ * A driver that has only one link cannot search. Its session moves to the next server unchecked, so by
+ * default only for a read, which a server answers without a leader or a disk. The client of a keepalive
+ * thread (handover.h) has one link too, but probes on that before it resumes the session. */
 #ifndef ZKLUA_CLIENT_FAILOVER_H
 #define ZKLUA_CLIENT_FAILOVER_H
 
@@ -26,6 +27,7 @@
 struct zkl_failover {
     int32_t delay_ms;    /* or ZKL_FAILOVER_DEFAULT, ZKL_FAILOVER_OFF */
     bool may_probe;
+    bool only_for_reads; /* the driver has one link, and has not asked for failover */
     int64_t progress_ms; /* the main link's silence does not begin before this */
 
     bool searching;

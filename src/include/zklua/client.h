@@ -197,7 +197,8 @@ void zkl_client_sent(struct zkl_client *client, uint32_t link, size_t size, int6
  * has granted it a separate, short session on the second link. Otherwise it cannot tell a hung
  * server from a stalled ensemble, and moves in both cases.
  *
- * Without this call the delay is the default, and may_probe is options.readonly_allowed.
+ * Without this call the delay is the default, and may_probe is options.readonly_allowed. If that is
+ * false, the client moves early only for an unanswered read, and never with a write in flight.
  * ZKL_E_ARGUMENT: another negative delay. */
 int zkl_client_set_failover(struct zkl_client *client, int32_t delay_ms, bool may_probe);
 /* Says that the caller recovers from CONNECTIONLOSS of this write, so that failover need not wait

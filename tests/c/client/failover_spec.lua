@@ -16,8 +16,8 @@ local function new(options)
     names[i], servers[i - 1] = "s" .. i .. ":1", { mode = "serves", handshakes = {} }
   end
   local w = world.new({ endpoints = names, timeout = options.timeout or 30000, seed = options.seed })
-  if not options.one_link then
-    assert.are.equal("OK", w.client:set_failover(options.delay or 0, true))
+  if not options.unconfigured then
+    assert.are.equal("OK", w.client:set_failover(options.delay or 0, not options.one_link))
   end
   return setmetatable({ w = w, servers = servers, links = {}, replies = {}, tried = {}, password = options.password,
     losses = 0, probes = 0, closed_probes = 0, most_links = 0, frames = 0 }, Lab)
@@ -514,19 +514,24 @@ describe("early failover", function()
       assert.are.equal(1, lab.most_links)
     end)
 
-    it("moves without a probe", function()
-      connected({ one_link = true })
+    it("moves by default for a read, without a probe", function()
+      connected({ unconfigured = true })
       lab.server.mode = "hung"
       assert.are.equal(1200, lab:read())
     end)
 
-    it("gives a ping a sixth of the session timeout", function()
-      connected({ one_link = true })
-      lab.server.mode = "hung"
-      assert.are.equal(8000 + 5200, lab:run(20000, function() return lab.losses > 0 end))
+    it("stays by default for a write, a read behind one, a sync, a ping and a handshake", function()
+      start({ unconfigured = true })
+      lab:everywhere(function(taken) return not taken.op and 3000 or taken.op ~= op.get and 15000 end)
+      assert.are.equal(3000, lab:connect())
+      w:create("/n")
+      assert.are.equal("OK", (lab:await(w:get("/a"))))
+      lab:run(30000)
+      assert.are.equal("OK", (lab:await(w:submit({ op = op.sync, path = "/" }))))
+      assert.are.equal(1, #lab.tried)
     end)
 
-    it("passes a hung server at the first connection", function()
+    it("passes a hung server at the first connection, if it has asked for failover", function()
       start({ one_link = true })
       lab:take_events()
       lab.server.mode = "hung"

@@ -1,7 +1,6 @@
 local world = require("c.client.world")
 
 local brief, op = world.brief, world.op
-local FAILOVER_OFF = -1
 
 --- Events of one kind.
 local function only(events, kind)
@@ -438,7 +437,7 @@ describe("the session", function()
         for i = 1, hosts do
           endpoints[i] = "h" .. i
         end
-        new({ endpoints = endpoints, timeout = 9000 }).client:set_failover(FAILOVER_OFF)
+        new({ endpoints = endpoints, timeout = 9000 })
         w:drain()
         w.client:connected(1)
         assert.are.equal(w.now + expected, w.client:deadline())
@@ -453,7 +452,7 @@ describe("the session", function()
       for i = 1, hosts do
         endpoints[i] = "h" .. i
       end
-      new({ endpoints = endpoints, timeout = 30000 }).client:set_failover(FAILOVER_OFF)
+      new({ endpoints = endpoints, timeout = 30000 })
       for i = 1, attempts do
         local connect = only(w:drain(), "connect")[1]
         if opened then
