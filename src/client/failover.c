@@ -4,17 +4,19 @@
 #include "base/bounds.h"
 #include "client/internal.h"
 
-#define PROBE_PATIENCE_MS 1000 /* in the first round; it doubles with each */
+#define PROBE_PATIENCE_MS 1000
+#define STALE_PROBE_MS 5000
 /* From the choice of a server to the move. When a stalled leader resumes, it answers the probe and
  * our request together, and the request's reply may have the longer way. */
 #define GRACE_MS 200
 #define ROUND_PAUSE_FIRST_MS 250
 #define ROUND_PAUSE_MAX_MS 1000
-#define FALSE_ALARMS_FREE 2
 #define RETRY_WITHIN_MS 2000 /* of a reconnection */
 /* The slowest links on which a large request, or a backlog of watch events, is not silence. */
 #define UPLOAD_MS_PER_KIB 20
 #define DOWNLOAD_BYTES_PER_MS 16
+
+enum { PROBE_XID_SYNC = 1, PROBE_XID_CLOSE };
 
 static int64_t doubled(int64_t value, size_t times)
 {
@@ -129,7 +131,7 @@ static int64_t delay(const struct zkl_client *client, int64_t since_ms)
         return upload_ms + long_ms;
     }
     size_t false_alarms = recent_false_alarms(client, since_ms);
-    if (false_alarms > FALSE_ALARMS_FREE) delay_ms = doubled(delay_ms, false_alarms - FALSE_ALARMS_FREE);
+    if (false_alarms > 1) delay_ms = doubled(delay_ms, 2 * (false_alarms - 1));
     return upload_ms + lesser(delay_ms, long_ms);
 }
 
@@ -139,15 +141,32 @@ static int64_t alarm_time(const struct zkl_client *client)
     return since_ms == ZKL_NEVER ? ZKL_NEVER : since_ms + delay(client, since_ms);
 }
 
+/* Since when a frame that has just come was waited for. */
+static int64_t awaited_since(const struct zkl_client *client)
+{
+    const struct zkl_pending *oldest = zkl_pendings_first(&client->pendings.sent);
+    int64_t asked_ms = oldest != NULL ? oldest->sent_ms : client->now_ms;
+    return greater(client->failover.progress_ms, lesser(asked_ms, main_attempt(client)->ping_ms));
+}
+
+/* False alarms stay recent for as long as answers stay slow. */
+void zkl_failover_note_answer(struct zkl_client *client)
+{
+    struct zkl_failover *failover = &client->failover;
+    if (failover->false_alarms > 0) {
+        int64_t since_ms = awaited_since(client);
+        failover->false_alarms = recent_false_alarms(client, since_ms);
+        if (client->now_ms - since_ms >= base_delay(client)) failover->false_alarm_ms = client->now_ms;
+    }
+    failover->progress_ms = client->now_ms;
+}
+
 /* Events also come over a link that no longer carries our requests. So they count only for the time
  * for which they may have kept a reply waiting behind them. */
 void zkl_failover_note_event(struct zkl_client *client, size_t size)
 {
-    struct zkl_failover *failover = &client->failover;
-    const struct zkl_pending *oldest = zkl_pendings_first(&client->pendings.sent);
-    int64_t asked_ms = oldest != NULL ? oldest->sent_ms : client->now_ms;
-    int64_t since_ms = greater(failover->progress_ms, lesser(asked_ms, main_attempt(client)->ping_ms));
-    failover->progress_ms = lesser(client->now_ms, since_ms + (int64_t)(size / DOWNLOAD_BYTES_PER_MS));
+    int64_t until_ms = awaited_since(client) + (int64_t)(size / DOWNLOAD_BYTES_PER_MS);
+    client->failover.progress_ms = lesser(client->now_ms, until_ms);
 }
 
 /* --- the search --------------------------------------------------------------- */
@@ -158,13 +177,13 @@ static void choose(struct zkl_client *client, size_t endpoint)
     client->failover.move_ms = client->now_ms + GRACE_MS;
 }
 
-/* With several other servers, one that is hung too must not hold up the rest. */
+/* In the first round, a server that is hung too does not hold up the rest. Later probes wait: Apache
+ * ZooKeeper counts an abandoned handshake against maxClientCnxns until it has answered that. */
 static void start_probe(struct zkl_client *client)
 {
-    size_t others = client->session.endpoints.count - 1;
-    size_t round = client->failover.probe_count++ / others;
-    int64_t patience_ms = others > 1 ? doubled(PROBE_PATIENCE_MS, round) : INT32_MAX;
-    zkl_session_start_anonymous(&client->session, patience_ms, client->now_ms);
+    bool others_wait = ++client->failover.probe_count < client->session.endpoints.count - 1;
+    zkl_session_start_anonymous(&client->session, others_wait ? PROBE_PATIENCE_MS : INT32_MAX,
+                                client->now_ms);
     client->failover.next_probe_ms = ZKL_NEVER;
 }
 
@@ -180,20 +199,32 @@ static void plan_probe(struct zkl_client *client)
     failover->next_probe_ms += pause_ms - zkl_random_below(&client->session.random, pause_ms / 2);
 }
 
-void zkl_failover_take_probe_frame(struct zkl_client *client, size_t index,
+void zkl_failover_take_probe_grant(struct zkl_client *client, size_t index,
                                    const struct zkl_connect_response *response)
 {
-    struct zkl_attempt *probe = &client->session.attempts[index];
-    if (response == NULL) {
-        zkl_client_fail_link(client, index, ZKL_REASON_CLOSE, NULL, true);
-    } else if (response->readonly || response->timeout_ms <= 0 || response->session_id == 0) {
+    if (response->readonly || response->timeout_ms <= 0 || response->session_id == 0) {
         zkl_client_fail_link(client, index, ZKL_REASON_REFUSED, "the server did not grant a session", true);
-    } else {
-        probe->has_own_session = true;
-        if (index != client->session.main) choose(client, probe->endpoint);
-        const struct zkl_request close = { .op = ZKL_OP_CLOSE_SESSION };
-        (void)zkl_client_write_request(client, index, 1, &close);
+        return;
     }
+    client->session.attempts[index].has_own_session = true;
+    const struct zkl_request sync = { .op = ZKL_OP_SYNC, .path = zkl_text("/") };
+    const struct zkl_request close = { .op = ZKL_OP_CLOSE_SESSION };
+    if (zkl_client_write_request(client, index, PROBE_XID_SYNC, &sync)) {
+        (void)zkl_client_write_request(client, index, PROBE_XID_CLOSE, &close);
+    }
+}
+
+/* A probe does not authenticate. A server that rejects it for that has still granted its session. */
+void zkl_failover_take_probe_reply(struct zkl_client *client, size_t index,
+                                   const struct zkl_reply_header *header)
+{
+    struct zkl_attempt *probe = &client->session.attempts[index];
+    bool is_rejected = header->code == ZKL_CODE_SESSIONCLOSEDREQUIRESASLAUTH;
+    bool serves = !probe->is_serving && header->xid == PROBE_XID_SYNC &&
+                  (header->code == ZKL_CODE_OK || is_rejected);
+    if (serves) probe->is_serving = true;
+    if (serves && index != client->session.main && !probe->is_stale) choose(client, probe->endpoint);
+    if (!serves || is_rejected) zkl_client_fail_link(client, index, ZKL_REASON_CLOSE, NULL, true);
 }
 
 static void end_probe(struct zkl_client *client)
@@ -204,16 +235,24 @@ static void end_probe(struct zkl_client *client)
     zkl_client_lose_link(client, index);
 }
 
-/* Probes are writes, so an ensemble that is slow for everyone gets fewer and fewer of them. */
+/* Probes are writes, so an ensemble that stays slow gets no more than a few. One that has asked for
+ * its session stays to close it, or that would expire. */
 static void call_off(struct zkl_client *client)
 {
     struct zkl_failover *failover = &client->failover;
-    if (zkl_session_is_ready(&client->session)) {
+    struct zkl_attempt *probe = &client->session.attempts[zkl_session_probe(&client->session)];
+    bool is_ready = zkl_session_is_ready(&client->session) && !client->session.readonly;
+    zkl_failover_reset(failover);
+    if (is_ready) {
         failover->false_alarms = recent_false_alarms(client, client->now_ms) + 1;
         failover->false_alarm_ms = client->now_ms;
     }
-    zkl_failover_reset(failover);
-    end_probe(client);
+    if (!is_ready || !has_open_probe(client) || probe->phase != ZKL_PHASE_HANDSHAKE) {
+        end_probe(client);
+    } else if (!probe->is_stale) {
+        probe->is_stale = true;
+        probe->deadline_ms = client->now_ms + STALE_PROBE_MS;
+    }
 }
 
 static void move(struct zkl_client *client)

@@ -1,10 +1,10 @@
 /* Leaves a server that has stopped answering, long before the session timeout would.
  *
  * When the main link has owed an answer for the failover delay, a search begins: the second link
- * asks the other servers in turn for a short session of its own (a probe), and closes it. Only a
- * quorum grants a session, so a probe that overtakes our request shows that the silence is this
- * server's, and not a slow disk or a missing leader. The session then moves to that server. Any
- * answer on the main link ends the search.
+ * asks the other servers in turn for a short session of its own (a probe), syncs, and closes it. The
+ * session is a write, and the sync needs the leader even where sessions are local. So a probe that
+ * overtakes our request shows that the silence is this server's, and not a slow disk or a missing
+ * leader. The session then moves to that server. Any answer on the main link ends the search.
  *
  * A probe never carries the session's id: a hung server would resume the session when it wakes,
  * and take it away from the server that has it by then.
@@ -38,7 +38,7 @@ struct zkl_failover {
 
     /* These lengthen the delay, so that slowness is not taken for a hang again and again. */
     size_t false_alarms;    /* recent searches that an answer has ended */
-    int64_t false_alarm_ms; /* the last of them */
+    int64_t false_alarm_ms; /* the last of them, or the last slow answer since */
     size_t abandoned;       /* attempts that were left without a probe since the last grant */
     uint64_t moved_attach;  /* the session's attach_count on the link that the last move leads to */
     int32_t suspect_op;     /* the request that may have caused it; 0 once one like it is answered */
@@ -62,9 +62,13 @@ static inline void zkl_failover_reset(struct zkl_failover *failover)
 int zkl_client_learn_endpoints(struct zkl_client *client, const struct zkl_slice *endpoints,
                                size_t count, int64_t now_ms);
 
-/* A frame on a probe's link. `response`: it is a ConnectResponse; NULL: it is the next one. */
-void zkl_failover_take_probe_frame(struct zkl_client *client, size_t index,
+/* The first frame on a probe's link, and the later ones. */
+void zkl_failover_take_probe_grant(struct zkl_client *client, size_t index,
                                    const struct zkl_connect_response *response);
+void zkl_failover_take_probe_reply(struct zkl_client *client, size_t index,
+                                   const struct zkl_reply_header *header);
+/* A frame other than a watch event has come on the main link. */
+void zkl_failover_note_answer(struct zkl_client *client);
 /* A watch event of `size` bytes has come on the main link. */
 void zkl_failover_note_event(struct zkl_client *client, size_t size);
 

@@ -90,7 +90,7 @@ static bool take_connect_response(struct zkl_client *client, size_t index, struc
     }
 
     if (client->session.attempts[index].anonymous) {
-        zkl_failover_take_probe_frame(client, index, &response);
+        zkl_failover_take_probe_grant(client, index, &response);
         return false;
     }
     zkl_client_forget_provisional(client, index, &response);
@@ -371,23 +371,24 @@ static bool take_reply(struct zkl_client *client, size_t index, struct zkl_reade
 bool zkl_client_take_frame(struct zkl_client *client, size_t index, struct zkl_slice body)
 {
     client->frames_in++;
-    if (client->session.attempts[index].has_own_session) {
-        zkl_failover_take_probe_frame(client, index, NULL);
-        return false;
-    }
-    if (client->session.attempts[index].phase == ZKL_PHASE_HANDSHAKE) {
+    const struct zkl_attempt *attempt = &client->session.attempts[index];
+    if (attempt->phase == ZKL_PHASE_HANDSHAKE && !attempt->has_own_session) {
         return take_connect_response(client, index, body);
     }
     struct zkl_reader reader = { body.base, body.base + body.size, false };
     struct zkl_reply_header header;
     zkl_reply_header_read(&reader, &header);
     if (reader.failed) return fail(client, index, "frame too short for its header");
+    if (attempt->anonymous) {
+        zkl_failover_take_probe_reply(client, index, &header);
+        return false;
+    }
     if (zkl_client_take_rejection(client, index, &header)) return false;
     if (header.xid == ZKL_XID_NOTIFICATION) {
         zkl_failover_note_event(client, body.size);
         return take_watch_event(client, index, &reader, header.zxid);
     }
-    client->failover.progress_ms = client->now_ms;
+    zkl_failover_note_answer(client);
     switch (header.xid) {
     case ZKL_XID_PING:
         return take_pong(client, index, header.code);

@@ -262,7 +262,7 @@ static void lost_probe(struct zkl_session *session, enum zkl_reason reason, cons
 static void attempt_after_loss(struct zkl_session *session, enum zkl_reason reason, int64_t now_ms)
 {
     const struct zkl_attempt lost = session->attempts[session->main];
-    bool is_checked = lost.has_own_session && reason != ZKL_REASON_TIMEOUT;
+    bool is_checked = lost.is_serving && reason != ZKL_REASON_TIMEOUT;
     size_t endpoint = is_checked ? lost.endpoint : session->next_endpoint;
     session->next_endpoint = ZKL_ENDPOINT_NONE;
     if (endpoint != ZKL_ENDPOINT_NONE) zkl_endpoints_postpone(&session->endpoints, endpoint);

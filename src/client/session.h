@@ -53,6 +53,8 @@ struct zkl_attempt { /* one link, as the session sees it */
     size_t endpoint;
     bool anonymous;       /* a probe that asks for a session of its own */
     bool has_own_session; /* and has been granted it */
+    bool is_serving;      /* and its sync has been answered */
+    bool is_stale;        /* its search is over: it only closes its session */
     int64_t begin_ms;     /* when it may be opened */
     int64_t deadline_ms;  /* of OPENING and HANDSHAKE together; of AUTH */
     int64_t asked_id;     /* the session id in the ConnectRequest */

@@ -353,7 +353,7 @@ describe("early failover", function()
   describe("stays", function()
     local function assert_stayed(xid)
       assert.are.equal("OK", (lab:await(xid)))
-      lab:run(3000)
+      lab:run(5000)
       assert.are.same({ 0, 1 }, { lab.losses, #lab.links })
     end
 
@@ -438,6 +438,13 @@ describe("early failover", function()
       assert.are.same({ 0, 0, 60 }, { lab.losses, lab.probes, lab.frames })
     end)
 
+    it("if the other servers grant local sessions but have no leader, and keeps one probe waiting", function()
+      connected()
+      lab:everywhere(function(taken) return taken.op == op.sync and 8000 end)
+      assert.are.equal("OK", (lab:await(w:submit({ op = op.sync, path = "/" }))))
+      assert.are.same({ 0, 2 }, { lab.losses, lab.probes })
+    end)
+
     it("if the other servers are read-only", function()
       connected()
       lab:others({ readonly = true })
@@ -491,7 +498,11 @@ describe("early failover", function()
       lab:read()
     end
     assert.are.equal(0, lab.losses)
-    assert.is_true(lab.probes <= 15, lab.probes)
+    assert.are.same({ 2, 2 }, { lab.probes, lab.closed_probes })
+    lab:everywhere(nil)
+    lab:run(10000)
+    lab.server.mode = "hung"
+    assert.are.equal(1200, lab:read())
   end)
 
   it("begins its search again when the server list changes", function()
