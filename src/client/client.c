@@ -62,6 +62,7 @@ struct zkl_client *zkl_client_new(const struct zkl_client_options *options, int6
             .may_probe = options->readonly_allowed,
             .only_for_reads = !options->readonly_allowed,
             .target = ZKL_ENDPOINT_NONE,
+            .left_endpoint = ZKL_ENDPOINT_NONE,
         },
         .login_wanted = options->login,
         .held_link = ZKL_LINK_COUNT,
@@ -329,6 +330,7 @@ static int replace_endpoints(struct zkl_client *client, const struct zkl_slice *
     int status = zkl_session_set_endpoints(session, endpoints, count, rebalance, &move);
     if (status != ZKL_OK) return status;
     zkl_failover_reset(&client->failover);
+    client->failover.left_endpoint = ZKL_ENDPOINT_NONE;
     size_t probe = zkl_session_probe(session);
     const char *detail = "the server list has changed";
     if (session->attempts[probe].phase != ZKL_PHASE_NONE) {

@@ -52,7 +52,9 @@ static bool may_leave(const struct zkl_client *client)
         return false;
     }
     if (client->failover.only_for_reads && !awaits_read(client)) return false;
-    if (main_attempt(client)->phase < ZKL_PHASE_AUTH) return true;
+    if (main_attempt(client)->phase < ZKL_PHASE_AUTH) {
+        return main_attempt(client)->link != client->failover.return_link;
+    }
     /* On a read-only server the second link looks for a writable one already. ClickHouse Keeper,
      * which a C program does not detect, cannot resume a session and gives it no password. */
     return !session->readonly && memcmp(session->password, no_password, ZKL_PASSWORD_SIZE) != 0;
@@ -264,6 +266,7 @@ static void move(struct zkl_client *client)
         failover->suspect_op = oldest != NULL ? oldest->op : 0;
         failover->suspect_size = oldest != NULL ? oldest->frame_size : 0;
         failover->moved_attach = session->attach_count + 1;
+        failover->left_endpoint = main_attempt(client)->endpoint;
     } else if (!failover->may_probe) {
         failover->abandoned++;
     }
@@ -272,6 +275,25 @@ static void move(struct zkl_client *client)
     zkl_client_fail_link(client, session->main, ZKL_REASON_TIMEOUT,
                          failover->may_probe ? "another server is serving" : NULL, false);
     zkl_client_lose_link(client, session->main);
+}
+
+bool zkl_failover_return(struct zkl_client *client)
+{
+    struct zkl_failover *failover = &client->failover;
+    struct zkl_session *session = &client->session;
+    if (failover->left_endpoint == ZKL_ENDPOINT_NONE || client->now_ms >= session->valid_until_ms ||
+        session->closing) {
+        return false;
+    }
+    session->next_endpoint = failover->left_endpoint;
+    failover->left_endpoint = ZKL_ENDPOINT_NONE;
+    zkl_client_fail_link(client, session->main, ZKL_REASON_REBALANCE,
+                         "the session may be local to its last server", true);
+    zkl_client_lose_link(client, session->main);
+    struct zkl_attempt *back = &session->attempts[session->main];
+    failover->return_link = back->link;
+    back->deadline_ms = greater(back->deadline_ms, session->heard_ms + (int64_t)session->timeout_ms * 2 / 3);
+    return true;
 }
 
 int64_t zkl_failover_deadline(const struct zkl_client *client)

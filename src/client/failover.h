@@ -36,6 +36,9 @@ struct zkl_failover {
     size_t target;       /* the endpoint to move to, or ZKL_ENDPOINT_NONE */
     int64_t move_ms;     /* with a target */
 
+    size_t left_endpoint; /* the server that the session has left, until another one grants it */
+    uint32_t return_link; /* see zkl_failover_return */
+
     /* These lengthen the delay, so that slowness is not taken for a hang again and again. */
     size_t false_alarms;    /* recent searches that an answer has ended */
     int64_t false_alarm_ms; /* the last of them, or the last slow answer since */
@@ -61,6 +64,10 @@ static inline void zkl_failover_reset(struct zkl_failover *failover)
 /* As zkl_client_set_endpoints, but the session leaves its server only if that is not in the list. */
 int zkl_client_learn_endpoints(struct zkl_client *client, const struct zkl_slice *endpoints,
                                size_t count, int64_t now_ms);
+
+/* A server does not know the session. Returns true if that is no proof of its end: a local session
+ * is known only to the server that it has just left. The client then waits for that one again. */
+bool zkl_failover_return(struct zkl_client *client);
 
 /* The first frame on a probe's link, and the later ones. */
 void zkl_failover_take_probe_grant(struct zkl_client *client, size_t index,

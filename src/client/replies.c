@@ -101,6 +101,7 @@ static bool take_connect_response(struct zkl_client *client, size_t index, struc
         if (index != main) zkl_client_main_gone(client, main);
         client->failover.progress_ms = client->now_ms;
         client->failover.abandoned = 0;
+        client->failover.left_endpoint = ZKL_ENDPOINT_NONE;
         zkl_client_begin_login(client);
         zkl_client_advance(client);
         break;
@@ -108,6 +109,7 @@ static bool take_connect_response(struct zkl_client *client, size_t index, struc
         zkl_client_fail_link(client, index, ZKL_REASON_REFUSED, detail, true);
         break;
     case ZKL_DISOWNED:
+        if (zkl_failover_return(client)) break;
         zkl_client_finish(client, ZKL_EXPIRED, ZKL_REASON_EXPIRED, detail);
         break;
     }

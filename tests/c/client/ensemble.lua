@@ -26,7 +26,8 @@ end
 function ensemble:drain()
   for _, event in ipairs(self.w:drain()) do
     if event.kind == "connect" then
-      self.links[#self.links + 1] = { number = event.link, opens = event.not_before, out = "" }
+      self.links[#self.links + 1] = { number = event.link, opens = event.not_before, out = "",
+        is_probe = event.reason == "probe" }
     elseif event.kind == "disconnect" then
       for i, link in ipairs(self.links) do
         if link.number == event.link then
@@ -65,7 +66,7 @@ end
 --- The answer to one request; sometimes none at all, sometimes an error.
 function ensemble:answer(link, taken)
   local w = self.w
-  local number = taken.xid > 0 and taken.op ~= op.close and taken.xid
+  local number = taken.xid > 0 and taken.op ~= op.close and not link.is_probe and taken.xid
   if number then
     assert(not self.written[number], "request " .. number .. " was written twice")
     self.written[number] = true
@@ -80,7 +81,7 @@ function ensemble:answer(link, taken)
       code = -101
     end
   end
-  if self:chance("event") and taken.request.path then
+  if self:chance("event") and taken.request.path and not link.is_probe then
     link.out = link.out .. world.watch_frame(self.random.below(4) + 1, taken.request.path)
   end
   if self:chance("swallow") and taken.xid ~= xid.set_watches then

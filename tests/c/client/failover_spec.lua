@@ -54,6 +54,9 @@ end
 function Lab:frame_for(link, taken)
   if not taken.op then
     table.insert(link.server.handshakes, taken)
+    if taken.session_id and link.server.disowns then
+      return world.session_frame({ timeout_ms = 0, session_id = 0 })
+    end
     return world.session_frame({ timeout_ms = taken.timeout_ms, password = self.password,
       session_id = link.is_probe and PROBE_SESSION or nil, readonly = link.server.readonly })
   elseif taken.op == op.close and link.is_probe then
@@ -466,6 +469,27 @@ describe("early failover", function()
     end
   end)
 
+  it("returns to a paused server if no other knows the session, which may be local", function()
+    connected()
+    local home = lab.server
+    home.mode = "hung"
+    lab:others({ disowns = true })
+    w:get("/a")
+    lab:run(15000)
+    home.mode = "serves"
+    lab:connect()
+    assert.are.same({ world.SESSION, 3 }, { w.client:info().session_id, #lab.tried })
+  end)
+
+  it("takes such a session as expired if its server stays silent", function()
+    connected()
+    lab.server.mode = "hung"
+    lab:others({ disowns = true })
+    w:get("/a")
+    assert.is_true(lab:run(30000, function() return w.ended end) < 21000)
+    assert.are.equal("expired", w.state)
+  end)
+
   it("moves only once for a read that takes every server long", function()
     connected()
     lab:everywhere(function(taken) return taken.op == op.children and 5000 end)
@@ -498,7 +522,7 @@ describe("early failover", function()
       lab:read()
     end
     assert.are.equal(0, lab.losses)
-    assert.are.same({ 2, 2 }, { lab.probes, lab.closed_probes })
+    assert.are.same({ 1, 1 }, { lab.probes, lab.closed_probes })
     lab:everywhere(nil)
     lab:run(10000)
     lab.server.mode = "hung"
