@@ -76,7 +76,7 @@ end
 --- Starts on a new connection. Returns what is to follow the ConnectRequest.
 ---@return string
 function Detection:opened()
-  local is_early = self.is_early or self.skips_login and self.is_rejected
+  local is_early = self.is_early or self.skips_login and (self.is_rejected or not self.is_granted)
   self.asked, self.skips_login = is_early and PROBES[self.minor] or nil, is_early and self.skips_login
   self.is_early, self.is_rejected, self.is_granted, self.was_answered = false, false, false, false
   self.is_logged_in, self.api_version = not self.has_sasl, nil

@@ -72,6 +72,13 @@ describe("a SASL login #once", function()
         assert(connect(server, "secret"))
       end)
 
+      it("fails with AUTHFAILED for a wrong password while another server is hung", function()
+        front = proxy.start(server)
+        front:pause()
+        local _, message, code = connect({ connect_string = front.connect_string .. "," .. server.connect_string }, "no")
+        assert.equal("AUTHFAILED", code, message)
+      end)
+
       it("succeeds after the network has broken it twice", function()
         assert(connect(break_logins(server, 2), "secret"))
         assert.equal(2, front.hits)
