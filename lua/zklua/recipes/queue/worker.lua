@@ -81,16 +81,24 @@ local function work(item, fn, options)
 end
 
 --- As `queue:take`, for a caller that stops working at EMPTY. During a wait, a hung server looks like a queue to which
---- nothing is added, so the queue is read once more after it.
+--- nothing is added, so the server must answer a read after it. If that takes a reconnection, the queue is read again.
 ---@param queue zklua.Queue
 ---@param wait number|nil  seconds; default: no limit
 ---@return zklua.Item|nil item, string|nil message, string|nil code
 function M.take(queue, wait)
   local item, message, code = queue:take(wait or math.huge)
-  if code == "EMPTY" and wait > 0 then
+  if code ~= "EMPTY" or wait <= 0 then
+    return item, message, code
+  end
+  local client = queue._client
+  local connected_at = client.connection.connected_at
+  local stat, why, failure = client:exists(queue._path)
+  if stat == nil then
+    return nil, why, failure
+  elseif client.connection.connected_at ~= connected_at then
     return queue:take(0)
   end
-  return item, message, code
+  return nil, message, code
 end
 
 -- One task's share: true at the end of the work, or nil, message, code.
