@@ -326,7 +326,8 @@ local function set_state(self, state, reason, detail)
   if self.state ~= state then
     self.state = state
     local why = reason ~= "none" and (REASONS[reason] or reason) or nil
-    self:log("info", ("session %s is %s%s"):format(self.session.id or "(new)", state,
+    local from = state == "disconnected" and self.session.driver.dropped_endpoint
+    self:log("info", ("session %s is %s%s%s"):format(self.session.id or "(new)", state, from and " from " .. from or "",
       why and (" (%s%s)"):format(why, detail and ": " .. detail or "") or ""))
     self:emit("state", state, why)
   end

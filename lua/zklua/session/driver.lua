@@ -85,6 +85,7 @@ function M.new(runtime, core, transports, timeout, handler)
     detection = nil,
     detected_at = -math.huge, -- when version detection last made a step
     closed_logins = nil, -- closed_logins.lua; the owner sets it if the core logs in
+    dropped_endpoint = nil, -- of the session's last link that has ended
     not_before = nil, -- replaces the core's time for the next attempt
   }, Driver)
 end
@@ -148,6 +149,8 @@ local function take_events(self)
     elseif kind == "login" then
       self.scheduler.daemon(self.log_in, self, self.links[a], b, c)
     elseif kind == "disconnect" then
+      self.dropped_endpoint = self.links[a] and not self.links[a].is_probe and self.links[a].transport.endpoint
+        or self.dropped_endpoint
       self:drop(a, b, c)
     elseif kind == "state" then
       if a == "connected" or a == "readonly" then

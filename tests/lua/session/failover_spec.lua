@@ -61,7 +61,11 @@ describe("a client whose server hangs", function()
   end
 
   it("moves to another one and keeps its lock", function()
-    assert_moves(connect({}))
+    local logged = {}
+    local c, hung = connect({ log = function(_, line) logged[#logged + 1] = line end })
+    assert_moves(c, hung)
+    assert.matches(("is disconnected from %s (no answer: another server is serving)"):format(hung.connect_string),
+      table.concat(logged, "\n"), 1, true)
   end)
 
   it("probes through TLS", function()
