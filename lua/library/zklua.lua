@@ -1964,8 +1964,8 @@ local Lock = {}
 --- The time limit of a recipe call that waits. A number can be passed instead of this table, and means `wait`.
 ---@class zklua.WaitOptions
 ---@field wait number|nil  seconds to wait; default: no limit. Finding out whether the wait succeeded can take longer if
----  the server is slow, up to the client's `timeout`. Without an answer by then, the error is TIMEOUT or NOTCONNECTED:
----  BUSY and EMPTY always rest on an answer
+---  the server is slow, up to the client's `timeout`. Without any answer by then, the error is TIMEOUT or NOTCONNECTED.
+---  A server that hangs later in the wait is noticed only at the next heartbeat, so the result can still be BUSY or EMPTY
 ---@field timeout number|nil  another name for `wait`
 ---@field deadline number|nil  alternative to `wait`: a time on the `zk.now()` clock
 

@@ -149,7 +149,8 @@ return {
       tell(goes_on and "soon" or "note", ("clients %s often: %s reconnections in %s%s"):format(
         goes_on and "reconnect" or "have reconnected", count(returns), durations.write(seconds),
         address and ", recently from " .. address or ""),
-        "check for pauses in those clients, a short session timeout, or a firewall that drops idle connections")
+        "check for pauses in those clients, a short session timeout, or a firewall that drops idle connections; "
+          .. "with max_block, each long blocking call counts twice")
     end,
   },
   {
