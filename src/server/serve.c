@@ -189,6 +189,8 @@ static void forgive_stall(struct zkl_server *server)
     int64_t late_ms = server->clock.now_ms - due_ms;
     if (late_ms <= server->options.tick_time_ms) return;
     zkl_sessions_grant(&server->sessions, late_ms);
+    /* Input comes before the tick, so a session that was heard in this turn has missed nothing. */
+    zkl_sessions_limit(&server->sessions, server->clock.now_ms);
     zkl_news(server, ZKL_NEWS_STALL, NULL, 0, late_ms, NULL);
 }
 

@@ -246,6 +246,19 @@ void zkl_sessions_grant(struct zkl_sessions *sessions, int64_t missed_ms)
     sessions->granted_ms += missed_ms;
 }
 
+void zkl_sessions_limit(struct zkl_sessions *sessions, int64_t now_ms)
+{
+    int64_t own_ms = now_ms - sessions->granted_ms;
+    struct zkl_map_node *node = zkl_map_each(&sessions->map, NULL);
+    for (; node != NULL; node = zkl_map_each(&sessions->map, node)) {
+        struct zkl_server_session *session = ZKL_LIST_ELEMENT(node, struct zkl_server_session,
+                                                              entry);
+        if (session->expires_ms > tick_after(sessions, own_ms + session->timeout_ms)) {
+            zkl_sessions_touch(sessions, session, now_ms);
+        }
+    }
+}
+
 struct zkl_server_session *zkl_sessions_next_touched(struct zkl_sessions *sessions)
 {
     if (zkl_list_empty(&sessions->touched)) return NULL;

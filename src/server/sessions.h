@@ -78,6 +78,8 @@ struct zkl_server_session *zkl_sessions_next_expired(struct zkl_sessions *sessio
 int64_t zkl_sessions_deadline(const struct zkl_sessions *sessions); /* ZKL_NEVER: none */
 /* The driver was away for so long: everybody gets it back. Costs the same for any number. */
 void zkl_sessions_grant(struct zkl_sessions *sessions, int64_t missed_ms);
+/* Cuts the time that each session has left to its timeout. */
+void zkl_sessions_limit(struct zkl_sessions *sessions, int64_t now_ms);
 /* When the session expires unless it is touched. */
 static inline int64_t zkl_session_expires_ms(const struct zkl_sessions *sessions,
                                              const struct zkl_server_session *session)
