@@ -373,9 +373,12 @@ function Connection:session_state(session, name, reason, detail)
   if session ~= self.session then
     return
   elseif name == "expired" then
-    -- A session we were asked to go on with, and that is no more: nothing to renew.
     if self.waiting and not self.was_connected then
-      return set_state(self, "expired", reason)
+      -- A session we were asked to go on with, and that is no more: nothing to renew.
+      if self.options.session or self.closed then
+        return set_state(self, "expired", reason)
+      end
+      return self:begin(nil) -- the program has not seen this one: it expired during a pause, before its first ping
     end
     return expired(self, reason)
   elseif name == "authfailed" then
