@@ -4,7 +4,8 @@
 --- of its own. Faults are of links: `cut` ends one, after any number of bytes; `lose` lets one
 --- direction swallow what it is given, and nobody is told; `die` does so to both, and whoever writes
 --- has to wait; `hold` keeps all that is under way until `release`, as a network does that is parted
---- for a while. `part` does that to every link between two groups of processes, those to come included.
+--- for a while. `part` does that to every link between two groups of processes, those to come included,
+--- and `block` to one direction. `slow` gives a process a longer and narrower path to all others.
 if jit then
   jit.off(true, true) -- see scheduler/sim.lua
 end
@@ -51,6 +52,8 @@ function M.of(world, options)
       link_count = 0,
       parted = {}, -- process -> group
       bridging = {}, -- process -> true: it reaches both groups
+      blocked = {}, -- "FROM TO" -> true: nothing passes in this direction
+      paths = {}, -- process -> { delay, rate }: see `slow`
     }, Network)
   end
   return world.network
@@ -92,11 +95,20 @@ local function delay(network, pipe)
   return network.delay_min + share * ((is_late and LATE_MAX or network.delay_max) - network.delay_min)
 end
 
+local DIRECT = { delay = 0, rate = math.huge }
+
+-- The additional seconds from one process to another, and the bytes per second.
+local function path_between(network, from, to)
+  local a, b = network.paths[from] or DIRECT, network.paths[to] or DIRECT
+  return a.delay + b.delay, math.min(a.rate, b.rate)
+end
+
 -- fn(reader, ...) after all that was sent before.
 local function send(network, pipe, size, fn, ...)
   local world = network.world
   pipe.under_way = pipe.under_way + size
-  pipe.last = math.max(pipe.last, world.time + delay(network, pipe))
+  local further, rate = path_between(network, pipe.to.peer.owner, pipe.to.owner)
+  pipe.last = math.max(pipe.last, world.time + delay(network, pipe) + further) + size / rate
   world:at(pipe.last, deliver, pipe, size, fn, ...)
 end
 
@@ -341,8 +353,29 @@ function Network:part(processes, bridging)
   end
 end
 
+--- Holds all that `from` sends to `to`, until `heal`. The other direction works, but no new connection opens.
+---@param from string
+---@param to string
+function Network:block(from, to)
+  self.blocked[from .. " " .. to] = true
+  for _, link in ipairs(self:links_of(from)) do
+    local stream = link.from.owner == from and link.from or link.to
+    if stream.peer.owner == to then
+      stream.pipe.held = stream.pipe.held or {}
+    end
+  end
+end
+
+--- Adds `seconds` to each direction of all links of a process, and limits each to `rate` bytes per second.
+---@param process string
+---@param seconds number
+---@param rate number|nil  default: no limit
+function Network:slow(process, seconds, rate)
+  self.paths[process] = { delay = seconds, rate = rate or math.huge }
+end
+
 function Network:heal()
-  self.parted = {}
+  self.parted, self.blocked = {}, {}
   for _, link in ipairs(each_link(self)) do
     link:release()
   end
@@ -374,7 +407,8 @@ local function attempt(self, call)
   local world, scheduler = self.world, call.scheduler
   local listener = self.listeners[call.address]
   local owner = listener and listener.scheduler.name
-  if owner and self:apart(scheduler.name, owner) then
+  if owner and (self:apart(scheduler.name, owner) or self.blocked[scheduler.name .. " " .. owner]
+    or self.blocked[owner .. " " .. scheduler.name]) then
     world:at(world.time + RETRY, attempt, self, call)
     return
   end
@@ -383,7 +417,7 @@ local function attempt(self, call)
     link = new_link(self, scheduler, listener.scheduler)
     listener.accept(link.to)
   end
-  world:at(world.time + self.delay_max, function()
+  world:at(world.time + self.delay_max + 2 * path_between(self, scheduler.name, owner), function()
     if call.over or scheduler.stopped then
       if link then
         link.from:close()
