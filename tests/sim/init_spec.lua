@@ -72,7 +72,29 @@ describe("sim.run", function()
     assert.is_true(ok, message)
   end)
 
+  for _, fault in ipairs({ "hang", "slow", "one_way" }) do
+    it("delays replies with the fault " .. fault .. ", until the faults stop", function()
+      local longest, last = 0, 0
+      local ok, message = sim.run({ processes = 1, faults = { fault }, main = function(zk)
+        local c = assert(zk.connect({ timeout = 100 }))
+        repeat
+          c:get("/")
+          longest, last = math.max(longest, zk.now() - last), zk.now()
+          zk.sleep(0.1)
+        until last > 20
+        assert(c:get("/", { timeout = 6 }))
+      end })
+      assert.is_true(ok, message)
+      assert.is_true(longest > 0.5)
+    end)
+  end
+
+  it("keeps its default faults, so that a seed gives the same faults as in earlier releases", function()
+    assert.same({ "cut", "cut_inside", "lose", "part", "pause", "kill", "crash", "expire" }, sim.FAULTS)
+  end)
+
   for _, case in ipairs({
+    { { main = print, faults = { "hung" } }, 'unknown fault "hung"; the faults are cut, ' },
     { { main = print, container_interval = 0 }, "container_interval must be from" },
     { { main = print, operator = { "/a" }, faults = false }, "operator requires faults" },
     { { main = print, operator = {} }, "at least one path" },

@@ -21,7 +21,7 @@ Run.__index = Run
 ---@field processes integer|string[]|nil  how many, or their names; default 3
 ---@field seed integer|nil      default 1
 ---@field seeds integer|nil     so many seeds from that one on, until one fails; default 1
----@field faults boolean|string[]|nil  what goes wrong, see M.FAULTS; default true: anything.
+---@field faults boolean|string[]|nil  what goes wrong, see M.ALL_FAULTS; default true: M.FAULTS.
 ---  false: nothing
 ---@field seconds number|nil    how long things go wrong, in virtual time; default 20
 ---@field patience number|nil   until every process must have ended after that; default 60
@@ -31,10 +31,13 @@ Run.__index = Run
 ---@field check (fun(c: zklua.Client): boolean|nil, string|nil)|nil  looks at what the server holds
 ---  when all have ended: true, or nil and what is wrong
 
---- The kinds of mishaps: connections that break, at once or inside of a message, that lose what
+--- The default kinds of mishaps: connections that break, at once or inside of a message, that lose what
 --- they are given, processes that are cut off, stand still or are killed, a server that crashes,
 --- sessions that expire.
 M.FAULTS = trials.KINDS
+
+--- Those, and a server that hangs or is slow, and a network that works in one direction only.
+M.ALL_FAULTS = trials.ALL_KINDS
 
 local DAY = 86400 -- seconds
 
@@ -44,11 +47,26 @@ local KNOWN = {
   session_timeout = "seconds", check = "function", container_interval = "seconds", operator = "table",
 }
 
+local function check_faults(faults)
+  local known = {}
+  for _, kind in ipairs(trials.ALL_KINDS) do
+    known[kind] = true
+  end
+  for _, kind in ipairs(faults) do
+    if not known[kind] then
+      wrong(("unknown fault %q; the faults are %s"):format(tostring(kind), table.concat(trials.ALL_KINDS, ", ")))
+    end
+  end
+end
+
 local function check_options(options)
   check.value(options, "table", "options")
   check.options(options, KNOWN)
   if (options.file == nil) == (options.main == nil) then
     wrong("specify the program with either file or main")
+  end
+  if type(options.faults) == "table" then
+    check_faults(options.faults)
   end
   local interval = options.container_interval
   if interval and not (interval >= 0.001 and interval <= DAY) then

@@ -42,6 +42,7 @@ function M.new(world, options)
     durable = 0, -- how many of them are
     starts = 0,
     running = false,
+    still_until = 0, -- the end of its last pause
   }, Server)
   self:start()
   return self
@@ -131,7 +132,7 @@ function Server:start()
     error("this server is already running", 2)
   end
   local world = self.world
-  self.starts = self.starts + 1
+  self.starts, self.still_until = self.starts + 1, 0
   local system = core.simulate({
     seed = core.mix(world.seed, self.name, self.starts),
     hostname = self.name,
@@ -171,7 +172,11 @@ function Server:start()
   scheduler.daemon(keep_time, self)
   scheduler.daemon(sync, self)
   nets.of(world):listen(scheduler, self.address, function(stream)
-    accept(self, stream)
+    if world.time < self.still_until then
+      scheduler.daemon(accept, self, stream)
+    else
+      accept(self, stream)
+    end
   end)
   scheduler.daemon(work, self)
 end
@@ -190,6 +195,14 @@ function Server:crash()
   end
   self.durable = kept
   self.core, self.connections = nil, nil
+end
+
+--- Hangs for so many seconds, as after SIGSTOP. Its kernel still accepts connections and buffers their bytes.
+---@param seconds number
+function Server:pause(seconds)
+  self.world:trace(self.name, ("pause %g"):format(seconds))
+  self.still_until = math.max(self.still_until, self.world.time + seconds)
+  self.scheduler.pause(seconds)
 end
 
 --- Ends a session as its expiry would; false when there is none of this id ("0x...").

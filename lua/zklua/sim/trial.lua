@@ -18,12 +18,13 @@ local M = {}
 
 local CHANCE = "faults"
 local SPREAD = 100 -- how many times slower than at best a network or a disk can be
+local SLICE = 0.001 -- seconds for which a slow server runs between two pauses
 local CLOSING_TIME = 10 -- seconds for what is open to be closed
 
 ---@class zklua.sim.trial.Options
 ---@field seed integer
 ---@field lines boolean|nil          keep the story
----@field faults string[]|nil        which kinds; default: all, of which each seed takes some
+---@field faults string[]|nil        which kinds; default: M.KINDS, of which each seed takes some
 ---@field duration number|nil        seconds with faults; default 20
 ---@field pause number|nil           seconds between two faults, on average; default 0.7
 ---@field session_timeout number|nil default 6
@@ -178,6 +179,24 @@ function Trial:replace(name, main, options)
   end)
 end
 
+--- Makes a server slow for `time` seconds: it runs for a moment after each pause of up to `longest` seconds.
+---@param server table  of sim/server or sim/member
+---@param longest number
+---@param time number
+function M.slow_down(server, longest, time)
+  local world = server.world
+  local pause = math.min(time, longest * world:random(server.name .. " slow"))
+  if pause > 0 and server.running then
+    server:pause(pause)
+    world:at(world.time + pause + SLICE, M.slow_down, server, longest, time - pause - SLICE)
+  end
+end
+
+-- The length of a server's fault, which healing cannot end.
+local function until_healed(self)
+  return math.max(0, math.min(seconds(self, 0.1, 2 * self.session_timeout), self.duration - self.world.time))
+end
+
 local FAULTS = {
   cut = function(self)
     local link = some_link(self)
@@ -234,14 +253,35 @@ local FAULTS = {
   expire = function(self)
     local process = living(self)
     local id = process and process.sessions and process:sessions()[1]
-    if id and self.server.running then
+    if id and self.server.running and self.world.time >= (self.server.still_until or 0) then
       self.server:expire(id)
+    end
+  end,
+  hang = function(self)
+    if self.server.running then
+      self.server:pause(until_healed(self))
+    end
+  end,
+  slow = function(self)
+    M.slow_down(self.server, seconds(self, 0.05, self.session_timeout / 3), until_healed(self))
+  end,
+  one_way = function(self)
+    local process = living(self)
+    if process then
+      local ends, first = { process.name, self.server.name }, self.world:pick(CHANCE, 1, 2)
+      self.network:block(ends[first], ends[3 - first])
+      later(self, seconds(self, 0.1, 2 * self.session_timeout), function()
+        self.network:heal()
+      end)
     end
   end,
 }
 
---- All kinds of faults, in an order that chance can follow.
+--- The default kinds of faults, in an order that chance can follow. Adding one would change the run of every seed.
 M.KINDS = { "cut", "cut_inside", "lose", "part", "pause", "kill", "crash", "expire" }
+
+--- All kinds.
+M.ALL_KINDS = { "cut", "cut_inside", "lose", "part", "pause", "kill", "crash", "expire", "hang", "slow", "one_way" }
 
 local function next_fault(self)
   if self.healing then
