@@ -60,7 +60,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial, with its history.
 return function(seed, lines)
-  local trial = trials.new({ seed = seed, lines = lines })
+  local trial = trials.new({ seed = seed, lines = lines, faults = seed % 2 == 0 and trials.ALL_KINDS or nil })
   local world = trial.world
   trial.history = histories.new(world)
   trial.tap = taps.attach(trial.server, trial.history, {

@@ -11,7 +11,7 @@ local function under_ensemble(fn, ...)
   local new, trial = trials.new, nil
   function trials.new(options)
     options.healed = hosts.be_steady
-    options.late = nil -- the ensemble's faults delay its links
+    options.late, options.faults = nil, nil -- the ensemble has its own faults, which also delay its links
     trial = new(hosts.options(options))
     hosts.attend(trial, histories.new(trial.world))
     trial.recovery = math.huge -- a member can be paused or slow long after the healing

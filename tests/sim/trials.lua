@@ -1,7 +1,8 @@
 --- What every trial of a recipe gets in addition to the faults of zklua.sim.trial.
 ---
 --- Conditions: in most seeds the server removes empty containers soon, in half of them single packets are late,
---- and in a quarter a crashed server can stay down for longer than a session lasts.
+--- and in a quarter a crashed server can stay down for longer than a session lasts. In half of them the faults
+--- include a hung server, a slow one and one-way links.
 --- Checks: no call outlasts its deadline (deadlines.lua), and no process deletes an ephemeral node of another.
 local deadlines = require "sim.deadlines"
 local histories = require "sim.history"
@@ -66,7 +67,8 @@ function M.new(seed, lines, options)
   local trial = trials.new({ seed = seed, lines = lines, duration = calm and CALM_MAX or nil,
     container_interval = options.reuses and INTERVAL_MIN or chance:random(CHANCE) < 0.75 and interval or nil,
     late = options.reuses and LATE_MAX or not calm and chance:random(CHANCE) < 0.5 and late or nil,
-    outage = chance:random(CHANCE) < 0.25 and LONG_OUTAGE or nil })
+    outage = chance:random(CHANCE) < 0.25 and LONG_OUTAGE or nil,
+    faults = chance:random(CHANCE) < 0.5 and trials.ALL_KINDS or nil })
   trial.sessions = {} -- id -> the name of its process
   trial.healing, trial.calm = calm, calm
   trial.wrap, trial.may_delete = observed, function() return false end

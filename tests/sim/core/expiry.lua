@@ -1,7 +1,7 @@
 --- Sessions expire neither early nor late: not before their timeout has passed since the server
 --- last heard of them, and at most two ticks after that; and never while their client is sure by
 --- its own clock that they live. Who asked for a session back may have been heard, although the
---- answer never left.
+--- answer never left. The time for which the server is paused does not count towards the limit.
 local TICKS = 2
 local ROUNDING = 0.002 -- the server's clocks count whole milliseconds
 
@@ -9,7 +9,7 @@ local EXPIRED_BY_SERVER = 0 -- the xid of a closeSession that no client has sent
 
 -- When a session is to have ended at the latest.
 local function limit_of(session, tick)
-  return math.max(session.heard, session.asked or 0) + session.timeout + TICKS * tick
+  return math.max(session.heard, session.asked or 0) + session.timeout + TICKS * tick + (session.paused or 0)
 end
 
 local function late(sessions, now, tick)
@@ -76,11 +76,15 @@ return function(list)
       return ("%s takes session %s for alive until %.3f, and it expired at %.3f"):format(entry.who,
         id, entry.to, now)
     elseif kind == "returns" and session then
-      session.asked = now
+      session.asked, session.paused = now, nil
+    elseif kind == "paused" then
+      for _, each in pairs(sessions) do
+        each.paused = (each.paused or 0) + entry.to - entry.from
+      end
     elseif kind == "forced" then
       forced[id] = true
     elseif session and (kind == "heard" or kind == "granted") then
-      session.heard = now
+      session.heard, session.paused = now, nil
       session.timeout = entry.timeout or session.timeout
     end
   end

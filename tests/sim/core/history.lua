@@ -13,6 +13,7 @@
 --- Of the server:
 ---   started count, sessions, ephemerals   with so many transactions in its log
 ---   crashed count                         so many of them are left
+---   paused  from, to                      it does not run for this time
 ---   logged  session, xid, zxid, time, type ...   a transaction for its disk (see bytes.lua)
 ---   durable zxid                          all up to this one is on its disk
 ---   returns session                       a connection asks for it ("0x0": for a new one)

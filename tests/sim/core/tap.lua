@@ -148,7 +148,12 @@ function M.attach(server, history, hooks)
     sent = {}, -- session -> xid -> zxid of the answer's header
     connections = {},
   }, Tap)
-  local start, crash = server.start, server.crash
+  local start, crash, pause = server.start, server.crash, server.pause
+  function server.pause(_, seconds)
+    local from = math.max(server.world.time, server.still_until)
+    pause(server, seconds)
+    history:note("paused", { from = from, to = server.still_until })
+  end
   function server.start()
     start(server)
     listen(self)

@@ -176,7 +176,7 @@ return {
     name = "reads-prove-life", trial = "believer", apache = "",
     what = "a client treats any reply as proof that its session is alive",
     { file = "src/client/replies.c",
-      from = "if (pending->op == ZKL_OP_SYNC) zkl_session", to = "zkl_session" },
+      from = "pending->op == ZKL_OP_SYNC && header->code", to = "header->code" },
   },
   {
     name = "decides-alone", trial = "ensemble", apache = "",

@@ -1,6 +1,7 @@
 --- What goes wrong in an ensemble, beside what does everywhere: each is a function of the trial, whose
 --- server is the cluster.
 local disks = require("zklua.sim.disk")
+local trials = require("zklua.sim.trial")
 
 local M = {}
 
@@ -148,6 +149,31 @@ function M.deaf(trial)
   end
 end
 
+--- A member runs only now and then.
+function M.slow(trial)
+  local member = some_member(trial)
+  if member then
+    local time = math.min(long(trial), trial.duration - trial.world.time)
+    trials.slow_down(member, seconds(trial, 0.05, member.tick_time), time)
+  end
+end
+
+--- Nothing passes from a member to some members and programs, or from them to it, also on new connections.
+function M.one_way(trial)
+  local member, first = some_member(trial), trial.world:pick(CHANCE, 1, 2)
+  for _, list in ipairs(member and { trial.server.members, trial.processes } or {}) do
+    for _, one in ipairs(list) do
+      if trial.world:random(CHANCE) < 0.7 then
+        local ends = { member.name, one.name }
+        trial.network:block(ends[first], ends[3 - first])
+      end
+    end
+  end
+  later(trial, long(trial), function()
+    trial.network:heal()
+  end)
+end
+
 function M.slow_disk(trial)
   local member = some_member(trial)
   if member then
@@ -170,6 +196,6 @@ end
 
 --- All kinds, in an order that chance can follow.
 M.KINDS = { "cut", "cut_inside", "lose", "part", "pause", "kill", "crash", "crash_leader", "crash_all",
-  "trap", "empty_disk", "pause_member", "deaf", "slow_disk", "expire" }
+  "trap", "empty_disk", "pause_member", "deaf", "slow_disk", "expire", "slow", "one_way" }
 
 return M
