@@ -508,6 +508,12 @@ static size_t path_bytes]] },
       to = "tick_after(sessions, own_ms + timeout_ms) - sessions->tick_ms;" },
   },
   {
+    name = "stall-forgiven-twice", trial = "core",
+    what = "a session that the server hears when it wakes is also given the time of the stall",
+    { file = "src/server/serve.c",
+      from = "    zkl_sessions_limit(&server->sessions, server->clock.now_ms);\n", to = "" },
+  },
+  {
     name = "ephemeral-stays", trial = "lock",
     what = "one ephemeral node survives its session",
     { file = "src/server/transactions/prepare_session.c",
@@ -539,7 +545,7 @@ static size_t path_bytes]] },
   },
 }
 
-for _, module in ipairs({ "sim.ensemble.bugs", "sim.reconfig.bugs" }) do
+for _, module in ipairs({ "sim.ensemble.bugs", "sim.reconfig.bugs", "sim.failover.bugs" }) do
   for _, bug in ipairs(require(module)) do
     bugs[#bugs + 1] = bug
   end

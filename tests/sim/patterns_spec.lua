@@ -9,7 +9,7 @@ local FOUND = { queue = { 64, 109 }, barrier = { 481, 7452 }, semaphore = { 529 
 local PATTERNS = { "lock", "rwlock", "semaphore", "multilock", "queue", "election", "barrier",
   "counter", "ids", "gate", "countdown", "member", "group", "live", "stream", "cache", "repeatable",
   "once", "settings", "discovery", "share", "journal", "partition", "tasks", "ensemble", "quorum",
-  "believer", "reconfig", "tries", "fairness", "deadline" }
+  "believer", "reconfig", "tries", "fairness", "deadline", "failover" }
 
 for _, pattern in ipairs(PATTERNS) do
   local trial = require("sim." .. pattern .. "_trial")
