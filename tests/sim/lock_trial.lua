@@ -50,14 +50,16 @@ local function enter(trial, c, name, patience)
   end)
 end
 
--- Who was sure to hold the lock when its node had gone from the server's disk.
+-- Who was sure to hold the lock when its node had gone from the server's disk. An excused release that hits
+-- the node counts as the operator's deletion: the holder's clock cannot know of either.
 local function check_beliefs(trial)
   if trial.counts.expire then
     return true
   end
   local ends = {} -- token -> zxid
   for _, change in ipairs(histories.of(trial.server).changes) do
-    if change.type == "deleted" and change.before.owner and not trials.by_operator(trial, change) then
+    if change.type == "deleted" and change.before.owner and not trials.by_operator(trial, change)
+      and not trial:may_delete(change) then
       ends[change.before.czxid] = change.zxid
     end
   end
