@@ -10,4 +10,17 @@ describe("a program that stands still", function()
       assert.is_true(ok, ("%s: tools/sim standstill %d"):format(tostring(message), seed))
     end
   end)
+
+  it("connects with another session if its first one expires before the handshake's reply is read", function()
+    local world, server, start = require("support.world")()
+    local process = start("paused", function(zk)
+      assert(assert(zk.connect({ timeout = 100, on_expire = "stop" })):exists("/"))
+    end, 6)
+    while not server.log[1] do
+      world:step()
+    end
+    process:pause(20)
+    world:run(30)
+    assert.equal(0, process.status, process.failure)
+  end)
 end)
