@@ -15,7 +15,7 @@ return {
     name = "waits-for-handshake", trial = "failover",
     what = "a hung server uses up the time for the others when the client connects",
     { file = "src/client/failover.c",
-      from = "phase < ZKL_PHASE_AUTH) return true;", to = "phase < ZKL_PHASE_AUTH) return false;" },
+      from = "return main_attempt(client)->link != client->failover.return_link;", to = "return false;" },
   },
   {
     name = "moves-unprobed", trial = "failover",
@@ -43,6 +43,6 @@ return {
     name = "event-is-answer", trial = "failover",
     what = "watch events keep the client at a server that its requests do not reach",
     { file = "src/client/failover.c",
-      from = "since_ms + (int64_t)(size / DOWNLOAD_BYTES_PER_MS)", to = "since_ms + (int64_t)size * 1000" },
+      from = "(int64_t)(size / DOWNLOAD_BYTES_PER_MS)", to = "(int64_t)size * 1000" },
   },
 }

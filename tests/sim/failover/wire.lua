@@ -42,7 +42,7 @@ local function sent(self, link, frame)
     return handshake(self, link, frame)
   end
   local op = bytes.int(frame, 5)
-  if link.is_probe and op ~= CLOSE then
+  if link.is_probe and op ~= SYNC and op ~= CLOSE then
     complain(self, "sends operation %d on a probe", op)
   end
   link.is_over = link.is_over or op == CLOSE
@@ -61,9 +61,7 @@ local function granted(self, link, frame)
     return
   end
   link.session = bytes.id(frame, 9)
-  if link.is_probe then
-    self.served[link.server] = self.world.time
-  elseif link.asked == NEW then
+  if link.asked == NEW and not link.is_probe then
     prove(self, link, link.began)
   end
 end
@@ -76,7 +74,9 @@ local function received(self, link, frame)
   link.is_over = link.is_over or code == EXPIRED or code == MOVED
   for i, request in ipairs(link.waiting) do
     if request.xid == xid then
-      if code == 0 and (request.op == PING or request.op == SYNC) then
+      if code == 0 and link.is_probe and request.op == SYNC then
+        self.served[link.server] = self.world.time
+      elseif code == 0 and (request.op == PING or request.op == SYNC) then
         prove(self, link, request.at)
       end
       return table.remove(link.waiting, i)
