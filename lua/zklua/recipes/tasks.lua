@@ -21,7 +21,6 @@
 --- Workers run their own functions and commands; a node only names which. Connection loss: goes on. Loss of
 --- the session: its tasks are taken over, and it takes others on the next one. Cancellation: all is let go.
 --- Costs: 13 requests for a task, one more for each report, and for each worker two reads of what changes.
-local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local closing = require "zklua.base.closing"
 local colon = require "zklua.base.colon"
@@ -138,12 +137,15 @@ end
 function Tasks:remove(name, options)
   local client = self._client
   local call, ok, message, code = client:limits(options), true, nil, nil
-  call.missing_ok, call.repeatable = true, by_caller
+  call.missing_ok, call.repeatable = true, true -- a second delete could hit a new task of the same name
   for _, folder in ipairs({ "Tasks", "Failed", "Status" }) do
+    local path = paths.named(self[folder], name)
     if ok then
-      repeat
-        ok, message, code = client:delete(paths.named(self[folder], name), call)
-      until code ~= "CONNECTIONLOSS"
+      ok, message, code = client:delete(path, call)
+    end
+    if code == "NOAUTH" and call.repeatable then -- perhaps only the proof below /zookeeper is forbidden
+      call.repeatable = false
+      ok, message, code = client:delete(path, call)
     end
   end
   return ok, message, code
