@@ -344,9 +344,12 @@ function client:unknown_op() end
 ---@return boolean
 function client:keep_alive(max_block, access, context) end
 --- Tells that thread that the loop turns. Returns true while a link that the thread has superseded may still have
---- replies: poll, and call it again.
----@return boolean
+--- replies: poll, and call it again. Otherwise the next call is due after `interval` seconds.
+---@return boolean is_draining, number interval
 function client:check_in() end
+--- Returns how often that thread has asked a server for the session; 0 without a thread.
+---@return integer
+function client:takeovers() end
 --- Returns why that thread last had no connection, if it has had none since.
 ---@return string|nil
 function client:keepalive_trouble() end

@@ -418,7 +418,9 @@ function zk.shield(fn, ...) end
 ---@return zklua.Code|nil code  error code
 function zk.sleep(seconds) end
 
---- Yields to other tasks and lets sessions send their heartbeats. Call it regularly during long computations.
+--- Yields to other tasks and lets sessions send their heartbeats. Call it regularly during long computations. After
+--- a call that `max_block` has covered, it also waits for the client to reconnect, for at most a third of the session
+--- timeout. So do `zk.sleep`, `held:sleep`, and a `wait` of an event or flag that times out.
 ---
 --- ```lua
 --- local sum = 0
@@ -1805,7 +1807,9 @@ local Held = {}
 
 --- Checks whether the lock is certainly still held, using only the local clock. It is valid until the session timeout
 --- has passed since the last answered ping or sync was sent, even while the client is disconnected. The result can be
---- false during a disconnection and true again afterwards. Once `lost` is set, it stays false.
+--- false during a disconnection and true again afterwards. Once `lost` is set, it stays false. A deletion of the lock's
+--- node during a disconnection or a blocking call (see `max_block`) is not seen until the client is connected and has
+--- received the watch event.
 ---
 --- ```lua
 --- local held = assert(c:lock("/reports"):acquire())

@@ -108,11 +108,11 @@ function M.new(runtime, api)
   end
 
   function zk.sleep(seconds)
-    return runtime:sleep(seconds)
+    return runtime:catch_up(runtime:sleep(seconds))
   end
 
   function zk.pause()
-    return runtime:pause()
+    return runtime:catch_up(runtime:pause())
   end
 
   if APIS[api] then

@@ -63,6 +63,7 @@ function M.new(options)
     administrators = {}, -- endpoint -> who asks that very server what it tells its superuser alone; false: he is none
     tls_contexts = {}, -- options -> what connections with the same ones share
     told_of_max_block = false, -- see session/keepalive.lua
+    kept = nil, -- sessions with a keepalive thread -> takeovers that they have caught up with; nil: there was none
     on_local = options.on_local,
     private_count = 0,
     interrupted = false, -- by Ctrl-C, which ends the waits of the main thread
@@ -125,6 +126,16 @@ function Runtime:pause()
   end
   self.scheduler.sleep(0)
   return true
+end
+
+--- Follows a short wait of the program, and takes its results. After a takeover by a keepalive thread, it extends a
+--- successful wait until the session has caught up: see session/keepalive.lua.
+---@return true|nil, string|nil message, string|nil code
+function Runtime:catch_up(...)
+  if self.kept and ... then
+    return require("zklua.session.keepalive").catch_up(self)
+  end
+  return ...
 end
 
 -- Tasks ----------------------------------------------------------------------

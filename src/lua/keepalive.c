@@ -19,7 +19,7 @@ enum {
     /* How long a recalled thread waits for the answer to its ConnectRequest. A server that took it
      * after the program's would move the session away from the program. */
     RECALL_MAX_MS = 500,
-    CLOSE_MAX_MS = 200, /* as LAST_WORDS in session/driver.lua */
+    CLOSE_MAX_MS = 1000, /* it may need a new connection */
     TEXT_COUNT = 9
 };
 
@@ -45,7 +45,12 @@ struct zkl_keepalive {
     bool has_lease;    /* the thread has changed program.lease */
     bool has_attached; /* the thread has sent a ConnectRequest since the last check-in */
     bool is_refused;   /* and a server has rejected the session or the credentials */
-    size_t endpoint;   /* the thread's server */
+    bool has_link;     /* a server has granted the thread the session */
+    bool has_served;   /* it had such a link at some time since the last check-in */
+    bool is_taken;     /* it has sent a ConnectRequest since the program was last connected */
+    int64_t spent_ms;  /* of max_block since then, up to the last check-in */
+    uint32_t takeovers;
+    size_t endpoint; /* the thread's server */
     char trouble[ZKL_TROUBLE_SIZE];
 };
 
@@ -129,11 +134,17 @@ static int64_t takeover_ms(const struct zkl_keepalive *keepalive)
 
 static int64_t limit_ms(const struct zkl_keepalive *keepalive)
 {
-    return keepalive->mode <= SERVING ? keepalive->seen_ms + keepalive->max_block_ms
-                                      : keepalive->until_ms;
+    if (keepalive->mode > SERVING) return keepalive->until_ms;
+    return keepalive->seen_ms + keepalive->max_block_ms - keepalive->spent_ms;
 }
 
 /* --- the thread --------------------------------------------------------------- */
+
+static void wake(const struct zkl_keepalive *keepalive)
+{
+    ssize_t ignored = write(keepalive->wake[1], "", 1); /* a full pipe wakes the thread as well */
+    (void)ignored;
+}
 
 static void wait_for(const struct zkl_keepalive *keepalive, struct pollfd socket, int64_t until_ms)
 {
@@ -152,7 +163,10 @@ static bool may_attach(struct zkl_keepalive *keepalive)
     int64_t now_ms = clock_ms();
     bool is_blocked = keepalive->mode == SERVING && now_ms >= blocked_ms(keepalive);
     bool may = (is_blocked || keepalive->mode == CLOSING) && now_ms < limit_ms(keepalive);
-    if (may) keepalive->has_attached = true;
+    if (may) {
+        keepalive->has_attached = keepalive->is_taken = true;
+        keepalive->takeovers++;
+    }
     unlock(keepalive);
     return may;
 }
@@ -167,12 +181,13 @@ static int64_t report(struct zkl_keepalive *keepalive, struct zkl_client *clone,
     enum mode mode = keepalive->mode;
     bool is_over = info.state >= ZKL_EXPIRED;
     struct zkl_lease *lease = &keepalive->program.lease;
+    keepalive->has_link = !is_over && info.has_link && !info.in_handshake;
     if (mode == SERVING && end == ZKL_REASON_EXPIRED) {
         lease->valid_until_ms = 0;
         keepalive->has_lease = true;
-    } else if (mode == SERVING && !is_over && info.has_link && !info.in_handshake) {
+    } else if (mode == SERVING && keepalive->has_link) {
         *lease = info.lease;
-        keepalive->has_lease = true;
+        keepalive->has_lease = keepalive->has_served = true;
     }
     keepalive->endpoint = info.endpoint;
     if (end == ZKL_REASON_EXPIRED || end == ZKL_REASON_AUTH) keepalive->is_refused = true;
@@ -183,15 +198,15 @@ static int64_t report(struct zkl_keepalive *keepalive, struct zkl_client *clone,
     return until_ms;
 }
 
-/* Drives a clone until it has ended or is no longer wanted. */
-static void serve(struct zkl_keepalive *keepalive, struct zkl_client *clone,
+/* Drives a clone until it has ended or is no longer wanted. Returns true if it has ended. */
+static bool serve(struct zkl_keepalive *keepalive, struct zkl_client *clone,
                   struct zkl_keepalive_link *link)
 {
     enum zkl_reason end = ZKL_REASON_NONE;
     for (;;) {
         int64_t now_ms = clock_ms();
         if (zkl_keepalive_link_advance(link, now_ms)) {
-            if (!may_attach(keepalive)) return;
+            if (!may_attach(keepalive)) return false;
             zkl_keepalive_link_attach(link, now_ms);
         }
         zkl_client_tick(clone, now_ms);
@@ -202,7 +217,7 @@ static void serve(struct zkl_keepalive *keepalive, struct zkl_client *clone,
             zkl_client_pop_event(clone);
         }
         int64_t until_ms = report(keepalive, clone, end, zkl_keepalive_link_trouble(link));
-        if (clock_ms() >= until_ms) return;
+        if (clock_ms() >= until_ms) return end != ZKL_REASON_NONE;
         struct pollfd socket;
         until_ms = lesser(until_ms, zkl_keepalive_link_flush(link, &socket, now_ms));
         wait_for(keepalive, socket, lesser(until_ms, zkl_client_deadline(clone)));
@@ -220,11 +235,16 @@ static void take_over(struct zkl_keepalive *keepalive)
     if (keepalive->mode == IDLE) keepalive->mode = SERVING;
     unlock(keepalive);
     struct zkl_keepalive_link *link = zkl_keepalive_link_new(&keepalive->access, clone);
-    if (link != NULL) serve(keepalive, clone, link);
+    bool has_ended = link == NULL || serve(keepalive, clone, link);
     zkl_keepalive_link_free(link);
     zkl_client_free(clone);
     lock(keepalive);
-    keepalive->mode = IDLE;
+    keepalive->has_link = false;
+    if (keepalive->mode == CLOSING && !has_ended) {
+        wake(keepalive); /* the program ended while this clone was leaving; the next one closes */
+    } else {
+        keepalive->mode = IDLE;
+    }
 }
 
 static void *run(void *argument)
@@ -253,12 +273,6 @@ static void *run(void *argument)
 }
 
 /* --- the program -------------------------------------------------------------- */
-
-static void wake(const struct zkl_keepalive *keepalive)
-{
-    ssize_t ignored = write(keepalive->wake[1], "", 1); /* a full pipe wakes the thread as well */
-    (void)ignored;
-}
 
 /* Makes the thread leave or close the session, and waits for that. Called with the mutex. */
 static void dismiss(struct zkl_keepalive *keepalive, enum mode mode, int64_t patience_ms)
@@ -289,6 +303,32 @@ static void take_lease(struct zkl_keepalive *keepalive, struct zkl_client *clien
     keepalive->has_lease = false;
 }
 
+/* The time since the last check-in is spent only if the thread had the session in it. So an outage
+ * costs nothing. */
+static void spend_time(struct zkl_keepalive *keepalive, bool is_connected)
+{
+    int64_t now_ms = clock_ms();
+    if (keepalive->has_served) keepalive->spent_ms += now_ms - keepalive->seen_ms;
+    keepalive->has_served = keepalive->has_link;
+    keepalive->seen_ms = now_ms;
+    if (!is_connected) return;
+    keepalive->spent_ms = 0;
+    keepalive->is_taken = false;
+}
+
+/* The model outlasts the program's client, for zkl_keepalive_end. */
+static void refresh_model(struct zkl_keepalive *keepalive, const struct zkl_client *client,
+                          const struct zkl_handover_info *info)
+{
+    const struct zkl_handover_info *known = &keepalive->program;
+    bool is_current = keepalive->model != NULL && info->is_resumable &&
+                      info->endpoints == known->endpoints &&
+                      info->credential_count == known->credential_count;
+    if (is_current || info->state >= ZKL_EXPIRED) return;
+    zkl_client_free(keepalive->model);
+    keepalive->model = info->is_resumable ? zkl_client_clone(client, 0, &allocator, 0) : NULL;
+}
+
 bool zkl_keepalive_check_in(struct zkl_keepalive *keepalive, struct zkl_client *client)
 {
     struct zkl_handover_info info;
@@ -296,14 +336,9 @@ bool zkl_keepalive_check_in(struct zkl_keepalive *keepalive, struct zkl_client *
     take_lease(keepalive, client);
     if (keepalive->has_attached) zkl_client_supersede(client, keepalive->endpoint);
     keepalive->has_attached = keepalive->is_refused = false;
-    keepalive->seen_ms = clock_ms();
     zkl_client_handover_info(client, &info);
-    const struct zkl_handover_info *known = &keepalive->program;
-    if (keepalive->model == NULL || !info.is_resumable || info.endpoints != known->endpoints ||
-        info.credential_count != known->credential_count || info.timeout_ms != known->timeout_ms) {
-        zkl_client_free(keepalive->model);
-        keepalive->model = info.is_resumable ? zkl_client_clone(client, 0, &allocator, 0) : NULL;
-    }
+    spend_time(keepalive, info.state == ZKL_CONNECTED && info.has_link);
+    refresh_model(keepalive, client, &info);
     keepalive->program = info;
     if (info.has_link && keepalive->mode == SERVING) {
         dismiss(keepalive, RECALLED, lesser(RECALL_MAX_MS, interval_ms(keepalive)));
@@ -340,19 +375,28 @@ void zkl_keepalive_take_lease(struct zkl_keepalive *keepalive, struct zkl_client
     unlock(keepalive);
 }
 
+uint32_t zkl_keepalive_takeovers(struct zkl_keepalive *keepalive)
+{
+    lock(keepalive);
+    uint32_t count = keepalive->takeovers;
+    unlock(keepalive);
+    return count;
+}
+
 void zkl_keepalive_trouble(struct zkl_keepalive *keepalive, char trouble[ZKL_TROUBLE_SIZE])
 {
     lock(keepalive);
-    memcpy(trouble, keepalive->trouble, ZKL_TROUBLE_SIZE);
+    bool is_spent = keepalive->mode == IDLE && keepalive->spent_ms > 0 && clock_ms() >= limit_ms(keepalive);
+    snprintf(trouble, ZKL_TROUBLE_SIZE, "%s",
+             is_spent ? "the client has not reconnected within that time" : keepalive->trouble);
     unlock(keepalive);
 }
 
 void zkl_keepalive_end(struct zkl_keepalive *keepalive)
 {
     lock(keepalive);
-    /* After max_block the thread is idle, but the program's connection is superseded all the same. */
-    bool has_taken = keepalive->has_attached || keepalive->program.is_superseded;
-    if (keepalive->mode == SERVING || (has_taken && keepalive->program.state < ZKL_EXPIRED)) {
+    if (keepalive->is_taken && keepalive->model != NULL && !keepalive->is_refused &&
+        (keepalive->has_link || keepalive->program.state != ZKL_EXPIRED)) {
         dismiss(keepalive, CLOSING, CLOSE_MAX_MS);
     }
     keepalive->is_ended = true;

@@ -3,7 +3,8 @@
  * The program checks in whenever it drives the client. When it has stayed away too long, the thread
  * resumes the session with a clone of the client, on a connection of its own. At its next check-in the
  * program takes the clone's lease and gives up its old links. The thread goes on until the program is
- * about to send its own ConnectRequest, or has been away for max_block.
+ * about to send its own ConnectRequest, or has been away for max_block. Takeovers count together against
+ * max_block unless the program gets connected between them, for it sees no watch event until then.
  *
  * The thread never creates a session, closes one only for zkl_keepalive_end, and touches neither the
  * program's client nor its Lua state. All functions here are for the program's thread, and not for a
@@ -13,8 +14,7 @@
 
 #include "lua/keepalive_link.h"
 
-/* A program that is not blocked checks in at least this often in a session timeout: see
- * session/keepalive.lua. */
+/* A program that is not blocked checks in at least this often in a session timeout. */
 enum { ZKL_CHECK_INS_PER_TIMEOUT = 12 };
 
 struct zkl_keepalive;
@@ -27,10 +27,12 @@ struct zkl_keepalive *zkl_keepalive_start(const struct zkl_access *access, int64
 bool zkl_keepalive_check_in(struct zkl_keepalive *keepalive, struct zkl_client *client);
 /* Gives the client the thread's lease. That is no check-in: the program still counts as blocked. */
 void zkl_keepalive_take_lease(struct zkl_keepalive *keepalive, struct zkl_client *client);
+/* How many ConnectRequests the thread has sent. That is no check-in either. */
+uint32_t zkl_keepalive_takeovers(struct zkl_keepalive *keepalive);
 /* Copies why the thread last had no connection, or "". */
 void zkl_keepalive_trouble(struct zkl_keepalive *keepalive, char trouble[ZKL_TROUBLE_SIZE]);
-/* Ends the thread. If it has taken the session it closes that first, because the program's connection no
- * longer can. */
+/* Ends the thread. If it has taken the session and the program has not been connected since, it closes the
+ * session first, which takes up to a second. */
 void zkl_keepalive_end(struct zkl_keepalive *keepalive);
 
 #endif

@@ -51,6 +51,17 @@ static int method_check_in(lua_State *L)
     struct zkl_binding *binding = zkl_check_client(L);
     if (binding->keepalive != NULL) zkl_check_in(binding);
     lua_pushboolean(L, zkl_client_drain_superseded(binding->core));
+    struct zkl_handover_info info;
+    zkl_client_handover_info(binding->core, &info);
+    lua_pushnumber(L, (lua_Number)info.timeout_ms / 1000.0 / ZKL_CHECK_INS_PER_TIMEOUT);
+    return 2;
+}
+
+static int method_takeovers(lua_State *L)
+{
+    struct zkl_binding *binding = zkl_check_client(L);
+    uint32_t count = binding->keepalive != NULL ? zkl_keepalive_takeovers(binding->keepalive) : 0;
+    lua_pushinteger(L, (lua_Integer)count);
     return 1;
 }
 
@@ -67,6 +78,7 @@ static int method_keepalive_trouble(lua_State *L)
 const luaL_Reg zkl_keepalive_methods[] = {
     { "keep_alive", method_keep_alive },
     { "check_in", method_check_in },
+    { "takeovers", method_takeovers },
     { "keepalive_trouble", method_keepalive_trouble },
     { NULL, NULL },
 };

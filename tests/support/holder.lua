@@ -17,6 +17,25 @@ local PRELUDE = [[
   local held = assert(c:lock(path .. "/lock"):acquire())
   local function block() os.execute("sleep %d") end
   local function block_until_told() print("blocked") io.read() end
+  local function block_until_taken()
+    local core = c.connection.session.core
+    core:check_in()
+    local before = core:takeovers()
+    repeat os.execute("sleep 0.05") until core:takeovers() > before
+  end
+  local function elsewhere(code) -- runs it in another process, with a client `c`
+    local pipe = io.popen(%q .. " -s " .. c.connection.endpoints[1] .. " -e 'load(io.read(\"*a\"))()'", "w")
+    pipe:write("local zk = require 'zklua' local c = assert(zk.connect({ log = function() end })) ", code)
+    pipe:close()
+  end
+  local function unplug(change) -- the program's next connections hang, or are changed; the thread's work
+    for _, transport in ipairs(c.connection.session.driver.transports) do
+      local connect = transport.connect
+      function transport.connect(...)
+        return change and change(assert(connect(...))) or zk.runtime.scheduler.event():wait()
+      end
+    end
+  end
   local function attaches() return c:metrics().attaches end
   local function report() -- without a wait between the block and the write
     print(held:valid() and "valid" or "invalid", select(3, held:create(path .. "/done-", "", { sequential = true }))
@@ -29,7 +48,8 @@ local PRELUDE = [[
 function holder.start(servers, body, how)
   how = how or {}
   local path = apache.fresh_path("holder")
-  local code = PRELUDE:format(path, holder.TIMEOUT, how.options or "", servers, holder.LONG) .. body
+  local code = PRELUDE:format(path, holder.TIMEOUT, how.options or "", servers, holder.LONG, program.zklua())
+    .. body
   local env = { LUA_PATH = package.path, LUA_CPATH = package.cpath }
   for name, value in pairs(how.env or {}) do
     env[name] = value

@@ -78,6 +78,7 @@ function M.new(runtime, options)
     ephemeral_count = 0,
     observers = handlers.new(),
     closed = false,
+    unusable = nil, -- { message, code }: why keepalive.lua has closed it
     state = "connecting",
     counted = metrics.new(), -- by what is no session, and by those that others have followed
   }, Connection)
@@ -161,8 +162,8 @@ function Connection:wait_connected(timeout)
   self.waiting = task
   local message, code
   while not self.session.connected or self.unusable do
-    if self.unusable then -- see keepalive.lua
-      message, code = self.unusable[1], self.unusable[2]
+    if self.unusable then
+      message, code = self.unusable.message, self.unusable.code
     elseif self.session.ended_code then
       code = self.session.ended_code
       if code == "AUTHFAILED" then

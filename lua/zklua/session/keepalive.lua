@@ -1,5 +1,5 @@
 --- `max_block`: a thread keeps each session of a client alive while the program is blocked (src/lua/keepalive.h).
---- This file reads the option, starts the threads and checks in with them.
+--- This file reads the option, starts the threads, checks in with them, and lets a session catch up after a takeover.
 local connect_string = require "zklua.session.connect_string"
 local core = require "zklua.core"
 local logins = require "zklua.session.login"
@@ -10,7 +10,7 @@ local M = {}
 
 local VARIABLE = "ZKLUA_MAX_BLOCK"
 local SECONDS_MAX = 2147483
-local CHECK_INS = 12 -- in a session timeout: ZKL_CHECK_INS_PER_TIMEOUT
+local CATCH_UP_SHARE = 1 / 3 -- of the session timeout; the thread leaves a lease of twice as much
 local DRAIN_PAUSE = 0.002 -- seconds between reads of a superseded connection; more than the driver's GATHER
 local CLOSE_TIMEOUT = 1 -- seconds, for a session on Keeper
 
@@ -84,10 +84,9 @@ local function check_in(session)
   session:on_end(function()
     ended:set()
   end)
-  local is_draining = false
+  local was_draining = false
   while session.alive and not session:forked() do
-    local was_draining = is_draining
-    is_draining = session.core:check_in()
+    local is_draining, interval = session.core:check_in()
     if is_draining then
       scheduler.sleep(DRAIN_PAUSE)
       scheduler.sleep(0)
@@ -95,13 +94,46 @@ local function check_in(session)
       if was_draining then
         session.driver.event:set()
       end
-      ended:wait(scheduler.now() + session.timeout / CHECK_INS)
+      ended:wait(scheduler.now() + interval)
+    end
+    was_draining = is_draining
+  end
+  session.runtime.kept[session] = nil
+end
+
+--- Waits until each session that its thread has taken over is connected again and has handled the watch events that it
+--- missed. That takes many turns of the loop, which a program with only short waits between its blocking calls would
+--- never give it. Fails only if the task's waits are ended.
+---@param runtime table
+---@return true|nil, string|nil message, string|nil code
+function M.catch_up(runtime)
+  local kept, behind = runtime.kept, nil
+  for session, handled in pairs(kept) do
+    if not session:forked() and session.core:takeovers() > handled then
+      behind = behind or {}
+      behind[#behind + 1] = session
     end
   end
+  if not behind then
+    return true
+  end
+  local task, began = runtime:waiter("pause"), runtime:now()
+  for _, session in ipairs(behind) do
+    local takeovers = session.core:takeovers()
+    for _ = 1, 2 do -- the events come before the first reply, and the reads that they cause before the second
+      session:await(task, session.core:sync("/", began + session.timeout * CATCH_UP_SHARE, false))
+      local message, code = task:interrupted()
+      if code then
+        return nil, message, code
+      end
+    end
+    kept[session] = kept[session] and math.max(kept[session], takeovers)
+  end
+  return true
 end
 
 --- Gives each session of a connection its thread, as soon as it is connected. Where that is not possible, it closes
---- the connection and sets its field `unusable` to a message and a code.
+--- the connection and sets its field `unusable` to a table with `message` and `code`.
 ---@param connection table
 function M.start(connection)
   local name, served = connection.options.max_block.name, nil
@@ -119,11 +151,14 @@ function M.start(connection)
       why = why and " cannot start its thread: " .. why
     end
     if not why then
-      return connection.runtime.scheduler.daemon(check_in, session)
+      local runtime = connection.runtime
+      runtime.kept = runtime.kept or {}
+      runtime.kept[session] = 0
+      return runtime.scheduler.daemon(check_in, session)
     end
-    connection.unusable = { ("%s: %s%s"):format(code, name, why), code }
+    connection.unusable = { message = ("%s: %s%s"):format(code, name, why), code = code }
     if not connection.waiting then
-      connection:log("error", connection.unusable[1] .. "; closing the client")
+      connection:log("error", connection.unusable.message .. "; closing the client")
     end
     connection:close_soon(CLOSE_TIMEOUT)
   end)

@@ -61,12 +61,25 @@ describe("max_block", function()
         assert(held:valid() and held:valid_until() > zk.now() and held:valid_until() <= zk.now() + 4)
       end
       report()]] },
-    { "between calls that leave the loop one turn each", [[
-      for _ = 1, 8 do
-        os.execute("sleep 1.5")
+    { "between calls that leave the loop one turn each, and are longer than max_block together", [[
+      for _ = 1, 6 do
+        os.execute("sleep 2")
         assert(zk.pause())
       end
-      report()]] },
+      assert(attaches() > 3)
+      report()]], options = "max_block = 4" },
+    { "whose lease was short when the call began", [[
+      local core = c.connection.session.core
+      repeat -- the loop seems to turn, but no ping is sent
+        os.execute("sleep 0.05")
+        core:check_in()
+      until held:valid_until() < zk.now() + 3.6
+      local began = zk.now() -- the usual takeover would come after 3.75 s
+      while zk.now() < began + 4 do
+        assert(held:valid())
+        os.execute("sleep 0.02")
+      end
+      report()]], options = "session_timeout = 9" },
     { "of each of several clients", [[
       local other = assert(assert(zk.connect(c.connection.endpoints, options)):lock(path .. "/other"):acquire())
       block()
@@ -102,11 +115,10 @@ describe("max_block", function()
       local live, cache, fired = assert(c:live(path .. "/data")), assert(c:cache(path)), zk.event()
       assert(c:get(path .. "/data", { watch = fired }))
       block()
-      os.execute(("%s -s %s set %s/data new >/dev/null"):format(os.getenv("ZKLUA"), c.connection.endpoints[1], path))
+      elsewhere(("c:set('%s/data', 'new')"):format(path))
       report()
       assert(fired:wait(30))
-      while live.data ~= "new" or cache:get("/data") ~= "new" do zk.sleep(0.01) end]],
-      env = { ZKLUA = program.zklua() } },
+      while live.data ~= "new" or cache:get("/data") ~= "new" do zk.sleep(0.01) end]] },
     { "has not reconnected if that was short", [[
       for _ = 1, 5 do
         os.execute("sleep 0.5")
@@ -146,6 +158,91 @@ describe("max_block", function()
       report()]] },
   })
 
+  local function notices(wait)
+    return { wait .. " brings the news that was missed", [[
+      assert(c:create(path .. "/data", "old"))
+      local live = assert(c:live(path .. "/data"))
+      zk.sleep(0.1)
+      block_until_taken()
+      elsewhere(("c:set('%s/data', 'new') c:delete('%s/lock', { recursive = true })"):format(path, path))
+      local result = ]] .. wait .. [[ print(result, held:valid(), live.data)]],
+      tostring(not wait:find("^held:")) .. "\tfalse\tnew\n", options = "session_timeout = 9" }
+  end
+
+  group("after a takeover", {
+    notices("zk.pause()"),
+    notices("zk.sleep(0.001)"),
+    notices("held:sleep(0)"),
+    notices("held.lost:wait(0)"),
+    { "a pause waits once for the connection, for a limited time, and can be cancelled", [[
+      unplug()
+      block_until_taken()
+      print((select(3, zk.timeout(0.1, zk.pause))))
+      local began = zk.now()
+      assert(zk.pause() and zk.now() - began > 1.3)
+      began = zk.now()
+      assert(zk.pause() and zk.now() - began < 1.3)]], "TIMEOUT\n" },
+    { "calls count together while the client does not get connected", [[
+      unplug()
+      repeat
+        os.execute("sleep 2")
+        zk.event():wait_until(zk.now() + 0.001)
+      until not held:valid()
+      zk.runtime:sleep(0.1)]], ".*max_block could not keep the session alive: the client has not reconnected.*",
+      options = "max_block = 3" },
+    { "max_block also limits the time in which the loop turns and only the thread is connected", [[
+      unplug()
+      block_until_taken()
+      repeat zk.sleep(0.1) until not held:valid()
+      print("invalid")]], "invalid\n.*", options = "max_block = 3" },
+    { "an outage does not count against max_block", [[
+      local uv, session = require "luv", c.connection.session
+      local silent = uv.new_tcp()
+      assert(silent:bind("127.0.0.1", 0) and silent:listen(16, function() end))
+      assert(c:sync()) -- the lease is now 12 s, and the second takeover comes after 9 s
+      session:set_endpoints({ "127.0.0.1:" .. silent:getsockname().port })
+      block_until_taken()
+      zk.runtime:sleep(2)
+      session:set_endpoints(c.connection.endpoints)
+      block_until_taken()
+      report()
+      os.exit(0)]], KEPT .. ".*", options = "session_timeout = 12, max_block = 6" },
+    { "the thread does not take the session again while the loop turns", [[
+      unplug()
+      block_until_taken()
+      zk.pause()
+      local core = c.connection.session.core
+      local before = core:takeovers()
+      assert(zk.connect(c.connection.endpoints, { session = c:session(), session_timeout = 6 })) -- ends its connection
+      zk.sleep(1.5)
+      print(core:takeovers() - before)
+      os.exit(0)]], "0\n.*", options = "session_timeout = 6" },
+    { "the lease ends as soon as a server tells the thread that the session has expired", [[
+      block_until_taken()
+      repeat os.execute("sleep 0.05") until held:valid_until() > zk.now() + 8
+      local lease, session = held:valid_until(), c:session()
+      repeat -- the thread may take the session back first
+        elsewhere(("c = zk.connect({ session = { id = %q, password = %q }, on_expire = 'stop', log = function() end }) "
+          .. "if c then c:close() end"):format(session.id, session.password))
+        os.execute("sleep 0.6")
+      until not held:valid()
+      print(zk.now() < lease)
+      os.exit(0)]], "true\n", options = "session_timeout = 9" },
+    { "the thread asks a new server with the client's zxid, and the client lets it wait for the answer", [[
+      local uv, silent, requests = require "luv", require("luv").new_tcp(), {}
+      assert(silent:bind("127.0.0.1", 0) and silent:listen(16, function()
+        local peer = uv.new_tcp()
+        silent:accept(peer)
+        peer:read_start(function(_, bytes) requests[#requests + 1] = bytes end)
+      end))
+      c.connection.session:set_endpoints({ "127.0.0.1:" .. silent:getsockname().port })
+      block_until_taken()
+      local began = zk.now()
+      repeat zk.runtime:sleep(0.01) until #requests == 2 or not held:valid()
+      print(#requests, zk.now() - began >= 0.49, requests[1]:sub(9, 16) == requests[2]:sub(9, 16))
+      os.exit(0)]], "2\ttrue\ttrue\n.*", options = "session_timeout = 9" },
+  })
+
   it("starts a thread only with the option, and ends it with the client", function()
     local function pipes() -- each thread has one; sanitizers have threads of their own
       local count = 0
@@ -168,7 +265,15 @@ describe("max_block", function()
 
   it("closes the session at once when the program ends after the call", function()
     local servers, programs = apache.shared().connect_string, {}
-    for i, case in ipairs({ { "" }, { "c:close()" }, { "os.exit(0, true)" }, { "", true }, { "os.exit(0)", true } }) do
+    local in_handshake = [[
+      local written = zk.event()
+      unplug(function(stream)
+        function stream.write() return written:set() end
+        return stream
+      end)
+      written:wait()]]
+    for i, case in ipairs({ { "" }, { "c:close()" }, { "os.exit(0, true)" }, { "", true }, { "os.exit(0)", true },
+      { in_handshake }, { in_handshake .. " c:close(0)" } }) do
       programs[i] = holder.start(servers, "block_until_told() " .. case[1], { executable = case[2] })
       programs[i]:says("blocked")
     end
@@ -258,11 +363,19 @@ describe("max_block", function()
     finally(function() server:stop() end)
     local started = holder.start("localhost:" .. server.port, TOLD,
       { options = "auth = { { 'digest', 'ann:secret' } }" })
+    local added = holder.start("localhost:" .. server.port, [[
+      options.auth = nil
+      local other = assert(zk.connect(c.connection.endpoints, options))
+      assert(other:add_auth("digest", "ann:secret"))
+      held = assert(other:lock(path .. "/other"):acquire())]] .. TOLD,
+      { options = "auth = { { 'digest', 'ann:secret' } }" })
     started:says("blocked")
+    added:says("blocked")
     holder.release({}, holder.TIMEOUT)
     server:restart()
-    holder.release({ started })
+    holder.release({ started, added })
     assert.equal("blocked\n" .. KEPT, holder.output(started))
+    assert.equal("blocked\n" .. KEPT, holder.output(added))
   end)
 
   it("keeps locks while one server of an ensemble hangs, and then another is killed #slow", function()
