@@ -25,7 +25,6 @@ void zkl_client_handover_info(const struct zkl_client *client, struct zkl_handov
         .is_resumable = zkl_session_lives(session) && !client->adaptation.single_link,
         .has_link = phase >= ZKL_PHASE_HANDSHAKE && !client->superseded,
         .in_handshake = phase == ZKL_PHASE_HANDSHAKE,
-        .is_superseded = client->superseded,
         .endpoints = (uintptr_t)session->endpoints.list,
     };
     const struct zkl_list *list = &client->auth.list;

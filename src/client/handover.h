@@ -19,8 +19,7 @@ struct zkl_handover_info {
     size_t endpoint;   /* of the main link */
     bool is_resumable; /* another connection can resume the session */
     bool has_link;     /* a link that is not superseded has its ConnectRequest */
-    bool in_handshake;   /* and the server has not answered that yet */
-    bool is_superseded;
+    bool in_handshake; /* and the server has not answered that yet */
     /* A clone is out of date when one of these has changed. */
     uintptr_t endpoints;
     size_t credential_count;
