@@ -87,6 +87,14 @@ struct zkl_client *zkl_client_clone(const struct zkl_client *client, int64_t now
     return NULL;
 }
 
+void zkl_client_begin_at(struct zkl_client *clone, size_t endpoint)
+{
+    struct zkl_session *session = &clone->session;
+    if (endpoint >= session->endpoints.count) return;
+    zkl_endpoints_postpone(&session->endpoints, endpoint);
+    session->attempts[session->main].endpoint = endpoint;
+}
+
 struct zkl_slice zkl_client_endpoint(const struct zkl_client *client, size_t index)
 {
     return client->session.endpoints.list[index].name;

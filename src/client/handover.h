@@ -31,6 +31,8 @@ void zkl_client_handover_info(const struct zkl_client *client, struct zkl_handov
  * server before it resumes this one there. NULL: out of memory. */
 struct zkl_client *zkl_client_clone(const struct zkl_client *client, int64_t now_ms,
                                     const struct zkl_allocator *allocator, uint64_t seed);
+/* Makes a new clone begin at `endpoint`. Only the program's own server knows a local session. */
+void zkl_client_begin_at(struct zkl_client *clone, size_t endpoint);
 /* The name of the endpoint in a CONNECT event. */
 struct zkl_slice zkl_client_endpoint(const struct zkl_client *client, size_t index);
 void zkl_client_set_lease(struct zkl_client *client, struct zkl_lease lease);

@@ -232,6 +232,7 @@ static void take_over(struct zkl_keepalive *keepalive)
                                                 (uint64_t)zkl_monotonic_us());
     if (clone == NULL) return;
     zkl_client_set_lease(clone, keepalive->program.lease);
+    zkl_client_begin_at(clone, keepalive->program.endpoint);
     if (keepalive->mode == IDLE) keepalive->mode = SERVING;
     unlock(keepalive);
     struct zkl_keepalive_link *link = zkl_keepalive_link_new(&keepalive->access, clone);

@@ -105,29 +105,51 @@ describe("a client whose server hangs", function()
     end)
   end
 
-  it("does not name its session to a hung server during a blocking call", function()
-    local hung, handshakes = uv.new_tcp(), {}
-    assert(hung:bind("127.0.0.1", 0))
-    cleanups[1] = function() hung:close() end
-    hung:listen(16, function()
-      local peer = uv.new_tcp()
-      hung:accept(peer)
-      cleanups[#cleanups + 1] = function() peer:close() end
-      peer:read_start(function(_, bytes)
-        handshakes[#handshakes + 1] = bytes
-      end)
+  describe("during a blocking call", function()
+    -- Starts a holder with max_block. Returns it and the proxy that it is connected to.
+    local function start_blocked()
+      local servers = {}
+      for i, one in ipairs(proxies) do
+        servers[i] = one.connect_string
+      end
+      local started = holder.start(table.concat(servers, ","),
+        "print(c.connection.session.driver:endpoint()) block() report()")
+      started:says("\n")
+      for _, one in ipairs(proxies) do
+        if started.stdout == one.connect_string .. "\n" then
+          return started, one
+        end
+      end
+    end
+
+    it("stays with its own server while that answers, for no other may know the session", function()
+      local started, own = start_blocked()
+      local before = own.accepted
+      assert.matches("\nvalid\twritten\n$", holder.output(started))
+      assert.is_true(own.accepted >= before + 3) -- the probe, the thread, and the program again
     end)
-    local servers, holders = { apache.shared().connect_string, "127.0.0.1:" .. hung:getsockname().port }, {}
-    for i = 1, 8 do -- each thread begins at a random server
-      holders[i] = holder.start(table.concat(servers, ","), "print('holds') block() report()")
-      holders[i]:says("holds")
-    end
-    for _, one in ipairs(holders) do
-      assert.equal("holds\nvalid\twritten\n", holder.output(one))
-    end
-    for _, bytes in ipairs(handshakes) do
-      assert.equal(("\0"):rep(8), bytes:sub(21, 28))
-    end
+
+    it("does not name its session to the hung server, which would take it back when it wakes", function()
+      local started, own = start_blocked()
+      local hung, handshakes = uv.new_tcp(), {}
+      own:stop()
+      zk.sleep(0.01) -- the proxy closes its handles
+      assert(hung:bind("127.0.0.1", own.port))
+      cleanups[1] = function() hung:close() end
+      assert(hung:listen(16, function()
+        local peer = uv.new_tcp()
+        hung:accept(peer)
+        cleanups[#cleanups + 1] = function() peer:close() end
+        peer:read_start(function(_, bytes)
+          handshakes[#handshakes + 1] = bytes
+        end)
+      end))
+      assert.matches("\nvalid\twritten\n$", holder.output(started))
+      assert.is_true(#handshakes > 0)
+      for _, bytes in ipairs(handshakes) do
+        assert.equal(("\0"):rep(8), bytes:sub(21, 28))
+      end
+    end)
   end)
 
   it("takes the delay from ZKLUA_FAILOVER_DELAY, unless the program sets it", function()
