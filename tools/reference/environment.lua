@@ -23,7 +23,7 @@ M.READ = {
     { "ZKLUA_FAILOVER_DELAY", "seconds, a duration such as `500ms`, or `off`: how long a server may be silent before "
       .. "the client looks for another", default = "a sixth of the session timeout, from 0.4 s to 1 s" },
     { "ZKLUA_MAX_BLOCK", "seconds, or a duration such as `5m`, for which another thread keeps sessions alive while the "
-      .. "program is blocked", default = "`0`" },
+      .. "program is blocked; or `off`", default = "`off`" },
     { "ZKLUA_API", "`0.1` selects the behaviour of release 0.1 for Lua programs, and `0.3` that of release 0.3 for "
       .. "commands and Lua programs", default = "the current API" },
   } },

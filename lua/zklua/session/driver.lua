@@ -229,6 +229,8 @@ function Driver:drop(number, reason, detail)
       .. (detail and " (" .. detail .. ")" or "")
   elseif reason == "refused" then
     self.failures[link.transport] = link.failure or detail and "refused: " .. detail or REASONS.refused
+  elseif reason == "rebalance" and detail then -- the client's own doing, even if the server has closed the link
+    self.failures[link.transport] = detail
   elseif REASONS[reason] then
     self.failures[link.transport] = link.failure or REASONS[reason]
   end

@@ -22,10 +22,11 @@ local CLOSE_TIMEOUT = 1 -- seconds, for a session on Keeper
 ---@return number|false seconds, string name
 local function read(given)
   local text = os.getenv(VARIABLE) or ""
-  if given == nil and text ~= "" then
+  if given == nil and text ~= "" and text ~= "off" then
     local seconds = core.parse_duration(text, 1)
     if not (seconds and seconds <= SECONDS_MAX) then
-      wrong(("%s must be from 0 to %d seconds, or a duration such as 5m, not %q"):format(VARIABLE, SECONDS_MAX, text))
+      wrong(("%s must be from 0 to %d seconds, a duration such as 5m, or off, not %q")
+        :format(VARIABLE, SECONDS_MAX, text))
     end
     return seconds or false, VARIABLE
   elseif given and not (type(given) == "number" and given >= 0 and given <= SECONDS_MAX) then

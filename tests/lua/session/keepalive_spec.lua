@@ -416,8 +416,9 @@ describe("max_block", function()
         return program.run({ program.zklua(), "-s", "memory:", "ls", "/" }, { env = { ZKLUA_MAX_BLOCK = value } })
       end
       assert.equal(0, run("5").code)
+      assert.equal("", run("off").stderr)
       assert.matches("ZKLUA_MAX_BLOCK does not apply to memory:", run("5").stderr)
-      assert.matches('ZKLUA_MAX_BLOCK must be from 0 to 2147483 seconds, or a duration such as 5m, not "long"',
+      assert.matches('ZKLUA_MAX_BLOCK must be from 0 to 2147483 seconds, a duration such as 5m, or off, not "long"',
         run("long").stderr, 1, true)
     end)
 
