@@ -1,7 +1,7 @@
 --- The option `follow_config`: keeps a client's server list up to date with /zookeeper/config.
 ---
---- The client keeps its connection, even to a server that is no longer listed. A move would balance the load sooner, but
---- would fail the writes in flight. A given server stays in the list until the ensemble has listed it and then
+--- The client keeps its connection, even to a server that is no longer listed. A move would balance the load sooner,
+--- but would fail the writes in flight. A given server stays in the list until the ensemble has listed it and then
 --- dropped it: one that was never listed may be a load balancer, or the only address that this host can reach.
 local connect_string = require "zklua.session.connect_string"
 local members = require "zklua.session.members"
@@ -46,7 +46,7 @@ local function endpoints_of(self, text)
   return endpoints
 end
 
--- Gives the session the list at once, for early failover and the keepalive thread need it before the connection is lost.
+-- Gives the session the list at once: early failover and the keepalive thread need it before the connection is lost.
 ---@param self zklua.ConfigFollower
 ---@param session table
 local function update(self, session)

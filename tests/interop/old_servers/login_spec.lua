@@ -75,7 +75,8 @@ describe("a SASL login #once", function()
       it("fails with AUTHFAILED for a wrong password while another server is hung", function()
         front = proxy.start(server)
         front:pause()
-        local _, message, code = connect({ connect_string = front.connect_string .. "," .. server.connect_string }, "no")
+        local both = { connect_string = front.connect_string .. "," .. server.connect_string }
+        local _, message, code = connect(both, "wrong")
         assert.equal("AUTHFAILED", code, message)
       end)
 
