@@ -20,8 +20,11 @@ local PRELUDE = [[
   local function block_until_taken()
     local core = c.connection.session.core
     core:check_in()
-    local before = core:takeovers()
-    repeat os.execute("sleep 0.05") until core:takeovers() > before
+    local before, deadline = core:takeovers(), zk.now() + 30
+    repeat
+      assert(zk.now() < deadline, "no takeover")
+      os.execute("sleep 0.05")
+    until core:takeovers() > before
   end
   local function elsewhere(code) -- runs it in another process, with a client `c`
     local pipe = io.popen(%q .. " -s " .. c.connection.endpoints[1] .. " -e 'load(io.read(\"*a\"))()'", "w")

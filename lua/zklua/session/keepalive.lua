@@ -121,7 +121,8 @@ function M.catch_up(runtime)
   local task, began = runtime:waiter("pause"), runtime:now()
   for _, session in ipairs(behind) do
     local takeovers = session.core:takeovers()
-    for _ = 1, 2 do -- the events come before the first reply, and the reads that they cause before the second
+    -- Events and gaps come with the first reply, and the reads that they cause are sent before the third request.
+    for _ = 1, 3 do
       session:await(task, session.core:sync("/", began + session.timeout * CATCH_UP_SHARE, false))
       local message, code = task:interrupted()
       if code then

@@ -237,10 +237,11 @@ describe("max_block", function()
       end))
       c.connection.session:set_endpoints({ "127.0.0.1:" .. silent:getsockname().port })
       block_until_taken()
-      local began = zk.now()
-      repeat zk.runtime:sleep(0.01) until #requests == 2 or not held:valid()
-      print(#requests, zk.now() - began >= 0.49, requests[1]:sub(9, 16) == requests[2]:sub(9, 16))
-      os.exit(0)]], "2\ttrue\ttrue\n.*", options = "session_timeout = 9" },
+      local began, session = zk.now(), c.connection.session
+      session.core:tick() -- or the client's first attempt would count from before the call, and end at once
+      repeat zk.runtime:sleep(0.01) until #requests >= 2
+      print(session.driver.tries, zk.now() - began >= 0.49, requests[1]:sub(9, 16) == requests[2]:sub(9, 16))
+      os.exit(0)]], "1\ttrue\ttrue\n.*", options = "session_timeout = 9" },
   })
 
   it("starts a thread only with the option, and ends it with the client", function()
