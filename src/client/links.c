@@ -124,7 +124,7 @@ static bool only_closes(const struct zkl_client *client)
 static bool confirm_lease(struct zkl_client *client)
 {
     const struct zkl_session *session = &client->session;
-    if (session->readonly || session->closing) return true;
+    if (session->readonly || session->closing || session->needs_auth) return true;
     if (zkl_session_needs_ping(session, client->now_ms)) zkl_client_send_ping(client);
     return client->now_ms < session->valid_until_ms;
 }

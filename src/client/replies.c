@@ -147,6 +147,8 @@ static bool take_watch_event(struct zkl_client *client, size_t index, struct zkl
     return true;
 }
 
+enum { PING_RETRY_MS = 500 };
+
 static bool take_pong(struct zkl_client *client, size_t index, int32_t code)
 {
     struct zkl_attempt *attempt = &client->session.attempts[index];
@@ -154,13 +156,13 @@ static bool take_pong(struct zkl_client *client, size_t index, int32_t code)
     if (code == ZKL_CODE_CONNECTIONLOSS || code == ZKL_CODE_OPERATIONTIMEOUT) {
         /* ClickHouse Keeper commits each ping, and fails one during a leader change. */
         attempt->ping_ms = ZKL_NEVER;
-        attempt->ping_failed_ms = client->now_ms;
+        attempt->ping_after_ms = client->now_ms + PING_RETRY_MS;
         return false;
     }
+    client->session.needs_auth = code == ZKL_CODE_SESSIONCLOSEDREQUIRESASLAUTH;
     if (code != ZKL_CODE_OK) {
-        const char *detail = code == ZKL_CODE_SESSIONCLOSEDREQUIRESASLAUTH
-                                 ? "the server requires authentication"
-                                 : "the server rejected a ping";
+        const char *detail = client->session.needs_auth ? "the server requires authentication"
+                                                        : "the server rejected a ping";
         zkl_client_fail_link(client, index, ZKL_REASON_REFUSED, detail, false);
         return false;
     }

@@ -10,7 +10,6 @@
 /* With the opening. Not less: a session that comes late, and to nobody, costs all servers a write. */
 #define HANDSHAKE_MAX_MS 4000
 #define PING_INTERVAL_MAX_MS 10000
-#define PING_RETRY_MS 500
 #define PROBE_DELAY_MIN_MS 100
 #define PROBE_DELAY_MAX_MS 60000
 /* A link that worked for less did not work: else a server that accepts, grants and closes
@@ -230,6 +229,8 @@ enum zkl_verdict zkl_session_answered(struct zkl_session *session, size_t index,
     granted->phase = ZKL_PHASE_AUTH;
     granted->deadline_ms = now_ms + greater((int64_t)session->timeout_ms * 2 / 3, 1);
     set_lease(session, granted);
+    /* A ping would only cost this link too. The program may authenticate, or get the error itself. */
+    if (session->needs_auth) granted->ping_after_ms = now_ms + session->timeout_ms / 3;
     zkl_endpoints_settle(&session->endpoints);
     return ZKL_GRANTED;
 }
@@ -431,7 +432,7 @@ static int64_t ping_time(const struct zkl_session *session, bool backlog)
                                          : session->valid_until_ms - session->timeout_ms;
     bool has_no_lease = session->valid_until_ms == 0 && !session->readonly;
     int64_t due_ms = has_no_lease ? link->request_ms : shown_ms + greater(interval_ms, 1);
-    return link->ping_failed_ms == 0 ? due_ms : greater(due_ms, link->ping_failed_ms + PING_RETRY_MS);
+    return greater(due_ms, link->ping_after_ms);
 }
 
 bool zkl_session_needs_ping(const struct zkl_session *session, int64_t now_ms)

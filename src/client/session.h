@@ -62,7 +62,7 @@ struct zkl_attempt { /* one link, as the session sees it */
     int64_t ready_ms;
     int64_t heard_ms, sent_ms;
     int64_t ping_ms;      /* when the ping in flight was sent, or ZKL_NEVER */
-    int64_t ping_failed_ms; /* when one was last answered with an error, or 0 */
+    int64_t ping_after_ms; /* the next one is not sent before this */
 };
 
 /* What time has brought. */
@@ -97,6 +97,7 @@ struct zkl_session {
                              know it. Ids of read-only servers are known to nobody else */
     bool attached_once;   /* by a server with a quorum: our own clock may judge it */
     bool readonly;        /* the main link's server has no quorum */
+    bool needs_auth;      /* a server has rejected the last ping for lack of authentication */
     bool closing;
     int64_t close_deadline_ms;
     size_t close_links;   /* links that closeSession may still be sent on, the present one included */
