@@ -38,7 +38,7 @@ end
 
 --- Tells the core that the caller resolves a CONNECTIONLOSS of the write that it has just submitted. Such a write does
 --- not keep the session at a silent server. Returns its last two arguments, which are the results of the submit.
----@param link table  the session's core
+---@param client_core table
 ---@param xid integer|nil
 ---@param refusal string|nil
 ---@return integer|nil xid, string|nil refusal

@@ -22,6 +22,7 @@ local ephemeral = {}
 
 local FOREVER = deadlines.FOREVER
 local PATIENCE = 0.5 -- seconds that a caller waits for a clean-up before it goes on without him
+local DELETE = { missing_ok = true, timeout = PATIENCE, repeatable = by_caller } -- spares each release a table
 
 -- After these a clean-up, which nobody waits for any more, is tried again as well: its time was up
 -- before it had a connection, or an answer.
@@ -224,7 +225,8 @@ local function delete(client, node, path, timeout)
   if successor then
     successor:set() -- it runs once the delete is sent: see ephemeral.wake_early
   end
-  return client:delete(path, { missing_ok = true, timeout = timeout, repeatable = by_caller })
+  local options = timeout == PATIENCE and DELETE or { missing_ok = true, timeout = timeout, repeatable = by_caller }
+  return client:delete(path, options)
 end
 
 -- Deletes what is known of the node, or what carries its id. true when there is nothing left.
