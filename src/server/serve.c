@@ -201,8 +201,18 @@ static void expire_sessions(struct zkl_server *server)
     forgive_stall(server);
     server->last_tick_ms = now_ms;
     while ((session = zkl_sessions_next_expired(&server->sessions, now_ms)) != NULL) {
-        expire_session(server, session);
+        int64_t until_ms = server->spared_until_ms;
+        if (until_ms != 0 && now_ms < until_ms + session->timeout_ms) {
+            zkl_sessions_touch(&server->sessions, session, until_ms);
+        } else {
+            expire_session(server, session);
+        }
     }
+}
+
+void zkl_server_spare_sessions(struct zkl_server *server, int64_t until_ms)
+{
+    server->spared_until_ms = until_ms;
 }
 
 void zkl_server_tick(struct zkl_server *server, struct zkl_clock clock)

@@ -298,6 +298,9 @@ void zkl_server_snapshot_end(struct zkl_server *server);
  * the time that was missed. */
 int64_t zkl_server_deadline(const struct zkl_server *server);
 void zkl_server_tick(struct zkl_server *server, struct zkl_clock clock);
+/* No session expires before its timeout has passed after `until_ms`, because another server may
+ * answer its pings until then. */
+void zkl_server_spare_sessions(struct zkl_server *server, int64_t until_ms);
 /* Whether there is such a session: not ended, as far as that is durable. */
 bool zkl_server_has_session(const struct zkl_server *server, int64_t session_id);
 /* What kind of node is at `path`, which clients are not told: its owner as on disk (a session, the
