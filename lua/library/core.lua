@@ -600,6 +600,7 @@ function server:committed(zxid) end
 ---@field held zklua.core.Held  the state on disk
 ---@field tick_time number|nil  seconds; default 3
 ---@field init_limit integer|nil, sync_limit integer|nil  ticks; default 10 and 5
+---@field failover_delay_ms integer|nil  default: half a tick, at least 1000; -1: off
 ---@field read_only boolean|nil  serve read-only clients while there is no leader
 ---@field lists string|nil  the text of the last "lists" job
 ---@field list_version integer|nil  `members` replaces the ensemble's member lists up to this version

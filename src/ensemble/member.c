@@ -28,6 +28,8 @@ static void fill_in_defaults(struct zkl_member_options *options)
     if (options->tick_time_ms == 0) options->tick_time_ms = ZKL_TICK_TIME_MS_DEFAULT;
     if (options->init_limit == 0) options->init_limit = ZKL_INIT_LIMIT_DEFAULT;
     if (options->sync_limit == 0) options->sync_limit = ZKL_SYNC_LIMIT_DEFAULT;
+    if (options->failover_delay_ms == 0)
+        options->failover_delay_ms = zkl_failover_delay_default(options->tick_time_ms);
     if (options->frame_size_max == 0) options->frame_size_max = ZKL_REQUEST_SIZE_MAX_DEFAULT;
 }
 

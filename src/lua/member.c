@@ -131,6 +131,7 @@ int zkl_new_member(lua_State *L)
         .tick_time_ms = tick_time_ms,
         .init_limit = (int32_t)integer_field(L, "init_limit", 0, 1000000, 0),
         .sync_limit = (int32_t)integer_field(L, "sync_limit", 0, 1000000, 0),
+        .failover_delay_ms = (int32_t)integer_field(L, "failover_delay_ms", -1, INT32_MAX, 0),
     };
     options.list_version = integer_field(L, "list_version", 0, ZKL_EXACT_MAX, 0);
     lua_getfield(L, 2, "reconfig_enabled");

@@ -72,6 +72,11 @@ struct zkl_ensemble_id {
 
 #define ZKL_INIT_LIMIT_DEFAULT 10
 #define ZKL_SYNC_LIMIT_DEFAULT 5
+#define ZKL_FAILOVER_OFF (-1)
+static inline int32_t zkl_failover_delay_default(int32_t tick_time_ms)
+{
+    return tick_time_ms > 2000 ? tick_time_ms / 2 : 1000;
+}
 
 /* Zero takes the default that stands beside a field. All is copied. */
 struct zkl_member_options {
@@ -81,6 +86,7 @@ struct zkl_member_options {
     size_t member_count;
     int32_t tick_time_ms;            /* ZKL_TICK_TIME_MS_DEFAULT */
     int32_t init_limit, sync_limit;  /* 10 and 5 ticks: to join, and to answer */
+    int32_t failover_delay_ms;       /* zkl_failover_delay_default; or ZKL_FAILOVER_OFF */
     size_t frame_size_max;           /* ZKL_REQUEST_SIZE_MAX_DEFAULT: jute.maxbuffer, as all have it */
     bool allows_one_voter;           /* standaloneEnabled=false: a reconfig may leave one voter */
     uint16_t observer_master_port;   /* 0: as a follower, it serves no observers */
