@@ -339,6 +339,7 @@ int64_t zkl_election_tick(struct zkl_member *member)
         zkl_election_begin(member);
     }
     int64_t leader = zkl_voting_decide(voting, member->clock.now_ms);
+    if (zkl_voting_shuns(voting, member->clock.now_ms)) zkl_election_begin(member);
     if (leader == ZKL_NO_SERVER && zkl_voting_repeats(voting, member->clock.now_ms)) {
         renew_silent(member);
         tell_all(member);

@@ -8,7 +8,9 @@ enum {
     RESEND_MS = 200, /* doubled each time; messages get lost with their connections */
     RESEND_MAX_MS =
         1000,        /* Apache goes up to a minute, which an ensemble may then be without leader */
-    RECENT_MS = 5000 /* what was said before we began to look, and still counts */
+    RECENT_MS = 5000, /* what was said before we began to look, and still counts */
+    DISSENT_MS = 1000, /* for the others to hear the candidate, too */
+    SHUN_MS = 5000
 };
 
 struct zkl_voter *zkl_voting_find(const struct zkl_voting *voting, int64_t id)
@@ -45,7 +47,7 @@ static void propose(struct zkl_voting *voting, struct zkl_vote vote)
 {
     struct zkl_voter *self = zkl_voting_find(voting, voting->id);
     voting->vote = vote;
-    voting->decide_ms = ZKL_NEVER;
+    voting->decide_ms = voting->shun_ms = ZKL_NEVER;
     if (self == NULL) return;
     self->speaks = voting->first.zxid != -1;
     self->said = (struct zkl_notice) { ZKL_VOTER_LOOKING, vote, voting->round };
@@ -57,6 +59,34 @@ static void decide(struct zkl_voting *voting)
 {
     voting->looking = false;
     voting->leader = voting->vote.leader;
+}
+
+/* Whether a quorum is looking without the candidate, and part of it stays with a worse vote. */
+static bool has_dissent(const struct zkl_voting *voting)
+{
+    bool dissent = false;
+    struct zkl_ids others;
+    zkl_ids_clear(&others);
+    for (size_t i = 0; i < voting->voter_count; i++) {
+        const struct zkl_voter *voter = &voting->voters[i];
+        const struct zkl_notice *said = &voter->said;
+        if (!voter->speaks || voter->id == voting->vote.leader) continue;
+        if (said->state != ZKL_VOTER_LOOKING || said->round != voting->round) continue;
+        if (said->vote.zxid == -1 || is_better(voting, &said->vote, &voting->vote)) continue;
+        dissent = dissent || !is_same(&said->vote, &voting->vote);
+        zkl_ids_add(&others, voter->id);
+    }
+    return dissent && is_quorum(voting, &others);
+}
+
+static void note_dissent(struct zkl_voting *voting, int64_t now_ms)
+{
+    int64_t leader = voting->vote.leader;
+    if (leader == voting->id || leader == ZKL_VOTE_NONE || !has_dissent(voting)) {
+        voting->shun_ms = ZKL_NEVER;
+    } else if (voting->shun_ms == ZKL_NEVER) {
+        voting->shun_ms = now_ms + DISSENT_MS;
+    }
 }
 
 static void count(struct zkl_voting *voting, int64_t now_ms)
@@ -73,6 +103,7 @@ static void count(struct zkl_voting *voting, int64_t now_ms)
             zkl_ids_add(&agree, voter->id);
         }
     }
+    note_dissent(voting, now_ms);
     bool has_candidate = voting->vote.leader != ZKL_VOTE_NONE;
     if (voting->first.zxid == -1 || !has_candidate || !is_quorum(voting, &agree)) {
         voting->decide_ms = ZKL_NEVER;
@@ -117,25 +148,32 @@ static bool has_leader(const struct zkl_voting *voting, const struct zkl_notice 
 
 /* --- what is heard --------------------------------------------------------------------------- */
 
-static bool take_vote(struct zkl_voting *voting, const struct zkl_notice *notice)
+static bool is_eligible(const struct zkl_voting *voting, int64_t id, int64_t now_ms)
 {
+    const struct zkl_voter *candidate = zkl_voting_find(voting, id);
+    if (id == voting->id) return true;
+    return candidate != NULL && candidate->speaks && now_ms >= candidate->shunned_until_ms;
+}
+
+static bool take_vote(struct zkl_voting *voting, const struct zkl_notice *notice, int64_t now_ms)
+{
+    const struct zkl_vote *vote = &notice->vote;
     bool later = notice->round > voting->round;
-    if (voting->first.zxid == -1 || notice->vote.zxid == -1) return false;
+    if (voting->first.zxid == -1 || vote->zxid == -1 || notice->round < voting->round) return false;
     if (later) {
         voting->round = notice->round;
-        propose(voting,
-                is_better(voting, &notice->vote, &voting->first) ? notice->vote : voting->first);
-    } else if (notice->round == voting->round && is_better(voting, &notice->vote, &voting->vote)) {
-        propose(voting, notice->vote);
-        return true;
+        propose(voting, voting->first);
     }
-    return later;
+    bool adopts = is_eligible(voting, vote->leader, now_ms) &&
+                  is_better(voting, vote, &voting->vote);
+    if (adopts) propose(voting, *vote);
+    return later || adopts;
 }
 
 static bool take(struct zkl_voting *voting, const struct zkl_notice *notice, int64_t now_ms)
 {
     if (notice->state == ZKL_VOTER_LOOKING) {
-        bool changed = take_vote(voting, notice);
+        bool changed = take_vote(voting, notice, now_ms);
         count(voting, now_ms);
         return changed;
     }
@@ -193,7 +231,10 @@ void zkl_voting_begin(struct zkl_voting *voting, struct zkl_vote first, int64_t 
         voter->away = false;
         voter->speaks = voter->speaks && voter->said.state == ZKL_VOTER_LOOKING &&
                         now_ms - voter->said_ms < RECENT_MS;
-        if (voter->speaks) take_vote(voting, &voter->said);
+    }
+    for (size_t i = 0; i < voting->voter_count; i++) {
+        const struct zkl_voter *voter = &voting->voters[i];
+        if (voter->speaks && voter->id != voting->id) take_vote(voting, &voter->said, now_ms);
     }
     count(voting, now_ms);
 }
@@ -227,6 +268,14 @@ bool zkl_voting_outvoted(const struct zkl_voting *voting)
     return false;
 }
 
+bool zkl_voting_shuns(struct zkl_voting *voting, int64_t now_ms)
+{
+    if (!voting->looking || now_ms < voting->shun_ms) return false;
+    struct zkl_voter *candidate = zkl_voting_find(voting, voting->vote.leader);
+    if (candidate != NULL) candidate->shunned_until_ms = now_ms + SHUN_MS;
+    return true;
+}
+
 bool zkl_voting_repeats(struct zkl_voting *voting, int64_t now_ms)
 {
     if (!voting->looking || now_ms < voting->resend_ms) return false;
@@ -239,5 +288,5 @@ bool zkl_voting_repeats(struct zkl_voting *voting, int64_t now_ms)
 int64_t zkl_voting_deadline(const struct zkl_voting *voting)
 {
     if (!voting->looking) return ZKL_NEVER;
-    return zkl_earlier(voting->decide_ms, voting->resend_ms);
+    return zkl_earlier(zkl_earlier(voting->decide_ms, voting->shun_ms), voting->resend_ms);
 }

@@ -6,6 +6,9 @@
  * later one is joined. Who finds that a quorum has a leader follows it. No server takes over a vote
  * for a server of weight 0.
  *
+ * A member supports only a candidate that it hears itself, because it could not follow any other.
+ * If a quorum waits because some of it do not hear the candidate, the member shuns that one.
+ *
  * What a voter has said last counts, as long as there is a connection to it. An observer listens
  * and decides in the same way; nobody counts what it says. */
 #ifndef ZKLUA_ENSEMBLE_VOTING_H
@@ -20,6 +23,7 @@ struct zkl_voter {
     bool away;   /* there is nobody at its address */
     struct zkl_notice said;
     int64_t said_ms;
+    int64_t shunned_until_ms; /* until then, votes for it are not adopted */
 };
 struct zkl_voting {
     int64_t id; /* ours */
@@ -34,6 +38,7 @@ struct zkl_voting {
     struct zkl_vote vote;  /* what we propose, and then what was decided */
     int64_t leader;        /* who was decided upon; ZKL_NO_SERVER: nobody yet */
     int64_t wait_ms, resend_ms, decide_ms;
+    int64_t shun_ms; /* when the candidate is given up, unless the others adopt it; or ZKL_NEVER */
 };
 
 struct zkl_voter *zkl_voting_find(const struct zkl_voting *voting, int64_t id);
@@ -48,6 +53,9 @@ void zkl_voting_lose(struct zkl_voting *voting, int64_t id, bool away, int64_t n
 int64_t zkl_voting_decide(struct zkl_voting *voting, int64_t now_ms);
 /* We were decided upon, but a quorum has come to want the same other one since. */
 bool zkl_voting_outvoted(const struct zkl_voting *voting);
+/* Whether the candidate was shunned just now. Apache ZooKeeper never returns to a worse vote within
+ * a round, so the next one has to begin. */
+bool zkl_voting_shuns(struct zkl_voting *voting, int64_t now_ms);
 /* Whether it is time to tell all again. */
 bool zkl_voting_repeats(struct zkl_voting *voting, int64_t now_ms);
 int64_t zkl_voting_deadline(const struct zkl_voting *voting);

@@ -207,6 +207,7 @@ describe("the election port", function()
       all_news()
       local channel = meet(3, 2)
       assert.equal("LOOKING 2 20 2 1", heard(channel))
+      port:feed(meet(1, 2), notice({ leader = 1 }))
       for _, case in ipairs({
         { { leader = 3, zxid = 99, epoch = 1 }, "" },
         { { leader = 1, zxid = 20, epoch = 2 }, "" },
@@ -220,6 +221,38 @@ describe("the election port", function()
         assert.equal(case[2], heard(channel))
       end
       assert.same({ "VOTE 3 20", "VOTE 1 21", "VOTE 3 0" }, all_news())
+    end)
+
+    it("only for a candidate that it hears itself", function()
+      new(1, { members = list(5) })
+      local channel, config = meet(4, 1), election.config(list(5))
+      heard(channel)
+      port:feed(channel, notice({ leader = 5, config = config }))
+      assert.equal("", heard(channel))
+      port:feed(meet(5, 1), notice({ leader = 5, config = config }))
+      assert.equal("LOOKING 5 0 0 1", heard(channel))
+    end)
+
+    it("for another candidate when the rest of a quorum has not adopted its own within a second", function()
+      new(3, { members = list(5) })
+      local config, channels = election.config(list(5)), {}
+      for _, id in ipairs({ 5, 4, 2 }) do
+        channels[id] = meet(id, 3)
+        port:feed(channels[id], notice({ leader = id == 5 and 5 or 4, config = config }))
+      end
+      local function vote_at(time)
+        port:at(time)
+        port:tick()
+        return heard(channels[4])
+      end
+      assert.equal("LOOKING 5 0 0 1", vote_at(999))
+      assert.equal("LOOKING 3 0 0 2", vote_at(1000))
+      port:feed(channels[5], notice({ leader = 5, round = 2, config = config }))
+      port:feed(channels[4], notice({ leader = 4, round = 2, config = config }))
+      assert.equal("LOOKING 4 0 0 2", vote_at(1001))
+      port:at(6000)
+      port:feed(channels[5], notice({ leader = 5, round = 2, config = config }))
+      assert.equal("LOOKING 5 0 0 2", heard(channels[4]))
     end)
 
     it("in the latest round, and tells it to who is in an earlier one", function()
@@ -296,8 +329,8 @@ describe("the election port", function()
         port:tick()
       end
       port:feed(channel, notice({ leader = 2 }))
-      port:feed(channel, notice({ leader = 3 }))
-      assert.equal("LOOKING 3 0 0 1", heard(channel))
+      port:feed(channel, notice({ leader = 2, zxid = 1 }))
+      assert.equal("LOOKING 2 1 0 1", heard(channel))
     end)
 
     it("for itself, when it is alone", function()
@@ -413,9 +446,9 @@ describe("the election port", function()
 
     it("and remembers who has begun to look, for the next election", function()
       local channel = follow()
-      port:feed(channel, notice({ leader = 1, zxid = 9, epoch = 1, round = 2 }))
+      port:feed(channel, notice({ leader = 3, zxid = 9, epoch = 1, round = 2 }))
       port:begin({ epoch = 1, zxid = 8 })
-      assert.equal("LOOKING 1 9 1 2", heard(channel))
+      assert.equal("LOOKING 3 9 1 2", heard(channel))
     end)
   end)
 
