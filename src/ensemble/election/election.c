@@ -74,16 +74,20 @@ static void tell_all(struct zkl_member *member)
 static void propose(struct zkl_member *member)
 {
     const struct zkl_vote *vote = &member->election->voting.vote;
-    if (vote->leader >= 0 && !zkl_election_abstains(member)) {
+    if (vote->leader >= 0 && vote->zxid != -1) {
         zkl_member_tell(member, ZKL_MEMBER_VOTE, vote->leader, vote->zxid, NULL);
     }
     tell_all(member);
 }
 
+static bool may_vote(const struct zkl_member *member)
+{
+    return !member->election->voting.outdated && !zkl_identity_is_foreign(member);
+}
+
 bool zkl_election_abstains(const struct zkl_member *member)
 {
-    return member->election->voting.outdated || member->election->yields ||
-           zkl_identity_is_foreign(member);
+    return !may_vote(member) || member->election->yields;
 }
 
 /* A zxid of -1 is Apache ZooKeeper's sign for a vote that nobody counts or adopts. */
@@ -95,14 +99,15 @@ void zkl_election_begin(struct zkl_member *member)
     member->election->voting.outdated = zkl_lists_forbid_voting(member);
     member->election->yields = member->failed_terms >= FAILED_TERMS_MAX;
     if (member->election->yields) member->failed_terms = 0;
-    if (zkl_election_abstains(member)) {
-        vote.zxid = -1;
-        zkl_channels_dismiss_early(member); /* learners that wait for us elect again */
-    }
+    member->election->voting.stands = !zkl_election_abstains(member) && held->zxid != -1;
+    if (!may_vote(member)) vote.zxid = -1;
+    /* Learners that wait for us elect again. */
+    if (zkl_election_abstains(member)) zkl_channels_dismiss_early(member);
     /* A server that only the proposed list makes a voter cannot lead, and supports any candidate:
      * all that it has acknowledged also needed a quorum of the active list. */
     if (!zkl_config_votes(member->config, member->options.id)) {
         vote = (struct zkl_vote) { ZKL_VOTE_NONE, ZKL_VOTE_NONE, ZKL_VOTE_NONE };
+        member->election->voting.stands = true;
     }
     member->election->begun_ms = member->clock.now_ms;
     member->election->settled = false;

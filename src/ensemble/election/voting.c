@@ -49,8 +49,15 @@ static void propose(struct zkl_voting *voting, struct zkl_vote vote)
     voting->vote = vote;
     voting->decide_ms = voting->shun_ms = ZKL_NEVER;
     if (self == NULL) return;
-    self->speaks = voting->first.zxid != -1;
+    self->speaks = vote.zxid != -1;
     self->said = (struct zkl_notice) { ZKL_VOTER_LOOKING, vote, voting->round };
+}
+
+static void propose_first(struct zkl_voting *voting)
+{
+    struct zkl_vote vote = voting->first;
+    if (!voting->stands) vote.zxid = -1;
+    propose(voting, vote);
 }
 
 /* --- what is decided ------------------------------------------------------------------------- */
@@ -105,7 +112,7 @@ static void count(struct zkl_voting *voting, int64_t now_ms)
     }
     note_dissent(voting, now_ms);
     bool has_candidate = voting->vote.leader != ZKL_VOTE_NONE;
-    if (voting->first.zxid == -1 || !has_candidate || !is_quorum(voting, &agree)) {
+    if (voting->vote.zxid == -1 || !has_candidate || !is_quorum(voting, &agree)) {
         voting->decide_ms = ZKL_NEVER;
     } else if (agree.count + away == voting->voter_count) {
         voting->decide_ms = now_ms; /* nobody is left who could be better */
@@ -140,7 +147,7 @@ static bool has_leader(const struct zkl_voting *voting, const struct zkl_notice 
     /* Another leader may have dropped the proposed list; it counts its own quorums. */
     if (!voting->outdated && !zkl_config_is_quorum(voting->config, &supporters)) return false;
     if (leader->id == voting->id) {
-        return voting->first.zxid != -1 && notice->round == voting->round &&
+        return voting->stands && notice->round == voting->round &&
                is_same(&notice->vote, &voting->first) && is_quorum(voting, &supporters);
     }
     return leader->speaks && leader->said.state == ZKL_VOTER_LEADING;
@@ -151,21 +158,30 @@ static bool has_leader(const struct zkl_voting *voting, const struct zkl_notice 
 static bool is_eligible(const struct zkl_voting *voting, int64_t id, int64_t now_ms)
 {
     const struct zkl_voter *candidate = zkl_voting_find(voting, id);
-    if (id == voting->id) return true;
+    if (id == voting->id) return voting->stands;
     return candidate != NULL && candidate->speaks && now_ms >= candidate->shunned_until_ms;
+}
+
+static bool is_preferred(const struct zkl_voting *voting, const struct zkl_vote *vote)
+{
+    const struct zkl_vote *own = &voting->first;
+    if (voting->vote.zxid != -1) return is_better(voting, vote, &voting->vote);
+    if (!zkl_config_may_lead(voting->config, vote->leader)) return false;
+    return vote->epoch != own->epoch ? vote->epoch > own->epoch : vote->zxid >= own->zxid;
 }
 
 static bool take_vote(struct zkl_voting *voting, const struct zkl_notice *notice, int64_t now_ms)
 {
     const struct zkl_vote *vote = &notice->vote;
     bool later = notice->round > voting->round;
-    if (voting->first.zxid == -1 || vote->zxid == -1 || notice->round < voting->round) return false;
+    if (voting->first.zxid == -1 || vote->zxid == -1) return false;
+    /* The others do not join the round of a member that has no candidate yet. */
+    if (notice->round < voting->round && voting->vote.zxid != -1) return false;
     if (later) {
         voting->round = notice->round;
-        propose(voting, voting->first);
+        propose_first(voting);
     }
-    bool adopts = is_eligible(voting, vote->leader, now_ms) &&
-                  is_better(voting, vote, &voting->vote);
+    bool adopts = is_eligible(voting, vote->leader, now_ms) && is_preferred(voting, vote);
     if (adopts) propose(voting, *vote);
     return later || adopts;
 }
@@ -222,7 +238,7 @@ void zkl_voting_begin(struct zkl_voting *voting, struct zkl_vote first, int64_t 
     voting->first = first;
     voting->wait_ms = RESEND_MS;
     voting->resend_ms = now_ms + RESEND_MS;
-    propose(voting, first);
+    propose_first(voting);
     /* Others have lost the leader sooner, and have said for whom they are. What was said of that
      * leader is over. */
     for (size_t i = 0; i < voting->voter_count; i++) {

@@ -9,6 +9,9 @@
  * A member supports only a candidate that it hears itself, because it could not follow any other.
  * If a quorum waits because some of it do not hear the candidate, the member shuns that one.
  *
+ * A member that does not stand supports the best candidate whose log is not shorter than its own.
+ * Until there is one, its vote has the zxid -1, which nobody counts or adopts.
+ *
  * What a voter has said last counts, as long as there is a connection to it. An observer listens
  * and decides in the same way; nobody counts what it says. */
 #ifndef ZKLUA_ENSEMBLE_VOTING_H
@@ -32,6 +35,7 @@ struct zkl_voting {
     struct zkl_voter *voters;
     size_t voter_count;
     bool looking;
+    bool stands;   /* false: `first` only tells how long a candidate's log has to be */
     bool outdated; /* the voters have changed: their majority says nothing about a leader */
     int64_t round;
     struct zkl_vote first; /* what we begin with */
@@ -42,7 +46,8 @@ struct zkl_voting {
 };
 
 struct zkl_voter *zkl_voting_find(const struct zkl_voting *voting, int64_t id);
-/* The next round. `first` is a vote for ourselves, or one of ZKL_VOTE_NONE. */
+/* The next round. `first` is a vote for ourselves, or one of ZKL_VOTE_NONE. With a zxid of -1, the
+ * member neither stands nor supports anybody. Set `stands` before. */
 void zkl_voting_begin(struct zkl_voting *voting, struct zkl_vote first, int64_t now_ms);
 /* A voter has said something. true: we propose something else now, and all are to know. */
 bool zkl_voting_hear(struct zkl_voting *voting, int64_t id, const struct zkl_notice *notice,
