@@ -92,6 +92,7 @@ static void enter(struct zkl_member *member, enum zkl_member_state state, int64_
 {
     member->state = state;
     member->leader_id = leader;
+    zkl_suspicion_restart(member);
     zkl_read_only_restart(member);
     zkl_member_tell(member, ZKL_MEMBER_STATE, leader, 0, NULL)->state = state;
 }
@@ -317,6 +318,7 @@ void zkl_member_done(struct zkl_member *member, enum zkl_job_kind kind, struct z
 int64_t zkl_member_deadline(const struct zkl_member *member)
 {
     int64_t deadline_ms = zkl_earlier(zkl_election_deadline(member), member->read_only.begin_ms);
+    deadline_ms = zkl_earlier(deadline_ms, zkl_suspicion_deadline(member));
     if (member->learner != NULL)
         deadline_ms = zkl_earlier(deadline_ms, zkl_learner_deadline(member));
     if (member->master != NULL) deadline_ms = zkl_earlier(deadline_ms, zkl_leader_deadline(member));
@@ -325,6 +327,7 @@ int64_t zkl_member_deadline(const struct zkl_member *member)
 
 static void tick_leader(struct zkl_member *member)
 {
+    zkl_server_spare_sessions(member->server, zkl_grace_end(member));
     enum zkl_leader_outcome outcome = zkl_leader_tick(member);
     zkl_election_relist(member); /* the tick may have proposed or committed a list */
     if (outcome == ZKL_LEADER_HEARS_TOO_FEW) zkl_election_reconnect(member);
@@ -339,6 +342,7 @@ void zkl_member_tick(struct zkl_member *member, struct zkl_clock clock)
     member->clock = clock;
     int64_t leader = zkl_election_tick(member);
     if (leader != ZKL_NO_SERVER) zkl_member_elected(member, leader);
+    if (zkl_suspicion_tick(member)) zkl_learner_probe(member);
     zkl_read_only_tick(member);
     if (member->learner != NULL) zkl_learner_tick(member);
     if (member->relay != NULL) zkl_relay_tick(member);

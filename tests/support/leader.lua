@@ -444,7 +444,8 @@ function elector:feed(bytes)
     local size = read_int(self.input, 1)
     local state, round = read_int(self.input, 5), read_long(self.input, 25)
     local options = self.leader.options
-    self.leader.last_vote = { zxid = read_long(self.input, 17), config = self.input:sub(49, 4 + size) }
+    local config = self.input:sub(49, 48 + read_int(self.input, 45))
+    self.leader.last_vote = { zxid = read_long(self.input, 17), config = config }
     self.input = self.input:sub(5 + size)
     if state == 0 and not options.mute then
       self.output = self.output .. str(int(options.leads and 2 or 0) .. long(self.leader.id) .. long(EPOCH * 1000000)

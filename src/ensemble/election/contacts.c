@@ -267,6 +267,22 @@ void zkl_contact_post(struct zkl_member *member, struct zkl_contact *contact,
     }
 }
 
+static struct zkl_slice encode_extension(const struct zkl_member *member,
+                                         const struct zkl_contact *contact,
+                                         uint8_t bytes[ZKL_IDENTITY_SIZE + ZKL_HEALTH_SIZE])
+{
+    struct zkl_health health = {
+        .asks = contact->is_asked,
+        .lacks_leader = member->leader_id == ZKL_NO_SERVER ||
+                        member->election->suspicion.since_ms != ZKL_NEVER,
+    };
+    struct zkl_writer writer = { bytes, ZKL_IDENTITY_SIZE + ZKL_HEALTH_SIZE,
+                                 zkl_identity_encode(member, bytes).size };
+    zkl_grace_describe(member, &health);
+    zkl_health_write(&writer, &health);
+    return (struct zkl_slice) { bytes, writer.size };
+}
+
 void zkl_election_fill(struct zkl_channel *channel)
 {
     struct zkl_contact *contact = channel->part;
@@ -277,11 +293,11 @@ void zkl_election_fill(struct zkl_channel *channel)
     if (zkl_channel_is_caller(channel) || contact == NULL || !contact->waits) return;
     struct zkl_slice config = zkl_lists_committed(channel->member)->text;
     struct zkl_writer writer = { NULL, 0, 0 };
-    uint8_t bytes[ZKL_IDENTITY_SIZE];
-    struct zkl_slice identity = zkl_identity_encode(channel->member, bytes);
-    zkl_notice_write_extended(&writer, &contact->last, config, identity);
+    uint8_t bytes[ZKL_IDENTITY_SIZE + ZKL_HEALTH_SIZE];
+    struct zkl_slice extension = encode_extension(channel->member, contact, bytes);
+    zkl_notice_write_extended(&writer, &contact->last, config, extension);
     if (!zkl_channel_reserve(channel, &writer)) return;
-    zkl_notice_write_extended(&writer, &contact->last, config, identity);
+    zkl_notice_write_extended(&writer, &contact->last, config, extension);
     zkl_channel_wrote(channel, &writer);
-    contact->waits = false;
+    contact->waits = contact->is_asked = false;
 }

@@ -18,6 +18,7 @@ bool zkl_election_new(struct zkl_member *member)
     if (election == NULL) return false;
     *election = (struct zkl_election) {
         .voting = { .id = member->options.id, .leader = ZKL_NO_SERVER },
+        .suspicion = { .since_ms = ZKL_NEVER, .abandoned = ZKL_NO_SERVER },
         .anonymous = ZKL_NO_SERVER,
     };
     member->election = election;
@@ -56,7 +57,7 @@ static struct zkl_notice current(const struct zkl_member *member)
     return (struct zkl_notice) { states[member->state], voting->vote, voting->round };
 }
 
-static void tell(struct zkl_member *member, struct zkl_contact *contact)
+void zkl_election_tell(struct zkl_member *member, struct zkl_contact *contact)
 {
     struct zkl_notice notice = current(member);
     zkl_contact_post(member, contact, &notice);
@@ -67,7 +68,7 @@ static void tell_all(struct zkl_member *member)
     const struct zkl_election *election = member->election;
     for (size_t i = 0; i < election->voting.voter_count; i++) {
         int64_t id = election->voting.voters[i].id;
-        if (id != member->options.id) tell(member, zkl_contact_find(election, id));
+        if (id != member->options.id) zkl_election_tell(member, zkl_contact_find(election, id));
     }
 }
 
@@ -112,6 +113,9 @@ void zkl_election_begin(struct zkl_member *member)
     member->election->begun_ms = member->clock.now_ms;
     member->election->settled = false;
     zkl_voting_begin(&member->election->voting, vote, member->clock.now_ms);
+    int64_t *abandoned = &member->election->suspicion.abandoned;
+    zkl_voting_lose(&member->election->voting, *abandoned, true, member->clock.now_ms);
+    *abandoned = ZKL_NO_SERVER;
     propose(member);
 }
 
@@ -243,6 +247,11 @@ static void hear(struct zkl_member *member, struct zkl_contact *contact,
     if (contact->id != id) return; /* the new list has removed it */
     contact->trouble = NULL;
     check_list(member, contact, config);
+    zkl_grace_hear(member, contact, notice);
+    if (id == member->leader_id && notice->state == ZKL_VOTER_LEADING && !member->served) {
+        member->leader_alive_ms = member->clock.now_ms;
+    }
+    if (contact->health.asks && member->state != ZKL_SETTLING) zkl_election_tell(member, contact);
     bool counts = !zkl_lists_supersede(member, config);
     if (!counts) {
         contact->trouble = "has an outdated member list";
@@ -256,7 +265,7 @@ static void hear(struct zkl_member *member, struct zkl_contact *contact,
         return; /* what we say next is made of what the disk holds then */
     } else if (notice->state == ZKL_VOTER_LOOKING &&
                needs_answer(member, contact, notice, list_version)) {
-        tell(member, contact);
+        zkl_election_tell(member, contact);
     }
 }
 
@@ -269,20 +278,23 @@ static void ignore(struct zkl_member *member, struct zkl_contact *contact,
     zkl_voting_lose(voting, contact->id, false, member->clock.now_ms);
     if (member->state == ZKL_SETTLING || member->observer) return;
     bool is_news = member->state != ZKL_LOOKING || notice->round < voting->round;
-    if (notice->state == ZKL_VOTER_LOOKING && is_news) tell(member, contact);
+    if (notice->state == ZKL_VOTER_LOOKING && is_news) zkl_election_tell(member, contact);
 }
 
 static void take_notice(struct zkl_channel *channel, const struct zkl_notice *notice,
                         struct zkl_slice config, struct zkl_slice whole)
 {
-    struct zkl_identity_verdict verdict = zkl_identity_hear_vote(
-        channel, notice, zkl_notice_extension(whole, config));
+    struct zkl_slice extension = zkl_notice_extension(whole, config);
+    struct zkl_identity_verdict verdict = zkl_identity_hear_vote(channel, notice, extension);
     if (verdict.restarts) zkl_election_begin(channel->member);
-    if (channel->part == NULL) return;
+    struct zkl_contact *contact = channel->part;
+    if (contact == NULL) return;
+    contact->kind = zkl_health_read(extension, &contact->health) ? ZKL_PEER_WITH_HEALTH
+                                                                 : ZKL_PEER_WITHOUT_HEALTH;
     if (verdict.objection != NULL) {
-        ignore(channel->member, channel->part, notice, verdict.objection);
+        ignore(channel->member, contact, notice, verdict.objection);
     } else {
-        hear(channel->member, channel->part, notice, config);
+        hear(channel->member, contact, notice, config);
     }
 }
 

@@ -24,6 +24,13 @@
 #define ZKL_CALL_MS 5000       /* to be connected; to say hello; to say anything while we look */
 #define ZKL_COMPLAINT_SIZE 200 /* more of a list of members is cut */
 
+/* By the last notification of a peer. */
+enum zkl_peer_kind {
+    ZKL_PEER_UNKNOWN,
+    ZKL_PEER_WITHOUT_HEALTH, /* it may answer a client's ping without a quorum */
+    ZKL_PEER_WITH_HEALTH
+};
+
 struct zkl_contact {
     int64_t id;                            /* ZKL_NO_SERVER: a free place */
     const struct zkl_member_address *line; /* NULL: a stranger */
@@ -39,10 +46,29 @@ struct zkl_contact {
     char *complaint; /* about its list of members, once there was one, */
     bool differs;    /* and there still is */
     bool told_list;  /* its list is older, and it was sent ours */
+    enum zkl_peer_kind kind;
+    struct zkl_health health; /* of its last notification */
+    bool is_asked;            /* the notification that waits asks for a reply */
+    bool lingers;             /* it may still answer pings under an abandoned leader */
+};
+
+/* A learner's view of its leader: suspicion.c. */
+struct zkl_suspicion {
+    int64_t probe_ms;  /* when the next probe is due */
+    int64_t since_ms;  /* the leader is suspected since then; ZKL_NEVER: it is not */
+    int64_t abandoned; /* the leader that the next election does not wait for; or ZKL_NO_SERVER */
+};
+
+/* grace.c */
+struct zkl_grace {
+    int64_t until_ms; /* 0: there has been none */
+    int64_t epoch;    /* of the abandoned leader */
 };
 
 struct zkl_election {
     struct zkl_voting voting;
+    struct zkl_suspicion suspicion;
+    struct zkl_grace grace;
     bool settled; /* its leader serves, or has: from then until the next one begins */
     bool twin;    /* another server has called by our id before that */
     bool yields;  /* it won without serving, and lets the others elect for a while */
@@ -64,6 +90,21 @@ static inline bool zkl_channel_is_caller(const struct zkl_channel *channel)
 {
     return !channel->dialled && channel->id == ZKL_NO_SERVER;
 }
+
+/* --- election.c ---------------------------------------------------------------------------- */
+
+/* Sends this member's current notification. Not while it is SETTLING. */
+void zkl_election_tell(struct zkl_member *member, struct zkl_contact *contact);
+
+/* --- grace.c ------------------------------------------------------------------------------- */
+
+/* This member abandons its leader before syncLimit is over. */
+void zkl_grace_begin(struct zkl_member *member);
+/* After contact->kind and contact->health were set from `notice`. */
+void zkl_grace_hear(struct zkl_member *member, struct zkl_contact *contact,
+                    const struct zkl_notice *notice);
+/* Fills in grace_ms and epoch. */
+void zkl_grace_describe(const struct zkl_member *member, struct zkl_health *health);
 
 /* --- roster.c ------------------------------------------------------------------------------ */
 

@@ -25,6 +25,12 @@ int64_t zkl_election_tick(struct zkl_member *member); /* the elected leader, or 
 bool zkl_election_outvoted(const struct zkl_member *member); /* a quorum wants another than us */
 int64_t zkl_election_deadline(const struct zkl_member *member);
 size_t zkl_election_why(const struct zkl_member *member, bool for_log, char *text, size_t capacity);
+/* suspicion.c. Restart it with each new state. The tick may end the role; true: probe the leader. */
+void zkl_suspicion_restart(struct zkl_member *member);
+bool zkl_suspicion_tick(struct zkl_member *member);
+int64_t zkl_suspicion_deadline(const struct zkl_member *member);
+/* grace.c: until when a member of an earlier epoch may answer pings; 0: never. */
+int64_t zkl_grace_end(const struct zkl_member *member);
 /* identity_votes.c: takes the stored identity, before the first election. */
 void zkl_identity_load(struct zkl_member *member);
 

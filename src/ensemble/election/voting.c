@@ -159,7 +159,8 @@ static bool is_eligible(const struct zkl_voting *voting, int64_t id, int64_t now
 {
     const struct zkl_voter *candidate = zkl_voting_find(voting, id);
     if (id == voting->id) return voting->stands;
-    return candidate != NULL && candidate->speaks && now_ms >= candidate->shunned_until_ms;
+    return candidate != NULL && candidate->speaks && now_ms >= candidate->shunned_until_ms &&
+           now_ms >= candidate->barred_until_ms;
 }
 
 static bool is_preferred(const struct zkl_voting *voting, const struct zkl_vote *vote)

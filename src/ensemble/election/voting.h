@@ -27,6 +27,7 @@ struct zkl_voter {
     struct zkl_notice said;
     int64_t said_ms;
     int64_t shunned_until_ms; /* until then, votes for it are not adopted */
+    int64_t barred_until_ms;  /* likewise; set by the caller */
 };
 struct zkl_voting {
     int64_t id; /* ours */

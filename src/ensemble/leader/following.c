@@ -283,6 +283,10 @@ static void revalidate(struct zkl_following *following, struct zkl_slice data,
                                                   .timeout_ms = zkl_load_i32(data.base + 8) };
         return;
     }
+    if (session_id == ZKL_SESSION_OF_PROBE) {
+        zkl_leader_answer(following, &(struct zkl_answer) { .session_id = session_id });
+        return;
+    }
     if (session_id == ZKL_SESSION_OF_NOBODY) {
         following->asks = following->channel->member->master->asked = true;
         return;

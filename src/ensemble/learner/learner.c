@@ -380,7 +380,10 @@ static void on_packet(struct zkl_member *member, const struct zkl_packet *packet
 size_t zkl_learner_take(struct zkl_channel *channel, const uint8_t *bytes, size_t size)
 {
     struct zkl_member *member = channel->member;
-    if (member->learner->phase == ZKL_RECEIVING) return receive(member, bytes, size);
+    if (member->learner->phase == ZKL_RECEIVING) {
+        zkl_learner_hear_life(member, NULL);
+        return receive(member, bytes, size);
+    }
     struct zkl_packet packet;
     size_t packet_size;
     /* As much as the log takes: the leader's jute.maxbuffer may be a JVM flag that we cannot see. */
@@ -388,7 +391,9 @@ size_t zkl_learner_take(struct zkl_channel *channel, const uint8_t *bytes, size_
     int status = zkl_packet_read(bytes, size, data_max, &packet, &packet_size);
     if (status != ZKL_OK || (packet_size > 0 && zkl_packet_crowded(&packet))) {
         zkl_member_refuse(member, "what it sent is no packet, or is longer than 64 MiB");
-    } else if (packet_size > 0) {
+    } else if (packet_size == 0) {
+        zkl_learner_hear_life(member, NULL);
+    } else if (!zkl_learner_hear_life(member, &packet)) {
         on_packet(member, &packet);
     }
     return packet_size;

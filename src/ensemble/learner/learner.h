@@ -27,6 +27,7 @@ struct zkl_learner {
     int64_t epoch;               /* the leader's */
     int64_t synced_to;           /* by DIFF, TRUNC or SNAP, before transactions followed */
     int64_t acknowledged;        /* followers: the last transaction that was */
+    bool probes;                 /* a probe is unanswered */
     bool leaves;                 /* a reconfig has changed its leader or its role */
     int64_t leave_ms;            /* then; ZKL_NEVER until the reconfig is applied */
 };
@@ -37,6 +38,12 @@ struct zkl_learner {
 void zkl_learner_hear(struct zkl_member *member, const struct zkl_packet *packet);
 /* Followers: the ACKs of what the disk has by now, after that of NEWLEADER. */
 void zkl_learner_acknowledge(struct zkl_member *member);
+
+/* --- probe.c --------------------------------------------------------------------------------- */
+
+/* Bytes have come from the leader; `packet` is NULL unless they complete one. Returns whether that
+ * answers a probe, and so concerns nobody else. */
+bool zkl_learner_hear_life(struct zkl_member *member, const struct zkl_packet *packet);
 
 /* --- reconfig_learner.c ---------------------------------------------------------------------- */
 

@@ -117,3 +117,33 @@ int zkl_notice_read(const uint8_t *bytes, size_t size, struct zkl_notice *notice
     *notice_size = 4 + (size_t)body_size;
     return ZKL_OK;
 }
+
+/* --- health ---------------------------------------------------------------------------------- */
+
+enum { HEALTH_TAG = 0x7a6b6c68 /* "zklh" */, ASKS = 1, LACKS_LEADER = 2 };
+
+void zkl_health_write(struct zkl_writer *writer, const struct zkl_health *health)
+{
+    zkl_write_i32(writer, HEALTH_TAG);
+    zkl_write_i32(writer, (health->asks ? ASKS : 0) | (health->lacks_leader ? LACKS_LEADER : 0));
+    zkl_write_i32(writer, health->grace_ms);
+    zkl_write_i32(writer, health->epoch);
+}
+
+bool zkl_health_read(struct zkl_slice extension, struct zkl_health *health)
+{
+    *health = (struct zkl_health) { .asks = false };
+    for (size_t at = 0; extension.size - at >= ZKL_HEALTH_SIZE; at += ZKL_HEALTH_SIZE) {
+        const uint8_t *block = extension.base + at;
+        if (zkl_load_i32(block) != HEALTH_TAG) continue;
+        int32_t flags = zkl_load_i32(block + 4);
+        *health = (struct zkl_health) {
+            .asks = (flags & ASKS) != 0,
+            .lacks_leader = (flags & LACKS_LEADER) != 0,
+            .grace_ms = zkl_load_i32(block + 8),
+            .epoch = zkl_load_i32(block + 12),
+        };
+        return true;
+    }
+    return false;
+}

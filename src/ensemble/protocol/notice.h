@@ -46,6 +46,21 @@ void zkl_notice_write_extended(struct zkl_writer *writer, const struct zkl_notic
                                struct zkl_slice config, struct zkl_slice extension);
 /* Those bytes of a whole notification whose list is `config`. */
 struct zkl_slice zkl_notice_extension(struct zkl_slice notice, struct zkl_slice config);
+
+/* The extension consists of tagged blocks of this size. An identity, if any, comes first. */
+#define ZKL_HEALTH_SIZE 16
+
+/* What a member adds to each notification for early failover: election/suspicion.c and grace.c. */
+struct zkl_health {
+    bool asks;        /* the receiver is to reply with its own notification */
+    bool lacks_leader; /* the sender has none, or suspects the one that it has */
+    int32_t grace_ms; /* for so long, members may still answer pings under the leader of */
+    int32_t epoch;    /* this epoch */
+};
+void zkl_health_write(struct zkl_writer *writer, const struct zkl_health *health);
+/* false: the extension has none, so the sender is Apache ZooKeeper or zklua before 0.5. */
+bool zkl_health_read(struct zkl_slice extension, struct zkl_health *health);
+
 /* As for the hello; ZKL_E_LIMIT: longer than any can be. */
 int zkl_notice_read(const uint8_t *bytes, size_t size, struct zkl_notice *notice,
                     struct zkl_slice *config, size_t *notice_size);

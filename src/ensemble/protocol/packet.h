@@ -28,6 +28,9 @@ enum zkl_packet_type {
     ZKL_PACKET_IDENTITY = 0x7a01 /* only between zklua servers: identity.h */
 };
 
+/* No session has this id. Every leader answers a REVALIDATE for it, which makes that a probe. */
+#define ZKL_SESSION_OF_PROBE (-2)
+
 #define ZKL_QUORUM_PROTOCOL 0x10000
 #define ZKL_PACKET_IDS_MAX 1024                /* identities of a request; more are passed over */
 #define ZKL_PACKET_IDS_SIZE_MAX (1024 * 1024)  /* and their bytes */

@@ -3,6 +3,7 @@ local codec = require("c.wire.codec")
 local election = require("zklua_testing").election
 
 local NONE = "8000000000000000"
+local NO_LEADER = "zklh" .. codec.int(2) .. ("\0"):rep(8) -- the extension of a member that is looking
 
 local port -- the member under test
 
@@ -42,7 +43,7 @@ local STATES = { LOOKING = 0, FOLLOWING = 1, LEADING = 2, OBSERVING = 3 }
 local function notice(said)
   local body = codec.int(STATES[said.state or "LOOKING"]) .. i64(said.leader) .. i64(said.zxid or 0)
     .. i64(said.round or 1) .. i64(said.epoch or 0) .. codec.int(2)
-    .. codec.str(said.config or election.config(list(3)))
+    .. codec.str(said.config or election.config(list(3))) .. (said.extension or "")
   return codec.int(#body) .. body
 end
 
@@ -130,7 +131,7 @@ describe("the election port", function()
       assert.same({ number = to[1].number, host = "zk1", port = 3888, give_up = 5000 }, to[1])
       local channel = port:connected(to[1].number)
       assert.equal(hello(2), port:output(channel))
-      assert.equal(notice({ leader = 2, zxid = 3 * 4294967296 + 7, epoch = 3 }),
+      assert.equal(notice({ leader = 2, zxid = 3 * 4294967296 + 7, epoch = 3, extension = NO_LEADER }),
         port:output(channel))
       assert.is_nil(port:output(channel))
       assert.is_false(port:ends(channel))
@@ -359,7 +360,7 @@ describe("the election port", function()
       new(4, { members = members })
       local one, two = meet(1, 4), meet(2, 4)
       assert.equal(notice({
-        leader = NONE, zxid = NONE, epoch = NONE, config = election.config(members),
+        leader = NONE, zxid = NONE, epoch = NONE, config = election.config(members), extension = NO_LEADER,
       }), port:output(one))
       port:feed(one, notice({ leader = 2 }))
       port:feed(two, notice({ leader = 2 }))

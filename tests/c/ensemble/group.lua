@@ -13,6 +13,9 @@ local pipe = {}
 pipe.__index = pipe
 
 function pipe:feed(bytes)
+  if self.group.old[self.from] then
+    bytes = bytes:gsub("zklh", "none")
+  end
   self.peer.input = self.peer.input .. bytes
 end
 
@@ -38,10 +41,13 @@ function group.line(id, role, quorum_port)
   return ("server.%d=zk%d:%d:3888:%s;0.0.0.0:2181"):format(id, id, quorum_port or 2888, role or "participant")
 end
 
---- Starts the voters `ids` and waits for a leader.
-function group.new(ids)
+--- Starts the voters `ids` and waits for a leader. Options, by server: `old` (it knows no early failover), `delays`
+--- (failover_delay_ms), `observers`.
+function group.new(ids, options)
+  options = options or {}
   local self = setmetatable({
     hosts = {}, disks = {}, configured = {}, cuts = {}, stalled = {}, now = 1,
+    old = options.old or {}, delays = options.delays or {}, observers = options.observers or {},
     withheld = {}, -- by server: it receives nothing from these bytes on
   }, group)
   for _, id in ipairs(ids) do
@@ -77,9 +83,11 @@ function group:start(id, ids, list_version)
   local members = {}
   for i, listed in ipairs(self.configured[id]) do
     members[i] = { id = listed, host = "zk" .. listed, quorum_port = 2888, election_port = 3888 }
+    members[i].observer = self.observers[listed]
   end
   self.hosts[id] = host.new({
     id = id, members = members, reconfig_enabled = true, disk = self.disks[id], leader = network, now = self.now,
+    failover_delay_ms = self.old[id] and -1 or self.delays[id],
     list_version = list_version, dial = function(from, found) self:dial(from, found) end,
   })
   self.disks[id] = self.hosts[id].disk

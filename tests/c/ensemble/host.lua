@@ -33,7 +33,7 @@ function host:start()
   self:recover()
   self.member = self.server:member({
     id = id, tick_time = 2, held = self:held(), lists = self.disk.lists, list_version = self.options.list_version,
-    reconfig_enabled = enabled,
+    reconfig_enabled = enabled, failover_delay_ms = self.options.failover_delay_ms,
     members = self.options.members or {
       { id = 1, host = "one", quorum_port = 2888, election_port = 3888 },
       { id = 2, host = "two", quorum_port = 2888, election_port = 3888, observer = self.options.observer },

@@ -197,7 +197,7 @@ describe("a learner", function()
       { "is silent before it says which epoch", { silent = "FOLLOWERINFO" }, 20 },
       { "is silent before it says what is to be done", { silent = "ACKEPOCH" }, 20 },
       { "never says that all is well", { waits = true }, 20 },
-      { "is silent later", {}, 10 },
+      { "is silent later", { silent = "REVALIDATE" }, 10 },
     }) do
       it(case[1], function()
         local h = host.new({ leader = new_leader(case[2]) })

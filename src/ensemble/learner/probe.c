@@ -1,0 +1,28 @@
+/* A learner's probes of its leader, and what counts as a sign of life. election/suspicion.c draws
+ * the conclusions. */
+#include "ensemble/learner/forwarding.h"
+#include "ensemble/learner/learner.h"
+#include "wire/reader.h"
+
+void zkl_learner_probe(struct zkl_member *member)
+{
+    const struct zkl_forward probe = { .kind = ZKL_FORWARD_REVALIDATE,
+                                       .session_id = ZKL_SESSION_OF_PROBE };
+    if (member->learner->probes) return;
+    member->learner->probes = true;
+    zkl_learner_send(member, &probe);
+}
+
+/* Under load, the answer to a probe can be far behind, so other traffic counts, too. A PING does
+ * not: a leader that receives nothing any more still sends those. */
+bool zkl_learner_hear_life(struct zkl_member *member, const struct zkl_packet *packet)
+{
+    if (packet == NULL || packet->type != ZKL_PACKET_PING)
+        member->leader_alive_ms = member->clock.now_ms;
+    if (packet == NULL || packet->type != ZKL_PACKET_REVALIDATE || !member->learner->probes)
+        return false;
+    if (packet->data.size < 8 || zkl_load_i64(packet->data.base) != ZKL_SESSION_OF_PROBE)
+        return false;
+    member->learner->probes = false;
+    return true;
+}

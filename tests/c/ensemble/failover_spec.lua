@@ -1,0 +1,222 @@
+--- Early failover from a silent leader, and the sessions that it has to spare. tickTime is 2 s, syncLimit 10 s.
+local group = require("c.ensemble.group")
+
+local THREE, FIVE = { 1, 2, 3 }, { 1, 2, 3, 4, 5 }
+
+--- As SIGSTOP: its connections stay open. Returns the function that lets it continue.
+local function stop(g, id)
+  local stopped = g.hosts[id]
+  g.hosts[id] = nil
+  return function()
+    g.hosts[id] = stopped
+    stopped:set_time(g.now)
+  end
+end
+
+local function isolate(g, id)
+  for other in pairs(g.hosts) do
+    g:cut(id, other)
+  end
+end
+
+local function epochs(g)
+  local all = {}
+  for id in pairs(g.hosts) do
+    all[id] = g:status(id).epoch
+  end
+  return all
+end
+
+describe("a leader that stops responding is replaced", function()
+  for name, fault in pairs({
+    ["when its process is stopped"] = stop,
+    ["when it is partitioned"] = isolate,
+    ["when it can send but not receive"] = function(g, id) g.withheld[id] = "" end,
+  }) do
+    it("after a second " .. name, function()
+      local g = group.new(THREE)
+      fault(g, 3)
+      g:wait(0.75)
+      assert.matches("^1 following, 2 following", g:roles())
+      g:wait(0.3)
+      assert.matches("^1 following, 2 leading", g:roles())
+      assert.equal("no response to a quorum within failoverDelay", g.hosts[1]:told("lost"))
+    end)
+  end
+
+  it("also if it knows no early failover itself", function()
+    local g = group.new(THREE, { old = { [3] = true } })
+    stop(g, 3)
+    g:wait(1.05)
+    assert.equal("1 following, 2 leading", g:roles())
+  end)
+
+  it("also for an observer", function()
+    local g = group.new({ 1, 2, 3, 4 }, { observers = { [4] = true } })
+    stop(g, 3)
+    g:wait(1.5)
+    assert.equal("1 following, 2 leading, 4 observing", g:roles())
+    assert.equal(2, g:status(4).leader)
+  end)
+
+  it("also if it stops before it serves", function()
+    local g = group.new(FIVE)
+    g.stalled[4] = true
+    g:kill(5)
+    g:wait(0.3)
+    assert.equal("leading", g:status(4).state)
+    stop(g, 4)
+    g:wait(1.3)
+    assert.equal("1 following, 2 following, 3 leading", g:roles())
+  end)
+
+  it("after the configured delay", function()
+    local g = group.new(THREE, { delays = { 3000, 3000, 3000 } })
+    stop(g, 3)
+    g:wait(2.75)
+    assert.equal("1 following, 2 following", g:roles())
+    g:wait(0.7)
+    assert.equal("1 following, 2 leading", g:roles())
+  end)
+
+  for name, options in pairs({
+    ["early failover is off"] = { delays = { -1, -1, -1 } },
+    ["too few members know early failover"] = { old = { true } },
+  }) do
+    it("after syncLimit if " .. name, function()
+      local g = group.new(THREE, options)
+      stop(g, 3)
+      g:wait(8.5)
+      assert.equal("1 following, 2 following", g:roles())
+      g:wait(2)
+      assert.equal("1 following, 2 leading", g:roles())
+    end)
+  end
+end)
+
+describe("no election is caused by", function()
+  it("a follower with a bad link", function()
+    local g = group.new(THREE)
+    local before = epochs(g)
+    g:cut(1, 3)
+    g:wait(8)
+    g.cuts = {}
+    g:wait(3)
+    assert.same(before, epochs(g))
+    assert.equal("", g.hosts[1]:told("lost"))
+  end)
+
+  it("two followers whose links fail in turn", function()
+    local g = group.new(THREE)
+    for _, id in ipairs({ 1, 2, 1, 2 }) do
+      g.cuts = {}
+      g:wait(0.01)
+      g:cut(id, 3)
+      g:wait(2)
+    end
+    assert.equal("", g.hosts[1]:told("lost") .. g.hosts[2]:told("lost"))
+  end)
+
+  it("a pause of all members, if the leader continues last", function()
+    local g = group.new(THREE)
+    local before = epochs(g)
+    local one, two, three = stop(g, 1), stop(g, 2), stop(g, 3)
+    g:wait(5)
+    one()
+    two()
+    g:wait(0.5)
+    three()
+    g:wait(2)
+    assert.same(before, epochs(g))
+  end)
+end)
+
+describe("after an early failover, a session of 10 s whose client is at the old leader", function()
+  --- Seconds from the partition until server 2 has seen the session expire.
+  local function lifetime(g, meanwhile)
+    local began = g.now
+    repeat
+      g:wait(0.5)
+      for _, one in pairs(g.hosts) do
+        one.server:tick()
+      end
+      g:settle()
+      if meanwhile and g.now >= began + 3 then
+        meanwhile = meanwhile()
+      end
+    until g.hosts[2].server:info().sessions == 0 or g.now > began + 60
+    return g.now - began
+  end
+
+  local function partitioned(ids, old)
+    local g = group.new(ids, { old = old })
+    g:client(#ids)
+    isolate(g, #ids)
+    return g
+  end
+
+  local function assert_between(low, high, seconds)
+    assert(low <= seconds and seconds <= high, seconds)
+  end
+
+  it("expires after its timeout if every member confirms pings with a quorum", function()
+    assert_between(11, 13.5, lifetime(partitioned(THREE)))
+  end)
+
+  it("lives on while a member that does not could answer its pings", function()
+    assert_between(25, 27.5, lifetime(partitioned(THREE, { [3] = true })))
+    local g = partitioned(FIVE, { [1] = true })
+    isolate(g, 1)
+    assert_between(25, 27.5, lifetime(g))
+  end)
+
+  it("lives on under a later leader that has restarted meanwhile", function()
+    local g = partitioned(FIVE, { [5] = true })
+    assert_between(25, 27.5, lifetime(g, function()
+      g:kill(4)
+      g:start(4)
+    end))
+    assert.same({ 3, "leading" }, { g:status(4).epoch, g:status(4).state })
+  end)
+
+  it("is not left to a leader that would not spare it", function()
+    local g = group.new(FIVE, { old = { [4] = true, [5] = true } })
+    g:client(5)
+    isolate(g, 5)
+    g:kill(4)
+    g:start(4)
+    g:wait(1.5)
+    assert.equal("leading", g:status(3).state)
+  end)
+
+  it("is spared no longer once that member looks for a leader", function()
+    local g = partitioned(THREE, { [3] = true })
+    assert_between(13, 16, lifetime(g, function()
+      g.cuts = {}
+    end))
+  end)
+end)
+
+describe("four of five servers elect a leader", function()
+  for _, gone in ipairs({ false, 3 }) do
+    it("although the best candidate reaches only one of them" .. (gone and ", and one is down" or ""), function()
+      local g = group.new(FIVE)
+      for id = 1, 5 do
+        g:kill(id)
+      end
+      for id = 1, 3 do
+        g:cut(5, id)
+      end
+      for id = 1, 5 do
+        if id ~= gone then
+          g:start(id)
+        end
+      end
+      g:wait(2)
+      local client = g:client(1)
+      group.create(client, "/a")
+      g:settle()
+      assert.same({ 0 }, group.codes(client))
+    end)
+  end
+end)
