@@ -103,6 +103,9 @@ M.APPLIED = {
       .. "name is the list's version. See [the files of a reconfig](../operating/membership.md)." },
     { "initLimit", "Ticks that a follower may take to connect to the leader and synchronize." },
     { "syncLimit", "Ticks without a response after which leader and follower drop their connection." },
+    { "failoverDelay", "zklua only. Milliseconds without a response after which a quorum [replaces the leader]"
+      .. "(../operating/ensemble.md#failover). With 0, only `syncLimit` applies.",
+      default = "half a tick, at least 1000" },
     { "standaloneEnabled", "With `false`, a single `server.N` entry runs as an ensemble of one member, and "
       .. "`reconfig` may leave a single voter." },
     { "peerType", "`participant` or `observer`. The role in this server's `server.N` entry takes precedence." },

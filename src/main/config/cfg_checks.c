@@ -40,6 +40,28 @@ static void check_request_size(struct zkl_cfg_reader *reader)
                 size, size);
 }
 
+static void check_failover_delay(struct zkl_cfg_reader *reader)
+{
+    enum { DELAY_MIN_MS = 100 };
+    const struct zkl_zoo_cfg *cfg = reader->cfg;
+    int delay_ms = cfg->failover_delay_ms;
+    int64_t ticks = cfg->sync_limit > 0 ? cfg->sync_limit : ZKL_SYNC_LIMIT_DEFAULT;
+    if (delay_ms <= 0) return;
+    if (delay_ms < DELAY_MIN_MS) {
+        zkl_cfg_say(reader, ZKL_CFG_ERROR,
+                    "failoverDelay=%d is too short: set at least %d milliseconds, or 0 to turn "
+                    "early failover off",
+                    delay_ms, DELAY_MIN_MS);
+    } else if (!zkl_zoo_cfg_is_member(cfg)) {
+        zkl_cfg_say(reader, ZKL_CFG_NOTE, "failoverDelay has no effect on a standalone server");
+    } else if (delay_ms >= ticks * cfg->tick_time_ms) {
+        zkl_cfg_say(reader, ZKL_CFG_NOTE,
+                    "failoverDelay=%d does not speed up a failover: syncLimit ends sooner, after "
+                    "%lld ms",
+                    delay_ms, (long long)(ticks * cfg->tick_time_ms));
+    }
+}
+
 static bool has_plain_port(const struct zkl_zoo_cfg *cfg)
 {
     size_t ports = 0;
@@ -97,6 +119,7 @@ void zkl_cfg_check_whole(struct zkl_cfg_reader *reader)
     zkl_cfg_check_logins(reader);
     zkl_cfg_check_schemes(reader);
     check_request_size(reader);
+    check_failover_delay(reader);
     zkl_cfg_check_quorum_sasl(reader);
     if (cfg->local_sessions && !cfg->upgrades_local_sessions && zkl_zoo_cfg_is_member(cfg)) {
         zkl_cfg_say(reader, ZKL_CFG_NOTE,

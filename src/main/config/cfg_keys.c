@@ -119,6 +119,7 @@ const struct zkl_cfg_key zkl_cfg_keys[] = {
       .syntax = DECIMAL, .below = USE_DEFAULT, .flags = FILE_ONLY },
     { "syncLimit", DIGITS(ZKL_SYNC_LIMIT_DEFAULT), NUMBER(sync_limit, 1), UNSET(0),
       .syntax = DECIMAL, .below = USE_DEFAULT, .flags = FILE_ONLY },
+    { "failoverDelay", NUMBER(failover_delay_ms, 0), UNSET(-1) },
     { "electionAlg", "3", WITH(zkl_cfg_election), .flags = FILE_ONLY },
     { "group.*", WITH(zkl_cfg_group), .flags = FILE_ONLY | PROTECTIVE, .foreign = "group.id" },
     { "weight.*", WITH(zkl_cfg_weight), .flags = FILE_ONLY | PROTECTIVE },

@@ -162,6 +162,9 @@ struct zkl_member_options zkl_membership_options(
         .tick_time_ms = cfg->tick_time_ms,
         .init_limit = cfg->init_limit,
         .sync_limit = cfg->sync_limit,
+        .failover_delay_ms = cfg->failover_delay_ms == 0  ? ZKL_FAILOVER_OFF
+                             : cfg->failover_delay_ms > 0 ? cfg->failover_delay_ms
+                                                          : 0,
         .observer_master_port = (uint16_t)cfg->observer_master_port,
         .read_only = cfg->read_only_mode,
         .frame_size_max = (size_t)cfg->request_size_max,

@@ -146,6 +146,7 @@ struct zkl_zoo_cfg {
     int32_t election_bind_attempts; /* 0: unlimited; < 0: the default */
     int32_t observer_master_port;   /* 0: none */
     int32_t init_limit, sync_limit; /* ticks; 0: the usual ones */
+    int32_t failover_delay_ms;      /* 0: no early failover; -1: the default */
     char peer_type[16];             /* "": not set */
     size_t server_count;            /* server.N lines */
     struct zkl_server_line servers[ZKL_MEMBERS_MAX];
