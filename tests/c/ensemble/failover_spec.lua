@@ -173,6 +173,7 @@ describe("after an early failover, a session of 10 s whose client is at the old 
   it("lives on under a later leader that has restarted meanwhile", function()
     local g = partitioned(FIVE, { [5] = true })
     assert_between(25, 27.5, lifetime(g, function()
+      g:kill(3)
       g:kill(4)
       g:start(4)
     end))
