@@ -380,6 +380,11 @@ void zkl_member_status(const struct zkl_member *member, struct zkl_member_status
     }
 }
 
+bool zkl_member_is_draining(const struct zkl_member *member)
+{
+    return member->leader != NULL && member->served && zkl_leader_has_writes_in_flight(member);
+}
+
 static size_t say_why(const struct zkl_member *member, bool for_log, char *text, size_t capacity)
 {
     struct zkl_words words = { text, 0, capacity };

@@ -63,6 +63,7 @@ struct zkl_host {
     bool stopping, failed, closed;
     bool hung_up;       /* what stops it is SIGHUP */
     int64_t stop_at_ms; /* of the signal that asked for it */
+    int64_t leave_at_ms; /* while it stops: when a leader no longer waits for its last writes */
 
     struct zkl_list connections; /* that are served */
     struct zkl_list draining;    /* to be closed when the output is sent, oldest first */

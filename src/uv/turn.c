@@ -8,6 +8,8 @@
 #include "uv/disk/durable.h"
 #include "uv/host.h"
 
+enum { HAND_OVER_MS = 500 }; /* for a leader's last writes to commit */
+
 /* Without a disk all is as durable as it gets. */
 static void commit_at_once(struct zkl_host *host, struct zkl_clock clock)
 {
@@ -25,6 +27,7 @@ void zkl_host_stop(struct zkl_host *host)
 {
     if (host->stopping) return;
     host->stopping = true;
+    host->leave_at_ms = zkl_host_clock().now_ms + HAND_OVER_MS;
     if (host->listeners != NULL) zkl_listeners_close(host->listeners);
     host->listeners = NULL;
     zkl_host_stop_reading(host);
@@ -76,9 +79,26 @@ static void end_idle(struct zkl_host *host, int64_t now_ms)
     zkl_host_stop(host);
 }
 
+static void leave_ensemble(struct zkl_host *host)
+{
+    zkl_bind_retry_end(host);
+    zkl_active_list_free(host->active_list);
+    host->active_list = NULL;
+    if (host->members != NULL) zkl_members_close(host->members);
+    host->members = NULL;
+}
+
+/* The others elect a leader as soon as the ports are closed, so that must not wait for the disk. */
+static void hand_over(struct zkl_host *host, int64_t now_ms)
+{
+    if (!host->stopping || host->members == NULL) return;
+    if (!host->failed && now_ms < host->leave_at_ms && zkl_member_is_draining(host->member)) return;
+    leave_ensemble(host);
+}
+
 static bool everything_is_settled(const struct zkl_host *host)
 {
-    return (host->durable == NULL || zkl_durable_idle(host->durable)) &&
+    return host->members == NULL && (host->durable == NULL || zkl_durable_idle(host->durable)) &&
            (host->auditor == NULL || zkl_auditor_idle(host->auditor));
 }
 
@@ -91,11 +111,7 @@ void zkl_host_finish_stop(struct zkl_host *host)
     if (host->quorum_handshakes != NULL) zkl_handshakes_stop(host->quorum_handshakes);
     if (host->owners != NULL) zkl_owners_close(host->owners);
     host->owners = NULL;
-    zkl_bind_retry_end(host);
-    zkl_active_list_free(host->active_list);
-    host->active_list = NULL;
-    if (host->members != NULL) zkl_members_close(host->members);
-    host->members = NULL;
+    leave_ensemble(host);
     if (host->web != NULL) zkl_web_close(host->web);
     host->web = NULL;
     zkl_status_socket_close(host->status_socket);
@@ -126,7 +142,7 @@ static void turn(struct zkl_host *host)
         zkl_server_tick(host->server, clock);
     }
     do {
-        if (works && host->member != NULL) zkl_member_tick(host->member, clock);
+        if (works && host->members != NULL) zkl_member_tick(host->member, clock);
         if (works && host->owners != NULL && !host->stopping) {
             zkl_owners_settle(host->owners, clock);
         }
@@ -155,6 +171,7 @@ void zkl_host_pump(uv_check_t *check)
     struct zkl_host *host = check->data;
     end_idle(host, zkl_host_clock().now_ms);
     turn(host);
+    hand_over(host, zkl_host_clock().now_ms);
     if (host->stopping && everything_is_settled(host)) {
         zkl_host_finish_stop(host);
         return;
@@ -164,6 +181,7 @@ void zkl_host_pump(uv_check_t *check)
     if (host->members != NULL) {
         next = zkl_earlier(next, zkl_member_deadline(host->member));
         next = zkl_earlier(next, zkl_members_deadline(host->members));
+        if (host->stopping) next = zkl_earlier(next, host->leave_at_ms);
     }
     if (!host->stopping) {
         if (zkl_host_has_server(host)) next = zkl_earlier(next, zkl_server_deadline(host->server));

@@ -372,6 +372,15 @@ int64_t zkl_leader_deadline(const struct zkl_member *member)
 
 /* --- what can be asked ------------------------------------------------------------------------ */
 
+bool zkl_leader_has_writes_in_flight(const struct zkl_member *member)
+{
+    const struct zkl_leader *leader = member->leader;
+    for (struct zkl_following *following = NULL; (following = zkl_next_of(leader, following));) {
+        if (following->stage == ZKL_LIVE && following->committed < leader->logged) return true;
+    }
+    return leader->committed < leader->logged;
+}
+
 const char *zkl_leader_phase(const struct zkl_member *member)
 {
     static const char *const names[] = {

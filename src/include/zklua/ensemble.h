@@ -194,6 +194,10 @@ bool zkl_member_busy(const struct zkl_member *member);
 int64_t zkl_member_deadline(const struct zkl_member *member);
 void zkl_member_tick(struct zkl_member *member, struct zkl_clock clock);
 
+/* For a driver that stops, and takes no more jobs: whether this leader still has proposals to commit,
+ * or commits to send. Its followers can then report the outcome of every write that it proposed. */
+bool zkl_member_is_draining(const struct zkl_member *member);
+
 enum zkl_member_state {
     ZKL_SETTLING, /* a role has ended; the disk falls idle */
     ZKL_LOOKING,  /* for a leader */
