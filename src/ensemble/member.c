@@ -92,6 +92,7 @@ static void enter(struct zkl_member *member, enum zkl_member_state state, int64_
 {
     member->state = state;
     member->leader_id = leader;
+    member->lacks_quorum = state == ZKL_LEADING;
     zkl_suspicion_restart(member);
     zkl_read_only_restart(member);
     zkl_member_tell(member, ZKL_MEMBER_STATE, leader, 0, NULL)->state = state;

@@ -273,7 +273,7 @@ static struct zkl_slice encode_extension(const struct zkl_member *member,
 {
     struct zkl_health health = {
         .asks = contact->is_asked,
-        .lacks_leader = member->leader_id == ZKL_NO_SERVER ||
+        .lacks_leader = member->leader_id == ZKL_NO_SERVER || member->lacks_quorum ||
                         member->election->suspicion.since_ms != ZKL_NEVER,
     };
     struct zkl_writer writer = { bytes, ZKL_IDENTITY_SIZE + ZKL_HEALTH_SIZE,

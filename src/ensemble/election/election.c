@@ -248,7 +248,8 @@ static void hear(struct zkl_member *member, struct zkl_contact *contact,
     contact->trouble = NULL;
     check_list(member, contact, config);
     zkl_grace_hear(member, contact, notice);
-    if (id == member->leader_id && notice->state == ZKL_VOTER_LEADING && !member->served) {
+    bool leads = id == member->leader_id && notice->state == ZKL_VOTER_LEADING;
+    if (leads && !member->served && !contact->health.lacks_leader) {
         member->leader_alive_ms = member->clock.now_ms;
     }
     if (contact->health.asks && member->state != ZKL_SETTLING) zkl_election_tell(member, contact);
@@ -356,7 +357,10 @@ int64_t zkl_election_tick(struct zkl_member *member)
         zkl_election_begin(member);
     }
     int64_t leader = zkl_voting_decide(voting, member->clock.now_ms);
-    if (zkl_voting_shuns(voting, member->clock.now_ms)) zkl_election_begin(member);
+    if (zkl_voting_is_split(voting, member->clock.now_ms)) {
+        zkl_voting_shun(voting, voting->vote.leader, member->clock.now_ms);
+        zkl_election_begin(member);
+    }
     if (leader == ZKL_NO_SERVER && zkl_voting_repeats(voting, member->clock.now_ms)) {
         renew_silent(member);
         tell_all(member);

@@ -1,10 +1,11 @@
 /* Early failover: a learner leaves a silent leader long before syncLimit, if a quorum agrees.
  *
- * The learner probes its leader five times a second: on the quorum port once it serves, and before
- * that on the election port, where only zklua replies. After failover_delay_ms without a sign of
- * life it suspects the leader, and asks the voters for their view with each probe. It leaves when a
- * quorum has said since then that it suspects that leader, too, or has left it. So one bad link
- * causes no election. Members that send no zkl_health never count. */
+ * The learner probes its leader five times a second. Once it serves, it does so on the quorum port.
+ * Before that it asks on the election port, where only zklua replies; a leader that has not gathered
+ * a quorum counts as silent there. After failover_delay_ms without a sign of life, the learner
+ * suspects the leader, and asks the voters for their view with each probe. It leaves when a quorum
+ * has said since then that it has no working leader, or a newer one. So one bad link causes no
+ * election. Members that send no zkl_health never count. */
 #include "base/moment.h"
 #include "ensemble/election/election.h"
 
@@ -43,6 +44,7 @@ static bool has_given_up(const struct zkl_member *member, const struct zkl_voter
     const struct zkl_contact *contact = zkl_contact_find(election, voter->id);
     const struct zkl_notice *said = &voter->said;
     if (voter->id == member->options.id) return true;
+    if (voter->id == member->leader_id) return false;
     if (contact->kind != ZKL_PEER_WITH_HEALTH || !voter->speaks) return false;
     if (voter->said_ms < election->suspicion.since_ms) return false;
     if (contact->health.lacks_leader) return true;
@@ -62,12 +64,13 @@ static bool quorum_agrees(const struct zkl_member *member)
     return zkl_config_is_quorum(member->config, &agree);
 }
 
-/* The leader's last vote must not count in the next election. */
+/* The leader's last vote must not count in the next election, and it must not win that. */
 static void abandon(struct zkl_member *member)
 {
     struct zkl_election *election = member->election;
     zkl_grace_begin(member);
     zkl_contact_hang_up(member, zkl_contact_find(election, member->leader_id));
+    zkl_voting_shun(&election->voting, member->leader_id, member->clock.now_ms);
     election->suspicion.abandoned = member->leader_id;
     zkl_member_leave(member, "no response to a quorum within failoverDelay");
 }

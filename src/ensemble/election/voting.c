@@ -285,12 +285,15 @@ bool zkl_voting_outvoted(const struct zkl_voting *voting)
     return false;
 }
 
-bool zkl_voting_shuns(struct zkl_voting *voting, int64_t now_ms)
+void zkl_voting_shun(struct zkl_voting *voting, int64_t id, int64_t now_ms)
 {
-    if (!voting->looking || now_ms < voting->shun_ms) return false;
-    struct zkl_voter *candidate = zkl_voting_find(voting, voting->vote.leader);
+    struct zkl_voter *candidate = zkl_voting_find(voting, id);
     if (candidate != NULL) candidate->shunned_until_ms = now_ms + SHUN_MS;
-    return true;
+}
+
+bool zkl_voting_is_split(const struct zkl_voting *voting, int64_t now_ms)
+{
+    return voting->looking && now_ms >= voting->shun_ms;
 }
 
 bool zkl_voting_repeats(struct zkl_voting *voting, int64_t now_ms)

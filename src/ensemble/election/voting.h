@@ -59,9 +59,11 @@ void zkl_voting_lose(struct zkl_voting *voting, int64_t id, bool away, int64_t n
 int64_t zkl_voting_decide(struct zkl_voting *voting, int64_t now_ms);
 /* We were decided upon, but a quorum has come to want the same other one since. */
 bool zkl_voting_outvoted(const struct zkl_voting *voting);
-/* Whether the candidate was shunned just now. Apache ZooKeeper never returns to a worse vote within
- * a round, so the next one has to begin. */
-bool zkl_voting_shuns(struct zkl_voting *voting, int64_t now_ms);
+/* Votes for this candidate are not adopted for a few seconds. */
+void zkl_voting_shun(struct zkl_voting *voting, int64_t id, int64_t now_ms);
+/* Whether the rest of a quorum does not adopt our candidate. Shun it, and begin the next round:
+ * Apache ZooKeeper never returns to a worse vote within a round. */
+bool zkl_voting_is_split(const struct zkl_voting *voting, int64_t now_ms);
 /* Whether it is time to tell all again. */
 bool zkl_voting_repeats(struct zkl_voting *voting, int64_t now_ms);
 int64_t zkl_voting_deadline(const struct zkl_voting *voting);

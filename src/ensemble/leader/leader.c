@@ -133,6 +133,7 @@ static void advance(struct zkl_member *member)
         if (leader->epoch == 0) {
             if (!zkl_leader_has_quorum(member, ZKL_INTRODUCED)) return;
             leader->epoch = choose_epoch(member);
+            member->lacks_quorum = false;
         }
         if (leader->epoch > INT32_MAX) return; /* find_end says so */
         if (!zkl_lists_propose_first(member, leader->epoch)) return;

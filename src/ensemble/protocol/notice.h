@@ -53,7 +53,7 @@ struct zkl_slice zkl_notice_extension(struct zkl_slice notice, struct zkl_slice 
 /* What a member adds to each notification for early failover: election/suspicion.c and grace.c. */
 struct zkl_health {
     bool asks;        /* the receiver is to reply with its own notification */
-    bool lacks_leader; /* the sender has none, or suspects the one that it has */
+    bool lacks_leader; /* the sender has none, suspects its own, or leads without a quorum */
     int32_t grace_ms; /* for so long, members may still answer pings under the leader of */
     int32_t epoch;    /* this epoch */
 };

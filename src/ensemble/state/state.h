@@ -67,6 +67,7 @@ struct zkl_member {
 
     enum zkl_member_state state;
     int64_t leader_id; /* ZKL_NO_SERVER: none is known */
+    bool lacks_quorum; /* at a leader: too few followers have connected so far */
     int64_t leader_alive_ms; /* at a learner: the leader's last sign of life */
     struct zkl_complaints {
         int64_t until_ms;

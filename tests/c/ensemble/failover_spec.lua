@@ -220,4 +220,23 @@ describe("four of five servers elect a leader", function()
       assert.same({ 0 }, group.codes(client))
     end)
   end
+
+  it("although the winner of the election then reaches only one of them, and one is down", function()
+    local g = group.new({ 1, 2, 3, 4, 5 })
+    for id = 1, 5 do
+      g:kill(id)
+    end
+    for _, id in ipairs({ 1, 2, 4, 5 }) do
+      g:start(id)
+    end
+    function g.dial(_, from, found) -- the others' dials get no answer
+      if found.port == "election" or found.id ~= 5 or from.options.id == 4 then
+        group.dial(g, from, found)
+      end
+    end
+    g:wait(0.5)
+    assert.equal("leading", g:status(5).state)
+    g:wait(1.5)
+    assert.matches("^1 following, 2 following, 4 leading", g:roles())
+  end)
 end)
