@@ -51,6 +51,13 @@ describe("the keys of zoo.cfg", function()
     end
   end
 
+  it("get a note if failoverDelay has no effect", function()
+    has(messages("failoverDelay=500"), "failoverDelay has no effect on a standalone server")
+    local members = "server.1=a:1:2\nserver.2=b:1:2\ntickTime=2000\n"
+    has(messages(members .. "failoverDelay=10000"), "syncLimit ends sooner, after 10000 ms")
+    assert.not_matches("failoverDelay", messages(members .. "failoverDelay=9999"))
+  end)
+
   it("include every name of Apache's guide and source, with and without the prefix", function()
     local names = {}
     for name in file.read("tests/cli/main/apache_keys.txt"):gsub("#[^\n]*", ""):gmatch("%S+") do

@@ -127,6 +127,8 @@ local BAD = {
   { "server.1=a:1:2;b:3:4", "has an invalid client address after ';': expected PORT or ADDRESS:PORT" },
   { text = GOOD .. "server.1=a:1:2:observer\n", message = "at least one must be a participant" },
   { text = GOOD .. "standaloneEnabled=false\n", message = "requires at least one server.N entry" },
+  { text = GOOD .. "failoverDelay=2\n", message = "failoverDelay=2 is too short: set at least 100 milliseconds" },
+  { "failoverDelay=1s", "failoverDelay must be a whole number" },
   { "group.1=1:2", "there is no entry server.2" },
   { "weight.1=2", "weight.N requires group.N entries" },
   { "group.x=1", "invalid key group.x: expected group.NUMBER" },

@@ -293,6 +293,26 @@ local function define_tests(release)
       command(program.zklua(), 1, "reconfig", "--force", "--add", members:line(4))
       assert.equal(identity, identity_of(4))
     end)
+
+    it("its leader is replaced early when it hangs, and it takes all directories back afterwards", function()
+      members = Processes.new("reconfigEnabled=true\nsyncLimit=2000")
+      members:start(3, { 1, 2, 3 }, { executable = old })
+      members:start(2, { 1, 2, 3 })
+      assert.equal(3, members:leader({ 2, 3 }))
+      members:start(1, { 1, 2, 3 })
+      members:leader({ 1, 2, 3 })
+      members.running[3]:kill("sigstop")
+      members.running[1]:says("within failoverDelay", "stderr")
+      members:leader({ 1, 2 })
+      assert.equal(0, members:run(1, "create", "/a", "kept").code)
+      members.running[3]:kill("sigcont")
+      members:await(3, "Mode: follower")
+      for id = 1, 3 do
+        members:start(id, { 1, 2, 3 }, { executable = old })
+        members:leader({ 1, 2, 3 })
+        assert.equal("kept\n", members:run(id, "get", "/a").stdout)
+      end
+    end)
   end
 
   if release.version == "0.1" then
