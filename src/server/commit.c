@@ -121,7 +121,10 @@ static void after_parting(struct zkl_server *server, struct parting *parting)
 /* While nobody is served the tree may still be that of a fuzzy snapshot: that is no contradiction. */
 static void compare(struct zkl_server *server, const struct zkl_proposal *proposal)
 {
-    if (!proposal->logged.present) return;
+    int64_t zxid = proposal->header.zxid;
+    if (!zkl_digest_is_comparable(proposal)) return;
+    /* A snapshot without a digest exempts the log from the comparison, but not a leader's DIFF. */
+    if (server->fuzzy_zxid == INT64_MAX) server->fuzzy_zxid = 0;
     if (zkl_digest_compare(server, proposal) != ZKL_OK) {
         server->settled = false;
         server->in_doubt = true;
@@ -132,7 +135,11 @@ static void compare(struct zkl_server *server, const struct zkl_proposal *propos
         zkl_news(server, ZKL_NEWS_DIGEST, NULL, 0, server->zxid, NULL);
     }
     server->contradicted = differs;
-    zkl_mismatches_note(server, proposal->header.zxid, server->in_doubt);
+    /* Recorded with digests disabled too, so that the log can be replayed with them enabled. */
+    bool agrees = server->agreed_zxid == zxid;
+    if (agrees || server->in_doubt || server->options.ignores_digests) {
+        zkl_mismatches_note(server, zxid, !agrees);
+    }
 }
 
 static void commit(struct zkl_server *server, struct zkl_proposal *proposal)

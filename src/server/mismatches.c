@@ -37,10 +37,41 @@ void zkl_mismatches_note(struct zkl_server *server, int64_t zxid, bool differs)
         if (is_open) return;
         open_range(&server->mismatches, zxid);
         server->mismatches.changes++;
-    } else if (is_open && zxid > last->first && zxid >> 32 > server->mismatch_zxid >> 32) {
+        return;
+    }
+    server->agreed_zxid = zxid;
+    if (is_open && zxid > last->first && zxid >> 32 > zkl_server_last_mismatch(server) >> 32) {
         last->last = zxid - 1;
         server->mismatches.changes++;
     }
+}
+
+int64_t zkl_server_last_mismatch(const struct zkl_server *server)
+{
+    const struct zkl_mismatches *mismatches = &server->mismatches;
+    if (mismatches->count == 0) return 0;
+    int64_t first = mismatches->ranges[mismatches->count - 1].first;
+    return server->mismatch_zxid > first ? server->mismatch_zxid : first;
+}
+
+bool zkl_server_has_mismatch(const struct zkl_server *server)
+{
+    const struct zkl_mismatches *mismatches = &server->mismatches;
+    if (mismatches->count == 0 || server->options.ignores_digests) return false;
+    return mismatches->ranges[mismatches->count - 1].last == INT64_MAX &&
+           server->agreed_zxid < zkl_server_last_mismatch(server);
+}
+
+bool zkl_server_digest_has_agreed(const struct zkl_server *server)
+{
+    return server->agreed_zxid != 0;
+}
+
+void zkl_server_forget_mismatches(struct zkl_server *server)
+{
+    if (server->mismatches.count == 0) return;
+    server->mismatches.count = 0;
+    server->mismatches.changes++;
 }
 
 bool zkl_mismatches_cover(const struct zkl_server *server, int64_t zxid)

@@ -125,6 +125,7 @@ struct zkl_server {
     bool settled, in_doubt;
     struct zkl_mismatches mismatches;
     int64_t mismatch_zxid; /* the last transaction that had one */
+    int64_t agreed_zxid;   /* the last one whose digest was the tree's; 0: none since the restore */
     uint64_t drift;
     int64_t missing_zxid; /* the first that the log does not have, until a digest agrees; 0: none */
     /* Once served, each digest of a leader's that disagrees contradicts; the last one has. */
@@ -208,6 +209,8 @@ void zkl_apply(struct zkl_server *server, struct zkl_proposal *proposal);
 /* digest.c: after what was learned is in the tree. ZKL_E_CORRUPT, if its digest shows that the tree
  * cannot be what it was where that was judged. */
 int zkl_digest_compare(struct zkl_server *server, const struct zkl_proposal *proposal);
+/* Whether the transaction came with a digest of the version that this server computes. */
+bool zkl_digest_is_comparable(const struct zkl_proposal *proposal);
 /* mismatches.c: a member has applied `zxid`, and its digest differed from the tree's or did not. */
 void zkl_mismatches_note(struct zkl_server *server, int64_t zxid, bool differs);
 bool zkl_mismatches_cover(const struct zkl_server *server, int64_t zxid);

@@ -190,6 +190,14 @@ struct zkl_mismatches {
 };
 const struct zkl_mismatches *zkl_server_mismatches(const struct zkl_server *server);
 void zkl_server_restore_mismatches(struct zkl_server *server, const struct zkl_mismatches *stored);
+/* Whether no digest has agreed since the last mismatch. Always false with `ignores_digests`. */
+bool zkl_server_has_mismatch(const struct zkl_server *server);
+/* The zxid of the last known mismatch, resolved or not; 0: none. Transactions before it may be missing. */
+int64_t zkl_server_last_mismatch(const struct zkl_server *server);
+/* Whether the digest of any transaction has agreed since the tree was restored or received. */
+bool zkl_server_digest_has_agreed(const struct zkl_server *server);
+/* A leader's snapshot has replaced the tree and the log on disk. */
+void zkl_server_forget_mismatches(struct zkl_server *server);
 /* Takes what is in doubt for what it is: the nodes give the digest, and an ephemeral node that has
  * children belongs to nobody any more. For salvage, behind the last entry. */
 void zkl_server_restore_accept(struct zkl_server *server);

@@ -130,7 +130,6 @@ static int compare(struct zkl_server *server, const struct zkl_proposal *proposa
     /* On replay: this server has already applied the transaction, and seen the mismatch then. */
     if (logged && proposal == &server->prep.replayed &&
         zkl_mismatches_cover(server, proposal->header.zxid)) {
-        server->mismatch_zxid = proposal->header.zxid;
         return ZKL_OK;
     }
     /* What is off as Apache's own are proves nothing about a change that may be missing. */
@@ -144,14 +143,31 @@ static int compare(struct zkl_server *server, const struct zkl_proposal *proposa
     return ZKL_OK;
 }
 
+/* Also where digests are not enforced: a recorded mismatch is resolved there in the same way. */
+static void track(struct zkl_server *server, const struct zkl_proposal *proposal)
+{
+    int64_t zxid = proposal->header.zxid;
+    if (zkl_digest_difference(server, proposal->logged.digest) == 0) {
+        server->agreed_zxid = zxid;
+    } else if (proposal == &server->prep.replayed && zkl_mismatches_cover(server, zxid)) {
+        server->mismatch_zxid = zxid;
+    }
+}
+
+bool zkl_digest_is_comparable(const struct zkl_proposal *proposal)
+{
+    return proposal->logged.present && proposal->logged.version == ZKL_TXN_DIGEST_VERSION;
+}
+
 int zkl_digest_compare(struct zkl_server *server, const struct zkl_proposal *proposal)
 {
     const struct zkl_txn_digest *logged = &proposal->logged;
     int64_t zxid = proposal->header.zxid;
+    if (zkl_digest_is_comparable(proposal)) track(server, proposal);
     if (server->options.ignores_digests || zxid < server->fuzzy_zxid) return ZKL_OK;
     bool fuzzy = zxid == server->fuzzy_zxid;
     server->fuzzy_zxid = 0;
     if (fuzzy) return compare(server, proposal, false, server->fuzzy_digest);
-    if (!logged->present || logged->version != ZKL_TXN_DIGEST_VERSION) return ZKL_OK;
+    if (!zkl_digest_is_comparable(proposal)) return ZKL_OK;
     return compare(server, proposal, true, logged->digest);
 }

@@ -22,7 +22,8 @@ void zkl_server_restore_begin(struct zkl_server *server)
     server->restoring = true;
     server->zxid = 0;
     server->fuzzy_zxid = INT64_MAX;
-    server->settled = server->in_doubt = false;
+    server->settled = server->in_doubt = server->contradicted = false;
+    server->mismatch_zxid = server->agreed_zxid = 0;
     server->drift = 0;
     server->missing_zxid = 0;
     server->why[0] = '\0';
