@@ -299,6 +299,7 @@ void zkl_member_done(struct zkl_member *member, enum zkl_job_kind kind, struct z
         ZKL_ASSERT(member->working == kind);
         member->working = ZKL_JOB_NONE;
         if (kind != ZKL_JOB_EPOCHS) member->reload = false;
+        if (kind == ZKL_JOB_RENEW) zkl_server_forget_mismatches(member->server);
     }
     if (member->state == ZKL_SETTLING) {
         settle(member);

@@ -196,6 +196,7 @@ static bool is_known(const struct zkl_member *member, int64_t zxid)
 {
     struct zkl_logged next;
     if (zxid == member->master->logged) return true;
+    if (zxid < zkl_server_last_mismatch(member->server)) return false;
     if (!zkl_server_history(member->server, zxid, &next)) return false;
     return (zxid & UINT32_MAX) != 0 || next.zxid >> 32 == zxid >> 32;
 }

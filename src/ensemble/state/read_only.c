@@ -15,8 +15,9 @@ void zkl_read_only_restart(struct zkl_member *member)
     if (member->read_only.serves) zkl_server_retire(member->server, member->clock);
     member->read_only = (struct zkl_read_only) { .begin_ms = ZKL_NEVER };
     /* A new or wiped member would tell its clients that no node exists, and a foreign one would
-     * show them the nodes of another ensemble. */
-    bool has_data = member->held.zxid > 0 && !zkl_identity_is_foreign(member);
+     * show them the nodes of another ensemble. Suspect data may lack acknowledged writes. */
+    bool has_data = member->held.zxid > 0 && !zkl_identity_is_foreign(member) &&
+                    !zkl_member_data_is_suspect(member);
     if (member->options.read_only && member->state == ZKL_LOOKING && has_data) schedule(member);
 }
 

@@ -188,6 +188,10 @@ void zkl_member_done(struct zkl_member *member, enum zkl_job_kind kind, struct z
                      struct zkl_clock clock);
 /* The disk's thread has the server, from next_job that gave TRUNCATE or RELOAD until done. */
 bool zkl_member_busy(const struct zkl_member *member);
+/* Whether a leader's digest has contradicted this member's data, also before a restart, and neither a
+ * snapshot nor an agreeing digest has resolved that. False with digests disabled, where no other
+ * server could lead, and while the member is busy. */
+bool zkl_member_data_is_suspect(const struct zkl_member *member);
 
 /* --- time, and what can be asked ----------------------------------------------------------- */
 
