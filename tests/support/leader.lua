@@ -321,8 +321,10 @@ function learner:sync(zxid)
     self:write(lead:tree())
   end
   for i = place + 1, lead.committed do
-    self:say("PROPOSAL", lead.log[i].zxid, lead.log[i].payload)
-    self:say("COMMIT", lead.log[i].zxid)
+    if way == "SNAP" or lead.log[i].zxid ~= lead.options.omits then
+      self:say("PROPOSAL", lead.log[i].zxid, lead.log[i].payload)
+      self:say("COMMIT", lead.log[i].zxid)
+    end
   end
   for i = lead.committed + 1, self.observes and 0 or #lead.log do
     self:say("PROPOSAL", lead.log[i].zxid, lead.log[i].payload)
@@ -472,6 +474,7 @@ end
 ---@field start integer|nil    the zxid before its log, default 0
 ---@field sync string|nil      "SNAP": always
 ---@field repeats integer|nil  how many transactions come again behind a SNAP that has them
+---@field omits integer|nil    a zxid that is missing from each DIFF (ZOOKEEPER-4925)
 ---@field waits boolean|nil    says no UPTODATE by itself
 ---@field holds_back boolean|nil  commits nothing by itself
 ---@field hasty boolean|nil  says that a sync is over before it is

@@ -46,18 +46,32 @@ static int learn_nothing(struct zkl_member *member, int64_t zxid)
     return zkl_server_learn(member->server, (struct zkl_slice) { payload, SIZE }, &skipped);
 }
 
+/* The zxid that `next` follows if nothing is missing between them. */
+static int64_t last_before(const struct zkl_member *member, int64_t next)
+{
+    int64_t last = zkl_server_last_zxid(member->server), start = next & ~(int64_t)UINT32_MAX;
+    return last < start ? start : last;
+}
+
+bool zkl_learner_finds_gap(const struct zkl_member *member, const struct zkl_packet *packet)
+{
+    bool has_transaction = packet->type == ZKL_PACKET_PROPOSAL ||
+                           packet->type == ZKL_PACKET_INFORM ||
+                           packet->type == ZKL_PACKET_INFORM_AND_ACTIVATE;
+    return has_transaction && packet->zxid > last_before(member, packet->zxid) + 1;
+}
+
 /* Apache's leaders before 3.9.4 use up a zxid for some requests that they cannot read, and send nothing
  * for it. A log with such a gap would look as if it had lost something, to ours and to later ones of
- * Apache's. What is missing in truth is told by the digest behind it. */
+ * Apache's. A gap in a DIFF may be a real loss, and does not get here: see repair.h. */
 static int close_gap(struct zkl_member *member, const struct zkl_packet *packet)
 {
     enum { GAP_MAX = 1000000 }; /* more is refused as missing */
     struct zkl_slice data = packet->data;
     int64_t next = packet->zxid;
-    int64_t last = zkl_server_last_zxid(member->server), start = next & ~(int64_t)UINT32_MAX;
+    int64_t last = last_before(member, next);
     int status = ZKL_OK;
     if (data.size < ZXID_AT + 8 || zkl_load_i64(data.base + ZXID_AT) != next) return ZKL_OK;
-    if (last < start) last = start;
     if (next - last > GAP_MAX) return ZKL_OK;
     while (status == ZKL_OK && ++last < next) status = learn_nothing(member, last);
     return status;
@@ -161,24 +175,10 @@ static void on_synced(struct zkl_member *member)
     zkl_server_synced(member->server, member->clock);
 }
 
-/* A voter stays: two that left at the same transaction would end the ensemble. */
-static bool is_contradicted(const struct zkl_member *member)
-{
-    struct zkl_server_counts counts;
-    if (!member->observer || member->wanted_tree) return false;
-    zkl_server_count(member->server, &counts);
-    return counts.contradictions > 0;
-}
-
 static void on_ping(struct zkl_member *member, int64_t zxid)
 {
     /* The first thing that a leader hears after NEWLEADER has to be its ACK. */
     if (member->learner->phase < ZKL_HOLDING) return;
-    if (is_contradicted(member)) {
-        member->wants_tree = member->wanted_tree = true;
-        zkl_member_leave(member, "its data differs from this server's; requesting a full snapshot");
-        return;
-    }
     zkl_learner_tell_touched(member, zxid);
 }
 

@@ -7,6 +7,7 @@
 #include "ensemble/election/for_roles.h"
 #include "ensemble/learner/forwarding.h"
 #include "ensemble/learner/relay.h"
+#include "ensemble/learner/repair.h"
 #include "ensemble/membership/config.h"
 #include "wire/writer.h"
 
@@ -64,7 +65,7 @@ bool zkl_learner_begin(struct zkl_member *member)
 {
     struct zkl_learner *learner = zkl_allocate(&member->allocator, sizeof *learner);
     if (learner == NULL) return false;
-    *learner = (struct zkl_learner) { .empty = member->held.zxid < 0 || member->wants_tree };
+    *learner = (struct zkl_learner) { .empty = member->held.zxid < 0 };
     learner->begun_ms = member->clock.now_ms;
     member->learner = learner;
     call(member, pause_ms(member));
@@ -140,6 +141,18 @@ static void ask_disk(struct zkl_member *member, enum zkl_job_kind kind, struct z
     zkl_channel_pause(member->learner->channel);
 }
 
+/* Connects again as a server without data. The disk must be idle. A leader that needs this server
+ * for its quorum waits one tick. */
+static void request_snapshot(struct zkl_member *member, const char *why)
+{
+    struct zkl_learner *learner = member->learner;
+    zkl_channel_end(learner->channel, ZKL_MEMBER_LOST, why);
+    learner->empty = true;
+    learner->has_gap = false;
+    member->committed_to = 0;
+    call(member, zkl_earlier(RETRY_MS, member->options.tick_time_ms / 4));
+}
+
 /* `epoch` -1: it was accepted before, maybe from another leader, and this one may not count us. */
 static void say_epoch(struct zkl_member *member, int64_t epoch)
 {
@@ -186,6 +199,11 @@ static void on_sync(struct zkl_member *member, const struct zkl_packet *packet)
         zkl_member_refuse(member, "it has no tree for a server that holds nothing");
         return;
     }
+    const char *fault = zkl_repair_reason(member);
+    if (fault != NULL && packet->type != ZKL_PACKET_SNAP) {
+        request_snapshot(member, fault);
+        return;
+    }
     zkl_member_tell(member, ZKL_MEMBER_SYNC, member->leader_id, packet->zxid, names[packet->type]);
     learner->synced_to = packet->type == ZKL_PACKET_DIFF ? member->held.zxid : packet->zxid;
     learner->phase = ZKL_SYNCING;
@@ -196,6 +214,7 @@ static void on_sync(struct zkl_member *member, const struct zkl_packet *packet)
     } else if (packet->type == ZKL_PACKET_SNAP) {
         learner->phase = ZKL_RECEIVING;
         member->reload = true; /* until all of it is on disk */
+        zkl_repair_begin(member);
         zkl_server_receive_begin(member->server, packet->zxid);
     }
 }
@@ -205,7 +224,7 @@ static bool is_other_history(const struct zkl_member *member)
 {
     const struct zkl_learner *learner = member->learner;
     if (member->held.zxid <= 0) return false;
-    return learner->empty || learner->synced_to < member->held.zxid ||
+    return learner->diverged || learner->synced_to < member->held.zxid ||
            !zkl_server_received_ours(member->server);
 }
 
@@ -225,7 +244,6 @@ static size_t receive(struct zkl_member *member, const uint8_t *bytes, size_t si
         struct zkl_held held = member->held;
         held.zxid = member->learner->synced_to;
         member->learner->phase = ZKL_SYNCING;
-        member->wants_tree = false;
         bool keeps = is_other_history(member);
         ask_disk(member, ZKL_JOB_RENEW, held);
         member->job.keeps = keeps;
@@ -301,12 +319,17 @@ static struct zkl_channel *go_on(struct zkl_member *member, enum zkl_job_kind ki
 {
     struct zkl_learner *learner = member->learner;
     if (kind == ZKL_JOB_TRUNCATE && member->held.zxid != learner->synced_to) {
-        zkl_channel_end(learner->channel, ZKL_MEMBER_LOST,
-                        "cannot truncate the transaction log as it requests (the zxid is missing "
-                        "here, or committed transactions would be lost); requesting a full "
-                        "snapshot");
-        learner->empty = true;
-        call(member, RETRY_MS);
+        learner->diverged = true;
+        request_snapshot(member,
+                         "cannot truncate the transaction log as it requests (the zxid is missing "
+                         "here, or committed transactions would be lost); requesting a full "
+                         "snapshot");
+        return NULL;
+    }
+    if (kind == ZKL_JOB_RENEW) zkl_repair_end(member);
+    const char *fault = learner->phase == ZKL_SYNCING ? zkl_repair_reason(member) : NULL;
+    if (fault != NULL) {
+        request_snapshot(member, fault);
         return NULL;
     }
     if (kind == ZKL_JOB_EPOCHS && learner->phase == ZKL_INTRODUCED) {
@@ -322,6 +345,7 @@ struct zkl_channel *zkl_learner_done(struct zkl_member *member, enum zkl_job_kin
 {
     if (kind != ZKL_JOB_APPEND) return go_on(member, kind);
     zkl_learner_acknowledge(member);
+    zkl_repair_check(member);
     return NULL;
 }
 
@@ -346,6 +370,17 @@ static const unsigned heard_in[] = {
 };
 enum { TYPES = sizeof heard_in / sizeof heard_in[0] };
 
+/* A gap is found before it reaches the log. Digests count only at the end, where even a tree from a
+ * fuzzy snapshot is exact, and before the leader's epoch vouches for the data. */
+static bool abandons_diff(struct zkl_member *member, const struct zkl_packet *packet)
+{
+    struct zkl_learner *learner = member->learner;
+    if (learner->phase != ZKL_SYNCING || learner->by_snapshot) return false;
+    if (packet->type == ZKL_PACKET_NEW_LEADER) return zkl_repair_reason(member) != NULL;
+    learner->has_gap = zkl_learner_finds_gap(member, packet);
+    return learner->has_gap;
+}
+
 static void on_packet(struct zkl_member *member, const struct zkl_packet *packet)
 {
     int32_t type = packet->type;
@@ -355,6 +390,10 @@ static void on_packet(struct zkl_member *member, const struct zkl_packet *packet
     }
     if (type < 0 || type >= TYPES || (heard_in[type] & IN(member->learner->phase)) == 0) {
         zkl_member_refuse(member, "what it sent does not belong there");
+        return;
+    }
+    if (abandons_diff(member, packet)) {
+        ask_disk(member, ZKL_JOB_EPOCHS, member->held); /* only waits for the log; see go_on */
         return;
     }
     switch (type) {
@@ -374,6 +413,7 @@ static void on_packet(struct zkl_member *member, const struct zkl_packet *packet
         break;
     default:
         zkl_learner_hear(member, packet);
+        zkl_repair_check(member);
     }
 }
 
@@ -427,6 +467,7 @@ void zkl_learner_tick(struct zkl_member *member)
 {
     int64_t now_ms = member->clock.now_ms;
     if (member->learner->retry_ms <= now_ms) dial(member);
+    zkl_repair_check(member); /* a commit may have waited for the member list to be stored */
     if (member->learner->leaves) {
         zkl_learner_depart(member);
     } else if (designated_end(member) <= now_ms) {

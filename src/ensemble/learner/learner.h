@@ -24,6 +24,10 @@ struct zkl_learner {
     int64_t retry_ms;            /* ZKL_NEVER: none is to be made */
     int64_t give_up_ms;          /* of dialling */
     bool empty;                  /* we join as one who holds nothing: only a SNAP will do */
+    bool diverged;               /* the data that a SNAP replaces is set aside */
+    bool has_gap;                /* this connection's DIFF omits transactions */
+    bool by_snapshot;            /* the leader has answered with SNAP, */
+    bool repairs;                /* which replaces suspect data */
     int64_t epoch;               /* the leader's */
     int64_t synced_to;           /* by DIFF, TRUNC or SNAP, before transactions followed */
     int64_t acknowledged;        /* followers: the last transaction that was */
@@ -35,6 +39,8 @@ struct zkl_learner {
 
 /* PROPOSAL, COMMIT, INFORM; PING, SYNC, REVALIDATE. */
 void zkl_learner_hear(struct zkl_member *member, const struct zkl_packet *packet);
+/* Whether the packet has a transaction that does not directly follow the last one here. */
+bool zkl_learner_finds_gap(const struct zkl_member *member, const struct zkl_packet *packet);
 /* Followers: the ACKs of what the disk has by now, after that of NEWLEADER. */
 void zkl_learner_acknowledge(struct zkl_member *member);
 

@@ -102,8 +102,8 @@ struct zkl_member {
     int64_t joined; /* the last leader that was to be, */
     int joins;      /* and how often, without a serving under it */
     int failed_terms; /* elections won in a row without serving afterwards */
-    bool wants_tree;  /* digests say that the leader has another: it is asked for all, */
-    bool wanted_tree; /* once */
+    int64_t snapshot_epoch; /* of the last leader that sent this process a snapshot; 0: none */
+    int64_t repair_epoch;   /* the same, for a snapshot that replaced suspect data */
     int64_t promised; /* the last epoch that a voter had accepted when it came to us */
     int64_t refused;  /* the last leader that did what it may not, or ZKL_NO_SERVER; */
     int64_t refused_ms; /* told then: */

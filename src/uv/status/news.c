@@ -129,9 +129,9 @@ static void tell(const struct zkl_host *host, const struct zkl_server_event *eve
         zkl_log(
             ZKL_LOG_WARNING,
             "digest mismatch after zxid 0x%llx: this server's data differs from the leader's; one "
-            "of them has lost data, corrupt data or another ensemble's data; if it is this "
-            "server, stop it, empty its version-2 directory and restart it to resynchronize from "
-            "the leader",
+            "of them has lost data, corrupt data or another ensemble's data; this server fetches "
+            "the leader's snapshot, at most once per epoch, and does not stand for election until "
+            "the digests agree; if this warning repeats, compare the data of all servers",
             (unsigned long long)event->number);
         break;
     }

@@ -42,6 +42,7 @@ end
 function group.new(ids)
   local self = setmetatable({
     hosts = {}, disks = {}, configured = {}, cuts = {}, stalled = {}, now = 1,
+    ignores_digests = {}, -- by server, from its next start on
     withheld = {}, -- by server: it receives nothing from these bytes on
   }, group)
   for _, id in ipairs(ids) do
@@ -80,7 +81,8 @@ function group:start(id, ids, list_version)
   end
   self.hosts[id] = host.new({
     id = id, members = members, reconfig_enabled = true, disk = self.disks[id], leader = network, now = self.now,
-    list_version = list_version, dial = function(from, found) self:dial(from, found) end,
+    ignores_digests = self.ignores_digests[id], list_version = list_version,
+    dial = function(from, found) self:dial(from, found) end,
   })
   self.disks[id] = self.hosts[id].disk
 end

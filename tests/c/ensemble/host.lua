@@ -11,7 +11,8 @@ local WALL = 1700000000
 host.BASE = { zxid = 0, tree = leaders.new():tree() } -- of a new server
 
 ---@param options table  leader=; observer=; split: bytes arrive one by one; disk: of an earlier one;
----  id=, members=, list_version=, reconfig_enabled=: its configuration; now=; dial=: replaces the calls to `leader`
+---  id=, members=, list_version=, reconfig_enabled=, ignores_digests=, read_only=: its configuration; now=;
+---  dial=: replaces the calls to `leader`
 function host.new(options)
   local self = setmetatable({
     options = options, leader = options.leader, now = options.now or 1,
@@ -29,11 +30,12 @@ function host:start()
   local id, enabled = self.options.id or 2, self.options.reconfig_enabled
   self.server = self.core.server({
     id = id, log = true, tick_time = 2, reconfig_enabled = enabled, skip_acl = enabled, history = enabled and 65536,
+    ignores_digests = self.options.ignores_digests,
   })
   self:recover()
   self.member = self.server:member({
     id = id, tick_time = 2, held = self:held(), lists = self.disk.lists, list_version = self.options.list_version,
-    reconfig_enabled = enabled,
+    reconfig_enabled = enabled, read_only = self.options.read_only,
     members = self.options.members or {
       { id = 1, host = "one", quorum_port = 2888, election_port = 3888 },
       { id = 2, host = "two", quorum_port = 2888, election_port = 3888, observer = self.options.observer },

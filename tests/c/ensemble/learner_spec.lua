@@ -297,23 +297,6 @@ describe("a learner", function()
     end)
   end
 
-  it("is given the whole tree, once, where digests say that it has another", function()
-    for _, observer in ipairs({ false, true }) do
-      local leader = new_leader()
-      local h = host.new({ leader = leader, observer = observer })
-      h:settle()
-      leader.options.digest = 77
-      for _ = 1, 2 do
-        leader:write("set", "/a", "other")
-        h:settle()
-        h:seen():say("PING", 0)
-        h:after(1)
-      end
-      assert.equal(observer and "DIFF, SNAP" or "DIFF", h:told("sync"))
-      assert_same(leader, h)
-    end
-  end)
-
   -- --- what is wrong ----------------------------------------------------------------------------------
 
   local VOTERS = "server.1=one:2888:3888:participant\nserver.2=two:2888:3888:participant\n"

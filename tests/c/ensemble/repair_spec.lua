@@ -1,0 +1,256 @@
+--- A learner whose data is wrong, or would be after a DIFF, replaces it with the leader's snapshot.
+local group = require("c.ensemble.group")
+local host = require("c.ensemble.host")
+local leaders = require("support.leader")
+
+local DIGEST_SIZE = 12
+
+local function both(name, check)
+  it("a follower " .. name, function() check(false) end)
+  it("an observer " .. name, function() check(true) end)
+end
+
+local function new_leader(options)
+  local leader = leaders.new(options)
+  leader:write("create", "/a", "1")
+  leader:write("create", "/acknowledged", "")
+  leader:write("set", "/a", "2")
+  return leader
+end
+
+local function count(h, kind)
+  local found = 0
+  for _, one in ipairs(h.news) do
+    found = found + (one.kind == kind and 1 or 0)
+  end
+  return found
+end
+
+--- Makes the leader's digests those of the learner's tree, for a transaction that changes nothing.
+local function write_agreeing(leader, h)
+  local digest = select(2, h.server:digest()):sub(3)
+  local bytes = (("0"):rep(16 - #digest) .. digest):gsub("..", function(hex) return string.char(tonumber(hex, 16)) end)
+  local zxid = leader:last_committed() + 1
+  local payload = leaders.txn(zxid, -10, leaders.int(10000), leaders.long(zxid)) .. leaders.int(2) .. bytes
+  leader.log[#leader.log + 1] = { zxid = zxid, payload = payload, made_of = { leaders.long(zxid), 0, "session", 10000 } }
+  leader.committed = #leader.log
+  h:seen():say("PROPOSAL", zxid, payload)
+  h:seen():say("COMMIT", zxid)
+  h:settle()
+end
+
+describe("after a gap in a DIFF", function()
+  for name, omits in pairs({ ["within an epoch"] = 2, ["at the start of an epoch"] = 1 }) do
+    for _, ignores_digests in ipairs({ false, true }) do
+      both(("fetches a snapshot: %s, digests %s"):format(name, ignores_digests and "off" or "absent"), function(observer)
+        local h = host.new({
+          leader = new_leader({ omits = leaders.zxid(1, omits) }), observer = observer, ignores_digests = ignores_digests,
+        })
+        h:settle()
+        assert.equal(0, count(h, "serves"))
+        assert.equal(omits - 1, #h.disk.entries)
+        assert.equal(0, h.disk.current_epoch)
+        assert.is_false(h.member:status().suspect)
+        assert.matches("its DIFF omits transactions", h:told("lost"), 1, true)
+        h:after(0.1)
+        assert.equal("DIFF, SNAP", h:told("sync"))
+        assert.equal("serving", h.member:status().phase)
+        assert.is_table(h:nodes()["/acknowledged"])
+        assert.equal("2", h:nodes()["/a"].data)
+      end)
+    end
+  end
+
+  it("a follower receives the snapshot only when its log is written", function()
+    local h = host.new({ leader = new_leader({ omits = leaders.zxid(1, 2) }) })
+    h:settle(false)
+    assert.equal("epochs", h:work().kind)
+    h:settle(false)
+    h:set_time(h.now + 1)
+    h:settle(false)
+    assert.equal("DIFF", h:told("sync"))
+    h:after(1)
+    h:after(1)
+    assert.is_table(h:nodes()["/acknowledged"])
+  end)
+end)
+
+describe("with a leader whose digests never agree", function()
+  both("does not accept the DIFF, and serves after one snapshot", function(observer)
+    local leader = new_leader({ digest = 77 })
+    local h = host.new({ leader = leader, observer = observer })
+    h:settle()
+    assert.equal(0, count(h, "serves"))
+    assert.is_true(h.member:status().suspect)
+    h:after(1)
+    assert.is_false(h.member:status().suspect)
+    for _ = 1, 3 do
+      leader:write("set", "/a", "more")
+      h:after(1)
+    end
+    assert.equal("DIFF, SNAP", h:told("sync"))
+    assert.equal(1, count(h, "serves"))
+    assert.equal("serving", h.member:status().phase)
+    assert.is_true(h.member:status().suspect)
+    assert.equal("digest", (h.server:event()))
+  end)
+
+  both("disconnects its clients at once, and fetches one snapshot in each epoch", function(observer)
+    local leader = new_leader()
+    local h = host.new({ leader = leader, observer = observer })
+    h:settle()
+    local client = h:connect()
+    h:settle()
+    leader.options.digest = 77
+    leader:write("set", "/a", "3")
+    h:settle()
+    assert.equal("at once", client.ended)
+    h:after(1)
+    leader:write("set", "/a", "4")
+    h:after(1)
+    h:close(next(h.channels))
+    h:after(1)
+    assert.equal("DIFF, SNAP, DIFF", h:told("sync"))
+    h:close(next(h.channels))
+    h.leader = leader:successor({ digest = 77 })
+    h:after(1)
+    assert.equal("DIFF, SNAP, DIFF, SNAP", h:told("sync"))
+    assert.equal("serving", h.member:status().phase)
+  end)
+
+  it("a member does not serve read-only clients", function()
+    for _, digest in ipairs({ false, 77 }) do
+      local leader = new_leader({ sync = "SNAP" })
+      local h = host.new({ leader = leader, read_only = true })
+      h:settle()
+      leader.options.digest = digest or nil
+      leader:write("set", "/a", "3")
+      h:settle()
+      leader.options.mute = true
+      h:close(next(h.channels))
+      h:after(5)
+      assert.equal("looking", h.member:status().state)
+      assert.equal(digest and 0 or 1, count(h, "read_only"))
+    end
+  end)
+
+  it("a member with digests disabled is not suspect, and fetches nothing", function()
+    local h = host.new({ leader = new_leader({ digest = 77 }), ignores_digests = true })
+    h:after(1)
+    assert.equal("DIFF", h:told("sync"))
+    assert.equal("serving", h.member:status().phase)
+    assert.is_false(h.member:status().suspect)
+  end)
+end)
+
+describe("after a fuzzy snapshot", function()
+  both("waits for an agreeing digest, and fetches a snapshot for a later mismatch", function(observer)
+    local leader = new_leader({ sync = "SNAP" })
+    local h = host.new({ leader = leader, observer = observer })
+    h:settle()
+    leader.options.digest = 77
+    leader:write("set", "/a", "3")
+    h:settle()
+    assert.is_true(h.member:status().suspect)
+    write_agreeing(leader, h)
+    assert.is_false(h.member:status().suspect)
+    h:after(1)
+    assert.equal("SNAP", h:told("sync"))
+    leader:write("set", "/a", "4")
+    h:after(1)
+    assert.equal("SNAP, SNAP", h:told("sync"))
+  end)
+
+  it("a follower tolerates a digest that Apache gets wrong after a failed multi", function()
+    local leader = new_leader({ sync = "SNAP" })
+    local h = host.new({ leader = leader })
+    h:settle()
+    leader.options.digest = 77
+    leader:write("set", "/a", "3")
+    h:settle()
+    write_agreeing(leader, h)
+    leader:write("error", -5)
+    h:after(1)
+    assert.equal("SNAP", h:told("sync"))
+    assert.is_false(h.member:status().suspect)
+  end)
+end)
+
+describe("in an ensemble of three", function()
+  local all
+
+  local function create(id, path)
+    local client = all:client(id)
+    group.create(client, path)
+    all:wait(1)
+    return client
+  end
+
+  --- Restarts a follower with /wrong in place of /right. Its own log has no digest that would show it.
+  local function damage(id)
+    all:kill(id)
+    for _, entry in ipairs(all.disks[id].entries) do
+      if entry.payload:find("/right", 1, true) then
+        entry.payload = entry.payload:gsub("/right", "/wrong"):sub(1, -DIGEST_SIZE - 1)
+      end
+    end
+    all:start(id)
+  end
+
+  local function assert_repaired(id)
+    assert.is_table(all.hosts[id]:nodes()["/right"])
+    assert.is_nil(all.hosts[id]:nodes()["/wrong"])
+    assert.is_false(all:status(id).suspect)
+  end
+
+  before_each(function()
+    all = group.new({ 1, 2, 3 })
+    assert.equal("1 following, 2 following, 3 leading", all:roles())
+    create(3, "/right")
+  end)
+
+  it("a follower that finds the mismatch in a DIFF serves only after the snapshot", function()
+    damage(1)
+    create(3, "/later")
+    assert_repaired(1)
+    assert.equal("DIFF, SNAP", all.hosts[1]:told("sync"))
+    assert.equal(1, count(all.hosts[1], "serves"))
+  end)
+
+  it("the leader and one suspect follower form a quorum", function()
+    damage(1)
+    all:wait(1)
+    all:kill(2)
+    create(3, "/later")
+    all:wait(3)
+    assert.equal("1 following, 3 leading", all:roles())
+    assert_repaired(1)
+    assert.same({ 0 }, group.codes(create(1, "/last")))
+  end)
+
+  it("the ensemble recovers when all followers leave at the same transaction", function()
+    damage(1)
+    all:wait(1)
+    damage(2)
+    all:wait(1)
+    assert.equal("1 following, 2 following, 3 leading", all:roles())
+    create(3, "/later")
+    all:wait(3)
+    assert.equal("1 following, 2 following, 3 leading", all:roles())
+    assert_repaired(1)
+    assert_repaired(2)
+  end)
+
+  it("a leader sends no DIFF from before its own last mismatch", function()
+    all:kill(1)
+    all.ignores_digests[2] = true
+    damage(2)
+    all:wait(1)
+    create(3, "/later")
+    all:kill(3)
+    all:start(1)
+    all:wait(3)
+    assert.equal("1 following, 2 leading", all:roles())
+    assert.equal("SNAP", all.hosts[1]:told("sync"))
+  end)
+end)
