@@ -2,6 +2,7 @@
 local Processes = require("c.ensemble.processes")
 local file = require("support.file")
 local files = require("c.store.files")
+local java = require("support.java")
 local program = require("support.program")
 local store = require("zklua_testing").store
 
@@ -32,7 +33,7 @@ describe("a follower of a diverged leader #once", function()
   end
 
   local function assert_repaired()
-    servers.running[1]:says("SNAP up to zxid", "stderr")
+    servers.running[1]:says("snapshot replaced this server's data", "stderr")
     servers:leader(VOTERS)
     assert.are.equal(0, servers:run(1, "get", "/leader").code)
     assert.are.equal(1, servers:run(1, "get", "/follower").code)
@@ -62,6 +63,16 @@ describe("a follower of a diverged leader #once", function()
     assert_repaired()
     assert.matches("digest mismatch", servers.running[1].stderr, 1, true)
   end)
+
+  for _, build in ipairs(java.BUILDS) do
+    it(("fetches a snapshot from an Apache %s leader that needs it for its quorum"):format(build.name), function()
+      servers:start(1, VOTERS)
+      servers:start(2, VOTERS, { apache = build })
+      assert.are.equal(2, servers:leader(VOTERS))
+      servers:run(2, "create", "/later", "data")
+      assert_repaired()
+    end)
+  end
 
   it("remembers the mismatch after a restart, and serves only after a snapshot", function()
     record_mismatch()

@@ -32,7 +32,7 @@ local function write_agreeing(leader, h)
   local bytes = (("0"):rep(16 - #digest) .. digest):gsub("..", function(hex) return string.char(tonumber(hex, 16)) end)
   local zxid = leader:last_committed() + 1
   local payload = leaders.txn(zxid, -10, leaders.int(10000), leaders.long(zxid)) .. leaders.int(2) .. bytes
-  leader.log[#leader.log + 1] = { zxid = zxid, payload = payload, made_of = { leaders.long(zxid), 0, "session", 10000 } }
+  leader.log[#leader.log + 1] = { zxid = zxid, payload = payload }
   leader.committed = #leader.log
   h:seen():say("PROPOSAL", zxid, payload)
   h:seen():say("COMMIT", zxid)
@@ -42,10 +42,10 @@ end
 describe("after a gap in a DIFF", function()
   for name, omits in pairs({ ["within an epoch"] = 2, ["at the start of an epoch"] = 1 }) do
     for _, ignores_digests in ipairs({ false, true }) do
-      both(("fetches a snapshot: %s, digests %s"):format(name, ignores_digests and "off" or "absent"), function(observer)
-        local h = host.new({
-          leader = new_leader({ omits = leaders.zxid(1, omits) }), observer = observer, ignores_digests = ignores_digests,
-        })
+      local digests = ignores_digests and "off" or "absent"
+      both(("fetches a snapshot: %s, digests %s"):format(name, digests), function(observer)
+        local leader = new_leader({ omits = leaders.zxid(1, omits) })
+        local h = host.new({ leader = leader, observer = observer, ignores_digests = ignores_digests })
         h:settle()
         assert.equal(0, count(h, "serves"))
         assert.equal(omits - 1, #h.disk.entries)
