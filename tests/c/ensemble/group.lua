@@ -48,6 +48,7 @@ function group.new(ids, options)
   local self = setmetatable({
     hosts = {}, disks = {}, configured = {}, cuts = {}, stalled = {}, now = 1,
     old = options.old or {}, delays = options.delays or {}, observers = options.observers or {},
+    ignores_digests = {}, -- by server, from its next start on
     withheld = {}, -- by server: it receives nothing from these bytes on
   }, group)
   for _, id in ipairs(ids) do
@@ -88,7 +89,8 @@ function group:start(id, ids, list_version)
   self.hosts[id] = host.new({
     id = id, members = members, reconfig_enabled = true, disk = self.disks[id], leader = network, now = self.now,
     failover_delay_ms = self.old[id] and -1 or self.delays[id],
-    list_version = list_version, dial = function(from, found) self:dial(from, found) end,
+    ignores_digests = self.ignores_digests[id], list_version = list_version,
+    dial = function(from, found) self:dial(from, found) end,
   })
   self.disks[id] = self.hosts[id].disk
 end
