@@ -450,8 +450,9 @@ function elector:feed(bytes)
     self.leader.last_vote = { zxid = read_long(self.input, 17), config = config }
     self.input = self.input:sub(5 + size)
     if state == 0 and not options.mute then
-      self.output = self.output .. str(int(options.leads and 2 or 0) .. long(self.leader.id) .. long(EPOCH * 1000000)
-        .. long(round) .. long(1000000) .. int(2) .. str(options.announces or ""))
+      self.output = self.output .. str(int(options.leads and 2 or 0) .. long(self.leader.id)
+        .. long(options.voted or EPOCH * 1000000) .. long(round)
+        .. long(1000000) .. int(2) .. str(options.announces or ""))
     end
   end
 end
@@ -484,6 +485,7 @@ end
 ---@field config string|nil    the list of members in NEWLEADER
 ---@field announces string|nil  the list of members in election messages
 ---@field leads boolean|nil     its election messages say LEADING instead of LOOKING
+---@field voted integer|nil     the zxid in its election messages
 ---@field mute boolean|nil      sends no election messages
 
 ---@param options tests.LeaderOptions|nil

@@ -380,6 +380,11 @@ int64_t zkl_election_wanted(const struct zkl_member *member, int64_t id)
     return looks ? voter->said.vote.epoch : 0;
 }
 
+int64_t zkl_election_leader_zxid(const struct zkl_member *member)
+{
+    return member->election->voting.vote.zxid;
+}
+
 int64_t zkl_election_deadline(const struct zkl_member *member)
 {
     ZKL_ASSERT(!member->lists.replaced);

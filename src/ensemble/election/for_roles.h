@@ -8,5 +8,7 @@
 void zkl_election_settled(struct zkl_member *member, int64_t epoch); /* the leader's new epoch */
 /* The epoch of the data for which this voter votes; 0: it does not look for a leader. */
 int64_t zkl_election_wanted(const struct zkl_member *member, int64_t id);
+/* The last zxid of the log that the leader was elected with. */
+int64_t zkl_election_leader_zxid(const struct zkl_member *member);
 
 #endif

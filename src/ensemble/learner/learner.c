@@ -370,14 +370,23 @@ static const unsigned heard_in[] = {
 };
 enum { TYPES = sizeof heard_in / sizeof heard_in[0] };
 
+/* A hole at the end of an epoch leaves no gap in the zxids, but the leader's vote may lie in it. */
+static bool skips_leader_vote(const struct zkl_member *member, const struct zkl_packet *packet)
+{
+    int64_t voted = zkl_election_leader_zxid(member);
+    bool goes_on = packet->type == ZKL_PACKET_NEW_LEADER || packet->type == ZKL_PACKET_PROPOSAL;
+    return goes_on && (voted & UINT32_MAX) != 0 && voted < packet->zxid &&
+           zkl_server_last_zxid(member->server) < voted;
+}
+
 /* A gap is found before it reaches the log. Digests count only at the end, where even a tree from a
  * fuzzy snapshot is exact, and before the leader's epoch vouches for the data. */
 static bool abandons_diff(struct zkl_member *member, const struct zkl_packet *packet)
 {
     struct zkl_learner *learner = member->learner;
     if (learner->phase != ZKL_SYNCING || learner->by_snapshot) return false;
+    learner->has_gap = zkl_learner_finds_gap(member, packet) || skips_leader_vote(member, packet);
     if (packet->type == ZKL_PACKET_NEW_LEADER) return zkl_repair_reason(member) != NULL;
-    learner->has_gap = zkl_learner_finds_gap(member, packet);
     return learner->has_gap;
 }
 

@@ -61,6 +61,17 @@ describe("after a gap in a DIFF", function()
     end
   end
 
+  both("fetches a snapshot: at the end of the log that the leader was elected with", function(observer)
+    local last = leaders.zxid(1, 3)
+    local leader = new_leader({ omits = last, voted = last })
+    leader.epoch = 2
+    local h = host.new({ leader = leader, observer = observer })
+    h:settle()
+    h:after(0.2)
+    assert.equal("DIFF, SNAP", h:told("sync"))
+    assert.equal("2", h:nodes()["/a"].data)
+  end)
+
   it("a follower receives the snapshot only when its log is written", function()
     local h = host.new({ leader = new_leader({ omits = leaders.zxid(1, 2) }) })
     h:settle(false)
