@@ -1,11 +1,12 @@
-/* Rounds in which a quorum confirms the leadership, so that a sync can be answered.
+/* Rounds in which a quorum confirms the leadership, so that a sync, a ping or a request to resume
+ * a session can be answered.
  *
- * Each sync belongs to a round that begins after it has arrived. The leader sends each follower a
+ * Each of them belongs to a round that begins after it has arrived. The leader sends each follower a
  * PING whose zxid is the negated round; followers of every version, Apache's too, copy that field
  * into their reply. A follower that replies had not joined a later leader when the round began.
  * If that holds for a quorum, no later leader had committed anything by then.
  *
- * A follower has at most one such PING outstanding. The next one covers all syncs that have
+ * A follower has at most one such PING outstanding. The next one covers everything that has
  * arrived in the meantime. */
 #include "ensemble/leader/leader.h"
 
@@ -26,13 +27,18 @@ static int64_t find_confirmed(const struct zkl_member *member)
     return highest;
 }
 
-static void release_syncs(struct zkl_member *member, int64_t round)
+static void release_confirmed(struct zkl_member *member)
 {
     struct zkl_leader *leader = member->leader;
+    if (leader->confirmed_round == leader->round) return;
+    int64_t round = find_confirmed(member);
+    if (round == leader->confirmed_round) return;
     leader->confirmed_round = round;
     zkl_server_confirm_round(member->server, round, member->clock);
     for (struct zkl_following *following = NULL; (following = zkl_next_of(leader, following));) {
-        if (zkl_buffer_size(&following->answers) > 0) zkl_channel_show(following->channel);
+        if (following->pings.asks || zkl_buffer_size(&following->answers) > 0) {
+            zkl_channel_show(following->channel);
+        }
     }
 }
 
@@ -50,11 +56,10 @@ static void ask_followers(const struct zkl_leader *leader)
 void zkl_leader_run_rounds(struct zkl_member *member)
 {
     struct zkl_leader *leader = member->leader;
-    if (zkl_server_has_new_syncs(member->server)) {
+    release_confirmed(member);
+    if (zkl_server_needs_round(member->server)) {
         zkl_server_begin_round(member->server, ++leader->round);
+        release_confirmed(member); /* the leader may be a quorum by itself */
     }
-    if (leader->confirmed_round == leader->round) return;
-    int64_t round = find_confirmed(member);
-    if (round > leader->confirmed_round) release_syncs(member, round);
-    if (round < leader->round) ask_followers(leader);
+    if (leader->confirmed_round < leader->round) ask_followers(leader);
 }

@@ -3,7 +3,7 @@
  * client is told here it may rely on.
  *
  * Sessions are the leader's. A learner asks it to make them, with ids of its own, and whether one
- * that comes here is alive. */
+ * that comes here is alive. The leader itself asks a quorum whether it still leads. */
 #include "server/connections/replies.h"
 #include "server/read_only.h"
 #include "server/requests/requests.h"
@@ -67,8 +67,8 @@ static void take_session(struct zkl_connection *connection,
     bool known = zkl_session_password_fits(&server->options, record->session_id,
                                            record->password);
     struct zkl_server_session *session = zkl_sessions_find(&server->sessions, record->session_id);
-    bool asks_leader = known && zkl_learns(server);
-    if (!known || (session == NULL && !asks_leader)) {
+    bool needs_quorum = server->role != ZKL_STANDALONE;
+    if (!known || (session == NULL && !needs_quorum)) {
         refuse_session(connection, record->session_id);
         return;
     }
@@ -76,7 +76,9 @@ static void take_session(struct zkl_connection *connection,
     if (session != NULL && session->closing) {
         /* Not durable yet: who is told "expired" may rely on it. */
         wait_for_end(connection, session);
-    } else if (asks_leader) {
+    } else if (needs_quorum) {
+        /* It must not expire while it waits. A learner's question renews it at the leader. */
+        if (zkl_judges(server)) zkl_server_renew(server, record->session_id, server->clock);
         connection->phase = ZKL_CONNECTION_ATTACHING;
         zkl_list_push(&server->forwards.comers, &connection->waiting);
     } else {
@@ -129,10 +131,12 @@ void zkl_handshake_resume(struct zkl_connection *connection)
                                                            connection->session_id);
     if (session == NULL) {
         zkl_handshake_session_gone(connection);
-        return;
+    } else if (session->closing) {
+        wait_for_end(connection, session);
+    } else {
+        reattach(connection, session);
+        if (connection->phase == ZKL_CONNECTION_OPEN) zkl_connection_soon(connection);
     }
-    reattach(connection, session);
-    if (connection->phase == ZKL_CONNECTION_OPEN) zkl_connection_soon(connection);
 }
 
 /* The leader knows more than has happened here: of a session that is new, or one that ends. */

@@ -1,24 +1,46 @@
-/* Syncs of a leader's own clients. A leader that was replaced without noticing has stale data, so
- * a sync waits until a quorum has confirmed the leadership after the sync arrived.
+/* What a leader's own clients wait for: syncs, pings and resumed sessions. A leader that was replaced
+ * without noticing has stale data and no longer decides when sessions expire. So each of them waits
+ * until a quorum has confirmed the leadership after it arrived.
  *
- * They pass through the lists of server/forwards.h like a learner's syncs: `fresh`, then `syncs`
- * while their round is unconfirmed, then `synced` until all earlier proposals are applied. */
+ * They pass through the lists of server/forwards.h like a learner's. Syncs: `fresh`, then `syncs`
+ * while their round is unconfirmed, then `synced` until all earlier proposals are applied. Pings and
+ * resumed sessions form one batch at a time, in `pings_given` and `asked`. */
 #include "server/requests/requests.h"
 #include "server/sync_rounds.h"
 
-bool zkl_server_has_new_syncs(const struct zkl_server *server)
+static bool can_begin_batch(const struct zkl_forwards *forwards)
 {
-    return !zkl_list_empty(&server->forwards.fresh);
+    return !forwards->asks_for_pings &&
+           !(zkl_list_empty(&forwards->pings) && zkl_list_empty(&forwards->comers));
+}
+
+bool zkl_server_needs_round(const struct zkl_server *server)
+{
+    return !zkl_list_empty(&server->forwards.fresh) || can_begin_batch(&server->forwards);
 }
 
 void zkl_server_begin_round(struct zkl_server *server, int64_t round)
 {
+    struct zkl_forwards *forwards = &server->forwards;
     struct zkl_forwarding *sync;
-    while ((sync = zkl_forwarding_first(&server->forwards.fresh)) != NULL) {
+    while ((sync = zkl_forwarding_first(&forwards->fresh)) != NULL) {
         sync->round = round;
         zkl_list_remove(&sync->proposal.link);
-        zkl_list_push(&server->forwards.syncs, &sync->proposal.link);
+        zkl_list_push(&forwards->syncs, &sync->proposal.link);
     }
+    if (!can_begin_batch(forwards)) return;
+    zkl_pings_ask(server);
+    zkl_list_join(&forwards->asked, &forwards->comers);
+    forwards->asks_for_pings = true;
+    forwards->batch_round = round;
+}
+
+void zkl_sessions_confirm_round(struct zkl_server *server, int64_t round)
+{
+    struct zkl_forwards *forwards = &server->forwards;
+    if (!forwards->asks_for_pings || round < forwards->batch_round) return;
+    zkl_pings_answer(server);
+    zkl_order_resume_all(&forwards->asked);
 }
 
 static void confirm(struct zkl_server *server, struct zkl_forwarding *sync)

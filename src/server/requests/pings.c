@@ -3,7 +3,8 @@
  * followed by a quorum; not where they have lost each other. Reads are answered from here, and prove nothing.
  *
  * At a learner one question at a time goes for all who wait by then, behind the sessions that were touched: for a
- * session that there cannot be, which leaders of any version answer in its turn. */
+ * session that there cannot be, which leaders of any version answer in its turn. At a leader, a round takes the
+ * place of that question (leader_syncs.c). */
 #include "server/connections/replies.h"
 #include "server/requests/requests.h"
 
@@ -63,16 +64,11 @@ void zkl_pings_answer(struct zkl_server *server)
     }
 }
 
-/* --- at a leader ------------------------------------------------------------------ */
-
-bool zkl_server_pinged(const struct zkl_server *server)
+void zkl_server_drop_pings(struct zkl_server *server, int64_t session_id)
 {
-    return !zkl_list_empty(&server->forwards.pings);
-}
-
-void zkl_server_confirm(struct zkl_server *server, struct zkl_clock clock)
-{
-    server->clock = clock;
-    gather(&server->forwards);
-    zkl_pings_answer(server);
+    const struct zkl_server_session *session = zkl_sessions_find(&server->sessions, session_id);
+    struct zkl_connection *connection = session != NULL ? session->connection : NULL;
+    if (connection == NULL) return;
+    connection->pings = connection->pings_given = 0;
+    zkl_list_remove(&connection->pinged);
 }

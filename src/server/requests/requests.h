@@ -61,6 +61,8 @@ void zkl_forward_caught_up(struct zkl_server *server);
 
 /* leader_syncs.c: zkl_forward_caught_up then answers the confirmed syncs. */
 void zkl_syncs_confirm_round(struct zkl_server *server, int64_t round);
+/* Answers the pings and resumes the sessions that waited for this round or an earlier one. */
+void zkl_sessions_confirm_round(struct zkl_server *server, int64_t round);
 /* Before the leader applies `zxid`. A quorum has acknowledged that transaction, which confirms the
  * syncs that arrived before it was prepared. */
 void zkl_syncs_confirm_before(struct zkl_server *server, int64_t zxid);
