@@ -143,13 +143,12 @@ static int server_touch(lua_State *L)
     return 0;
 }
 
-/* confirm(): whether clients waited for a quorum, with a ping or a sync; they have it now */
+/* confirm(): whether clients waited for a quorum, with a ping, a sync or a handshake; they have it now */
 static int server_confirm(lua_State *L)
 {
     struct zkl_clock clock;
     struct zkl_server *server = zkl_testing_to_server(L, &clock);
-    lua_pushboolean(L, zkl_server_pinged(server) || zkl_server_has_new_syncs(server));
-    zkl_server_confirm(server, clock);
+    lua_pushboolean(L, zkl_server_needs_round(server));
     zkl_server_begin_round(server, 1);
     zkl_server_confirm_round(server, 1, clock);
     return 1;

@@ -71,18 +71,3 @@ bool zkl_leader_is_confirmed(const struct zkl_member *member, int64_t round)
     }
     return zkl_member_is_quorum(member, &voters);
 }
-
-/* Whether a quorum was heard within a tick. Where it was not, another may lead by now, and end sessions: so
- * nobody is told that his lives. A follower leaves us later than that, unless its connection breaks. */
-bool zkl_leader_is_followed(const struct zkl_member *member)
-{
-    const struct zkl_leader *leader = member->leader;
-    int64_t since_ms = member->clock.now_ms - member->options.tick_time_ms;
-    struct zkl_ids voters;
-    start_with_self(member, &voters);
-    for (struct zkl_following *following = NULL; (following = zkl_next_of(leader, following));) {
-        if (counts(following, ZKL_HOLDS) && following->channel->heard_ms >= since_ms)
-            zkl_ids_add(&voters, following->channel->id);
-    }
-    return zkl_member_is_quorum(member, &voters);
-}

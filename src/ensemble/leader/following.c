@@ -20,6 +20,7 @@ bool zkl_leader_connected(struct zkl_channel *channel)
     if (following == NULL) return false;
     *following = (struct zkl_following) { .channel = channel, .since_ms = member->clock.now_ms };
     zkl_buffer_init(&following->answers, &member->allocator);
+    zkl_buffer_init(&following->pings.ended, &member->allocator);
     zkl_list_push(&leader->learners, &following->link);
     channel->part = following;
     return true;
@@ -30,6 +31,7 @@ void zkl_following_free(struct zkl_following *following)
     struct zkl_member *member = following->channel->member;
     zkl_list_remove(&following->link);
     zkl_buffer_free(&following->answers);
+    zkl_buffer_free(&following->pings.ended);
     zkl_release(&member->allocator, following, sizeof *following);
 }
 
@@ -236,7 +238,7 @@ static void touch(struct zkl_following *following, struct zkl_slice data)
     int64_t count = (int64_t)(data.size / TOUCHED_SIZE);
     if (count > 0) zkl_member_way(member, "TOUCHED", following->channel->id, count);
     for (const uint8_t *at = data.base; data.size >= TOUCHED_SIZE; data.size -= TOUCHED_SIZE) {
-        zkl_server_touch(member->server, zkl_load_i64(at), zkl_load_i32(at + 8), member->clock);
+        zkl_learner_pings_touch(following, zkl_load_i64(at), zkl_load_i32(at + 8));
         at += TOUCHED_SIZE;
     }
 }
@@ -250,20 +252,6 @@ void zkl_following_reply(struct zkl_following *following, struct zkl_answer repl
         zkl_channel_show(following->channel);
     } else {
         zkl_channel_end(following->channel, ZKL_MEMBER_LOST, "out of memory");
-    }
-}
-
-/* What it said before was taken. Its clients' pings wait for that, and so it waits for no disk; but the
- * news that a session has ended come first. */
-void zkl_following_confirm(struct zkl_following *following)
-{
-    following->asks = false;
-    struct zkl_answer reply = { .zxid = zkl_server_last_end(following->channel->member->server),
-                                .session_id = ZKL_SESSION_OF_NOBODY };
-    if (reply.zxid <= following->committed) {
-        zkl_leader_answer(following, &reply);
-    } else {
-        zkl_following_reply(following, reply);
     }
 }
 
@@ -284,15 +272,16 @@ static void revalidate(struct zkl_following *following, struct zkl_slice data,
         return;
     }
     if (session_id == ZKL_SESSION_OF_NOBODY) {
-        following->asks = following->channel->member->master->asked = true;
+        zkl_learner_pings_ask(following, zkl_load_i32(data.base + 8));
         return;
     }
     bool valid = zkl_server_revalidate(member->server, following->number, session_id,
                                        zkl_load_i32(data.base + 8), member->clock);
     /* Behind all that the session has asked for elsewhere: its new server must not take the answer
      * to that for one to what is asked there. */
-    zkl_following_reply(following, (struct zkl_answer) { zkl_server_last_zxid(member->server),
-                                                         session_id, valid, 0 });
+    zkl_following_reply(following,
+                        (struct zkl_answer) { zkl_server_last_zxid(member->server), session_id,
+                                              valid, ++member->master->round });
 }
 
 static void request(struct zkl_following *following, const struct zkl_packet *packet,
@@ -320,6 +309,7 @@ static void request(struct zkl_following *following, const struct zkl_packet *pa
         return;
     }
     if (forward.op == ZKL_OP_SYNC) {
+        zkl_server_renew(member->server, forward.session_id, member->clock);
         zkl_following_reply(following,
                             (struct zkl_answer) { .zxid = zkl_server_last_zxid(member->server),
                                                   .round = ++member->master->round });

@@ -240,19 +240,6 @@ static bool is_deserted(const struct zkl_member *member)
            member->clock.now_ms - leader->quorum_ms >= member->options.tick_time_ms;
 }
 
-/* To our own clients, and to learners that ask for theirs. */
-static void confirm_sessions(struct zkl_member *member)
-{
-    struct zkl_leader *leader = member->leader;
-    if (!leader->asked && !zkl_server_pinged(member->server)) return;
-    if (!zkl_leader_is_followed(member)) return;
-    leader->asked = false;
-    zkl_server_confirm(member->server, member->clock);
-    for (struct zkl_following *following = NULL; (following = zkl_next_of(leader, following));) {
-        if (following->asks) zkl_following_confirm(following);
-    }
-}
-
 /* Whether this voter votes for data of a later epoch. He would win the next election, and all that was
  * acknowledged here would give way to them. In one ensemble nobody has such data while a quorum follows us. */
 static bool is_foreign(const struct zkl_member *member, const struct zkl_following *following)
@@ -337,7 +324,6 @@ enum zkl_leader_outcome zkl_leader_tick(struct zkl_member *member)
         bool hears_too_few = timed_out || leader->phase == ZKL_GATHERING;
         return hears_too_few ? ZKL_LEADER_HEARS_TOO_FEW : ZKL_LEADER_TICKED;
     }
-    confirm_sessions(member);
     zkl_leader_run_rounds(member);
     if (leader->phase == ZKL_SERVING) zkl_identity_lead(member);
     zkl_leader_send_tree(member);
@@ -366,7 +352,7 @@ int64_t zkl_leader_deadline(const struct zkl_member *member)
     const struct zkl_leader *leader = member->master;
     bool leads = member->leader != NULL;
     if (leads && zkl_leader_hands_off(member)) return zkl_leader_hand_off_deadline(member);
-    bool has_work = leader->eager || (leads && zkl_server_has_new_syncs(member->server));
+    bool has_work = leader->eager || (leads && zkl_server_needs_round(member->server));
     return has_work ? member->clock.now_ms : leader->next_ping_ms;
 }
 

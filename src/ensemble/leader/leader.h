@@ -6,6 +6,7 @@
 #ifndef ZKLUA_ENSEMBLE_LEADER_H
 #define ZKLUA_ENSEMBLE_LEADER_H
 
+#include "ensemble/leader/learner_pings.h"
 #include "ensemble/leader/role.h"
 #include "server/sync_rounds.h"
 
@@ -61,7 +62,7 @@ struct zkl_following {
     int64_t asked_round, confirmed_round; /* the last that it was sent, and replied to */
     int64_t reconfig;                     /* proposed to it, and its commit not yet; 0: none */
     struct zkl_patience patience;
-    bool asks;                 /* whether we know which of its sessions live */
+    struct zkl_learner_pings pings;
     struct zkl_buffer answers; /* struct zkl_answer, in order */
     struct zkl_crowd crowd;    /* of its last request: it is not read */
 };
@@ -71,7 +72,7 @@ struct zkl_answer {
     int64_t zxid;
     int64_t session_id; /* 0: a sync */
     bool valid;
-    int64_t round; /* that confirms a sync; otherwise 0 */
+    int64_t round; /* that confirms it; 0 at an observer master */
 };
 
 struct zkl_leader {
@@ -88,7 +89,6 @@ struct zkl_leader {
     int64_t hand_off_ms;            /* when member->successor was designated */
     struct zkl_list learners;
     uint32_t live_count; /* that ever were LIVE: the numbers of learners */
-    bool asked;          /* by a learner, whether we know of its sessions */
     bool announced;      /* all know that there is something new */
     bool sends_tree;     /* zkl_server_send_begin is on */
     bool eager;          /* and the next part can be made at once */
@@ -121,7 +121,6 @@ void zkl_master_tick(struct zkl_member *member, int64_t committed);
 
 /* Goes on as far as the leader's phase lets it. */
 void zkl_following_advance(struct zkl_following *following);
-void zkl_following_confirm(struct zkl_following *following);
 /* Queues an answer behind the transaction that it names. */
 void zkl_following_reply(struct zkl_following *following, struct zkl_answer reply);
 void zkl_following_free(struct zkl_following *following);
@@ -134,8 +133,6 @@ bool zkl_leader_has_quorum(const struct zkl_member *member, enum zkl_following_s
 int64_t zkl_leader_find_decided(const struct zkl_member *member);
 /* Whether a quorum has confirmed this round or a later one. */
 bool zkl_leader_is_confirmed(const struct zkl_member *member, int64_t round);
-/* Whether a quorum was heard within a tick. */
-bool zkl_leader_is_followed(const struct zkl_member *member);
 
 /* --- identity_lead.c ----------------------------------------------------------------------- */
 
@@ -144,7 +141,7 @@ void zkl_identity_lead(struct zkl_member *member);
 
 /* --- rounds.c ------------------------------------------------------------------------------ */
 
-/* Each turn: releases the syncs that are confirmed, and asks the followers about the others. */
+/* Each turn: releases the answers that are confirmed, and asks the followers about the others. */
 void zkl_leader_run_rounds(struct zkl_member *member);
 void zkl_following_hear_ping(struct zkl_following *following, int64_t zxid);
 
@@ -172,8 +169,6 @@ int64_t zkl_leader_hand_off_deadline(const struct zkl_member *member);
 
 /* DIFF or TRUNC, or it waits for the tree: by what it came with. */
 void zkl_leader_sync(struct zkl_following *following);
-/* Now, whatever it still has to be told. */
-void zkl_leader_answer(struct zkl_following *following, const struct zkl_answer *answer);
 /* The next part of the tree, to all who wait for it; each turn. */
 void zkl_leader_send_tree(struct zkl_member *member);
 /* Those who join need all behind the place where they are, however long they take. */

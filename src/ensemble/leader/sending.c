@@ -89,7 +89,7 @@ static void catch_up(struct zkl_following *following)
     if (following->committed >= leader->committed) ask(following);
 }
 
-void zkl_leader_answer(struct zkl_following *following, const struct zkl_answer *answer)
+static void send_answer(struct zkl_following *following, const struct zkl_answer *answer)
 {
     uint8_t data[9];
     if (answer->session_id == 0) {
@@ -102,8 +102,8 @@ void zkl_leader_answer(struct zkl_following *following, const struct zkl_answer 
                     (struct zkl_slice) { data, sizeof data });
 }
 
-/* The commit of a transaction that was proposed after a sync confirms it as well as its round does.
- * So a sync never holds up a commit. */
+/* The commit of a transaction that was proposed after a request confirms it as well as its round does.
+ * So an answer never holds up a commit. */
 static bool is_confirmed(const struct zkl_leader *leader, const struct zkl_answer *answer)
 {
     return answer->round <= leader->confirmed_round || answer->zxid < leader->committed;
@@ -120,7 +120,7 @@ static void reply(struct zkl_following *following)
         memcpy(&answer, zkl_buffer_start(answers), sizeof answer);
         if (answer.zxid > following->committed) return;
         if (!is_confirmed(following->channel->member->master, &answer)) return;
-        zkl_leader_answer(following, &answer);
+        send_answer(following, &answer);
         zkl_buffer_consume(answers, sizeof answer);
     }
 }
@@ -186,6 +186,7 @@ void zkl_leader_fill(struct zkl_channel *channel)
         commit(following); /* first: somebody waits for it */
         propose(following);
     }
+    zkl_learner_pings_answer(following);
 }
 
 /* --- what it begins with ---------------------------------------------------------------------- */

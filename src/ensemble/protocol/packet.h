@@ -66,4 +66,9 @@ bool zkl_payload_is(struct zkl_slice payload, int32_t op);
 /* The new member list, if that transaction is a reconfig; otherwise empty. */
 struct zkl_slice zkl_payload_list(struct zkl_slice payload);
 
+/* The data of a leader's REVALIDATE: a session id, and whether it is valid. For ZKL_SESSION_OF_NOBODY,
+ * the ids of ended sessions follow. A learner that reads them sets the flag in its timeout field. */
+#define ZKL_REVALIDATED_SIZE 9
+#define ZKL_LIST_ENDED_SESSIONS 1
+
 #endif

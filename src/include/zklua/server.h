@@ -490,6 +490,8 @@ bool zkl_server_next_touched(struct zkl_server *server, int64_t *session_id, int
 void zkl_server_synced(struct zkl_server *server, struct zkl_clock clock);
 void zkl_server_revalidated(struct zkl_server *server, int64_t session_id, bool valid,
                             struct zkl_clock clock);
+/* The leader did not renew this session: the pings that wait for it are never answered. */
+void zkl_server_drop_pings(struct zkl_server *server, int64_t session_id);
 
 /* At the leader, from a learner with this number (> 0, never used again): a REQUEST that is no
  * sync. It becomes exactly one transaction, an error if need be. A session that is another
@@ -502,11 +504,11 @@ bool zkl_server_is_forwardable(int32_t op);
  * learner's. */
 bool zkl_server_revalidate(struct zkl_server *server, int64_t learner, int64_t session_id,
                            int32_t timeout_ms, struct zkl_clock clock);
-void zkl_server_touch(struct zkl_server *server, int64_t session_id, int32_t timeout_ms,
+/* A learner has heard from the session's client. false: the session has ended, or its end is prepared. */
+bool zkl_server_touch(struct zkl_server *server, int64_t session_id, int32_t timeout_ms,
                       struct zkl_clock clock);
-/* Whether clients of a leader wait for the answer to a ping; and a quorum follows it, so they have it. */
-bool zkl_server_pinged(const struct zkl_server *server);
-void zkl_server_confirm(struct zkl_server *server, struct zkl_clock clock);
+/* The same for a request that does not carry the session's timeout. */
+void zkl_server_renew(struct zkl_server *server, int64_t session_id, struct zkl_clock clock);
 /* The zxid of the last end of a session that was prepared here. */
 int64_t zkl_server_last_end(const struct zkl_server *server);
 

@@ -54,6 +54,7 @@ void zkl_server_confirm_round(struct zkl_server *server, int64_t round, struct z
 {
     server->clock = clock;
     zkl_syncs_confirm_round(server, round);
+    zkl_sessions_confirm_round(server, round);
     zkl_forward_caught_up(server);
     zkl_intake_wake(server);
 }

@@ -124,12 +124,20 @@ int64_t zkl_server_last_end(const struct zkl_server *server)
     return server->prep.last_end;
 }
 
-void zkl_server_touch(struct zkl_server *server, int64_t session_id, int32_t timeout_ms,
+bool zkl_server_touch(struct zkl_server *server, int64_t session_id, int32_t timeout_ms,
                       struct zkl_clock clock)
 {
     struct zkl_server_session *session = zkl_sessions_find(&server->sessions, session_id);
     server->clock = clock;
-    if (session == NULL) return;
+    if (session == NULL) return false;
     if (session->connection == NULL) session->timeout_ms = timeout_ms; /* it has come here since */
     zkl_sessions_touch(&server->sessions, session, clock.now_ms);
+    return !session->closing;
+}
+
+void zkl_server_renew(struct zkl_server *server, int64_t session_id, struct zkl_clock clock)
+{
+    struct zkl_server_session *session = zkl_sessions_find(&server->sessions, session_id);
+    server->clock = clock;
+    if (session != NULL) zkl_sessions_touch(&server->sessions, session, clock.now_ms);
 }
