@@ -368,7 +368,7 @@ end
 
 function on:REVALIDATE(packet)
   local session = packet.data:sub(1, 8)
-  self:say("REVALIDATE", -1, session .. (self.leader.sessions[session] and "\1" or "\0"))
+  self:say("REVALIDATE", -1, session .. (self.leader.sessions[session] and "\1" or "\0") .. (self.ended or ""))
 end
 
 local function read_string(bytes, at)

@@ -143,13 +143,18 @@ static void on_activate(struct zkl_member *member, const struct zkl_packet *pack
 
 static void on_revalidate(struct zkl_member *member, struct zkl_slice data)
 {
-    enum { SIZE = 9 };
-    if (data.size < SIZE) {
+    if (data.size < ZKL_REVALIDATED_SIZE) {
         zkl_member_refuse(member, "what it says of a session is too short");
         return;
     }
     int64_t session_id = zkl_load_i64(data.base);
-    bool valid = data.base[SIZE - 1] != 0;
+    bool valid = data.base[ZKL_REVALIDATED_SIZE - 1] != 0;
+    if (session_id == ZKL_SESSION_OF_NOBODY) {
+        for (size_t at = ZKL_REVALIDATED_SIZE; at + sizeof(int64_t) <= data.size;
+             at += sizeof(int64_t)) {
+            zkl_server_drop_pings(member->server, zkl_load_i64(data.base + at));
+        }
+    }
     if (member->relay != NULL && session_id != 0 && zkl_relay_answer(member, session_id, valid))
         return;
     zkl_server_revalidated(member->server, session_id, valid, member->clock);

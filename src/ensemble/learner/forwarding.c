@@ -50,9 +50,10 @@ static void send_request(struct zkl_member *member, const struct zkl_forward *fo
 static void send_revalidate(struct zkl_member *member, const struct zkl_forward *forward)
 {
     uint8_t data[12];
-    if (forward->session_id == ZKL_SESSION_OF_NOBODY) zkl_learner_tell_touched(member, 0);
+    bool is_for_pings = forward->session_id == ZKL_SESSION_OF_NOBODY;
+    if (is_for_pings) zkl_learner_tell_touched(member, 0);
     zkl_store_i64(data, forward->session_id);
-    zkl_store_i32(data + 8, forward->timeout_ms);
+    zkl_store_i32(data + 8, is_for_pings ? ZKL_LIST_ENDED_SESSIONS : forward->timeout_ms);
     zkl_channel_say(member->learner->channel, ZKL_PACKET_REVALIDATE, -1,
                     (struct zkl_slice) { data, sizeof data });
 }
@@ -60,6 +61,8 @@ static void send_revalidate(struct zkl_member *member, const struct zkl_forward 
 void zkl_learner_send(struct zkl_member *member, const struct zkl_forward *forward)
 {
     if (forward->kind == ZKL_FORWARD_REQUEST) {
+        /* A client counts its session timeout from an answered sync, which other leaders do not. */
+        if (forward->op == ZKL_OP_SYNC) zkl_learner_tell_touched(member, 0);
         send_request(member, forward);
     } else {
         send_revalidate(member, forward);

@@ -157,6 +157,7 @@ end
 
 function hear:REVALIDATE(_, data)
   self.valid[(">i8"):unpack(data)] = data:byte(9) == 1
+  self.ended = data:sub(10)
 end
 
 --- A tree can be long, and comes in many pieces.
