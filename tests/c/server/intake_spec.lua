@@ -153,11 +153,11 @@ describe("intake", function()
     end
     local acl = host.OPEN_ACL
     add("auth", { scheme = "digest", data = "u:p" }, -4)
+    add("ping", nil, -2) -- before the writes, which it would overtake
     add("create", { path = "/a", data = "1", acl = acl })
     add("exists", { path = "/b", watch = true })
     add("create2", { path = "/b", data = ("x"):rep(5000), acl = acl, flags = 1 })
     add("get", { path = "/b", watch = true })
-    add("ping", nil, -2)
     add("multi", { operations = {
       { op = op.set, path = "/b", data = "2", version = -1 },
       { op = op.check, path = "/b", version = 1 },

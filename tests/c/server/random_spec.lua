@@ -1,6 +1,6 @@
 --- Several sessions at random: pipelines, a slow disk, clients that stop reading, lost and taken
 --- over connections, nonsense. Whatever happens, each connection's answers come in the order of
---- its requests, a session reads what it wrote, and nothing is left behind.
+--- its requests (except for pings), a session reads what it wrote, and nothing is left behind.
 local codec = require("c.wire.codec")
 local host = require("c.server.host")
 
@@ -11,7 +11,7 @@ local LARGE = ("x"):rep(900000)
 --- A client with what it has to expect.
 local function new_client(h, number, before)
   local c = assert(h:connect())
-  c.node, c.expected, c.value = "/own" .. number, {}, nil
+  c.node, c.expected, c.value, c.pings = "/own" .. number, {}, nil, 0
   c:handshake(before and { session_id = before.session, password = before.password })
   h:settle()
   local answer = c:receive()[1]
@@ -56,7 +56,10 @@ local actions = {
   end,
   function(c) expect(c, c:send("get_children", { path = "/", watch = true })) end,
   function(c) expect(c, c:send("sync", { path = "/" })) end,
-  function(c) expect(c, c:send("ping")) end,
+  function(c)
+    c:send("ping")
+    c.pings = c.pings + 1
+  end,
   function(c) expect(c, c:send("add_watch", { path = "/", kind = 1 })) end,
   function(c) expect(c, c:send("whoami")) end,
   function(c) expect(c, c:send("ephemerals", { path = "/" })) end,
@@ -64,7 +67,9 @@ local actions = {
 
 local function check_answers(c)
   for _, answer in ipairs(c:receive()) do
-    if not answer.event then
+    if answer.op == op.ping then
+      c.pings = c.pings - 1
+    elseif not answer.event then
       local first = table.remove(c.expected, 1)
       assert.are.equal(first.xid, answer.xid)
       if first.check and answer.code == 0 then
@@ -160,6 +165,7 @@ local function run(seed)
     end
     if not c.gone and not c.broken then
       assert.are.equal(0, #c.expected)
+      assert.are.equal(0, c.pings)
       assert.is_true(h.server:reads(c.number))
       answered = answered + 1
     end

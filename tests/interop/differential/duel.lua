@@ -67,7 +67,7 @@ local function together(players, work)
   return results
 end
 
--- A member of an ensemble answers a ping when its leader has heard of it, at any place among the others.
+-- A zklua server answers a ping without waiting for earlier requests, at any place among the others.
 local function drop_pings(transcript)
   for _, stream in pairs(transcript.streams) do
     for i = #stream, 1, -1 do
@@ -79,10 +79,8 @@ local function drop_pings(transcript)
 end
 
 local function judge(self, left, right, shared)
-  if self.servers[2].observer then
-    drop_pings(left)
-    drop_pings(right)
-  end
+  drop_pings(left)
+  drop_pings(right)
   local differing, frames, zxids = compare.transcripts(left, right, shared)
   local verdict = { failures = {}, known = {}, frames = frames }
   local context = {
