@@ -52,6 +52,17 @@ void zkl_ping_take(struct zkl_connection *connection);
 bool zkl_pings_ask(struct zkl_server *server);
 void zkl_pings_answer(struct zkl_server *server);
 
+/* read_ahead.c */
+/* Lets stopped connections read ahead, and renews the sessions of those that cannot. */
+void zkl_read_ahead_tick(struct zkl_server *server);
+int64_t zkl_read_ahead_deadline(const struct zkl_server *server);
+/* After `size` bytes were appended to the connection's input. */
+void zkl_read_ahead_appended(struct zkl_connection *connection, size_t size);
+/* After frames were removed from it. */
+void zkl_read_ahead_consumed(struct zkl_connection *connection);
+/* Whether the next frame is a ping that was taken already, and is to be skipped. */
+bool zkl_read_ahead_skips(struct zkl_connection *connection, struct zkl_slice body);
+
 /* answered.c */
 /* Before a learned transaction is applied: if it answers the oldest request, it is as if it had
  * been prepared for that one. */

@@ -1,0 +1,151 @@
+/* Pings behind requests that the server does not take yet.
+ *
+ * While too much waits for the disk or the leader, connections are stopped (connections/turns.c).
+ * Normally that lasts a millisecond. Those that a periodic check finds stopped read on into their
+ * input buffer, up to a limit, and the pings in it are taken ahead of the other requests. The frames
+ * stay where they are, and are skipped in their turn.
+ *
+ * At the limit, the server cannot tell whether the client is alive, so it renews the session. */
+#include "base/moment.h"
+#include "server/requests/requests.h"
+
+enum {
+    LENGTH_SIZE = 4,
+    OP_AT = 4, /* in a request's header */
+    INTERVAL_MAX_MS = 100,
+    CHECKS_PER_TIMEOUT = 8,            /* at least, for the shortest session timeout */
+    ALLOWANCE_MAX = 1024 * 1024,       /* of one connection */
+    ALLOWANCES_MAX = 64 * 1024 * 1024, /* of all, in equal shares */
+    READ_SIZE = 64 * 1024              /* what a driver feeds at a time */
+};
+
+static bool is_ping(struct zkl_slice body)
+{
+    return body.size >= ZKL_REQUEST_HEADER_SIZE && zkl_load_i32(body.base + OP_AT) == ZKL_OP_PING;
+}
+
+/* Credentials that are required may be among the requests that wait. */
+static bool may_take_pings(const struct zkl_connection *connection)
+{
+    const struct zkl_server *server = connection->server;
+    return zkl_lets_clients_in(server) && connection->session != NULL &&
+           !connection->session->closing && !zkl_order_ends(connection) &&
+           (connection->let_in || server->options.auth_schemes.size == 0) &&
+           zkl_connection_waiting(connection) <= ZKL_OUTPUT_STOP;
+}
+
+static void renew(struct zkl_connection *connection)
+{
+    struct zkl_server *server = connection->server;
+    zkl_server_renew(server, connection->session_id, server->clock);
+}
+
+static void take_ping(struct zkl_connection *connection, struct zkl_slice body)
+{
+    connection->read_ahead.pings++;
+    renew(connection);
+    if (connection->server->role == ZKL_STANDALONE) {
+        zkl_order_read(connection, ZKL_OP_PING, body);
+    } else {
+        zkl_ping_take(connection);
+    }
+}
+
+/* false: it cannot go on. An invalid frame is rejected in its turn. */
+static bool take_pings(struct zkl_connection *connection)
+{
+    struct zkl_read_ahead *ahead = &connection->read_ahead;
+    while (may_take_pings(connection)) {
+        if (ahead->unscanned == 0) return true;
+        const uint8_t *at = zkl_buffer_end(&connection->input) - ahead->unscanned;
+        size_t size_max = connection->server->options.frame_size_max;
+        int64_t size;
+        if (zkl_frame_peek(at, ahead->unscanned, size_max, &size) != ZKL_OK) return false;
+        if (size < 0) return true;
+        struct zkl_slice body = { at + LENGTH_SIZE, (size_t)size };
+        ahead->unscanned -= LENGTH_SIZE + body.size;
+        if (is_ping(body)) take_ping(connection, body);
+    }
+    return false;
+}
+
+static bool has_room(const struct zkl_connection *connection)
+{
+    const struct zkl_buffer *input = &connection->input;
+    size_t size = zkl_buffer_size(input);
+    size_t first = size >= LENGTH_SIZE ? zkl_load_u32(zkl_buffer_start(input)) : 0;
+    /* The buffer may double, and a connection that finds no memory is closed. */
+    return size < first + connection->read_ahead.allowance &&
+           !zkl_account_scarce(&connection->server->connections_account, 2 * (size + READ_SIZE));
+}
+
+static void scan(struct zkl_connection *connection)
+{
+    struct zkl_read_ahead *ahead = &connection->read_ahead;
+    ahead->has_room = !ahead->peer_closed && take_pings(connection) && has_room(connection);
+}
+
+void zkl_read_ahead_appended(struct zkl_connection *connection, size_t size)
+{
+    connection->read_ahead.unscanned += size;
+    if (connection->read_ahead.allowance == 0 || zkl_list_empty(&connection->stopped)) return;
+    renew(connection);
+    scan(connection);
+}
+
+void zkl_read_ahead_consumed(struct zkl_connection *connection)
+{
+    struct zkl_read_ahead *ahead = &connection->read_ahead;
+    size_t size = zkl_buffer_size(&connection->input);
+    if (ahead->unscanned > size) ahead->unscanned = size;
+    ahead->allowance = 0;
+    ahead->has_room = false;
+}
+
+bool zkl_read_ahead_skips(struct zkl_connection *connection, struct zkl_slice body)
+{
+    if (!is_ping(body)) return false;
+    connection->read_ahead.pings--;
+    return true;
+}
+
+bool zkl_connection_defer_close(struct zkl_connection *connection)
+{
+    if (zkl_list_empty(&connection->stopped)) return false;
+    connection->read_ahead.peer_closed = true;
+    connection->read_ahead.has_room = false;
+    zkl_connection_update(connection);
+    return true;
+}
+
+/* --- the periodic check ---------------------------------------------------------- */
+
+static uint32_t find_allowance(const struct zkl_list *stopped)
+{
+    uint32_t count = 0;
+    for (const struct zkl_list *link = stopped->next; link != stopped; link = link->next) count++;
+    return count > ALLOWANCES_MAX / ALLOWANCE_MAX ? ALLOWANCES_MAX / count : ALLOWANCE_MAX;
+}
+
+int64_t zkl_read_ahead_deadline(const struct zkl_server *server)
+{
+    return zkl_list_empty(&server->stopped) ? ZKL_NEVER : server->read_ahead_ms;
+}
+
+void zkl_read_ahead_tick(struct zkl_server *server)
+{
+    if (server->clock.now_ms < zkl_read_ahead_deadline(server)) return;
+    int64_t interval_ms = server->options.session_timeout_min_ms / CHECKS_PER_TIMEOUT + 1;
+    server->read_ahead_ms = server->clock.now_ms + zkl_earlier(interval_ms, INTERVAL_MAX_MS);
+    uint32_t allowance = find_allowance(&server->stopped);
+    struct zkl_list *next, *link = server->stopped.next;
+    for (; link != &server->stopped; link = next) {
+        struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection, stopped);
+        next = link->next; /* an answer can end the connection */
+        struct zkl_read_ahead *ahead = &connection->read_ahead;
+        ahead->allowance = allowance;
+        scan(connection);
+        if (!ahead->has_room && !ahead->peer_closed) renew(connection);
+        zkl_connection_update(connection);
+    }
+}
