@@ -173,6 +173,7 @@ int64_t zkl_server_deadline(const struct zkl_server *server)
         if (!zkl_learns(server)) deadline_ms = zkl_earlier(deadline_ms, zkl_reap_deadline(server));
     }
     deadline_ms = zkl_earlier(deadline_ms, zkl_connection_rest_deadline(server));
+    deadline_ms = zkl_earlier(deadline_ms, zkl_read_ahead_deadline(server));
     if (zkl_list_empty(&server->handshakes)) return deadline_ms;
     const struct zkl_connection *first = ZKL_LIST_ELEMENT(server->handshakes.next,
                                                           struct zkl_connection, in_time);
@@ -221,6 +222,7 @@ void zkl_server_tick(struct zkl_server *server, struct zkl_clock clock)
     if (server->failed) return;
     bool judges = server->serving && zkl_judges(server);
     if (zkl_is_read_only(server)) zkl_read_only_expire(server);
+    zkl_read_ahead_tick(server);
     if (judges) expire_sessions(server);
     zkl_connection_expire(server);
     zkl_intake_rested(server);

@@ -239,6 +239,9 @@ struct zkl_slice zkl_connection_output(const struct zkl_connection *connection);
 void zkl_connection_sent(struct zkl_connection *connection, size_t size);
 /* false: feed nothing for now. What is fed all the same is kept, and worked on later. */
 bool zkl_connection_reads(const struct zkl_connection *connection);
+/* The peer has closed its end. true: requests that were read ahead still wait, so keep the
+ * connection, and close it when zkl_connection_reads is true again. */
+bool zkl_connection_defer_close(struct zkl_connection *connection);
 /* Close it: AT_ONCE, or when its output has been sent. */
 enum zkl_ending { ZKL_STAYS, ZKL_CLOSE_AFTER_OUTPUT, ZKL_CLOSE_AT_ONCE };
 enum zkl_ending zkl_connection_ending(const struct zkl_connection *connection);

@@ -242,15 +242,16 @@ bool zkl_connection_takes(const struct zkl_connection *connection)
 
 void zkl_connection_update(struct zkl_connection *connection)
 {
-    bool takes = zkl_connection_takes(connection);
-    if (takes == connection->reads) return;
-    connection->reads = takes;
+    bool reads = zkl_connection_reads(connection);
+    if (reads == connection->reads) return;
+    connection->reads = reads;
     tell_driver(connection);
 }
 
 bool zkl_connection_reads(const struct zkl_connection *connection)
 {
-    return zkl_connection_takes(connection);
+    return zkl_connection_takes(connection) ||
+           (connection->read_ahead.has_room && !zkl_list_empty(&connection->stopped));
 }
 
 enum zkl_ending zkl_connection_ending(const struct zkl_connection *connection)

@@ -59,6 +59,15 @@ struct zkl_login {
 /* Of a connection, that wait for a leader's word; what is above that is not answered. */
 #define ZKL_PINGS_MAX 100
 
+/* requests/read_ahead.c: the pings in the input of a stopped connection. */
+struct zkl_read_ahead {
+    uint32_t allowance; /* bytes that are read beyond the first frame; 0: none */
+    uint32_t pings;     /* the first so many in `input` were taken already */
+    size_t unscanned;   /* bytes at the end of `input`, from the start of a frame */
+    bool has_room;      /* for more input, as of the last scan */
+    bool peer_closed;
+};
+
 /* Idle, with a session, all of it fits into 1 KB. */
 struct zkl_connection {
     struct zkl_server *server;
@@ -91,6 +100,7 @@ struct zkl_connection {
     uint8_t pings, pings_given;    /* so many, of which the leader was asked for these */
     size_t outstanding;            /* requests that are not answered: proposals and deferred */
     struct zkl_buffer input;       /* the beginning of a frame; frames while reading is stopped */
+    struct zkl_read_ahead read_ahead;
     struct zkl_buffer shown;       /* output that the driver is writing */
     struct zkl_buffer output;      /* output behind it */
     int64_t read_ms;               /* when no more than ZKL_OUTPUT_STOP waited, last */

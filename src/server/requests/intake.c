@@ -254,7 +254,7 @@ static size_t take_frames(struct zkl_connection *connection, const uint8_t *byte
         if (ahead.server != NULL) zkl_ahead_next(&ahead);
         if (connection->phase == ZKL_CONNECTION_NEW) {
             zkl_handshake_take(connection, body);
-        } else {
+        } else if (connection->read_ahead.pings == 0 || !zkl_read_ahead_skips(connection, body)) {
             take_request(connection, body);
         }
         taken += LENGTH_SIZE + (size_t)body_size;
@@ -274,13 +274,17 @@ static void go_on(struct zkl_connection *connection)
         return;
     }
     zkl_buffer_consume(input, taken);
+    if (taken > 0) zkl_read_ahead_consumed(connection);
     if (zkl_buffer_size(input) == 0) zkl_buffer_free(input);
 }
 
 static void keep(struct zkl_connection *connection, const uint8_t *bytes, size_t size)
 {
-    if (zkl_buffer_append(&connection->input, bytes, size)) return;
-    zkl_connection_starve(connection, "out of memory for its request");
+    if (zkl_buffer_append(&connection->input, bytes, size)) {
+        zkl_read_ahead_appended(connection, size);
+    } else {
+        starve(connection);
+    }
 }
 
 /* How many bytes the frame that `input` begins with still lacks; its length first. */

@@ -178,6 +178,16 @@ static void on_input_wanted(uv_handle_t *handle, size_t suggested, uv_buf_t *buf
     }
 }
 
+/* Requests that were read ahead are executed first. The next read reports the end again. */
+static void close_after_input(struct connection *connection)
+{
+    if (connection->core != NULL && zkl_connection_defer_close(connection->core)) {
+        zkl_host_set_reading(connection, false);
+    } else {
+        zkl_host_cut(connection);
+    }
+}
+
 /* Who has said all may still wait for the answer: "srvr", and no more. */
 static void take_end(struct connection *connection)
 {
@@ -185,7 +195,7 @@ static void take_end(struct connection *connection)
         zkl_connection_ending(connection->core) == ZKL_CLOSE_AFTER_OUTPUT) {
         zkl_host_set_reading(connection, false);
     } else {
-        zkl_host_cut(connection);
+        close_after_input(connection);
     }
 }
 
@@ -207,7 +217,7 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
     if (size == UV_EOF) {
         take_end(connection);
     } else if (size < 0) {
-        zkl_host_cut(connection);
+        close_after_input(connection);
     } else if (size > 0 && connection->core != NULL) { /* a lingering one's input is dropped */
         uint8_t *bytes = (uint8_t *)buffer->base;
         if (connection->secure == NULL) {

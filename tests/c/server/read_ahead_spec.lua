@@ -1,0 +1,133 @@
+-- Pings and sessions of connections that the server has stopped because its disk hangs.
+local ensemble = require("c.server.ensemble")
+local host = require("c.server.host")
+
+local LARGE = ("x"):rep(600000)
+
+--- Time passes, and nothing becomes durable.
+local function hang(h, ms)
+  local until_ms = h.now + ms
+  while h.now < until_ms do
+    h:set_time(math.max(h.now + 1, math.min(until_ms, h.server:deadline() or until_ms)))
+    h.server:tick()
+    h:drain()
+  end
+end
+
+local function stop(h, c)
+  for i = 1, 5 do
+    c:create("/n" .. i)
+  end
+  assert.is_false(h.server:reads(c.number))
+end
+
+describe("a stopped connection", function()
+  local h, new = host.for_each(after_each, { outstanding_max = 2 })
+
+  for _, split in ipairs({ false, true }) do
+    it("has each ping answered once, and its requests in order" .. (split and ", byte by byte" or ""), function()
+      new({ split = split })
+      local c = h:attach()
+      stop(h, c)
+      c:send("ping")
+      hang(h, 100)
+      assert.are.same({ "-2 OK" }, c:brief())
+      assert.is_true(h.server:reads(c.number))
+      c:get("/n5")
+      c:send("ping")
+      assert.are.same({ "-2 OK" }, c:brief())
+      assert.are.equal(3, h:log())
+      h:settle()
+      assert.are.same({ "1 OK", "2 OK", "3 OK", "4 OK", "5 OK", "6 OK" }, c:brief())
+      c:send("ping")
+      assert.are.same({ "-2 OK" }, c:brief())
+    end)
+  end
+
+  it("keeps its session while the client pings, and no longer", function()
+    new()
+    local c = h:attach()
+    stop(h, c)
+    for _ = 1, 10 do
+      hang(h, 3000)
+      c:send("ping")
+      assert.are.same({ "-2 OK" }, c:brief())
+    end
+    assert.are.equal(3, h:log())
+    hang(h, 12001)
+    assert.are.equal(1, h:log())
+    c:send("ping")
+    hang(h, 1000)
+    assert.are.same({}, c:brief())
+  end)
+
+  it("is read up to 1 MiB beyond its first frame, and then keeps its session unheard", function()
+    new()
+    local c = h:attach()
+    for i = 1, 3 do
+      c:create("/n" .. i)
+    end
+    hang(h, 100)
+    for _ = 1, 3 do
+      assert.is_true(h.server:reads(c.number))
+      c:set("/n1", LARGE)
+    end
+    assert.is_false(h.server:reads(c.number))
+    hang(h, 60000)
+    h:settle()
+    assert.are.equal(6, #c:brief())
+    assert.are.equal("OK", c:code("exists", { path = "/n1" }))
+  end)
+
+  it("shares 64 MiB with the others", function()
+    new()
+    local clients = {}
+    for i = 1, 130 do
+      clients[i] = h:attach()
+    end
+    for i, c in ipairs(clients) do
+      c:create("/n" .. i)
+    end
+    hang(h, 100)
+    local c = clients[130]
+    c:get("/")
+    assert.is_true(h.server:reads(c.number))
+    c:set("/n1", LARGE)
+    assert.is_false(h.server:reads(c.number))
+  end)
+
+  it("is not read past an invalid frame, which closes it in its turn", function()
+    new()
+    local c = h:attach()
+    stop(h, c)
+    c:feed("\255\255\255\255")
+    c:send("ping")
+    hang(h, 100)
+    assert.is_false(h.server:reads(c.number))
+    assert.is_nil(c.gone)
+    h:settle()
+    assert.are.equal("after output", c.gone)
+    assert.are.equal("1 OK", c:brief()[1])
+  end)
+end)
+
+describe("a stopped connection in an ensemble", function()
+  for number, role in ipairs({ "leader", "follower" }) do
+    it("has its ping answered after confirmation at a " .. role, function()
+      local all = ensemble.new(1, { outstanding_max = 2 })
+      finally(function() all:free() end)
+      local h, learner = all.members[number], all.learners[1]
+      local c = all:attach(h)
+      stop(h, c)
+      c:send("ping")
+      hang(h, 100)
+      assert.are.same({}, c:brief())
+      all:confirm()
+      all:forward(learner)
+      while all:answer(learner) or all:hear(learner) do end
+      assert.are.same({ "-2 OK" }, c:brief())
+      all:settle()
+      assert.are.same({ "1 OK", "2 OK", "3 OK", "4 OK", "5 OK" }, c:brief())
+    end)
+  end
+end)
