@@ -29,6 +29,15 @@ static void attach(struct zkl_connection *connection, struct zkl_server_session 
     zkl_reply_connect(connection, session);
 }
 
+/* After a handshake that had to wait. Only input that came behind it queues with the stopped
+ * connections, which may be waiting for the disk. */
+static void start_reading(struct zkl_connection *connection)
+{
+    if (connection->phase != ZKL_CONNECTION_OPEN) return;
+    if (zkl_buffer_size(&connection->input) > 0) zkl_connection_soon(connection);
+    zkl_connection_update(connection);
+}
+
 static void refuse_session(struct zkl_connection *connection, int64_t session_id)
 {
     zkl_news(connection->server, ZKL_NEWS_SESSION_REFUSED, connection, session_id, 0, NULL);
@@ -135,7 +144,7 @@ void zkl_handshake_resume(struct zkl_connection *connection)
         wait_for_end(connection, session);
     } else {
         reattach(connection, session);
-        if (connection->phase == ZKL_CONNECTION_OPEN) zkl_connection_soon(connection);
+        start_reading(connection);
     }
 }
 
@@ -233,5 +242,5 @@ void zkl_handshake_session_made(struct zkl_connection *connection,
     ZKL_ASSERT(connection->phase == ZKL_CONNECTION_ATTACHING);
     attach(connection, session);
     zkl_sessions_touch(&connection->server->sessions, session, connection->server->clock.now_ms);
-    if (connection->phase == ZKL_CONNECTION_OPEN) zkl_connection_soon(connection);
+    start_reading(connection);
 }

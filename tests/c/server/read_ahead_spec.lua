@@ -112,6 +112,25 @@ describe("a stopped connection", function()
 end)
 
 describe("a stopped connection in an ensemble", function()
+  it("gets pings answered at the limit of pending bytes, and holds up no client that resumes", function()
+    local all = ensemble.new(1, { memory_max = 64 * 1024 * 1024 })
+    finally(function() all:free() end)
+    local h = all.leader
+    local c, old = all:attach(h), all:attach(h)
+    for i = 1, 5 do
+      c:create("/n" .. i, { data = LARGE })
+    end
+    assert.is_false(h.server:reads(c.number))
+    c:send("ping")
+    hang(h, 100)
+    local resumed = h:connect()
+    resumed:handshake({ session_id = old.session, password = old.password })
+    while all:confirm() do end
+    resumed:get("/")
+    assert.are.same({ "session", "1 OK" }, resumed:brief())
+    assert.are.same({ "-2 OK" }, c:brief())
+  end)
+
   for number, role in ipairs({ "leader", "follower" }) do
     it("has its ping answered after confirmation at a " .. role, function()
       local all = ensemble.new(1, { outstanding_max = 2 })
