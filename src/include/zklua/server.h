@@ -247,6 +247,9 @@ struct zkl_slice zkl_connection_output(const struct zkl_connection *connection);
 void zkl_connection_sent(struct zkl_connection *connection, size_t size);
 /* false: feed nothing for now. What is fed all the same is kept, and worked on later. */
 bool zkl_connection_reads(const struct zkl_connection *connection);
+/* The peer has closed its end. true: requests that were read ahead still wait, so keep the
+ * connection, and close it when zkl_connection_reads is true again. */
+bool zkl_connection_defer_close(struct zkl_connection *connection);
 /* Close it: AT_ONCE, or when its output has been sent. */
 enum zkl_ending { ZKL_STAYS, ZKL_CLOSE_AFTER_OUTPUT, ZKL_CLOSE_AT_ONCE };
 enum zkl_ending zkl_connection_ending(const struct zkl_connection *connection);
@@ -498,6 +501,8 @@ bool zkl_server_next_touched(struct zkl_server *server, int64_t *session_id, int
 void zkl_server_synced(struct zkl_server *server, struct zkl_clock clock);
 void zkl_server_revalidated(struct zkl_server *server, int64_t session_id, bool valid,
                             struct zkl_clock clock);
+/* The leader did not renew this session: the pings that wait for it are never answered. */
+void zkl_server_drop_pings(struct zkl_server *server, int64_t session_id);
 
 /* At the leader, from a learner with this number (> 0, never used again): a REQUEST that is no
  * sync. It becomes exactly one transaction, an error if need be. A session that is another
@@ -510,11 +515,11 @@ bool zkl_server_is_forwardable(int32_t op);
  * learner's. */
 bool zkl_server_revalidate(struct zkl_server *server, int64_t learner, int64_t session_id,
                            int32_t timeout_ms, struct zkl_clock clock);
-void zkl_server_touch(struct zkl_server *server, int64_t session_id, int32_t timeout_ms,
+/* A learner has heard from the session's client. false: the session has ended, or its end is prepared. */
+bool zkl_server_touch(struct zkl_server *server, int64_t session_id, int32_t timeout_ms,
                       struct zkl_clock clock);
-/* Whether clients of a leader wait for the answer to a ping; and a quorum follows it, so they have it. */
-bool zkl_server_pinged(const struct zkl_server *server);
-void zkl_server_confirm(struct zkl_server *server, struct zkl_clock clock);
+/* The same for a request that does not carry the session's timeout. */
+void zkl_server_renew(struct zkl_server *server, int64_t session_id, struct zkl_clock clock);
 /* The zxid of the last end of a session that was prepared here. */
 int64_t zkl_server_last_end(const struct zkl_server *server);
 
