@@ -272,7 +272,10 @@ static void revalidate(struct zkl_following *following, struct zkl_slice data,
         return;
     }
     if (session_id == ZKL_SESSION_OF_PROBE) {
-        zkl_leader_answer(following, &(struct zkl_answer) { .session_id = session_id });
+        uint8_t answer[ZKL_REVALIDATED_SIZE] = { 0 };
+        zkl_store_i64(answer, session_id);
+        zkl_channel_say(following->channel, ZKL_PACKET_REVALIDATE, -1,
+                        (struct zkl_slice) { answer, sizeof answer });
         return;
     }
     if (session_id == ZKL_SESSION_OF_NOBODY) {
