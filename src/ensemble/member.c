@@ -111,7 +111,7 @@ static void settle(struct zkl_member *member)
     }
     if (member->served) member->last_committed = member->committed_to;
     member->served = false;
-    member->committed_to = 0;
+    member->committed_to = member->given_to = member->copied_to = 0;
     zkl_lists_read_tree(member);
     zkl_election_relist(member); /* that may have committed or dropped a proposed list */
     int64_t successor = member->successor;
@@ -252,6 +252,7 @@ void zkl_channel_closed(struct zkl_channel *channel, struct zkl_clock clock)
 
 bool zkl_member_next_job(struct zkl_member *member, struct zkl_job *job)
 {
+    member->copied_to = member->given_to;
     if (member->working != ZKL_JOB_NONE || member->lists.saving) return false;
     if (member->identity.saving) return false;
     bool may_log = member->leader == NULL || zkl_leader_may_log(member);
@@ -265,6 +266,7 @@ bool zkl_member_next_job(struct zkl_member *member, struct zkl_job *job)
     if (zkl_identity_next_job(member, job)) return true;
     *job = (struct zkl_job) { .kind = ZKL_JOB_APPEND };
     if (may_log && zkl_server_next_txn(member->server, &job->logged)) {
+        member->given_to = job->logged.zxid;
         if (member->leader != NULL) zkl_leader_logged(member, job->logged.zxid);
         return true;
     }
@@ -314,8 +316,15 @@ void zkl_member_done(struct zkl_member *member, enum zkl_job_kind kind, struct z
 
 /* --- time ----------------------------------------------------------------------------------------- */
 
+/* A commit can arrive before its transaction was handed to the disk, as every INFORM does. */
+static bool has_early_commits(const struct zkl_member *member)
+{
+    return member->learner != NULL && member->served && zkl_member_can_apply(member);
+}
+
 int64_t zkl_member_deadline(const struct zkl_member *member)
 {
+    if (has_early_commits(member)) return member->clock.now_ms;
     int64_t deadline_ms = zkl_earlier(zkl_election_deadline(member), member->read_only.begin_ms);
     if (member->learner != NULL)
         deadline_ms = zkl_earlier(deadline_ms, zkl_learner_deadline(member));
@@ -337,6 +346,7 @@ static void tick_leader(struct zkl_member *member)
 void zkl_member_tick(struct zkl_member *member, struct zkl_clock clock)
 {
     member->clock = clock;
+    if (has_early_commits(member)) zkl_member_apply(member);
     int64_t leader = zkl_election_tick(member);
     if (leader != ZKL_NO_SERVER) zkl_member_elected(member, leader);
     zkl_read_only_tick(member);

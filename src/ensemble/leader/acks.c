@@ -1,5 +1,5 @@
-/* Counts the acknowledgements of a leader's voters. The leader is part of each quorum, by what its
- * own disk holds. */
+/* Counts the acknowledgements of a leader's voters. A transaction is committed when any quorum has
+ * it on disk. The leader counts only for what its own disk holds. */
 #include "ensemble/leader/leader.h"
 
 static bool counts(const struct zkl_following *following, enum zkl_following_stage stage)
@@ -32,7 +32,8 @@ static bool is_held_by_quorum(const struct zkl_member *member, int64_t zxid)
 {
     const struct zkl_leader *leader = member->leader;
     struct zkl_ids voters;
-    start_with_self(member, &voters);
+    zkl_ids_clear(&voters);
+    if (member->held.zxid >= zxid) zkl_ids_add(&voters, member->options.id);
     for (struct zkl_following *following = NULL; (following = zkl_next_of(leader, following));) {
         if (counts(following, ZKL_HOLDS) && following->acked >= zxid) {
             zkl_ids_add(&voters, following->channel->id);
@@ -44,9 +45,9 @@ static bool is_held_by_quorum(const struct zkl_member *member, int64_t zxid)
 int64_t zkl_leader_find_decided(const struct zkl_member *member)
 {
     const struct zkl_leader *leader = member->leader;
-    int64_t decided = leader->committed, refused = member->held.zxid;
-    if (refused <= decided) return decided;
-    if (is_held_by_quorum(member, refused)) return refused;
+    int64_t decided = leader->committed, own = member->held.zxid;
+    if (own > decided && is_held_by_quorum(member, own)) decided = own;
+    int64_t refused = INT64_MAX;
     for (struct zkl_following *following = NULL; (following = zkl_next_of(leader, following));) {
         int64_t zxid = following->acked;
         if (zxid <= decided || zxid >= refused) continue;

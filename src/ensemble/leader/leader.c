@@ -1,5 +1,5 @@
-/* The leader: its phases, and what it does when a quorum has acknowledged (acks.c). It is one of each
- * quorum itself, so that no learner ever knows more than it does.
+/* The leader: its phases, and what it does when a quorum has acknowledged (acks.c). Its own
+ * log may be behind the quorum's.
  *
  * All of it happens in tick, once per turn, when everything that was heard counts. */
 #include "ensemble/leader/leader.h"

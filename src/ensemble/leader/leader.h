@@ -130,7 +130,7 @@ void zkl_following_free(struct zkl_following *following);
 
 /* Whether this member and voters that have come so far are a quorum. */
 bool zkl_leader_has_quorum(const struct zkl_member *member, enum zkl_following_stage stage);
-/* The highest zxid that this member and a quorum have on disk; at least what is committed. */
+/* The highest zxid that a quorum has on disk; at least what is committed. */
 int64_t zkl_leader_find_decided(const struct zkl_member *member);
 /* Whether a quorum has confirmed this round or a later one. */
 bool zkl_leader_is_confirmed(const struct zkl_member *member, int64_t round);

@@ -82,19 +82,29 @@ void zkl_member_ask(struct zkl_member *member, enum zkl_job_kind kind, struct zk
                                      .committed = member->last_committed };
 }
 
-void zkl_member_apply(struct zkl_member *member)
+static int64_t find_applicable(const struct zkl_member *member)
 {
-    int64_t held = member->held.zxid, zxid = member->committed_to;
-    if (zxid > held) zxid = held;
+    int64_t logged = member->held.zxid;
+    if (member->served && member->copied_to > logged) logged = member->copied_to;
+    return member->committed_to < logged ? member->committed_to : logged;
+}
+
+bool zkl_member_can_apply(const struct zkl_member *member)
+{
+    int64_t zxid = find_applicable(member), applied = zkl_server_zxid(member->server);
     /* The client of a reconfig gets its reply when the commit is durable here. */
     int64_t version = member->config->version;
-    if (member->served && zxid >= version && zkl_server_zxid(member->server) < version &&
+    if (member->served && zxid >= version && applied < version &&
         !zkl_lists_are_stored(&member->lists)) {
-        return;
+        return false;
     }
-    if (zxid > zkl_server_zxid(member->server)) {
-        zkl_server_committed(member->server, zxid, member->clock);
-    }
+    return zxid > applied;
+}
+
+void zkl_member_apply(struct zkl_member *member)
+{
+    if (!zkl_member_can_apply(member)) return;
+    zkl_server_committed(member->server, find_applicable(member), member->clock);
 }
 
 void zkl_member_commit(struct zkl_member *member, int64_t zxid)

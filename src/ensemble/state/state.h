@@ -83,7 +83,9 @@ struct zkl_member {
     struct zkl_held held;          /* what the disk has answered */
     struct zkl_job job;            /* the one that waits, or NONE; APPENDs before it go first */
     enum zkl_job_kind working;     /* such a job was given and is not done, or NONE */
-    int64_t committed_to;          /* by the leader's word; applied as far as the disk holds it */
+    int64_t given_to;              /* the zxid of this role's last APPEND */
+    int64_t copied_to;             /* the same, once the driver no longer needs its payload */
+    int64_t committed_to;          /* by the leader's word; see zkl_member_apply */
     bool served;                   /* in this role; only then does committed_to imply a quorum */
     int64_t last_committed;        /* committed_to at the end of the last role that served */
 
@@ -151,10 +153,13 @@ void zkl_member_serve(struct zkl_member *member, enum zkl_role role, int64_t epo
 void zkl_member_settled(struct zkl_member *member);
 /* Behind all transactions there are. One at a time; its end is told by *_done. */
 void zkl_member_ask(struct zkl_member *member, enum zkl_job_kind kind, struct zkl_held held);
-/* All up to zxid is decided: it happens here as soon as the disk has it, too. */
+/* All up to zxid is decided: it is applied here as soon as possible. */
 void zkl_member_commit(struct zkl_member *member, int64_t zxid);
-/* Applies the transactions that are both committed and on disk. */
+/* Applies the committed transactions. A member that serves needs only to have handed them to its
+ * disk; any other waits until they are durable. */
 void zkl_member_apply(struct zkl_member *member);
+/* Whether zkl_member_apply has work to do. */
+bool zkl_member_can_apply(const struct zkl_member *member);
 struct zkl_member_event *zkl_member_tell(struct zkl_member *member, enum zkl_member_news kind,
                                          int64_t id, int64_t number, const char *detail);
 /* A step of a write, if somebody wants to see it. */

@@ -17,7 +17,8 @@
  *
  * Promises (the rules of the design, each an assertion or a property of the simulation):
  *  - nothing is said of this member's disk that the disk has not answered;
- *  - the tree is never ahead of the log here;
+ *  - clients see only what a quorum has logged. This member's own log may lag behind its tree, so
+ *    the driver must not complete a snapshot before the log has reached the snapshot's zxid;
  *  - a member list is on disk before the transaction that proposes it, and its commit before any
  *    transaction that the old list's quorum need not acknowledge;
  *  - one role at a time: clients are gone and the disk has fallen idle before the next election;
@@ -161,7 +162,7 @@ struct zkl_channel *zkl_member_next_channel(struct zkl_member *member);
 /* Only neighbouring APPENDs may share a sync. */
 enum zkl_job_kind {
     ZKL_JOB_NONE,
-    ZKL_JOB_APPEND,   /* `logged`, whose payload stays until it is committed */
+    ZKL_JOB_APPEND,   /* `logged`, whose payload stays until the next call of next_job */
     ZKL_JOB_EPOCHS,   /* both epochs of `held` */
     ZKL_JOB_TRUNCATE, /* the log ends with held.zxid; then the server is read from disk again */
     ZKL_JOB_RENEW,    /* the server's tree, as of held.zxid, takes the place of all there was */

@@ -408,7 +408,9 @@ bool zkl_durable_pump(struct zkl_durable *durable, struct zkl_clock clock)
 {
     if (durable->failed) return false;
     if (!pump_log(durable, clock)) return false;
-    if (!durable->stopped && !has_server(&durable->job)) zkl_tidier_pump(&durable->tidier, clock);
+    if (!durable->stopped && !has_server(&durable->job)) {
+        zkl_tidier_pump(&durable->tidier, durable->held.zxid, clock);
+    }
     return true;
 }
 

@@ -68,10 +68,18 @@ static void send_slice(struct zkl_tidier *tidier)
         tidier->bytes += tidier->size;
         send_errand(tidier, ZKL_ERRAND_WRITE);
     } else {
-        tidier->snapshot = ZKL_SNAPSHOT_ENDING;
+        tidier->snapshot = ZKL_SNAPSHOT_WRITTEN;
         zkl_server_snapshot_end(server);
-        send_errand(tidier, tidier->renews ? ZKL_ERRAND_RENEW : ZKL_ERRAND_FINISH);
     }
+}
+
+/* A member's tree may be ahead of its log. After a crash, a snapshot of that tree would leave a gap
+ * in the logs, and the member would hold transactions that it has never logged. */
+static void finish_snapshot(struct zkl_tidier *tidier, int64_t logged)
+{
+    if (!tidier->renews && tidier->options->member != NULL && logged < tidier->zxid) return;
+    tidier->snapshot = ZKL_SNAPSHOT_ENDING;
+    send_errand(tidier, tidier->renews ? ZKL_ERRAND_RENEW : ZKL_ERRAND_FINISH);
 }
 
 static int begin_snapshot(struct zkl_tidier *tidier, struct zkl_clock clock, bool renews)
@@ -158,8 +166,8 @@ static bool is_steady(const struct zkl_tidier *tidier)
 /* The core is done with it at once, whatever the disk does: its tree may change in the next turn. */
 static void abandon(struct zkl_tidier *tidier)
 {
-    if (tidier->snapshot != ZKL_SNAPSHOT_ON) return;
-    zkl_server_snapshot_end(tidier->options->server);
+    if (tidier->snapshot != ZKL_SNAPSHOT_ON && tidier->snapshot != ZKL_SNAPSHOT_WRITTEN) return;
+    if (tidier->snapshot == ZKL_SNAPSHOT_ON) zkl_server_snapshot_end(tidier->options->server);
     tidier->snapshot = ZKL_SNAPSHOT_ABANDONED;
     tidier->due = true;
 }
@@ -170,16 +178,15 @@ static void remove_abandoned(struct zkl_tidier *tidier)
     send_errand(tidier, ZKL_ERRAND_ABORT);
 }
 
-void zkl_tidier_pump(struct zkl_tidier *tidier, struct zkl_clock clock)
+void zkl_tidier_pump(struct zkl_tidier *tidier, int64_t logged, struct zkl_clock clock)
 {
     bool steady = is_steady(tidier);
     if (!steady && !tidier->renews) abandon(tidier);
     if (!zkl_worker_free(&tidier->worker)) return;
     if (tidier->snapshot != ZKL_SNAPSHOT_NONE) {
-        if (tidier->snapshot == ZKL_SNAPSHOT_ABANDONED)
-            remove_abandoned(tidier);
-        else
-            send_slice(tidier);
+        if (tidier->snapshot == ZKL_SNAPSHOT_ABANDONED) remove_abandoned(tidier);
+        if (tidier->snapshot == ZKL_SNAPSHOT_ON) send_slice(tidier);
+        if (tidier->snapshot == ZKL_SNAPSHOT_WRITTEN) finish_snapshot(tidier, logged);
         return;
     }
     tidier->due = zkl_store_wants_snapshot(tidier->options->store) || tidier->due;
@@ -192,7 +199,8 @@ void zkl_tidier_pump(struct zkl_tidier *tidier, struct zkl_clock clock)
 
 int64_t zkl_tidier_deadline(struct zkl_tidier *tidier)
 {
-    return zkl_worker_free(&tidier->worker) ? tidier->purge_at_ms : ZKL_NEVER;
+    bool rests = tidier->snapshot == ZKL_SNAPSHOT_NONE && zkl_worker_free(&tidier->worker);
+    return rests ? tidier->purge_at_ms : ZKL_NEVER;
 }
 
 bool zkl_tidier_rest(struct zkl_tidier *tidier)

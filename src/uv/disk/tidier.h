@@ -24,7 +24,8 @@ enum zkl_errand {
 enum zkl_snapshot_state {
     ZKL_SNAPSHOT_NONE,
     ZKL_SNAPSHOT_ON,       /* the core gives slices */
-    ZKL_SNAPSHOT_ENDING,   /* all slices are written */
+    ZKL_SNAPSHOT_WRITTEN,  /* all slices are written, and it waits for the log */
+    ZKL_SNAPSHOT_ENDING,   /* it is being synced and renamed */
     ZKL_SNAPSHOT_ABANDONED /* the core is done with it, its file has to go */
 };
 
@@ -52,8 +53,9 @@ struct zkl_tidier {
 int zkl_tidier_start(struct zkl_tidier *tidier, const struct zkl_durable_options *options,
                      uv_async_t *done);
 void zkl_tidier_settle(struct zkl_tidier *tidier, struct zkl_clock clock);
-/* Goes on with what there is to do. Not while the server is another thread's. */
-void zkl_tidier_pump(struct zkl_tidier *tidier, struct zkl_clock clock);
+/* Goes on with what there is to do. Not while the server is another thread's. The log is durable up
+ * to `logged`. */
+void zkl_tidier_pump(struct zkl_tidier *tidier, int64_t logged, struct zkl_clock clock);
 int64_t zkl_tidier_deadline(struct zkl_tidier *tidier);
 
 /* Whether it rests, and will until the next pump or renew. A snapshot that is under way is given up

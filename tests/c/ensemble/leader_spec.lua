@@ -39,7 +39,7 @@ describe("a leader", function()
     assert.same({ "epochs", { accepted_epoch = 2, current_epoch = 2, zxid = zxid(1, 5) } }, stage.pending[1])
     stage:work(1)
     assert.same({ "LEADERINFO", "DIFF", "NEWLEADER", "UPTODATE", "PROPOSAL" }, follower.heard)
-    assert.equal("opening", stage:status().phase) -- both followers have the first transaction
+    assert.equal("opening", stage:status().phase) -- only the follower has the first transaction
     stage:work(1)
     assert.equal("serving", stage:status().phase)
     assert.equal("COMMIT", follower.heard[6])
@@ -159,12 +159,22 @@ describe("a write", function()
     assert.equal(zxid(2, 3), two.committed)
   end)
 
-  it("waits for the leader's own disk, whoever else has it", function()
+  it("is committed without the leader's disk when the followers are a quorum", function()
     local stage, one, _, client = serving()
     stage.disk = false
     stage:create(client, "/a")
     stage:turn()
-    assert.equal(zxid(2, 3), one.zxid) -- told while the disk works
+    assert.equal(zxid(2, 2), stage:status().held.zxid)
+    assert.equal(zxid(2, 3), one.committed)
+    assert.equal(2, stage:answered(client))
+  end)
+
+  it("counts the leader only for what its disk holds", function()
+    local stage, one, two, client = serving()
+    stage.disk, two.lazy = false, true
+    stage:create(client, "/a")
+    stage:turn()
+    assert.equal(zxid(2, 3), one.zxid) -- proposed while the disk works
     assert.equal(zxid(2, 2), one.committed)
     assert.equal(1, stage:answered(client))
     stage:work(1)
@@ -622,6 +632,6 @@ describe("a leader steps down", function()
     stage:wait(2)
     assert.same({ "stopped leading: a write to this server's transaction log has been pending for longer than "
       .. "syncLimit; check the disk" }, stage:told("lost"))
-    assert.equal(1, stage:answered(client))
+    assert.equal(2, stage:answered(client))
   end)
 end)

@@ -183,8 +183,8 @@ return {
     name = "decides-alone", trial = "ensemble", apache = "",
     what = "a leader commits whatever is on its own disk",
     { file = "src/ensemble/leader/acks.c",
-      from = "    if (is_held_by_quorum(member, refused)) return refused;",
-      to = "    if (refused > 0) return refused;" },
+      from = "    if (own > decided && is_held_by_quorum(member, own)) decided = own;",
+      to = "    if (own > decided) decided = own;" },
   },
   {
     name = "leads-nobody", trial = "ensemble", apache = "",
