@@ -284,17 +284,18 @@ local function finish(self, kind, what)
   self.world:trace(self.name, ("done %s %s"):format(kind, show(disk:held().zxid)))
 end
 
--- Now and then, beside what the member wants.
+-- Takes a snapshot now and then. As in the real driver, it is stored only when the log has reached its zxid.
 local function keep_tree(self)
   local log, disk = self.disk.log, self.disk
-  local tree = disk.trees[#disk.trees]
-  if #log - (self.log_at_tree or 0) < self.tree_every or self.member:busy() then
+  if self.member:busy() then
     return
   end
-  self.log_at_tree = #log
-  local new = take_tree(self)
-  if not tree or new.zxid > tree.zxid then
-    disk:carry_out({ kind = "tree", tree = new })
+  if not self.next_tree and #log - (self.log_at_tree or 0) >= self.tree_every then
+    self.log_at_tree, self.next_tree = #log, take_tree(self)
+  end
+  if self.next_tree and self.next_tree.zxid <= disk:held().zxid then
+    disk:carry_out({ kind = "tree", tree = self.next_tree })
+    self.next_tree = nil
   end
 end
 
@@ -403,7 +404,7 @@ function Member:start()
     reconfig_enabled = self.reconfig, allows_one_voter = self.reconfig, lists = self.disk.lists,
     init_limit = self.init_limit, sync_limit = self.sync_limit, read_only = self.read_only,
   })
-  self.jobs, self.log_at_tree = {}, #self.disk.log
+  self.jobs, self.log_at_tree, self.next_tree = {}, #self.disk.log, nil
   self.changed, self.to_do = self.scheduler.event(), self.scheduler.event()
   self.connections, self.channels = new_sockets(self, "core"), new_sockets(self, "member")
   self.running = true

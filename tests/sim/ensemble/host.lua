@@ -60,6 +60,10 @@ local function attend(trial, member)
   function member.tap()
     return promises.tap(member, function(...)
       chronicle:complain(...)
+    end, function(zxid)
+      -- Where the voters change, sim/reconfig/ledger.lua checks the quorum of each commit.
+      local voters = member.reconfig and 1 or trial.server.voters
+      return 2 * promises.count_acks(trial.server.members, zxid) > voters
     end)
   end
   local crash = member.crash

@@ -45,8 +45,8 @@ local RULES = {
   [LEADER_INFO] = function(held, zxid)
     return held.accepted_epoch >= zxid / EPOCH
   end,
-  [COMMIT] = function(held, zxid)
-    return held.zxid >= zxid
+  [COMMIT] = function(held, zxid, is_held_by_others)
+    return held.zxid >= zxid or is_held_by_others ~= nil and is_held_by_others(zxid)
   end,
 }
 RULES[INFORM] = RULES[COMMIT]
@@ -69,9 +69,20 @@ local function held_by(disk)
   }
 end
 
+--- How many of `members` have acknowledged `zxid`, which each one's tap has checked against its disk.
+function M.count_acks(members, zxid)
+  local count = 0
+  for _, member in ipairs(members) do
+    local acked = member.acked and member.acked[math.floor(zxid / EPOCH)]
+    count = count + (acked and acked >= zxid and 1 or 0)
+  end
+  return count
+end
+
 --- A listener for one channel of `member`, whose complaints go to `complain(format, ...)`. It calls
---- `member:on_ack(zxid)`, if there is one, for each ACK.
-function M.tap(member, complain)
+--- `member:on_ack(zxid)`, if there is one, for each ACK. A commit may be ahead of the member's own disk
+--- if `is_held_by_others(zxid)`.
+function M.tap(member, complain, is_held_by_others)
   local buffer, tree, follows = "", false, false
   local tap = {}
 
@@ -94,12 +105,17 @@ function M.tap(member, complain)
         break
       end
       local rule = RULES[one.type]
-      if rule and one.zxid >= 0 and not rule(held_by(member.disk), one.zxid) then
+      if rule and one.zxid >= 0 and not rule(held_by(member.disk), one.zxid, is_held_by_others) then
         complain("%s says %d of zxid %.0f, and its disk does not hold that", member.name, one.type,
           one.zxid)
       end
       if one.type == ACK and not follows and is_writing(member) then
         complain("%s says that it follows, and is still writing", member.name)
+      end
+      if one.type == ACK then
+        local epoch = math.floor(one.zxid / EPOCH)
+        member.acked = member.acked or {}
+        member.acked[epoch] = math.max(member.acked[epoch] or 0, one.zxid)
       end
       if one.type == ACK and member.on_ack then
         member:on_ack(one.zxid)
