@@ -5,7 +5,22 @@ local nets = require("zklua.scheduler.sim_net")
 local processes = require("zklua.sim.process")
 local worlds = require("zklua.scheduler.sim_world")
 
-local LAG = 1.5 -- seconds that the other member's disk takes
+local CAUGHT_UP = 5.5 -- by the world's clock; the lock is requested at 4 s
+
+-- Until then the member's driver takes no transaction, so it applies none, although it hears of their commits. An
+-- Apache ZooKeeper server whose commit processor is busy lags in the same way.
+local function delay_commits(member)
+  local real = member.member
+  member.member = setmetatable({}, {
+    __index = function(_, name)
+      return function(_, ...)
+        if name ~= "next_job" or member.world.time >= CAUGHT_UP then
+          return real[name](real, ...)
+        end
+      end
+    end,
+  })
+end
 
 describe("at a member that is behind", function()
   it("a lock finds the place that it has made at another", function()
@@ -29,7 +44,7 @@ describe("at a member that is behind", function()
     world:run(2)
     local link = nets.of(world):links_of("client")[1]
     local other = list[link.to.owner == "zk1" and 2 or 1]
-    other.sync_min, other.sync_max = LAG, LAG
+    delay_commits(other)
     link:cut("back", 1) -- of the next answer
     world:run(30)
     assert.equal(0, client.status, client.failure)
