@@ -658,7 +658,7 @@ function member:busy() end
 function member:deadline() end
 function member:tick() end
 --- { state=, phase=, leader=, epoch=, held=, learners=, synced_followers=, synced_observers=, list_version=,
---- proposed_version=, voter= }
+--- proposed_version=, voter=, slow_disk= }
 ---@return table
 function member:status() end
 --- Returns the text of the active member list, and this server's line in it (its last one, if it was removed).

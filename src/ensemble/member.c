@@ -104,6 +104,7 @@ static void settle(struct zkl_member *member)
         zkl_member_ask(member, ZKL_JOB_RELOAD, member->held);
         return;
     }
+    if (member->disk.has_ended_role) return;
     int64_t last = zkl_server_last_zxid(member->server);
     if (member->held.zxid >= 0 && member->held.zxid < last) return; /* still being written */
     if (last > zkl_server_zxid(member->server)) {
@@ -250,30 +251,38 @@ void zkl_channel_closed(struct zkl_channel *channel, struct zkl_clock clock)
 
 /* --- the disk ----------------------------------------------------------------------------------- */
 
-bool zkl_member_next_job(struct zkl_member *member, struct zkl_job *job)
+static bool find_job(struct zkl_member *member, struct zkl_job *job)
 {
-    member->copied_to = member->given_to;
     if (member->working != ZKL_JOB_NONE || member->lists.saving) return false;
-    if (member->identity.saving) return false;
+    bool only_appends = member->identity.saving;
     bool may_log = member->leader == NULL || zkl_leader_may_log(member);
     zkl_election_relist(member); /* the leader proposes a list when it meets its reconfig */
     if (member->lists.changed) { /* before everything that the member could acknowledge */
+        if (only_appends) return false;
         *job = (struct zkl_job) { .kind = ZKL_JOB_LISTS, .held = member->held };
         member->lists.saving = zkl_lists_record(member, job);
         member->lists.changed = !member->lists.saving;
         return member->lists.saving;
     }
-    if (zkl_identity_next_job(member, job)) return true;
+    if (!only_appends && zkl_identity_next_job(member, job)) return true;
     *job = (struct zkl_job) { .kind = ZKL_JOB_APPEND };
     if (may_log && zkl_server_next_txn(member->server, &job->logged)) {
         member->given_to = job->logged.zxid;
         if (member->leader != NULL) zkl_leader_logged(member, job->logged.zxid);
         return true;
     }
-    if (member->job.kind == ZKL_JOB_NONE) return false;
+    if (only_appends || member->job.kind == ZKL_JOB_NONE) return false;
     *job = member->job;
     member->working = job->kind;
     member->job.kind = ZKL_JOB_NONE;
+    return true;
+}
+
+bool zkl_member_next_job(struct zkl_member *member, struct zkl_job *job)
+{
+    member->copied_to = member->given_to;
+    if (!find_job(member, job)) return false;
+    zkl_disk_watch_given(member, job);
     return true;
 }
 
@@ -286,13 +295,14 @@ void zkl_member_done(struct zkl_member *member, enum zkl_job_kind kind, struct z
                      struct zkl_clock clock)
 {
     member->clock = clock;
-    if (kind == ZKL_JOB_IDENTITY) {
-        member->identity.saving = false;
-        return;
-    }
-    if (kind == ZKL_JOB_LISTS) {
-        member->lists.saving = false;
+    bool has_waited = member->disk.has_ended_role;
+    zkl_disk_watch_done(member, kind, held.zxid);
+    if (kind == ZKL_JOB_IDENTITY || kind == ZKL_JOB_LISTS) {
+        if (kind == ZKL_JOB_IDENTITY) member->identity.saving = false;
+        if (kind == ZKL_JOB_LISTS) member->lists.saving = false;
         if (member->served) zkl_member_apply(member);
+        if (has_waited) settle(member);
+        finish(member);
         return;
     }
     if (member->leader != NULL) zkl_leader_holds(member, held.zxid);
@@ -329,7 +339,7 @@ int64_t zkl_member_deadline(const struct zkl_member *member)
     if (member->learner != NULL)
         deadline_ms = zkl_earlier(deadline_ms, zkl_learner_deadline(member));
     if (member->master != NULL) deadline_ms = zkl_earlier(deadline_ms, zkl_leader_deadline(member));
-    return deadline_ms;
+    return zkl_earlier(deadline_ms, zkl_disk_watch_deadline(member));
 }
 
 static void tick_leader(struct zkl_member *member)
@@ -341,6 +351,9 @@ static void tick_leader(struct zkl_member *member)
     if (zkl_leader_gathers(member) && zkl_election_outvoted(member)) {
         zkl_member_leave(member, "stopped leading: the other servers vote for another leader");
     }
+    if (zkl_disk_watch_holds_up_leader(member) && zkl_leader_is_replaceable(member)) {
+        zkl_disk_watch_give_way(member);
+    }
 }
 
 void zkl_member_tick(struct zkl_member *member, struct zkl_clock clock)
@@ -350,6 +363,7 @@ void zkl_member_tick(struct zkl_member *member, struct zkl_clock clock)
     int64_t leader = zkl_election_tick(member);
     if (leader != ZKL_NO_SERVER) zkl_member_elected(member, leader);
     zkl_read_only_tick(member);
+    zkl_disk_watch_tick(member);
     if (member->learner != NULL) zkl_learner_tick(member);
     if (member->relay != NULL) zkl_relay_tick(member);
     if (member->leader != NULL) tick_leader(member);

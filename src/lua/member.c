@@ -372,6 +372,8 @@ static int method_status(lua_State *L)
     zkl_set_count(L, "proposed_version", (uint64_t)status.proposed_version);
     lua_pushboolean(L, status.voter);
     lua_setfield(L, -2, "voter");
+    lua_pushboolean(L, zkl_member_disk_is_slow(check_member(L)->member));
+    lua_setfield(L, -2, "slow_disk");
     push_held(L, &status.held);
     lua_setfield(L, -2, "held");
     return 1;

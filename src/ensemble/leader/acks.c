@@ -27,6 +27,17 @@ bool zkl_leader_has_quorum(const struct zkl_member *member, enum zkl_following_s
     return zkl_member_is_quorum(member, &voters);
 }
 
+bool zkl_leader_is_replaceable(const struct zkl_member *member)
+{
+    const struct zkl_leader *leader = member->leader;
+    struct zkl_ids voters;
+    zkl_ids_clear(&voters);
+    for (struct zkl_following *following = NULL; (following = zkl_next_of(leader, following));) {
+        if (counts(following, ZKL_INTRODUCED)) zkl_ids_add(&voters, following->channel->id);
+    }
+    return zkl_member_is_quorum(member, &voters);
+}
+
 /* Whether a quorum has `zxid` on disk, where an acknowledgement counts for all before it. */
 static bool is_held_by_quorum(const struct zkl_member *member, int64_t zxid)
 {

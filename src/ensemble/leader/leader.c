@@ -19,7 +19,6 @@ bool zkl_leader_begin(struct zkl_member *member)
         .before = last,
         .logged = last,
         .committed = last,
-        .patience = { last, now_ms },
     };
     zkl_list_init(&leader->learners);
     member->leader = member->master = leader;
@@ -283,13 +282,8 @@ static const char *find_end(struct zkl_member *member)
 {
     struct zkl_leader *leader = member->leader;
     int64_t now_ms = member->clock.now_ms;
-    int64_t answer_ms = zkl_member_ticks(member, member->options.sync_limit);
     if (leader->epoch > INT32_MAX) {
         return "stopped leading: the epoch in the acceptedEpoch files has reached its maximum";
-    }
-    if (is_stuck(&leader->patience, leader->logged, member->held.zxid, now_ms, answer_ms)) {
-        return "stopped leading: a write to this server's transaction log has been pending for "
-               "longer than syncLimit; check the disk";
     }
     if (is_outdated(member)) return "stopped leading: a voter has accepted a later epoch";
     if (is_deserted(member)) return "stopped leading: quorum lost, too few followers remain";

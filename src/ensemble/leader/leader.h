@@ -82,7 +82,6 @@ struct zkl_leader {
     int64_t before;   /* the last zxid before it */
     int64_t logged;   /* the last that the disk was given */
     int64_t committed;
-    struct zkl_patience patience; /* with our own disk */
     int64_t next_ping_ms;
     int64_t round, confirmed_round; /* the last that began, and that a quorum has confirmed */
     int64_t hand_off_ms;            /* when member->successor was designated */

@@ -29,6 +29,8 @@ enum zkl_leader_outcome {
 enum zkl_leader_outcome zkl_leader_tick(struct zkl_member *member);
 int64_t zkl_leader_deadline(const struct zkl_member *member);
 bool zkl_leader_gathers(const struct zkl_member *member); /* no quorum has come yet */
+/* Whether the connected voters are a quorum without this leader. */
+bool zkl_leader_is_replaceable(const struct zkl_member *member);
 const char *zkl_leader_phase(const struct zkl_member *member);
 void zkl_leader_count(const struct zkl_member *member, struct zkl_member_status *status);
 

@@ -8,6 +8,7 @@
 #include "base/words.h"
 #include "ensemble/membership/config.h"
 #include "ensemble/protocol/packet.h"
+#include "ensemble/state/disk_watch.h"
 #include "ensemble/state/identity.h"
 #include "ensemble/state/lists.h"
 #include "ensemble/state/read_only.h"
@@ -83,6 +84,7 @@ struct zkl_member {
     struct zkl_held held;          /* what the disk has answered */
     struct zkl_job job;            /* the one that waits, or NONE; APPENDs before it go first */
     enum zkl_job_kind working;     /* such a job was given and is not done, or NONE */
+    struct zkl_disk_watch disk;
     int64_t given_to;              /* the zxid of this role's last APPEND */
     int64_t copied_to;             /* the same, once the driver no longer needs its payload */
     int64_t committed_to;          /* by the leader's word; see zkl_member_apply */

@@ -159,7 +159,8 @@ struct zkl_channel *zkl_member_next_channel(struct zkl_member *member);
 
 /* --- the disk --------------------------------------------------------------------------- */
 
-/* Only neighbouring APPENDs may share a sync. */
+/* Only neighbouring APPENDs may share a sync. While another job is pending, next_job gives nothing,
+ * except APPENDs beside an IDENTITY, which may be done in either order. */
 enum zkl_job_kind {
     ZKL_JOB_NONE,
     ZKL_JOB_APPEND,   /* `logged`, whose payload stays until the next call of next_job */
@@ -189,6 +190,15 @@ void zkl_member_done(struct zkl_member *member, enum zkl_job_kind kind, struct z
                      struct zkl_clock clock);
 /* The disk's thread has the server, from next_job that gave TRUNCATE or RELOAD until done. */
 bool zkl_member_busy(const struct zkl_member *member);
+
+/* A member leaves its role when a job has been pending for syncLimit (initLimit until it serves), or
+ * when its log is behind the commits by the failover delay and by more than this many bytes. */
+#define ZKL_DISK_BACKLOG_MAX (64 * 1024 * 1024)
+/* Whether the disk has not answered for the failover delay, now or within the last minute, or the
+ * driver reports a stalled side job. */
+bool zkl_member_disk_is_slow(const struct zkl_member *member);
+/* A side job is one that the member has not asked for, such as a snapshot. */
+void zkl_member_side_job_stalls(struct zkl_member *member, bool stalls);
 
 /* --- time, and what can be asked ----------------------------------------------------------- */
 

@@ -630,7 +630,7 @@ describe("a leader steps down", function()
     stage:wait(9)
     assert.same({}, stage:told("lost"))
     stage:wait(2)
-    assert.same({ "stopped leading: a write to this server's transaction log has been pending for longer than "
+    assert.same({ "stopped leading: a write to this server's disk has been pending for longer than "
       .. "syncLimit; check the disk" }, stage:told("lost"))
     assert.equal(2, stage:answered(client))
   end)
