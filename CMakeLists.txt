@@ -127,7 +127,8 @@ endif()
 if(ZKLUA_TESTS)
   # The disk's threads, on the libuv that the specs have already: a static one fits no module.
   find_library(ZKLUA_SHARED_UV uv HINTS ${ZKLUA_PC_uv_LIBDIR} REQUIRED)
-  list(APPEND TESTING_SOURCES src/uv/disk/durable.c src/uv/disk/standby.c src/uv/disk/tidier.c src/uv/common/worker.c)
+  list(APPEND TESTING_SOURCES src/uv/disk/durable.c src/uv/disk/standby.c src/uv/disk/tidier.c src/uv/common/worker.c
+       src/uv/disk/job_timer.c src/uv/disk/marker.c src/uv/disk/usage.c)
   zklua_module(testing_lua zklua_testing lua5.4 "${TESTING_SOURCES}" "${LUA_INCLUDE_DIRS}")
   target_link_libraries(testing_lua PRIVATE zklua_store zklua_http zklua::zlib ${ZKLUA_SHARED_UV})
   set(uv_headers $<TARGET_PROPERTY:zklua::uv,INTERFACE_INCLUDE_DIRECTORIES>)

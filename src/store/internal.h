@@ -54,7 +54,6 @@
 #define ZKL_PIECE_MAX (4 * 1024 * 1024)         /* of a log, written between two syncs, unless it
                                                    is one entry */
 #define ZKL_SECTOR_SIZE 512                     /* a disk writes it whole or not at all */
-#define ZKL_MARK_INTERVAL_MS 1000
 #define ZKL_SNAPSHOT_DIGEST_SIZE 33 /* a snapshot's digest section, with its seal */
 #define ZKL_NAME_SIZE_MAX 48
 #define ZKL_TEMPORARY_PREFIX ".zklua-tmp-"      /* Apache looks at log. and snapshot. only */
@@ -349,8 +348,7 @@ struct zkl_mark_file {
     int file; /* -1: not open */
     struct zkl_mark mark;
     uint64_t sequence;
-    bool dirty; /* written and not synced */
-    int64_t synced_ms;
+    bool dirty; /* written since zkl_mark_sync */
 };
 
 /* 1: found; 0: there is none; -EBADMSG: both sectors are damaged. */

@@ -98,7 +98,6 @@ int zkl_mark_open(struct zkl_mark_file *file, const struct zkl_place *place,
     const struct zkl_files *files = place->files;
     file->place = place;
     file->dirty = false;
-    file->synced_ms = 0;
     file->file = files->open(files->context, place->log, ZKL_MARK_NAME, ZKL_OPEN_WRITE);
     if (file->file == -ENOENT) return make(file, mark);
     if (file->file < 0) return file->file;

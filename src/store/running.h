@@ -29,13 +29,17 @@ struct zkl_store {
     _Atomic(int64_t) snapshot_size; /* of the last one, written by the thread that makes them */
     /* Handed over by seal. */
     struct batch *sealed;
-    /* The thread of flush and mark. */
+    /* The thread of flush. */
     struct zkl_log log;
     struct zkl_mark_file mark;
     struct zkl_purger log_purger;
     struct zkl_held epochs; /* as they were written last; -1: not yet */
     bool needs_initialize;  /* see zkl_store_options; false once that file has been removed */
     int failure;            /* of the log: it is never written again */
+    /* The thread of sync_mark. It also uses mark.file, which is open once mark_unsynced was set. */
+    atomic_bool mark_unsynced;
+    atomic_int mark_failure;
+    int64_t mark_synced_ms;
     /* The thread of snapshots and purge. */
     struct zkl_snapshot_writer snapshot;
     struct zkl_purger purger;
@@ -46,8 +50,6 @@ struct zkl_store {
 
 /* store.c */
 
-/* Whether it may be written to: nothing has failed, and the directories are where they were. */
-int zkl_store_usable(struct zkl_store *store, struct zkl_store_report *report);
 /* Before a change of all that lies there: the same, and the log is complete. No batch is on its way. */
 int zkl_store_pause(struct zkl_store *store, struct zkl_store_report *report);
 /* Behind it: the log goes on where a recovery has ended. */

@@ -1,9 +1,11 @@
 /* The public calls, put together from the parts.
  *
  * append, seal, batch_empty and wants_snapshot are the server's thread: they touch the batch in
- * the making and what decides about the next snapshot. flush and mark touch the log and the
+ * the making and what decides about the next snapshot. flush touches the log and the
  * watermark; the snapshot calls and purge touch neither, so that a second thread may make them
- * meanwhile. Server and log meet in seal, which hands a batch over while no flush is on. */
+ * meanwhile. sync_mark only syncs an open file, and may run on a third. A call that needs the
+ * watermark durable syncs it itself, and never relies on that one.
+ * Server and log meet in seal, which hands a batch over while no flush is on. */
 #include "store/running.h"
 
 #include <errno.h>
@@ -192,7 +194,7 @@ void zkl_store_close(struct zkl_store *store)
 {
     struct zkl_store_report nobody_reads = { .text = "" };
     zkl_snapshot_writer_abort(&store->snapshot);
-    if (store->failure == 0) {
+    if (store->failure == 0 && store->mark_failure == 0) {
         zkl_log_finish(&store->log);
         if (store->mark.file >= 0) zkl_mark_sync(&store->mark);
         keep_epochs(store, &nobody_reads);
@@ -268,7 +270,9 @@ int zkl_store_put_mark(struct zkl_store *store, const struct zkl_mark *mark, boo
         return status == 0 ? zkl_sync_names(store->held.files, store->held.log) : status;
     }
     int status = zkl_mark_write(&store->mark, mark);
-    return status == 0 && sync ? zkl_mark_sync(&store->mark) : status;
+    if (status != 0) return status;
+    store->mark_unsynced = !sync;
+    return sync ? zkl_mark_sync(&store->mark) : 0;
 }
 
 /* Behind each sync of the log. A log that has just begun holds nothing that the mark knows: it
@@ -358,6 +362,7 @@ static int refuse_gone(const char *directory, struct zkl_store_report *report)
 int zkl_store_usable(struct zkl_store *store, struct zkl_store_report *report)
 {
     memset(report, 0, sizeof *report);
+    if (store->failure == 0) store->failure = store->mark_failure;
     if (store->failure != 0) {
         return zkl_failed(report, store->failure, "writes to %s stopped after an earlier error",
                           store->place.log);
@@ -390,6 +395,7 @@ int zkl_store_flush(struct zkl_store *store, int64_t *zxid, struct zkl_store_rep
 {
     struct batch *batch = store->sealed;
     memset(report, 0, sizeof *report);
+    if (store->failure == 0) store->failure = store->mark_failure;
     if (batch->count == 0 && store->failure == 0) {
         *zxid = store->mark.mark.zxid;
         return 0;
@@ -413,15 +419,22 @@ int zkl_store_flush(struct zkl_store *store, int64_t *zxid, struct zkl_store_rep
     return 0;
 }
 
-int zkl_store_mark(struct zkl_store *store, int64_t now_ms, struct zkl_store_report *report)
+bool zkl_store_mark_needs_sync(const struct zkl_store *store)
 {
-    int status = zkl_store_usable(store, report);
-    if (status != 0) return status;
-    if (!store->mark.dirty || now_ms - store->mark.synced_ms < ZKL_MARK_INTERVAL_MS) return 0;
-    store->mark.synced_ms = now_ms;
-    status = zkl_mark_sync(&store->mark);
-    if (status != 0) zkl_failed(report, status, "%s/zklua.mark", store->place.log);
-    return store->failure = status;
+    return store->mark_unsynced;
+}
+
+int zkl_store_sync_mark(struct zkl_store *store, int64_t now_ms, struct zkl_store_report *report)
+{
+    const struct zkl_files *files = store->held.files;
+    memset(report, 0, sizeof *report);
+    if (now_ms - store->mark_synced_ms < ZKL_MARK_INTERVAL_MS) return 0;
+    if (!atomic_exchange(&store->mark_unsynced, false)) return 0;
+    store->mark_synced_ms = now_ms;
+    int status = files->sync(files->context, store->mark.file);
+    if (status == 0) return 0;
+    store->mark_failure = status;
+    return zkl_failed(report, status, "%s/zklua.mark", store->place.log);
 }
 
 /* --- snapshots -------------------------------------------------------------------------- */

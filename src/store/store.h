@@ -2,7 +2,7 @@
  *
  * Calls that may wait for the disk are marked (disk): a driver makes them on a thread of its
  * own, one at a time, while the server's thread goes on; they touch no server. Those of
- * snapshots, and purge, share nothing with flush and mark, and may be made on a second thread:
+ * snapshots, and purge, share nothing with flush, and may be made on a second thread:
  * to sync a large snapshot and to read it again must hold up no write. */
 #ifndef ZKLUA_STORE_STORE_H
 #define ZKLUA_STORE_STORE_H
@@ -69,10 +69,17 @@ void zkl_store_seal(struct zkl_store *store);
 /* (disk) Writes the sealed batch and syncs it. 0: all up to *zxid is durable, where the next start
  * will look; else -errno: the log is never written again (`report` says what happened). */
 int zkl_store_flush(struct zkl_store *store, int64_t *zxid, struct zkl_store_report *report);
-/* (disk) Syncs the watermark, when that was a second ago, and looks whether the directories are
- * where they were: to be called once a second between flushes, with or without load. -errno: as
- * flush; -ESTALE: they are not. */
-int zkl_store_mark(struct zkl_store *store, int64_t now_ms, struct zkl_store_report *report);
+/* (disk) Whether it may be written to: nothing has failed, and the directories are where they were.
+ * To be called once a second between flushes, with or without load. -errno: as flush; -ESTALE: they
+ * are not. */
+int zkl_store_usable(struct zkl_store *store, struct zkl_store_report *report);
+
+#define ZKL_MARK_INTERVAL_MS 1000
+/* Whether the watermark was written since it was last synced. For any thread. */
+bool zkl_store_mark_needs_sync(const struct zkl_store *store);
+/* (disk) Syncs the watermark, unless that was done within ZKL_MARK_INTERVAL_MS. It may run on a
+ * thread of its own, beside any other call but close. -errno: as flush. */
+int zkl_store_sync_mark(struct zkl_store *store, int64_t now_ms, struct zkl_store_report *report);
 
 /* Whether enough was logged since the last one, also for what there is to keep; asks once. */
 bool zkl_store_wants_snapshot(struct zkl_store *store);

@@ -81,6 +81,8 @@ struct zkl_host {
     int64_t idle_at_ms;          /* when it ends unless somebody comes, ZKL_NEVER: it is used */
     uint8_t input[ZKL_INPUT_SIZE];
     char config_text[ZKL_CONFIG_TEXT_MAX]; /* report.c: what `conf` prints */
+    char directory_lines[2][PATH_MAX + 64]; /* report.c: its dataDir and dataLogDir, */
+    bool has_real_paths;                    /* which are final once both exist */
 };
 
 /* Whether the server may be called: its disk's thread has it while it is read anew. */

@@ -256,7 +256,9 @@ static int push_status(lua_State *L, int status)
 static int store_mark(lua_State *L)
 {
     struct zkl_store_report report;
-    return push_status(L, zkl_store_mark(to_store(L), (int64_t)luaL_checknumber(L, 2), &report));
+    int64_t now_ms = (int64_t)luaL_checknumber(L, 2);
+    int status = zkl_store_usable(to_store(L), &report);
+    return push_status(L, status != 0 ? status : zkl_store_sync_mark(to_store(L), now_ms, &report));
 }
 
 static int store_wants_snapshot(lua_State *L)

@@ -4,22 +4,45 @@ local uv = require("luv")
 local write = require("support.file").write
 
 local SOURCE = [[
+#include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
-static int wait_for_it(void) {
+static int is_held(const char *hold, const char *name) {
+    char text[256] = "";
+    int file = open(hold, O_RDONLY);
+    if (file < 0) return 0;
+    ssize_t size = read(file, text, sizeof text - 1);
+    close(file);
+    if (strcmp(name, "listings") == 0) return strcmp(text, name) == 0;
+    return size >= 0 && strstr(name, text) != NULL;
+}
+static void wait_for_it(const char *name) {
     const char *hold = getenv("SLOW_DISK");
-    char reached[4096];
+    char reached[4096], step[4096];
+    snprintf(step, sizeof step, "%s.step", hold);
     snprintf(reached, sizeof reached, "%s.reached", hold);
-    while (access(hold, F_OK) == 0) {
+    while (is_held(hold, name)) {
+        if (unlink(step) == 0) return;
         close(open(reached, O_CREAT | O_WRONLY, 0600));
         usleep(1000);
     }
+}
+int fsync(int file) {
+    char link[64], name[4096] = "";
+    snprintf(link, sizeof link, "/proc/self/fd/%d", file);
+    if (readlink(link, name, sizeof name - 1) < 0) name[0] = 0;
+    wait_for_it(name);
     return 0;
 }
-int fsync(int file) { (void)file; return wait_for_it(); }
-int fdatasync(int file) { (void)file; return wait_for_it(); }
+int fdatasync(int file) { return fsync(file); }
+DIR *opendir(const char *name) {
+    if (strstr(name, "version-2") != NULL) wait_for_it("listings");
+    int file = open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return file < 0 ? NULL : fdopendir(file);
+}
 ]]
 
 ---@class tests.SlowDisk
@@ -27,8 +50,14 @@ int fdatasync(int file) { (void)file; return wait_for_it(); }
 local SlowDisk = {}
 SlowDisk.__index = SlowDisk
 
-function SlowDisk:hold()
-  write(self.file, "")
+---@param part string|nil  only files whose path contains this; "listings": no sync, but listing version-2
+function SlowDisk:hold(part)
+  assert(os.rename(write(self.file .. ".new", part or ""), self.file))
+end
+
+--- Lets one waiting call return.
+function SlowDisk:step()
+  write(self.file .. ".step", "")
 end
 
 function SlowDisk:release()

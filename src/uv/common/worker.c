@@ -23,6 +23,7 @@ static void work(void *argument)
             worker->job(worker->argument);
             uv_mutex_lock(&worker->mutex);
             worker->work = ZKL_WORK_DONE;
+            uv_cond_signal(&worker->asked);
             uv_async_send(worker->done);
         } else if (worker->quit) {
             break;
@@ -80,6 +81,16 @@ void zkl_worker_ask(struct zkl_worker *worker, void (*job)(void *argument), void
     worker->argument = argument;
     worker->work = ZKL_WORK_ASKED;
     uv_cond_signal(&worker->asked);
+    uv_mutex_unlock(&worker->mutex);
+}
+
+void zkl_worker_wait(struct zkl_worker *worker, int wait_ms)
+{
+    uint64_t now = uv_hrtime(), end = now + (uint64_t)wait_ms * 1000000;
+    uv_mutex_lock(&worker->mutex);
+    for (; worker->work == ZKL_WORK_ASKED && now < end; now = uv_hrtime()) {
+        uv_cond_timedwait(&worker->asked, &worker->mutex, end - now);
+    }
     uv_mutex_unlock(&worker->mutex);
 }
 

@@ -15,7 +15,7 @@ enum zkl_work { ZKL_WORK_NONE, ZKL_WORK_ASKED, ZKL_WORK_DONE };
 struct zkl_worker {
     uv_thread_t thread;
     uv_mutex_t mutex; /* of `work` and `quit` */
-    uv_cond_t asked;
+    uv_cond_t asked;  /* also signalled when the job is done */
     enum zkl_work work;
     bool quit;
     void (*job)(void *argument);
@@ -36,6 +36,8 @@ void zkl_worker_stop(struct zkl_worker *worker);
 /* Whether a job may be asked for: none is under way or waits to be taken. */
 bool zkl_worker_free(struct zkl_worker *worker);
 void zkl_worker_ask(struct zkl_worker *worker, void (*job)(void *argument), void *argument);
+/* Waits until the job is done, but for at most `wait_ms`. */
+void zkl_worker_wait(struct zkl_worker *worker, int wait_ms);
 /* Whether a job is done, once for each. */
 bool zkl_worker_take(struct zkl_worker *worker);
 

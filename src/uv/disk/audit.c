@@ -10,11 +10,13 @@
 #include "uv/common/log.h"
 #include "uv/common/worker.h"
 #include "uv/disk/audit_file.h"
+#include "uv/disk/job_timer.h"
 
-enum { TOLD_EVERY_MS = 60000, NOTE_MAX = 512 };
+enum { TOLD_EVERY_MS = 60000, NOTE_MAX = 512, SLOW_MS = 1000 };
 
 struct zkl_auditor {
     struct zkl_worker worker;
+    struct zkl_job_timer timer;
     uv_async_t done;
     const char *user;
     int64_t tell_ms; /* that lines are lost, not before */
@@ -85,15 +87,23 @@ static bool take(struct zkl_auditor *auditor, struct zkl_server *server, struct 
 
 void zkl_auditor_pump(struct zkl_auditor *auditor, struct zkl_server *server, struct zkl_clock clock)
 {
-    zkl_worker_take(&auditor->worker);
+    if (zkl_worker_take(&auditor->worker)) zkl_job_timer_end(&auditor->timer, clock.now_ms);
+    zkl_job_timer_check(&auditor->timer, clock.now_ms);
     if (!zkl_worker_free(&auditor->worker)) return;
     tell(auditor, clock);
-    if (take(auditor, server, clock)) zkl_worker_ask(&auditor->worker, write_lines, auditor);
+    if (!take(auditor, server, clock)) return;
+    zkl_job_timer_begin(&auditor->timer, ZKL_TIMED_AUDIT, clock.now_ms);
+    zkl_worker_ask(&auditor->worker, write_lines, auditor);
+}
+
+int64_t zkl_auditor_deadline(const struct zkl_auditor *auditor)
+{
+    return zkl_job_timer_deadline(&auditor->timer);
 }
 
 bool zkl_auditor_idle(struct zkl_auditor *auditor)
 {
-    zkl_worker_take(&auditor->worker);
+    if (zkl_worker_take(&auditor->worker)) auditor->timer.job = ZKL_TIMED_NONE;
     return zkl_worker_free(&auditor->worker);
 }
 
@@ -125,6 +135,7 @@ struct zkl_auditor *zkl_auditor_new(uv_loop_t *loop, const char *file, int64_t b
     struct zkl_auditor *auditor = calloc(1, sizeof *auditor);
     if (auditor == NULL) return NULL;
     auditor->user = user;
+    auditor->timer.slow_ms = SLOW_MS;
     auditor->done.data = auditor;
     if (!zkl_audit_file_open(&auditor->file, file, bytes_max)) {
         zkl_log(ZKL_LOG_ERROR, "cannot write the audit log %s: %s", file, strerror(errno));

@@ -16,6 +16,8 @@ struct zkl_auditor *zkl_auditor_new(uv_loop_t *loop, const char *file, int64_t b
                                     const char *user);
 /* Once a turn: what has come since is given to the thread, or waits until that is free. */
 void zkl_auditor_pump(struct zkl_auditor *auditor, struct zkl_server *server, struct zkl_clock clock);
+/* When pump is due without any news, or ZKL_NEVER. */
+int64_t zkl_auditor_deadline(const struct zkl_auditor *auditor);
 bool zkl_auditor_idle(struct zkl_auditor *auditor);
 /* A line about the server itself, from this thread: it waits for the disk. Before the first pump, and
  * at the end. */

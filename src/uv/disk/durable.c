@@ -11,11 +11,13 @@
 #include "store/lists.h"
 #include "uv/common/log.h"
 #include "uv/common/worker.h"
+#include "uv/disk/job_timer.h"
+#include "uv/disk/marker.h"
 #include "uv/disk/tidier.h"
+#include "uv/disk/usage.h"
 
 #define ROOM_INTERVAL_MS 60000
-#define STILL_MS 3000 /* with one batch, before it is told */
-#define STILL_AGAIN_MS 60000
+#define CHECK_INTERVAL_MS 1000
 /* With more transactions in a batch, the next ones are probably about to arrive, and the loop
  * should prepare them while the logger writes. */
 #define SMALL_BATCH 2
@@ -27,9 +29,8 @@ struct flush_job {
     struct zkl_store_report report;
 };
 
-struct mark_job {
+struct check_job {
     int status;
-    int64_t now_ms;
     struct zkl_store_report report;
 };
 
@@ -53,7 +54,7 @@ static bool has_server(const struct disk_job *job)
 }
 
 /* What the logger does, or has done. */
-enum duty { DUTY_FLUSH, DUTY_MARK, DUTY_MISMATCHES, DUTY_JOB };
+enum duty { DUTY_FLUSH, DUTY_CHECK, DUTY_MISMATCHES, DUTY_JOB };
 
 struct zkl_durable {
     struct zkl_durable_options options;
@@ -63,20 +64,21 @@ struct zkl_durable {
     bool on_loop_thread; /* this flush runs there, not on the logger */
     size_t batch_count;  /* transactions in the batch that is not yet sealed */
     bool batch_waited;   /* some arrived while the disk was busy */
-    int64_t asked_ms;    /* when it was given that, */
-    int64_t still_at_ms; /* and when it is told that it is still at it */
+    struct zkl_job_timer timer;
     struct flush_job flush;
-    struct mark_job mark;
+    struct check_job check;
     struct mismatches_job mismatches;
     uint64_t mismatches_saved; /* their `changes` */
     struct disk_job job;
     struct zkl_tidier tidier;
+    struct zkl_marker marker;
+    struct zkl_usage usage;
 
     bool stopped, failed;
     bool waits; /* `logged` found no memory in the batch: again when the disk is done */
     struct zkl_logged logged;
     struct zkl_held held; /* for the member */
-    int64_t mark_at_ms;   /* and whether the directories are there: also when nobody writes */
+    int64_t check_at_ms;  /* whether the directories are there: also when nobody writes */
     int64_t room_at_ms;   /* until then nothing is said of a full disk again */
 };
 
@@ -92,11 +94,11 @@ static void do_flush(void *argument)
     job->took_ms = (int64_t)((uv_hrtime() - start) / 1000000);
 }
 
-static void do_mark(void *argument)
+static void do_check(void *argument)
 {
     struct zkl_durable *durable = argument;
-    struct mark_job *job = &durable->mark;
-    job->status = zkl_store_mark(durable->options.store, job->now_ms, &job->report);
+    struct check_job *job = &durable->check;
+    job->status = zkl_store_usable(durable->options.store, &job->report);
 }
 
 static void do_mismatches(void *argument)
@@ -158,12 +160,6 @@ static bool settle_flush(struct zkl_durable *durable, struct zkl_clock clock)
 {
     const struct flush_job *job = &durable->flush;
     if (job->status != 0) return fail(durable, job->status, job->report.text);
-    if (durable->options.slow_sync_ms > 0 && job->took_ms > durable->options.slow_sync_ms) {
-        zkl_log(ZKL_LOG_WARNING,
-                "slow disk: writing and fsyncing the transaction log took %lld "
-                "ms, which delays all writes",
-                (long long)job->took_ms);
-    }
     zkl_server_measured(durable->options.server, ZKL_MEASURED_SYNC_MS, job->took_ms);
     durable->held.zxid = job->zxid;
     if (durable->options.member == NULL) {
@@ -248,10 +244,12 @@ static bool settle_mismatches(struct zkl_durable *durable)
 static bool settle_log(struct zkl_durable *durable, struct zkl_clock clock)
 {
     if (!take_result(durable)) return true;
+    zkl_job_timer_end(&durable->timer, clock.now_ms);
     if (durable->duty == DUTY_FLUSH) return settle_flush(durable, clock);
     if (durable->duty == DUTY_JOB) return settle_job(durable, clock);
     if (durable->duty == DUTY_MISMATCHES) return settle_mismatches(durable);
-    const struct mark_job *job = &durable->mark;
+    const struct check_job *job = &durable->check;
+    durable->check_at_ms = clock.now_ms + CHECK_INTERVAL_MS;
     return job->status == 0 || fail(durable, job->status, job->report.text);
 }
 
@@ -267,13 +265,14 @@ static bool settle_renewal(struct zkl_durable *durable, struct zkl_clock clock)
     return settle_job(durable, clock);
 }
 
-/* The next transaction. Behind a member's other jobs there is none until they are done. */
+/* The next transaction. After a member's other jobs, except the identity, there is none until they
+ * are done. */
 static bool next_txn(struct zkl_durable *durable)
 {
     struct zkl_member *member = durable->options.member;
     struct zkl_job job;
     if (member == NULL) return zkl_server_next_txn(durable->options.server, &durable->logged);
-    if (durable->job.job.kind != ZKL_JOB_NONE || !zkl_member_next_job(member, &job)) return false;
+    if (!zkl_member_next_job(member, &job)) return false;
     if (job.kind == ZKL_JOB_APPEND)
         durable->logged = job.logged;
     else
@@ -312,13 +311,26 @@ static bool offer_to_loop_thread(struct zkl_durable *durable)
     return standby != NULL && is_quiet && zkl_standby_offer(standby, do_flush, durable);
 }
 
+static enum zkl_timed_job name_duty(const struct zkl_durable *durable)
+{
+    static const enum zkl_timed_job DUTIES[] = {
+        [DUTY_FLUSH] = ZKL_TIMED_LOG,
+        [DUTY_CHECK] = ZKL_TIMED_DIRECTORIES,
+        [DUTY_MISMATCHES] = ZKL_TIMED_MISMATCHES,
+    };
+    static const enum zkl_timed_job JOBS[] = {
+        [ZKL_JOB_EPOCHS] = ZKL_TIMED_EPOCHS, [ZKL_JOB_TRUNCATE] = ZKL_TIMED_TRUNCATE,
+        [ZKL_JOB_RELOAD] = ZKL_TIMED_RELOAD, [ZKL_JOB_IDENTITY] = ZKL_TIMED_IDENTITY,
+        [ZKL_JOB_LISTS] = ZKL_TIMED_LISTS,
+    };
+    return durable->duty == DUTY_JOB ? JOBS[durable->job.job.kind] : DUTIES[durable->duty];
+}
+
 static void ask_logger(struct zkl_durable *durable, enum duty duty, void (*work)(void *argument),
                        struct zkl_clock clock)
 {
-    int64_t still_ms = clock.now_ms + STILL_MS;
     durable->duty = duty;
-    durable->asked_ms = clock.now_ms;
-    if (durable->still_at_ms < still_ms) durable->still_at_ms = still_ms;
+    zkl_job_timer_begin(&durable->timer, name_duty(durable), clock.now_ms);
     durable->on_loop_thread = duty == DUTY_FLUSH && offer_to_loop_thread(durable);
     if (!durable->on_loop_thread) zkl_worker_ask(&durable->logger, work, durable);
 }
@@ -342,35 +354,19 @@ static bool begin_job(struct zkl_durable *durable, struct zkl_clock clock)
     return settle_renewal(durable, clock); /* it may have failed already */
 }
 
-/* A disk that hangs may never answer, and then nothing else would say so. */
-static void tell_of_stillness(struct zkl_durable *durable, struct zkl_clock clock)
-{
-    int64_t still_ms = zkl_durable_still(durable, clock.now_ms);
-    if (still_ms == 0 || clock.now_ms < durable->still_at_ms) return;
-    durable->still_at_ms = clock.now_ms + STILL_AGAIN_MS;
-    zkl_log(ZKL_LOG_WARNING,
-            "a disk operation has been pending for %lld s; all writes are "
-            "blocked until it completes",
-            (long long)still_ms / 1000);
-}
-
 static bool pump_log(struct zkl_durable *durable, struct zkl_clock clock)
 {
     bool idle = log_is_idle(durable);
-    if (durable->job.begun) return true;
     if (!gather(durable, idle)) return false;
-    if (!idle) {
-        tell_of_stillness(durable, clock);
-        return true;
-    }
-    /* These two first, or a stream of batches would keep them waiting for ever. */
+    if (!idle || durable->job.begun) return true;
+    /* These three first, or a stream of batches would keep them waiting for ever. */
     if (zkl_durable_saves_mismatches(durable)) {
         durable->mismatches.mismatches = *zkl_server_mismatches(durable->options.server);
         ask_logger(durable, DUTY_MISMATCHES, do_mismatches, clock);
-    } else if (clock.now_ms >= durable->mark_at_ms) {
-        durable->mark_at_ms = clock.now_ms + ZKL_MARK_INTERVAL_MS;
-        durable->mark.now_ms = clock.now_ms;
-        ask_logger(durable, DUTY_MARK, do_mark, clock);
+    } else if (clock.now_ms >= durable->check_at_ms) {
+        ask_logger(durable, DUTY_CHECK, do_check, clock);
+    } else if (durable->job.job.kind == ZKL_JOB_IDENTITY && !durable->stopped) {
+        return begin_job(durable, clock);
     } else if (!zkl_store_batch_empty(durable->options.store)) {
         zkl_store_seal(durable->options.store);
         ask_logger(durable, DUTY_FLUSH, do_flush, clock);
@@ -397,17 +393,50 @@ static void tell_of_room(struct zkl_durable *durable, struct zkl_clock clock)
             (unsigned long long)zxid);
 }
 
+/* A disk that hangs may never answer, and then nothing else would say so. */
+static void check_timers(struct zkl_durable *durable, int64_t now_ms)
+{
+    zkl_job_timer_check(&durable->timer, now_ms);
+    zkl_job_timer_check(&durable->tidier.timer, now_ms);
+    zkl_job_timer_check(&durable->marker.timer, now_ms);
+    zkl_job_timer_check(&durable->usage.timer, now_ms);
+    if (durable->options.member == NULL) return;
+    zkl_member_side_job_stalls(durable->options.member,
+                               zkl_job_timer_stalled(&durable->tidier.timer, now_ms) > 0 ||
+                                   zkl_job_timer_stalled(&durable->marker.timer, now_ms) > 0);
+}
+
+static int64_t timers_deadline(const struct zkl_durable *durable)
+{
+    return zkl_earlier(zkl_earlier(zkl_job_timer_deadline(&durable->timer),
+                                   zkl_job_timer_deadline(&durable->tidier.timer)),
+                       zkl_earlier(zkl_job_timer_deadline(&durable->marker.timer),
+                                   zkl_job_timer_deadline(&durable->usage.timer)));
+}
+
 bool zkl_durable_settle(struct zkl_durable *durable, struct zkl_clock clock)
 {
     tell_of_room(durable, clock);
     zkl_tidier_settle(&durable->tidier, clock);
-    return !durable->failed && settle_log(durable, clock) && settle_renewal(durable, clock);
+    zkl_usage_settle(&durable->usage, clock.now_ms);
+    struct zkl_marker *marker = &durable->marker;
+    if (!zkl_marker_settle(marker, clock.now_ms) && !durable->failed) {
+        fail(durable, marker->status, marker->report.text);
+    }
+    if (durable->failed) {
+        take_result(durable); /* the logger may have been busy when the marker failed */
+        return false;
+    }
+    bool works = settle_log(durable, clock) && settle_renewal(durable, clock);
+    check_timers(durable, clock.now_ms);
+    return works;
 }
 
 bool zkl_durable_pump(struct zkl_durable *durable, struct zkl_clock clock)
 {
     if (durable->failed) return false;
     if (!pump_log(durable, clock)) return false;
+    if (!durable->stopped) zkl_marker_pump(&durable->marker, clock.now_ms);
     if (!durable->stopped && !has_server(&durable->job)) {
         zkl_tidier_pump(&durable->tidier, durable->held.zxid, clock);
     }
@@ -422,19 +451,27 @@ bool zkl_durable_saves_mismatches(const struct zkl_durable *durable)
 
 int64_t zkl_durable_still(struct zkl_durable *durable, int64_t now_ms)
 {
-    int64_t still_ms = now_ms - durable->asked_ms;
-    bool writes = !log_is_idle(durable) && durable->duty != DUTY_JOB;
-    return writes && still_ms >= STILL_MS ? still_ms : 0;
+    int64_t still_ms = zkl_job_timer_stalled(&durable->timer, now_ms);
+    if (still_ms > 0 || durable->job.job.kind == ZKL_JOB_NONE) return still_ms;
+    return zkl_job_timer_stalled(&durable->tidier.timer, now_ms); /* the job may wait for it */
+}
+
+void zkl_durable_report(struct zkl_durable *durable, const struct zkl_store_options *directories,
+                        int64_t now_ms, struct zkl_report *report)
+{
+    zkl_usage_report(&durable->usage, directories, now_ms, report);
 }
 
 /* What is due while its thread works has no time: the end of that work wakes the loop. */
 int64_t zkl_durable_deadline(struct zkl_durable *durable)
 {
-    if (durable->failed || durable->stopped) return ZKL_NEVER;
-    if (durable->job.begun) return ZKL_NEVER;
-    bool idle = log_is_idle(durable);
-    return zkl_earlier(idle ? durable->mark_at_ms : durable->still_at_ms,
-                       zkl_tidier_deadline(&durable->tidier));
+    if (durable->failed) return ZKL_NEVER;
+    int64_t deadline_ms = timers_deadline(durable);
+    if (durable->stopped) return deadline_ms;
+    deadline_ms = zkl_earlier(deadline_ms, zkl_marker_deadline(&durable->marker));
+    if (durable->job.begun) return deadline_ms;
+    if (log_is_idle(durable)) deadline_ms = zkl_earlier(deadline_ms, durable->check_at_ms);
+    return zkl_earlier(deadline_ms, zkl_tidier_deadline(&durable->tidier));
 }
 
 void zkl_durable_stop(struct zkl_durable *durable)
@@ -447,6 +484,7 @@ void zkl_durable_stop(struct zkl_durable *durable)
 bool zkl_durable_idle(struct zkl_durable *durable)
 {
     return log_is_idle(durable) && zkl_worker_free(&durable->tidier.worker) &&
+           zkl_worker_free(&durable->marker.worker) && zkl_worker_free(&durable->usage.worker) &&
            (durable->failed || (!durable->waits && zkl_store_batch_empty(durable->options.store)));
 }
 
@@ -460,22 +498,34 @@ static void on_closed(uv_handle_t *handle)
     free(handle->data);
 }
 
+static bool start_threads(struct zkl_durable *durable)
+{
+    uv_async_t *done = &durable->done;
+    bool logs = zkl_worker_start(&durable->logger, done) == 0;
+    bool marks = logs && zkl_marker_start(&durable->marker, durable->options.store, done) == 0;
+    bool measures = marks && zkl_worker_start(&durable->usage.worker, done) == 0;
+    if (measures && zkl_tidier_start(&durable->tidier, &durable->options, done) == 0) return true;
+    if (measures) zkl_worker_stop(&durable->usage.worker);
+    if (marks) zkl_worker_stop(&durable->marker.worker);
+    if (logs) zkl_worker_stop(&durable->logger);
+    return false;
+}
+
 struct zkl_durable *zkl_durable_new(uv_loop_t *loop, const struct zkl_durable_options *options)
 {
     struct zkl_durable *durable = calloc(1, sizeof *durable);
     if (durable == NULL) return NULL;
     durable->options = *options;
     durable->held = options->held;
+    durable->timer.delays_writes = options->member == NULL;
+    durable->timer.slow_ms = options->slow_sync_ms;
+    durable->marker.timer.slow_ms = durable->usage.timer.slow_ms = options->slow_sync_ms;
     durable->done.data = durable;
     if (uv_async_init(loop, &durable->done, on_done) != 0) {
         free(durable);
         return NULL;
     }
-    if (zkl_worker_start(&durable->logger, &durable->done) == 0) {
-        if (zkl_tidier_start(&durable->tidier, &durable->options, &durable->done) == 0)
-            return durable;
-        zkl_worker_stop(&durable->logger);
-    }
+    if (start_threads(durable)) return durable;
     uv_close((uv_handle_t *)&durable->done, on_closed);
     return NULL;
 }
@@ -483,6 +533,8 @@ struct zkl_durable *zkl_durable_new(uv_loop_t *loop, const struct zkl_durable_op
 void zkl_durable_free(struct zkl_durable *durable)
 {
     zkl_worker_stop(&durable->logger);
+    zkl_worker_stop(&durable->marker.worker);
+    zkl_worker_stop(&durable->usage.worker);
     zkl_tidier_end(&durable->tidier);
     uv_close((uv_handle_t *)&durable->done, on_closed);
 }

@@ -3,11 +3,13 @@
  *
  * The logger writes batches and the watermark, the tidier writes snapshots in slices and removes
  * what is old: no write waits for a snapshot, which is synced and read again as a whole. On a
- * quiet server, the loop's thread writes small batches itself (standby.h).
+ * quiet server, the loop's thread writes small batches itself (standby.h). Two more threads fsync
+ * the watermark (marker.h) and measure the directories (usage.h). Every job is timed (job_timer.h).
  *
  * A server that stands alone gives its transactions, and hears when they are durable. In an ensemble
  * its member does both, and asks for more in between (ensemble.h): only transactions that follow each
- * other share a sync, everything else is done alone and in its order. */
+ * other share a sync, everything else is done alone and in its order. Only the identity may overtake
+ * transactions. */
 #ifndef ZKLUA_UV_DURABLE_H
 #define ZKLUA_UV_DURABLE_H
 
@@ -18,7 +20,6 @@
 #include "zklua/ensemble.h"
 
 #define ZKL_SNAPSHOT_SLICE (64 * 1024)
-#define ZKL_MARK_INTERVAL_MS 1000
 
 /* Gets the parts of a ZKL_JOB_LISTS on the logger's thread, when the data directory has them and
  * before the job is done. */
@@ -58,6 +59,9 @@ int64_t zkl_durable_deadline(struct zkl_durable *durable);
 
 /* For how long a write has been waiting for the disk, in milliseconds; 0: for a moment, or none does. */
 int64_t zkl_durable_still(struct zkl_durable *durable, int64_t now_ms);
+/* See zkl_usage_report. */
+void zkl_durable_report(struct zkl_durable *durable, const struct zkl_store_options *directories,
+                        int64_t now_ms, struct zkl_report *report);
 
 /* From now on nothing more is taken from the core and no snapshot goes on; what was taken is
  * still made durable. */

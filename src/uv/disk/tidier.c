@@ -35,6 +35,9 @@ static void do_errand(void *argument)
 
 static void send_errand(struct zkl_tidier *tidier, enum zkl_errand errand)
 {
+    enum zkl_timed_job job = tidier->renews ? ZKL_TIMED_RENEW : ZKL_TIMED_SNAPSHOT;
+    if (errand == ZKL_ERRAND_PURGE) job = ZKL_TIMED_PURGE;
+    zkl_job_timer_begin(&tidier->timer, job, tidier->now_ms);
     tidier->errand = errand;
     zkl_worker_ask(&tidier->worker, do_errand, tidier);
 }
@@ -124,7 +127,9 @@ static void settle_snapshot(struct zkl_tidier *tidier, struct zkl_clock clock)
 
 void zkl_tidier_settle(struct zkl_tidier *tidier, struct zkl_clock clock)
 {
+    tidier->now_ms = clock.now_ms;
     if (!zkl_worker_take(&tidier->worker)) return;
+    zkl_job_timer_end(&tidier->timer, clock.now_ms);
     int status = tidier->status;
     switch (tidier->errand) {
     case ZKL_ERRAND_BEGIN:
@@ -181,7 +186,10 @@ static void remove_abandoned(struct zkl_tidier *tidier)
 void zkl_tidier_pump(struct zkl_tidier *tidier, int64_t logged, struct zkl_clock clock)
 {
     bool steady = is_steady(tidier);
-    if (!steady && !tidier->renews) abandon(tidier);
+    /* The core makes one snapshot at a time, and a learner may be waiting for one. */
+    bool stalls = tidier->options->member != NULL &&
+                  zkl_job_timer_stalled(&tidier->timer, clock.now_ms) > 0;
+    if ((!steady || stalls) && !tidier->renews) abandon(tidier);
     if (!zkl_worker_free(&tidier->worker)) return;
     if (tidier->snapshot != ZKL_SNAPSHOT_NONE) {
         if (tidier->snapshot == ZKL_SNAPSHOT_ABANDONED) remove_abandoned(tidier);
@@ -224,6 +232,7 @@ int zkl_tidier_start(struct zkl_tidier *tidier, const struct zkl_durable_options
                      uv_async_t *done)
 {
     tidier->options = options;
+    tidier->timer.slow_ms = options->slow_sync_ms;
     tidier->purge_at_ms = options->purge_interval_ms > 0 ? 0 : ZKL_NEVER;
     return zkl_worker_start(&tidier->worker, done);
 }

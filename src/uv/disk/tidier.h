@@ -9,6 +9,7 @@
 #include "store/store.h"
 #include "uv/common/worker.h"
 #include "uv/disk/durable.h"
+#include "uv/disk/job_timer.h"
 
 /* What it is asked to do. */
 enum zkl_errand {
@@ -32,6 +33,8 @@ enum zkl_snapshot_state {
 struct zkl_tidier {
     const struct zkl_durable_options *options;
     struct zkl_worker worker;
+    struct zkl_job_timer timer;
+    int64_t now_ms; /* of the current turn */
     /* The worker's, while it has an errand. */
     enum zkl_errand errand;
     int status;

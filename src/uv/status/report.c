@@ -1,7 +1,7 @@
 /* What the core's four-letter words tell of the process and its files. Descriptors and files are
  * counted when a connection begins, which is the only moment at which a word can follow, and at
  * most once a second. A member's state is taken anew each time. */
-#define _POSIX_C_SOURCE 200809L /* fstatat */
+#define _POSIX_C_SOURCE 200809L /* what uv.h needs */
 #define _DEFAULT_SOURCE
 
 #include <dirent.h>
@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -51,40 +50,6 @@ static int64_t descriptor_limit(void)
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur > INT_MAX) return INT_MAX;
     return (int64_t)limit.rlim_cur;
-}
-
-/* The last snapshot is the one with the highest zxid. */
-static void note_snapshot(struct zkl_report *report, const char *name, time_t made)
-{
-    static const char SNAPSHOT[] = "snapshot.";
-    char *end;
-    if (strncmp(name, SNAPSHOT, sizeof SNAPSHOT - 1) != 0) return;
-    long long zxid = strtoll(name + sizeof SNAPSHOT - 1, &end, 16);
-    bool is_whole = *end == '\0' || strcmp(end, ".gz") == 0 || strcmp(end, ".snappy") == 0;
-    if (!is_whole || (report->snapshot_s > 0 && zxid < report->snapshot_zxid)) return;
-    report->snapshot_zxid = zxid;
-    report->snapshot_s = made;
-}
-
-/* Of all files in version-2 below `directory`; 0 where there is none. */
-static int64_t look_at_files(const char *directory, struct zkl_report *report)
-{
-    char name[PATH_MAX];
-    snprintf(name, sizeof name, "%s/version-2", directory);
-    DIR *files = opendir(name);
-    if (files == NULL) return 0;
-    int64_t total = 0;
-    struct dirent *file;
-    while ((file = readdir(files)) != NULL) {
-        struct stat status;
-        if (fstatat(dirfd(files), file->d_name, &status, AT_SYMLINK_NOFOLLOW) == 0
-            && S_ISREG(status.st_mode)) {
-            total += status.st_size;
-            note_snapshot(report, file->d_name, status.st_mtim.tv_sec);
-        }
-    }
-    closedir(files);
-    return total;
 }
 
 /* "LOOKING for a leader: 1 of 3 answers: zk2 refuses", "FOLLOWING server 3: syncing". */
@@ -163,7 +128,7 @@ static void report_quorum(struct zkl_host *host, struct zkl_report *report)
 }
 
 /* The part that needs system calls. */
-static void measure(struct zkl_host *host, struct zkl_report *report)
+static void measure(struct zkl_host *host, int64_t now_ms, struct zkl_report *report)
 {
     const struct zkl_store_options *store = &host->options->store;
     *report = (struct zkl_report) {
@@ -171,11 +136,7 @@ static void measure(struct zkl_host *host, struct zkl_report *report)
         .open_descriptors_max = descriptor_limit(),
     };
     if (host->handshakes != NULL) zkl_handshakes_report(host->handshakes, report);
-    if (store->data_directory != NULL) {
-        report->data_bytes = report->log_bytes = look_at_files(store->data_directory, report);
-        if (store->log_directory != NULL)
-            report->log_bytes = look_at_files(store->log_directory, report);
-    }
+    if (host->durable != NULL) zkl_durable_report(host->durable, store, now_ms, report);
     if (host->member != NULL && host->listeners != NULL)
         report->config_text = zkl_host_describe_config(host);
 }
@@ -185,21 +146,35 @@ void zkl_host_report(struct zkl_host *host, int64_t now_ms)
     if (!zkl_host_has_server(host)) return;
     if (now_ms >= host->report_at_ms) {
         host->report_at_ms = now_ms + REPORT_INTERVAL_MS;
-        measure(host, &host->measured);
+        measure(host, now_ms, &host->measured);
     }
     struct zkl_report report = host->measured;
     if (host->member != NULL) report_quorum(host, &report);
     zkl_server_report(host->server, &report);
 }
 
-static void directory_line(char *text, size_t size, const char *directory, const char *name,
+/* Returns whether the directory exists. */
+static bool directory_line(char *text, size_t size, const char *directory, const char *name,
                            const char *size_name)
 {
     char absolute[PATH_MAX];
-    if (realpath(directory, absolute) == NULL) {
-        snprintf(absolute, sizeof absolute, "%s", directory);
-    }
+    bool exists = realpath(directory, absolute) != NULL;
+    if (!exists) snprintf(absolute, sizeof absolute, "%s", directory);
     snprintf(text, size, "%s=%s/version-2\n%s=\n", name, absolute, size_name);
+    return exists;
+}
+
+/* The result is kept, because realpath can block on a hung disk. */
+static void describe_directories(struct zkl_host *host)
+{
+    const struct zkl_store_options *store = &host->options->store;
+    const char *logs = store->log_directory != NULL ? store->log_directory : store->data_directory;
+    size_t size = sizeof host->directory_lines[0];
+    bool has_data = directory_line(host->directory_lines[0], size, store->data_directory, "dataDir",
+                                   "dataDirSize");
+    bool has_logs = directory_line(host->directory_lines[1], size, logs, "dataLogDir",
+                                   "dataLogSize");
+    host->has_real_paths = has_data && has_logs;
 }
 
 static void describe_membership(const struct zkl_host *host, char *text, size_t capacity)
@@ -224,14 +199,8 @@ struct zkl_slice zkl_host_describe_config(struct zkl_host *host)
     const struct zkl_store_options *store = &host->options->store;
     const struct zkl_member_options *ensemble = host->options->ensemble;
     int64_t id = ensemble != NULL ? ensemble->id : 0;
-    char data[PATH_MAX + 64] = "";
-    char logs[PATH_MAX + 64] = "";
-    if (store->data_directory != NULL) {
-        directory_line(data, sizeof data, store->data_directory, "dataDir", "dataDirSize");
-        directory_line(logs, sizeof logs,
-                       store->log_directory != NULL ? store->log_directory : store->data_directory,
-                       "dataLogDir", "dataLogSize");
-    }
+    const char *data = host->directory_lines[0], *logs = host->directory_lines[1];
+    if (store->data_directory != NULL && !host->has_real_paths) describe_directories(host);
     int tick_ms = server->tick_time_ms > 0 ? server->tick_time_ms : ZKL_TICK_TIME_MS_DEFAULT;
     int size = snprintf(
         text, capacity,

@@ -53,8 +53,9 @@ end
 --- Starts or restarts a member.
 ---@param id integer
 ---@param voters integer[]
----@param options { apache: table|nil, more: string|nil, java: string[]|nil, executable: string|nil }|nil  a build of
----  support/java.lua; more lines for zoo.cfg; flags for the JVM; another zklua than the one under test
+---@param options { apache: table|nil, more: string|nil, java: string[]|nil, executable: string|nil,
+---  env: table|nil }|nil  a build of support/java.lua; more lines for zoo.cfg; flags for the JVM; another zklua than
+---  the one under test; changes to its environment
 ---@return tests.Program
 function Processes:start(id, voters, options)
   options = options or {}
@@ -76,7 +77,7 @@ function Processes:start(id, voters, options)
   for _, flag in ipairs(options.apache and options.java or {}) do
     table.insert(command, 2, flag)
   end
-  self.running[id] = program.start(command)
+  self.running[id] = program.start(command, { env = options.env })
   return self.running[id]
 end
 

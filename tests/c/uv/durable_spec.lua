@@ -1,9 +1,11 @@
 -- What the disk's threads do beside the log, as a process shows it: which files stay, and what the
 -- loop does while they work.
 local uv = require("luv")
+local apache = require("support.apache")
 local program = require("support.program")
 local slow_disk = require("support.slow_disk")
 local talk = require("support.talk")
+local write = require("support.file").write
 local zkserver = require("support.zkserver")
 
 local ZKLUA = program.zklua()
@@ -118,17 +120,67 @@ describe("a server whose disk hangs", function()
     link:handshake()
     link:send(1, CREATE, talk.create_record("/a", "")) -- the watermark is due in a second
     assert.equal(0, (select(2, link:reply())))
-    disk:hold()
+    disk:hold("/log.")
     link:send(2, CREATE, talk.create_record("/b", ""))
     assert(zkserver.wait_for(20, function() return disk:reached() end))
     uv.sleep(1100)
     local before = waits(server.process.pid)
     uv.sleep(500)
     assert.is_true(waits(server.process.pid) - before < 10)
-    server:logs("warn  a disk operation has been pending for %d+ s; all writes are blocked until it completes\n")
+    server:logs("warn  a disk operation has been pending for %d+ s %(writing and fsyncing the transaction log%); "
+      .. "all writes are blocked until it completes\n")
     disk:release()
     assert.equal(0, (select(2, link:reply())))
     link:close()
+  end)
+
+  -- Returns the disk, and a function that creates a node.
+  local function serve(more)
+    local disk = slow_disk(dir)
+    write(dir .. "/zoo.cfg", ("dataDir=%s/data\nclientPort=0\nclientPortAddress=127.0.0.1\n"
+      .. "4lw.commands.whitelist=*\n%s"):format(dir, more or ""))
+    server = zkserver.serve({ ZKLUA, "server", dir .. "/zoo.cfg" }, { env = disk.env })
+    local link, xid = talk.open(server.port), 0
+    link:handshake({ timeout = 40000 })
+    return disk, function()
+      xid = xid + 1
+      link:send(xid, CREATE, talk.create_record("/n" .. xid, ""))
+      assert.equal(0, (select(2, link:reply())))
+    end
+  end
+
+  for _, case in ipairs({
+    { file = "zklua.mark", job = "fsyncing zklua.mark" },
+    { file = "snapshot.", job = "saving a snapshot", config = "snapCount=10\n" },
+  }) do
+    it("keeps writing while " .. case.job .. " hangs, and logs that", function()
+      local disk, create = serve(case.config)
+      disk:hold(case.file)
+      assert(zkserver.wait_for(20, function()
+        create()
+        return disk:reached()
+      end))
+      server:logs("warn  a disk operation has been pending for %d+ s %(" .. case.job .. "%)\n")
+      for _ = 1, 20 do
+        create()
+      end
+      disk:release()
+      server:logs("warn  slow disk: " .. case.job .. " took %d+ ms\n")
+      assert.equal(0, server:stop().code)
+    end)
+  end
+
+  it("accepts clients and reports the last known sizes while a directory listing hangs", function()
+    local disk, create = serve()
+    local function size()
+      return tonumber(apache.four_letter(server, "dirs"):match("datadir_size: (%d+)"))
+    end
+    assert(zkserver.wait_for(20, function() return size() > 0 end))
+    disk:hold("listings")
+    assert(zkserver.wait_for(20, function() return size() > 0 and disk:reached() end))
+    create()
+    assert.is_true(size() > 0)
+    server:logs("pending for %d+ s %(measuring the size of the data directories%)\n")
   end)
 
   it("names requests that had to wait for it", function()
