@@ -173,5 +173,7 @@ void zkl_host_pump(uv_check_t *check)
             next = zkl_earlier(next, zkl_active_list_deadline(host->active_list));
     }
     if (host->durable != NULL) next = zkl_earlier(next, zkl_durable_deadline(host->durable));
+    if (host->auditor != NULL && zkl_host_has_server(host))
+        next = zkl_earlier(next, zkl_auditor_deadline(host->auditor));
     zkl_host_set_alarm(host, next, now_ms);
 }
