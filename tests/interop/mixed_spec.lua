@@ -196,7 +196,7 @@ describe("an ensemble of Apache's servers and ours #slow #once", function()
     local leader = elect(OURS)
     slow:hold()
     finally(function() slow:release() end)
-    local client = start(leader, "c:create('/never')") -- its session waits for the disk
+    local client = start(leader, "c:create('/pending')") -- committed, but never logged at the leader
     replaces(leader, function()
       stop(client)
       slow:release()

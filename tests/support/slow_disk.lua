@@ -9,6 +9,7 @@ local SOURCE = [[
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 static int is_held(const char *hold, const char *name) {
     char text[256] = "";
@@ -16,7 +17,7 @@ static int is_held(const char *hold, const char *name) {
     if (file < 0) return 0;
     ssize_t size = read(file, text, sizeof text - 1);
     close(file);
-    if (strcmp(name, "listings") == 0) return strcmp(text, name) == 0;
+    if (name[0] != '/') return strcmp(text, name) == 0;
     return size >= 0 && strstr(name, text) != NULL;
 }
 static void wait_for_it(const char *name) {
@@ -30,14 +31,23 @@ static void wait_for_it(const char *name) {
         usleep(1000);
     }
 }
-int fsync(int file) {
-    char link[64], name[4096] = "";
+static char *name_of(int file, char name[4096]) {
+    char link[64];
     snprintf(link, sizeof link, "/proc/self/fd/%d", file);
-    if (readlink(link, name, sizeof name - 1) < 0) name[0] = 0;
-    wait_for_it(name);
+    ssize_t size = readlink(link, name, 4095);
+    return size > 0 ? name[size] = 0, name : "/";
+}
+int fsync(int file) {
+    char name[4096];
+    wait_for_it(name_of(file, name));
     return 0;
 }
 int fdatasync(int file) { return fsync(file); }
+ssize_t write(int file, const void *bytes, size_t size) {
+    char name[4096], *last = strrchr(name_of(file, name), '/');
+    if (last != NULL && last[1] != 0) wait_for_it(last + 1);
+    return syscall(SYS_write, file, bytes, size);
+}
 DIR *opendir(const char *name) {
     if (strstr(name, "version-2") != NULL) wait_for_it("listings");
     int file = open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -50,7 +60,8 @@ DIR *opendir(const char *name) {
 local SlowDisk = {}
 SlowDisk.__index = SlowDisk
 
----@param part string|nil  only files whose path contains this; "listings": no sync, but listing version-2
+---@param part string|nil  only files whose path contains this. Instead of syncs: "listings" of version-2, or, with
+---  the exact name of a file, its write() calls
 function SlowDisk:hold(part)
   assert(os.rename(write(self.file .. ".new", part or ""), self.file))
 end

@@ -4,6 +4,7 @@
 
 #include <poll.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,13 +13,21 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "uv/common/log_writer.h"
+
+enum {
+    LINE_SIZE = ZKL_LOG_LINE_MAX + 64, /* with time and level */
+    DRAIN_MS = 2000
+};
+
 /* One standard error per process, hence one of these. */
 static struct {
     uv_mutex_t mutex;
     unsigned long long dropped;
     time_t chatter_second;
     int chatter_count;
-    size_t size_max; /* of the file that it is, 0: none */
+    bool has_writer;
+    atomic_size_t size_max; /* of the file that it is, 0: none */
 } state;
 
 static void init_state(void)
@@ -35,14 +44,14 @@ static void lock_state(void)
 
 void zkl_log_limit(size_t size)
 {
-    lock_state();
     state.size_max = size;
-    uv_mutex_unlock(&state.mutex);
 }
 
 /* Whether a write of a line would not wait: a pipe that polls writable takes PIPE_BUF bytes. */
 static bool has_room(void)
 {
+    if (state.has_writer)
+        return zkl_log_writer_has_room(2 * LINE_SIZE); /* and the count of drops */
     struct pollfd output = { .fd = STDERR_FILENO, .events = POLLOUT };
     return poll(&output, 1, 0) == 1 && (output.revents & POLLOUT) != 0;
 }
@@ -56,25 +65,68 @@ static bool too_much_chatter(time_t second)
     return ++state.chatter_count > ZKL_LOG_CHATTER_PER_S;
 }
 
-static void put(const struct timespec *time, enum zkl_log_level level, const char *text)
+static size_t format_line(char line[LINE_SIZE], const struct timespec *time,
+                          enum zkl_log_level level, const char *text)
 {
     static const char *const names[] = { "info ", "info ", "warn ", "error" };
     struct tm date;
     gmtime_r(&time->tv_sec, &date);
-    char line[ZKL_LOG_LINE_MAX + 64];
-    size_t size = strftime(line, sizeof line, "%Y-%m-%dT%H:%M:%S", &date);
-    int more = snprintf(line + size, sizeof line - size, ".%03ldZ %s %s\n",
-                        time->tv_nsec / 1000000, names[level], text);
-    ssize_t written = write(STDERR_FILENO, line, size + (size_t)more);
+    size_t size = strftime(line, LINE_SIZE, "%Y-%m-%dT%H:%M:%S", &date);
+    int more = snprintf(line + size, LINE_SIZE - size, ".%03ldZ %s %s\n", time->tv_nsec / 1000000,
+                        names[level], text);
+    return size + (size_t)more;
+}
+
+static void write_out(const char *lines, size_t size)
+{
+    ssize_t written = write(STDERR_FILENO, lines, size);
     (void)written; /* there is nobody else to tell */
 }
 
-static void keep_limit(const struct timespec *time)
+static void keep_limit(void)
 {
     struct stat file;
+    struct timespec now;
+    char line[LINE_SIZE];
     if (state.size_max == 0 || fstat(STDERR_FILENO, &file) != 0) return;
     if (file.st_size < (off_t)state.size_max || ftruncate(STDERR_FILENO, 0) != 0) return;
-    put(time, ZKL_LOG_INFO, "server log truncated: it reached its size limit");
+    clock_gettime(CLOCK_REALTIME, &now);
+    write_out(line, format_line(line, &now, ZKL_LOG_INFO,
+                                "server log truncated: it reached its size limit"));
+}
+
+static void write_lines(const char *lines, size_t size)
+{
+    keep_limit();
+    write_out(lines, size);
+}
+
+static void put(const struct timespec *time, enum zkl_log_level level, const char *text)
+{
+    char line[LINE_SIZE];
+    size_t size = format_line(line, time, level, text);
+    if (state.has_writer) {
+        zkl_log_writer_put(line, size, level != ZKL_LOG_CHATTER);
+    } else {
+        write_lines(line, size);
+    }
+}
+
+void zkl_log_start_writer(void)
+{
+    struct stat file;
+    lock_state();
+    if (!state.has_writer && fstat(STDERR_FILENO, &file) == 0 && S_ISREG(file.st_mode)) {
+        state.has_writer = zkl_log_writer_start(write_lines);
+    }
+    uv_mutex_unlock(&state.mutex);
+}
+
+void zkl_log_drain(void)
+{
+    lock_state();
+    if (state.has_writer) zkl_log_writer_drain(DRAIN_MS);
+    uv_mutex_unlock(&state.mutex);
 }
 
 void zkl_log(enum zkl_log_level level, const char *format, ...)
@@ -103,7 +155,6 @@ void zkl_log(enum zkl_log_level level, const char *format, ...)
             put(&now, ZKL_LOG_INFO, gap);
             state.dropped = 0;
         }
-        keep_limit(&now);
         put(&now, level, text);
     }
     uv_mutex_unlock(&state.mutex);

@@ -22,6 +22,11 @@ enum zkl_log_level {
  * `size` bytes or more. */
 void zkl_log_limit(size_t size);
 
+/* From now on, if standard error is a regular file, a thread writes it (log_writer.h), so that a hung
+ * disk stops no caller. The process must not fork afterwards, and calls zkl_log_drain before it exits. */
+void zkl_log_start_writer(void);
+void zkl_log_drain(void);
+
 __attribute__((format(printf, 2, 3)))
 void zkl_log(enum zkl_log_level level, const char *format, ...);
 

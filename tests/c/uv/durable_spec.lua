@@ -152,6 +152,7 @@ describe("a server whose disk hangs", function()
   for _, case in ipairs({
     { file = "zklua.mark", job = "fsyncing zklua.mark" },
     { file = "snapshot.", job = "saving a snapshot", config = "snapCount=10\n" },
+    { file = "zookeeper_audit.log", job = "writing the audit log", config = "audit.enable=true\n" },
   }) do
     it("keeps writing while " .. case.job .. " hangs, and logs that", function()
       local disk, create = serve(case.config)
@@ -181,6 +182,32 @@ describe("a server whose disk hangs", function()
     create()
     assert.is_true(size() > 0)
     server:logs("pending for %d+ s %(measuring the size of the data directories%)\n")
+  end)
+
+  it("keeps serving while the file of its server log hangs, and writes the lines later", function()
+    local disk, name = slow_disk(dir), write(dir .. "/server.log", "")
+    local process = program.start({ "sh", "-c", 'exec "$0" server --data "$1/data" --listen 127.0.0.1:0 2>>"$2"',
+      ZKLUA, dir, name }, { env = disk.env })
+    server = { stop = function() process:kill("sigkill") process:finish() end }
+    local function logged(pattern)
+      return assert(zkserver.wait_for(20, function()
+        local file = assert(io.open(name))
+        local text = file:read("*a")
+        file:close()
+        return text:match(pattern)
+      end))
+    end
+    local port = tonumber(logged("serving at [^\n]-:(%d+)"))
+    disk:hold("server.log")
+    process:kill("sigusr2")
+    assert(zkserver.wait_for(20, function() return disk:reached() end))
+    local link = talk.open(port)
+    link:handshake()
+    link:send(1, CREATE, talk.create_record("/a", ""))
+    assert.equal(0, (select(2, link:reply())))
+    link:close()
+    disk:release()
+    logged("ignoring signal %d+")
   end)
 
   it("names requests that had to wait for it", function()
