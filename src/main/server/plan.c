@@ -18,6 +18,7 @@
 #include "main/server/admission.h"
 #include "main/server/errors.h"
 #include "tls/digest.h"
+#include "uv/common/log.h"
 
 /* Of committed transactions, in memory: who lacks no more than these is not sent the whole tree. */
 #define HISTORY_SIZE ((size_t)64 * 1024 * 1024)
@@ -225,7 +226,10 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
 static int serve(const struct zkl_serve_options *options, void *user)
 {
     (void)user;
-    return zkl_serve(options);
+    zkl_log_start_writer();
+    int status = zkl_serve(options);
+    zkl_log_drain();
+    return status;
 }
 
 int zkl_plan_serve(const struct zkl_plan *plan)
