@@ -374,6 +374,8 @@ static int method_status(lua_State *L)
     lua_setfield(L, -2, "voter");
     lua_pushboolean(L, zkl_member_data_is_suspect(check_member(L)->member));
     lua_setfield(L, -2, "suspect");
+    lua_pushboolean(L, zkl_member_disk_is_slow(check_member(L)->member));
+    lua_setfield(L, -2, "slow_disk");
     push_held(L, &status.held);
     lua_setfield(L, -2, "held");
     return 1;

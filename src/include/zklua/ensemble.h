@@ -17,7 +17,8 @@
  *
  * Promises (the rules of the design, each an assertion or a property of the simulation):
  *  - nothing is said of this member's disk that the disk has not answered;
- *  - the tree is never ahead of the log here;
+ *  - clients see only what a quorum has logged. This member's own log may lag behind its tree, so
+ *    the driver must not complete a snapshot before the log has reached the snapshot's zxid;
  *  - a member list is on disk before the transaction that proposes it, and its commit before any
  *    transaction that the old list's quorum need not acknowledge;
  *  - one role at a time: clients are gone and the disk has fallen idle before the next election;
@@ -158,10 +159,11 @@ struct zkl_channel *zkl_member_next_channel(struct zkl_member *member);
 
 /* --- the disk --------------------------------------------------------------------------- */
 
-/* Only neighbouring APPENDs may share a sync. */
+/* Only neighbouring APPENDs may share a sync. While another job is pending, next_job gives nothing,
+ * except APPENDs beside an IDENTITY, which may be done in either order. */
 enum zkl_job_kind {
     ZKL_JOB_NONE,
-    ZKL_JOB_APPEND,   /* `logged`, whose payload stays until it is committed */
+    ZKL_JOB_APPEND,   /* `logged`, whose payload stays until the next call of next_job */
     ZKL_JOB_EPOCHS,   /* both epochs of `held` */
     ZKL_JOB_TRUNCATE, /* the log ends with held.zxid; then the server is read from disk again */
     ZKL_JOB_RENEW,    /* the server's tree, as of held.zxid, takes the place of all there was */
@@ -192,6 +194,15 @@ bool zkl_member_busy(const struct zkl_member *member);
  * snapshot nor an agreeing digest has resolved that. False with digests disabled, where no other
  * server could lead, and while the member is busy. */
 bool zkl_member_data_is_suspect(const struct zkl_member *member);
+
+/* A member leaves its role when a job has been pending for syncLimit (initLimit until it serves), or
+ * when its log is behind the commits by the failover delay and by more than this many bytes. */
+#define ZKL_DISK_BACKLOG_MAX (64 * 1024 * 1024)
+/* Whether the disk has not answered for the failover delay, now or within the last minute, or the
+ * driver reports a stalled side job. */
+bool zkl_member_disk_is_slow(const struct zkl_member *member);
+/* A side job is one that the member has not asked for, such as a snapshot. */
+void zkl_member_side_job_stalls(struct zkl_member *member, bool stalls);
 
 /* --- time, and what can be asked ----------------------------------------------------------- */
 
