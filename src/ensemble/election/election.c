@@ -7,8 +7,6 @@
 #include "ensemble/membership/config.h"
 #include "ensemble/protocol/auth_packet.h"
 
-enum { FAILED_TERMS_MAX = 2 }; /* then the member stays out of one election */
-
 /* --- new and free ---------------------------------------------------------------------------- */
 
 bool zkl_election_new(struct zkl_member *member)
@@ -81,16 +79,6 @@ static void propose(struct zkl_member *member)
     tell_all(member);
 }
 
-static bool may_vote(const struct zkl_member *member)
-{
-    return !member->election->voting.outdated && !zkl_identity_is_foreign(member);
-}
-
-bool zkl_election_abstains(const struct zkl_member *member)
-{
-    return !may_vote(member) || member->election->yields;
-}
-
 /* A zxid of -1 is Apache ZooKeeper's sign for a vote that nobody counts or adopts. */
 void zkl_election_begin(struct zkl_member *member)
 {
@@ -98,10 +86,9 @@ void zkl_election_begin(struct zkl_member *member)
     struct zkl_vote vote = { member->options.id, held->zxid, held->current_epoch };
     member->observer = zkl_member_observes(member);
     member->election->voting.outdated = zkl_lists_forbid_voting(member);
-    member->election->yields = member->failed_terms >= FAILED_TERMS_MAX;
-    if (member->election->yields) member->failed_terms = 0;
+    zkl_candidacy_begin(member);
     member->election->voting.stands = !zkl_election_abstains(member) && held->zxid != -1;
-    if (!may_vote(member)) vote.zxid = -1;
+    if (!zkl_candidacy_may_vote(member)) vote.zxid = -1;
     /* Learners that wait for us elect again. */
     if (zkl_election_abstains(member)) zkl_channels_dismiss_early(member);
     /* A server that only the proposed list makes a voter cannot lead, and supports any candidate:
@@ -333,27 +320,12 @@ static void renew_silent(struct zkl_member *member)
     }
 }
 
-/* Whether the other voters are too few for a quorum, or have had their time. */
-static bool has_yielded_enough(const struct zkl_member *member)
-{
-    const struct zkl_election *election = member->election;
-    struct zkl_ids others;
-    zkl_ids_clear(&others);
-    for (size_t i = 0; i < election->voting.voter_count; i++) {
-        const struct zkl_voter *voter = &election->voting.voters[i];
-        if (voter->id != member->options.id && !voter->away) zkl_ids_add(&others, voter->id);
-    }
-    return !zkl_member_is_quorum(member, &others) ||
-           member->clock.now_ms - election->begun_ms >=
-               zkl_member_ticks(member, member->options.init_limit);
-}
-
 int64_t zkl_election_tick(struct zkl_member *member)
 {
     struct zkl_voting *voting = &member->election->voting;
     zkl_callers_tick(member);
     if (member->state != ZKL_LOOKING) return ZKL_NO_SERVER;
-    if (member->election->yields && voting->looking && has_yielded_enough(member)) {
+    if (member->election->yields && voting->looking && zkl_candidacy_resumes(member)) {
         zkl_election_begin(member);
     }
     int64_t leader = zkl_voting_decide(voting, member->clock.now_ms);

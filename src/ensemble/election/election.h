@@ -91,6 +91,14 @@ static inline bool zkl_channel_is_caller(const struct zkl_channel *channel)
     return !channel->dialled && channel->id == ZKL_NO_SERVER;
 }
 
+/* --- candidacy.c --------------------------------------------------------------------------- */
+
+bool zkl_candidacy_may_vote(const struct zkl_member *member);
+/* Before each round that this member begins. */
+void zkl_candidacy_begin(struct zkl_member *member);
+/* Whether it stands again after all: the next round has to begin. */
+bool zkl_candidacy_resumes(const struct zkl_member *member);
+
 /* --- election.c ---------------------------------------------------------------------------- */
 
 /* Sends this member's current notification. Not while it is SETTLING. */
