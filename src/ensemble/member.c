@@ -119,6 +119,8 @@ static void settle(struct zkl_member *member)
     zkl_election_relist(member); /* that may have committed or dropped a proposed list */
     int64_t successor = member->successor;
     member->successor = ZKL_NO_SERVER;
+    if (successor == member->options.id && zkl_member_data_is_suspect(member))
+        successor = ZKL_NO_SERVER;
     member->designated = successor != ZKL_NO_SERVER;
     if (member->designated) {
         zkl_election_skip(member, successor);

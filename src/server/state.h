@@ -150,7 +150,7 @@ struct zkl_server {
     struct zkl_connection *long_answers[ZKL_LONG_ANSWERS_MAX]; /* to words, a ring; or NULL */
     size_t long_answer_count;       /* ever */
 
-    int64_t spared_until_ms;        /* zkl_server_spare_sessions; 0: never called */
+    int64_t spared_until_ms; /* zkl_server_spare_sessions; 0: never called */
     int64_t last_tick_ms, next_reap_ms, reap_round_ms;
     struct zkl_list *reap_list;     /* reaper.c: the tree's list it is in; NULL: in none */
     struct zkl_list reap_cursor;    /* stands in that list behind what was looked at */

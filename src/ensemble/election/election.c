@@ -112,7 +112,7 @@ void zkl_election_skip(struct zkl_member *member, int64_t leader)
     struct zkl_election *election = member->election;
     struct zkl_voting *voting = &election->voting;
     member->observer = zkl_member_observes(member);
-    election->yields = false;
+    election->abstention = ZKL_STANDS;
     voting->leader = leader;
     voting->vote = (struct zkl_vote) { leader, member->config->version,
                                        member->held.current_epoch };
@@ -325,9 +325,7 @@ int64_t zkl_election_tick(struct zkl_member *member)
     struct zkl_voting *voting = &member->election->voting;
     zkl_callers_tick(member);
     if (member->state != ZKL_LOOKING) return ZKL_NO_SERVER;
-    if (member->election->yields && voting->looking && zkl_candidacy_resumes(member)) {
-        zkl_election_begin(member);
-    }
+    if (member->clock.now_ms >= zkl_candidacy_deadline(member)) zkl_election_begin(member);
     int64_t leader = zkl_voting_decide(voting, member->clock.now_ms);
     if (zkl_voting_is_split(voting, member->clock.now_ms)) {
         zkl_voting_shun(voting, voting->vote.leader, member->clock.now_ms);
@@ -360,6 +358,7 @@ int64_t zkl_election_leader_zxid(const struct zkl_member *member)
 int64_t zkl_election_deadline(const struct zkl_member *member)
 {
     ZKL_ASSERT(!member->lists.replaced);
-    return zkl_earlier(zkl_voting_deadline(&member->election->voting),
-                       zkl_callers_deadline(member->election));
+    return zkl_earlier(
+        zkl_voting_deadline(&member->election->voting),
+        zkl_earlier(zkl_candidacy_deadline(member), zkl_callers_deadline(member->election)));
 }

@@ -52,6 +52,14 @@ struct zkl_contact {
     bool lingers;             /* it may still answer pings under an abandoned leader */
 };
 
+/* Why a member that may vote does not stand for election. */
+enum zkl_abstention {
+    ZKL_STANDS,
+    ZKL_FAILED_TERMS, /* it won without serving; the others get initLimit to elect */
+    ZKL_SLOW_DISK,    /* the others get a second */
+    ZKL_SUSPECT_DATA  /* until the mismatch is resolved */
+};
+
 /* A learner's view of its leader: suspicion.c. */
 struct zkl_suspicion {
     int64_t probe_ms;  /* when the next probe is due */
@@ -71,8 +79,9 @@ struct zkl_election {
     struct zkl_grace grace;
     bool settled; /* its leader serves, or has: from then until the next one begins */
     bool twin;    /* another server has called by our id before that */
-    bool yields;  /* it won without serving, and lets the others elect for a while */
-    int64_t begun_ms;
+    enum zkl_abstention abstention;
+    int64_t looking_ms;           /* when the election began */
+    int64_t begun_ms;             /* when this member last began a round */
     struct zkl_contact *contacts; /* ZKL_CONTACTS_MAX places */
     size_t contact_count;         /* of those that were ever used */
     int64_t anonymous;            /* the last id given to a peer without one: -2, -3, ... */
@@ -96,8 +105,8 @@ static inline bool zkl_channel_is_caller(const struct zkl_channel *channel)
 bool zkl_candidacy_may_vote(const struct zkl_member *member);
 /* Before each round that this member begins. */
 void zkl_candidacy_begin(struct zkl_member *member);
-/* Whether it stands again after all: the next round has to begin. */
-bool zkl_candidacy_resumes(const struct zkl_member *member);
+/* When its abstention ends, and the next round has to begin. */
+int64_t zkl_candidacy_deadline(const struct zkl_member *member);
 
 /* --- election.c ---------------------------------------------------------------------------- */
 

@@ -45,6 +45,30 @@ static void say_objections(const struct zkl_member *member, bool for_log, struct
     zkl_member_say_refusal(member, for_log, words);
 }
 
+static void say_abstentions(const struct zkl_member *member, struct zkl_words *words)
+{
+    static const char why[] = " does not stand for election because of a digest mismatch";
+    const struct zkl_election *election = member->election;
+    size_t count = election->abstention == ZKL_SUSPECT_DATA;
+    if (count > 0) {
+        zkl_words_put(words, "; this server");
+        zkl_words_put(words, why);
+    }
+    for (size_t i = 0; i < election->voting.voter_count; i++) {
+        const struct zkl_voter *voter = &election->voting.voters[i];
+        const struct zkl_contact *contact = zkl_contact_find(election, voter->id);
+        if (!voter->speaks || !contact->health.is_suspect) continue;
+        zkl_words_put(words, "; ");
+        say_name(member, contact, words);
+        zkl_words_put(words, why);
+        count++;
+    }
+    if (count == 0) return;
+    zkl_words_put(words, "; start a server whose data is intact and current; to accept data that "
+                         "may lack acknowledged writes, restart the server that has it with "
+                         "digest.enabled=false");
+}
+
 static const char *trouble_of(const struct zkl_contact *contact)
 {
     if (contact->trouble != NULL) return contact->trouble;
@@ -73,13 +97,14 @@ size_t zkl_election_why(const struct zkl_member *member, bool for_log, char *tex
         say_name(member, contact, &words);
         say_reason(for_log ? ": " : " ", trouble_of(contact), for_log, &words);
     }
-    if (election->yields) {
+    if (election->abstention == ZKL_FAILED_TERMS) {
         say_reason("; ", "this server won twice without serving, and lets the others elect",
                    for_log, &words);
     } else if (member->held.zxid == -1 && !member->observer) {
         say_reason("; ", "the disk here is empty, so that the others have to elect", for_log,
                    &words);
     }
+    say_abstentions(member, &words);
     say_objections(member, for_log, &words);
     return words.size;
 }

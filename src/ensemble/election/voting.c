@@ -7,7 +7,7 @@ enum {
     QUIET_MS = 200,  /* before a decision: somebody better may be on the way */
     RESEND_MS = 200, /* doubled each time; messages get lost with their connections */
     RESEND_MAX_MS =
-        1000,        /* Apache goes up to a minute, which an ensemble may then be without leader */
+        1000,         /* Apache goes up to a minute, which an ensemble may then be without leader */
     RECENT_MS = 5000, /* what was said before we began to look, and still counts */
     DISSENT_MS = 1000, /* for the others to hear the candidate, too */
     SHUN_MS = 5000

@@ -10,7 +10,8 @@
 
 #include "base/buffer.h"
 
-#define ZKL_ENDED_SESSIONS_MAX 4096 /* listed in one answer; for more, it follows their transactions */
+#define ZKL_ENDED_SESSIONS_MAX                                                                     \
+    4096 /* listed in one answer; for more, it follows their transactions */
 
 struct zkl_learner_pings {
     bool asks;               /* a question is open */

@@ -52,10 +52,11 @@ struct zkl_slice zkl_notice_extension(struct zkl_slice notice, struct zkl_slice 
 
 /* What a member adds to each notification for early failover: election/suspicion.c and grace.c. */
 struct zkl_health {
-    bool asks;        /* the receiver is to reply with its own notification */
+    bool asks;         /* the receiver is to reply with its own notification */
     bool lacks_leader; /* the sender has none, suspects its own, or leads without a quorum */
-    int32_t grace_ms; /* for so long, members may still answer pings under the leader of */
-    int32_t epoch;    /* this epoch */
+    bool is_suspect;   /* it does not stand, because of a digest mismatch */
+    int32_t grace_ms;  /* for so long, members may still answer pings under the leader of */
+    int32_t epoch;     /* this epoch */
 };
 void zkl_health_write(struct zkl_writer *writer, const struct zkl_health *health);
 /* false: the extension has none, so the sender is Apache ZooKeeper or zklua before 0.5. */

@@ -5,8 +5,8 @@
 #include "ensemble/state/state.h"
 
 enum {
-    REMEMBERED_MS = 60000,  /* a slow job, and that a leader has given way */
-    STAYS_INIT_LIMITS = 3   /* the latter for at least this long: others need their turn, too */
+    REMEMBERED_MS = 60000, /* a slow job, and that a leader has given way */
+    STAYS_INIT_LIMITS = 3  /* the latter for at least this long: others need their turn, too */
 };
 
 static int64_t later(int64_t a, int64_t b)

@@ -21,11 +21,11 @@ struct zkl_disk_watch {
     struct zkl_disk_batch older, newer;
     enum zkl_job_kind job; /* the pending job that is not an APPEND, or NONE */
     int64_t job_since_ms;
-    int64_t answered_ms;     /* when the disk last finished anything */
-    int64_t checked_ms;      /* the last tick */
-    int64_t slow_until_ms;   /* a job was slow */
-    int64_t stays_until_ms;  /* it has given way as leader, and does not do so again before this */
-    bool has_ended_role;     /* and a job is still pending */
+    int64_t answered_ms;    /* when the disk last finished anything */
+    int64_t checked_ms;     /* the last tick */
+    int64_t slow_until_ms;  /* a job was slow */
+    int64_t stays_until_ms; /* it has given way as leader, and does not do so again before this */
+    bool has_ended_role;    /* and a job is still pending */
     bool has_stalled_side_job;
 };
 

@@ -5,9 +5,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define ZKL_JOB_STALLED_MS 3000       /* a job that is pending for this long is logged, */
+#define ZKL_JOB_STALLED_MS 3000        /* a job that is pending for this long is logged, */
 #define ZKL_JOB_STALLED_AGAIN_MS 60000 /* and no job of its kind again for this long */
-#define ZKL_JOB_SLOW_AGAIN_MS 10000   /* the same for jobs that were slow */
+#define ZKL_JOB_SLOW_AGAIN_MS 10000    /* the same for jobs that were slow */
 
 enum zkl_timed_job {
     ZKL_TIMED_NONE,

@@ -35,8 +35,8 @@ static int64_t look_at_files(const char *directory, struct zkl_usage_figures *fo
     struct dirent *file;
     while ((file = readdir(files)) != NULL) {
         struct stat status;
-        if (fstatat(dirfd(files), file->d_name, &status, AT_SYMLINK_NOFOLLOW) == 0
-            && S_ISREG(status.st_mode)) {
+        if (fstatat(dirfd(files), file->d_name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
+            S_ISREG(status.st_mode)) {
             total += status.st_size;
             note_snapshot(found, file->d_name, status.st_mtim.tv_sec);
         }

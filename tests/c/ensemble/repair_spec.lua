@@ -252,6 +252,44 @@ describe("in an ensemble of three", function()
     assert_repaired(2)
   end)
 
+  describe("a suspect member", function()
+    --- Server 2 finds the mismatch in the write of /later, and the others are down before it gets a snapshot.
+    local function make_suspect()
+      damage(2)
+      all:wait(1)
+      group.create(all:client(3), "/later")
+      all:wait(0.05)
+      assert.is_true(all:status(2).suspect)
+      all:kill(1)
+      all:kill(3)
+    end
+
+    it("supports a candidate with as long a log, although it would win itself", function()
+      make_suspect()
+      all:start(1)
+      all:wait(5)
+      assert.equal("1 leading, 2 following", all:roles())
+      assert_repaired(2)
+    end)
+
+    it("supports no shorter log, says so, and stands with digests disabled", function()
+      make_suspect()
+      table.remove(all.disks[1].entries)
+      table.remove(all.disks[1].entries)
+      all:start(1)
+      all:wait(60)
+      assert.same({ "looking", "looking" }, { all:status(1).state, all:status(2).state })
+      local advice = " does not stand for election because of a digest mismatch; .* digest.enabled=false$"
+      assert.matches("; this server" .. advice, all.hosts[2].member:why())
+      assert.matches("; zk2" .. advice, all.hosts[1].member:why())
+      all:kill(2)
+      all.ignores_digests[2] = true
+      all:start(2)
+      all:wait(2)
+      assert.equal("1 following, 2 leading", all:roles())
+    end)
+  end)
+
   it("a leader sends no DIFF from before its own last mismatch", function()
     all:kill(1)
     all.ignores_digests[2] = true
