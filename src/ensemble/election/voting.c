@@ -136,13 +136,19 @@ static bool stands_by(const struct zkl_voter *voter, const struct zkl_notice *no
 /* Whether there is a leader already. It has to say so itself: the others may not know yet that it
  * is gone. If it is ourselves, they have to mean this election and not the last: rounds begin anew with
  * the process, but a leader has written something since. */
-static bool has_leader(const struct zkl_voting *voting, const struct zkl_notice *notice)
+static bool has_leader(const struct zkl_voting *voting, const struct zkl_notice *notice,
+                       int64_t now_ms)
 {
     const struct zkl_voter *leader = zkl_voting_find(voting, notice->vote.leader);
     struct zkl_ids supporters;
     zkl_ids_clear(&supporters);
     for (size_t i = 0; i < voting->voter_count; i++) {
         if (stands_by(&voting->voters[i], notice)) zkl_ids_add(&supporters, voting->voters[i].id);
+    }
+    /* A member that returns to its own leader may be what that leader lacks for a quorum. */
+    if (notice->vote.epoch == voting->first.epoch && voting->first.zxid != -1 &&
+        leader->id != voting->id && now_ms >= leader->shunned_until_ms) {
+        zkl_ids_add(&supporters, voting->id);
     }
     /* Another leader may have dropped the proposed list; it counts its own quorums. */
     if (!voting->outdated && !zkl_config_is_quorum(voting->config, &supporters)) return false;
@@ -195,7 +201,7 @@ static bool take(struct zkl_voting *voting, const struct zkl_notice *notice, int
         return changed;
     }
     if (voting->outdated && notice->state != ZKL_VOTER_LEADING) return false;
-    if (notice->state != ZKL_VOTER_OBSERVING && has_leader(voting, notice)) {
+    if (notice->state != ZKL_VOTER_OBSERVING && has_leader(voting, notice, now_ms)) {
         voting->round = notice->round;
         voting->vote = notice->vote;
         decide(voting);
