@@ -78,6 +78,9 @@ local PROBES = {
   ordinary_user = { "cannot run as an ordinary user",
     shell(("chown %s .; %s true"):format(capabilities.ORDINARY.owner, capabilities.ORDINARY.prefix)) },
   pid_namespace = { "cannot create a PID namespace", shell("unshare --pid --fork true") },
+  seccomp_notify = { "cannot suspend system calls with seccomp",
+    shell("uname -m | grep -Eqx 'x86_64|aarch64'; grep -qw user_notif /proc/sys/kernel/seccomp/actions_avail;"
+      .. " { echo 5.19; uname -r; } | sort -CV") },
   setuid = { "cannot run a setuid program",
     shell(('chmod 711 .; cp "$(command -v id)" .; chmod 4755 id; test "$(%s ./id -u)" = 0'):format(AS_NOBODY)) },
   tested_libuv = { "the standby thread is not used with this version of libuv", has_tested_libuv },

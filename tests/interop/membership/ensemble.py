@@ -33,6 +33,7 @@ class Ensemble:
         self.network.heal()
         for server in self.servers.values():
             server.signal(signal.SIGCONT)
+            server.disk.heal()
         for number in numbers:
             if not self.servers[number].runs():
                 self.start(number)

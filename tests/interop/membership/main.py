@@ -27,6 +27,8 @@ from server import SYNC_LIMIT, Server, apache_command
 
 POOL = range(1, 7)
 ATTEMPTS_MAX = 30  # in a row that change nothing
+# A server's limits for a silent leader or a hung disk need not shrink with tickTime, so some faults last longer.
+LONG_SHARE, LONG_S = 0.25, (1.5, 3.5)
 
 
 def parse_options():
@@ -42,6 +44,9 @@ def parse_options():
     add("--apache", type=ids, default=frozenset(), metavar="IDS",
         help='which of the servers 1 to 6 run Apache ZooKeeper, such as "2,4,6" or "all" (default none)')
     add("--faults", type=float, default=0.75, metavar="SHARE", help="the share of changes with a fault (default 0.75)")
+    add("--only", type=lambda text: faults.matching(text.split(",")), default=list(faults.WEIGHTS), metavar="WORDS",
+        help='inject only the faults whose name contains one of these words, such as "disk,step"; the faults are '
+        + ", ".join(fault.__name__ for fault in faults.WEIGHTS))
     add("--tick", type=int, default=100, metavar="MS", help="tickTime (default 100)")
     add("--seed", type=int, default=random.randrange(10 ** 6), help="selects changes and faults, but not their timing")
     add("--zklua", default="build/release/zklua", metavar="PATH", help="the executable (default %(default)s)")
@@ -50,6 +55,8 @@ def parse_options():
     options = parser.parse_args()
     if options.changes < 1 or options.tick < 1 or not 0 <= options.faults <= 1:
         parser.error("changes and --tick must be positive, and --faults between 0 and 1")
+    if not options.only:
+        parser.error("--only matches no fault; --help lists them")
     if options.apache != set(POOL) and not os.access(options.zklua, os.X_OK):
         parser.error(f"{options.zklua} is not an executable; run tools/build")
     if not network.is_isolated():
@@ -64,7 +71,8 @@ class Run:
         for number in POOL:
             is_apache = number in options.apache
             command = apache_command(options.faults > 0) if is_apache else [os.path.abspath(options.zklua), "server"]
-            servers[number] = Server(number, is_apache, net.enter(number) + command, folder, options.tick)
+            servers[number] = Server(number, is_apache, net.enter(number) + command, folder, options.tick,
+                                     options.faults > 0)
         self.ensemble = Ensemble(servers, net, self.random, self.clock)
         self.history = history.History(options.apache)
         self.load = load.Load(self.history, self.clock, random.Random(options.seed), options.sabotage != "no-sync")
@@ -87,12 +95,17 @@ class Run:
         raise Failure(f"server {number} serves, but {ATTEMPTS_MAX} requests failed")
 
     async def inject(self, fault, sending, leader, new):
-        """Injects the fault 1 to 100 ms after the request is sent, and waits while it lasts."""
-        await sending.wait()
-        await asyncio.sleep(0.001 * 100 ** self.random.random())
-        fault(self.ensemble, leader, new)
+        """Injects the fault at a disk step, or 1 to 100 ms after the request is sent, and waits while it lasts."""
+        if fault in faults.AT_STEP:
+            fault(self.ensemble, leader, new)
+            await sending.wait()
+        else:
+            await sending.wait()
+            await asyncio.sleep(0.001 * 100 ** self.random.random())
+            fault(self.ensemble, leader, new)
         self.faults[fault.__name__] += 1
-        await asyncio.sleep(self.random.uniform(0.2, 2.5) * SYNC_LIMIT * self.options.tick / 1000)
+        seconds = self.random.uniform(0.2, 2.5) * SYNC_LIMIT * self.options.tick / 1000
+        await asyncio.sleep(max(seconds, self.random.uniform(*LONG_S) if self.random.random() < LONG_SHARE else 0))
         self.ensemble.repair({*self.ensemble.members, *new})
 
     async def change(self):
@@ -102,7 +115,7 @@ class Run:
         old, version = ensemble.members, ensemble.version
         kind, new = members.choose(self.random, old, planned_under, POOL)
         leader = await ensemble.prepare([number for number in new if number not in old])
-        fault = faults.choose(self.random) if self.random.random() < self.options.faults else None
+        fault = faults.choose(self.random, self.options.only) if self.random.random() < self.options.faults else None
         self.load.pause = load.BUSY
         await asyncio.sleep(0.1)
 

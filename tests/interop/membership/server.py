@@ -8,6 +8,7 @@ import signal
 import subprocess
 
 import members
+from disk import Disk
 
 SUPERUSER = "super:membership"
 SYNC_LIMIT, INIT_LIMIT = 5, 20
@@ -26,10 +27,10 @@ def apache_command(impatient):
 
 
 class Server:
-    def __init__(self, number, is_apache, command, folder, tick_ms):
+    def __init__(self, number, is_apache, command, folder, tick_ms, has_faults):
         self.number, self.is_apache, self.command, self.tick_ms = number, is_apache, command, tick_ms
         self.folder, self.log = folder / str(number), folder / f"{number}.log"
-        self.process = None
+        self.process, self.disk, self.has_faults = None, Disk(), has_faults
 
     def erase(self):
         shutil.rmtree(self.folder, ignore_errors=True)
@@ -73,9 +74,11 @@ class Server:
         return self.process is not None and self.process.poll() is None
 
     def start(self):
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen([*self.command, self.folder / "zoo.cfg"], stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log, cwd=self.folder)
+        def spawn():
+            with open(self.log, "ab") as log:
+                return subprocess.Popen([*self.command, self.folder / "zoo.cfg"], stdin=subprocess.DEVNULL,
+                                        stdout=log, stderr=log, cwd=self.folder)
+        self.process = self.disk.attach(spawn) if self.has_faults else spawn()
 
     def signal(self, number):
         if self.runs():
