@@ -162,6 +162,13 @@ def measure_faults(part: Part, stack: contextlib.ExitStack, executables: dict[st
             sys.exit("%s was disturbed %d times: use an idle machine" % (left[0].name, ATTEMPTS_MAX))
 
 
+def start_busy_loops(stack: contextlib.ExitStack) -> None:
+    for _ in range(BUSY_LOOPS):
+        loop = subprocess.Popen(["sh", "-c", "while :; do :; done"], preexec_fn=die_with_parent)
+        stack.callback(loop.wait)
+        stack.callback(loop.kill)
+
+
 def measure_healthy(part: Part, stack: contextlib.ExitStack, executables: dict[str, pathlib.Path], seconds: float,
                     servers: Sequence[str] = SERVERS) -> None:
     """Each workload has a holder at a follower and one at the leader. They are saved as two rounds."""
@@ -172,10 +179,7 @@ def measure_healthy(part: Part, stack: contextlib.ExitStack, executables: dict[s
                for workload, interval in HEALTHY_WORKLOADS.items() for role in ROLES]
     trials = [Trial(stack, Case(kind), holders) for kind in servers]
     begin = wait_until_ready(trials)
-    for _ in range(BUSY_LOOPS):
-        loop = subprocess.Popen(["sh", "-c", "while :; do :; done"], preexec_fn=die_with_parent)
-        stack.callback(loop.wait)
-        stack.callback(loop.kill)
+    start_busy_loops(stack)
     for trial in trials:
         trial.schedule(begin, seconds)
     for trial in trials:

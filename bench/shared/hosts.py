@@ -1,10 +1,11 @@
 """Starts an ensemble in which every server has a network namespace of its own, and waits for it."""
+import functools
 import subprocess
 import sys
 import time
-from typing import Any, Callable, Optional, TypeVar
+from typing import Any, Callable, Optional, Sequence, TypeVar
 
-from peers import ROOT, Apache, Zklua
+from peers import ROOT, Apache, Etcd, Zklua
 
 sys.path.append(str(ROOT / "tests" / "interop" / "membership"))
 import network  # noqa: E402
@@ -32,17 +33,22 @@ def launch(links: Any, number: int, command: list[str], **streams: Any) -> "subp
     return subprocess.Popen(links.enter(number) + command, text=True, **streams)
 
 
-def start_servers(links: Any, plan: dict[str, Any]) -> list[Any]:
-    """Returns the servers when all serve."""
-    lines = "initLimit=10\nsyncLimit=5\n" + "".join(
-        "server.%d=%s:2888:3888\n" % (number, network.host(number)) for number in MEMBERS)
+def start_servers(links: Any, plan: dict[str, Any], disks: Sequence[Any] = ()) -> list[Any]:
+    """Returns the servers when all serve. `disks` is empty, or has a disk.Disk for each server."""
+    hosts = {number: network.host(number) for number in MEMBERS}
+    lines = "initLimit=10\nsyncLimit=5\n" + "".join("server.%d=%s:2888:3888\n" % pair for pair in hosts.items())
     servers = []
     for number in MEMBERS:
-        server = (Apache if plan["servers"] == "apache" else Zklua)(plan["build"], plan["directory"])
-        server.host, server.port = network.host(number), 2181
-        server.join(number, lines)
+        place = plan["build"], plan["directory"]
+        server: Any = (Apache(*place) if plan["servers"] == "apache" else
+                       Etcd(*place, plan["executable"]) if plan["servers"] == "etcd" else
+                       Zklua(*place, executable=plan.get("executable")))
+        server.host, server.port = hosts[number], 2181
+        server.join(number, hosts if plan["servers"] == "etcd" else lines)
         with open(server.directory + "/log", "ab") as log:
-            server.process = launch(links, number, server.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            start = functools.partial(launch, links, number, server.command(), stdin=subprocess.DEVNULL, stdout=log,
+                                      stderr=log)
+            server.process = disks[number - 1].attach(start) if disks else start()
         servers.append(server)
 
     def serves(server: Any) -> bool:

@@ -2,6 +2,8 @@
 directory that goes with it, and what all comparisons share: rounds, medians, tables."""
 import concurrent.futures
 import ctypes
+import http.client
+import json
 import os
 import pathlib
 import re
@@ -181,6 +183,11 @@ class ZooKeeper(Server):
         """leader, follower, observer, standalone; None while it does not serve."""
         return self.status(r"Mode: (\S+)")
 
+    def epoch(self):
+        """Each new leader increases it. None while the server does not serve."""
+        zxid = self.status(r"Zxid: 0x(\w+)")
+        return zxid and int(zxid, 16) >> 32
+
     def version(self):
         return self.status(r"version: ([\d.]+)")
 
@@ -269,8 +276,14 @@ class Apache(ZooKeeper):
 
 
 class Zklua(ZooKeeper):
+    """`executable` replaces the zklua of the build directory."""
+
+    def __init__(self, build, parent=None, executable=None, **options):
+        super().__init__(build, parent, **options)
+        self.executable = executable or self.build / "zklua"
+
     def command(self):
-        return [str(self.build / "zklua"), "server", self.configuration]
+        return [str(self.executable), "server", self.configuration]
 
 
 class InMemory(Server):
@@ -310,6 +323,52 @@ class Redis(Server):
             if not connection.recv(100).startswith(b"+OK"):
                 sys.exit("redis cannot save")
         return self.snapshot()
+
+
+class Etcd(Server):
+    """A member of an etcd cluster with default settings. It listens only on `host`; hosts.py starts it."""
+    protocol = "etcd"
+    host = "127.0.0.1"
+
+    def __init__(self, build, parent, executable):
+        self.executable = executable
+        super().__init__(build, parent)
+
+    def join(self, number, hosts):
+        self.number = number
+        self.urls = {member: "http://%s:2380" % host for member, host in hosts.items()}
+
+    def command(self):
+        peer, client = self.urls[self.number], "http://%s:%d" % (self.host, self.port)
+        # Without the environment, in which ETCD_* would change settings and HTTP_PROXY would divert the members.
+        return ["env", "-i", self.executable, "--name", str(self.number), "--data-dir", self.directory + "/data",
+                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+                "--listen-client-urls", client, "--advertise-client-urls", client,
+                "--initial-cluster", ",".join("%d=%s" % pair for pair in self.urls.items())]
+
+    def status(self):
+        connection = http.client.HTTPConnection(self.host, self.port, timeout=2)
+        try:
+            connection.request("POST", "/v3/maintenance/status", "{}")
+            return json.load(connection.getresponse())
+        except (OSError, ValueError, http.client.HTTPException):
+            return {}
+        finally:
+            connection.close()
+
+    def mode(self):
+        status = self.status()
+        if "leader" not in status:
+            return None
+        return "leader" if status["leader"] == status["header"]["member_id"] else "follower"
+
+    def epoch(self):
+        """The Raft term. Each election increases it, even one that fails."""
+        term = self.status().get("raftTerm")
+        return term and int(term)
+
+    def version(self):
+        return self.status().get("version")
 
 
 def written_in_s(file):
