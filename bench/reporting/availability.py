@@ -19,7 +19,7 @@ from results import Figures, Part, number, table
 FAULTS = ("killed", "terminated", "stopped", "partitioned", "slow-disk", "hung-disk")
 PEERS = ("apache", "etcd")
 HEALTHY = "healthy"
-WARM_UP_S = 2
+WARM_UP_S = 4
 NORMAL_S = 3  # before the fault, for the normal latency
 STAGGER_S = 1  # between the faults of ensembles that run side by side
 
