@@ -9,6 +9,7 @@ local hosts = require("sim.ensemble.host")
 local ledgers = require("sim.reconfig.ledger")
 local lists = require("sim.reconfig.lists")
 local members = require("zklua.sim.member")
+local outages = require("sim.reconfig.outages")
 local pool = require("sim.reconfig.pool")
 local taps = require("sim.core.tap")
 local trials = require("zklua.sim.trial")
@@ -59,19 +60,24 @@ local function heal(trial)
   trial.server:start()
 end
 
-local function request(trial)
+local function request(trial, with_outages)
   local leader = trial.server:leader() or trial.server.members[1]
   local old = trial.ledger.list
   local change = lists.choose(trial.world, old, leader.id)
   local new = lists.apply(old, change)
   pool.provide(trial, new)
   wait(trial, chance(trial, 0.9) and 2 or 0, pool.serve, lists.ids(new))
-  if chance(trial, 0.8) then
+  local function submit()
+    local status = leader:status()
+    trial.world:trace("operator", change.kind)
+    trial.clients:reconfig(change, status and chance(trial, 0.3) and status.list_version or -1)
+  end
+  if with_outages then
+    return outages.interrupt(trial, submit)
+  elseif chance(trial, 0.8) then
     ambushes.lay(trial, old, new)
   end
-  local status = leader:status()
-  trial.world:trace("operator", change.kind)
-  trial.clients:reconfig(change, status and chance(trial, 0.3) and status.list_version or -1)
+  submit()
   ambushes.spring(trial, leader, "request")
 end
 
@@ -92,6 +98,15 @@ local function change_once(trial)
   if chance(trial, 0.2) and in_order(trial) and answered(trial) then
     pool.replace_removed(trial)
   end
+end
+
+local function change_with_outages(trial)
+  trial.ambush, trial.trap = nil, nil
+  request(trial, true)
+  heal(trial)
+  wait(trial, 2 * INIT_LIMIT * TICK, in_order)
+  trial.clients:read()
+  wait(trial, 2 * INIT_LIMIT * TICK, answered)
 end
 
 -- Clients sync at a leader that has been replaced, and has no write pending that would hold the sync back.
@@ -160,7 +175,7 @@ local function new_trial(seed, lines)
   hosts.attend(trial, histories.new(trial.world))
   trial.tap = setmetatable({ sent = trial.sent }, { __index = taps.Tap })
   trial.network.pieces, trial.outage_ticks = 0.02, 2 * SYNC_LIMIT
-  trial.first_list, trial.client_names = {}, {}
+  trial.first_list, trial.client_names, trial.outages = {}, {}, 0
   for id, member in ipairs(trial.server.members) do
     trial.first_list[id] = lists.member(not member.lines[id].observer)
   end
@@ -184,8 +199,13 @@ return function(seed, lines)
   demand(trial, in_order)
   trial.clients:write()
   trial.clients:read()
+  local with_outages = chance(trial, 0.5)
   for _ = 1, CHANGES do
-    change_once(trial)
+    if with_outages and in_order(trial) then
+      change_with_outages(trial)
+    else
+      change_once(trial)
+    end
     if chance(trial, 0.25) and #lists.ids(trial.ledger.list, true) > 2 and in_order(trial) and answered(trial) then
       sync_at_deposed(trial)
     end
@@ -197,6 +217,9 @@ return function(seed, lines)
     { "committed", ledger.committed },
     { "interrupted and committed by a later leader", ledger.recovered },
     { "interrupted and dropped", ledger.proposed - ledger.committed },
+    { "committed without their transaction", ledger.completed },
+    { "committed with groups", ledger.grouped },
+    { "elections interrupted by a power failure", trial.outages },
   }
   local wrong = trial.clients:stop() or trial.chronicle.wrong
   if wrong then

@@ -7,10 +7,11 @@ local zx = require("sim.ensemble.chronicle").zx
 
 local M = {}
 
-local function refusal(txn, operation, result)
+local function refusal(txn, operation, list, result)
   local allowed = {
     NEWCONFIGNOQUORUM = true, RECONFIGINPROGRESS = true,
-    BADVERSION = operation.version ~= -1, BADARGUMENTS = not lists.ids(result, true)[1],
+    BADVERSION = operation.version ~= -1,
+    BADARGUMENTS = not lists.ids(result, true)[1] or lists.is_grouped(list) and not operation.change.members,
   }
   for code, possible in pairs(allowed) do
     if possible and core.codes[code] == txn.code then
@@ -30,7 +31,7 @@ local function changes(history, list)
       list, version = lists.parse(txn.list), txn.version
     elseif operation and operation.kind == "reconfig" and not histories.is_late(txn) then
       local result = lists.apply(list, operation.change)
-      operation.outcome = { list = txn.list, code = refusal(txn, operation, result) }
+      operation.outcome = { list = txn.list, code = refusal(txn, operation, list, result) }
       if not txn.list and not operation.outcome.code then
         return ("zxid %s refuses a valid reconfig with error %s"):format(zx(txn.zxid), tostring(txn.code))
       elseif txn.list and txn.list ~= lists.text(result, txn.zxid) then

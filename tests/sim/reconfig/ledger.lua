@@ -25,8 +25,8 @@ local function holds(disk, zxid)
 end
 
 -- A restart must find the list, or a later one.
-local function has_stored(disk, version)
-  for digits in (disk.lists or ""):gmatch("version=(%x+)") do
+local function has_stored(disk, version, pattern)
+  for digits in (disk.lists or ""):gmatch(pattern or "version=(%x+)") do
     if tonumber("0x" .. digits) >= version then
       return true
     end
@@ -35,14 +35,37 @@ local function has_stored(disk, version)
 end
 
 local function demand_quorum(self, list, has, what, zxid)
-  local voters, count = lists.ids(list, true), 0
-  for _, id in ipairs(voters) do
-    local member = self.cluster.members[id]
-    count = count + (member and has(member.disk, zxid) and 1 or 0)
+  local members = self.cluster.members
+  if not lists.is_quorum(list, function(id) return members[id] and has(members[id].disk, zxid) end) then
+    self.chronicle:complain("%s %s is committed, and no quorum of the voters %s has it on disk", what, zx(zxid),
+      table.concat(lists.ids(list, true), ","))
   end
-  if 2 * count <= #voters then
-    self.chronicle:complain("%s %s is committed, and only %d of the voters %s have it on disk", what, zx(zxid), count,
-      table.concat(voters, ","))
+end
+
+-- After a crash of all servers, each quorum of the new list must include a server that knows of the commit.
+local function demand_stored_commit(self, zxid)
+  local members, last = self.cluster.members, nil
+  for _, committed in ipairs(self.commits) do
+    last = committed.version <= zxid and committed or last
+  end
+  local function lacks(id)
+    return not members[id] or not has_stored(members[id].disk, last.version, "# committed\n.-version=(%x+)")
+  end
+  if lists.is_quorum(last.list, lacks) then
+    self.chronicle:complain("reconfig %s is answered, and a quorum of its voters has not stored the commit",
+      zx(last.version))
+  end
+end
+
+local function watch_replies(self, history)
+  local note, reconfigs = history.note, {}
+  function history.note(_, kind, entry)
+    if kind == "submit" and entry.operation.kind == "reconfig" then
+      reconfigs[entry.who .. ":" .. entry.xid] = true
+    elseif kind == "reply" and entry.zxid and not entry.code and reconfigs[entry.who .. ":" .. entry.xid] then
+      demand_stored_commit(self, entry.zxid)
+    end
+    return note(history, kind, entry)
   end
 end
 
@@ -51,6 +74,8 @@ local function commit(self, text, version)
   demand_quorum(self, self.list, has_stored, "list", version)
   demand_quorum(self, list, has_stored, "list", version)
   self.list, self.version, self.committed = list, version, self.committed + 1
+  self.commits[#self.commits + 1] = { list = list, version = version }
+  self.grouped = self.grouped + (lists.is_grouped(list) and 1 or 0)
   self.recovered = self.recovered + (proposal and proposal.interrupted and 1 or 0)
 end
 
@@ -71,10 +96,15 @@ function M.new(cluster, chronicle, list)
     list = list,
     version = nil, -- of the last committed reconfig
     proposals = {}, -- version -> { member, text, interrupted }
+    commits = {}, -- { list, version }, in order
+    active = nil, -- { version, epoch }: the newest list that a member has activated, and that member's epoch
     proposed = 0,
     committed = 0,
     recovered = 0, -- committed by a later leader
+    completed = 0, -- committed without a transaction
+    grouped = 0,
   }, Ledger)
+  watch_replies(self, chronicle.history)
   function chronicle.on_decided(txn, payload)
     decided(self, txn, payload)
   end
@@ -97,6 +127,18 @@ function Ledger:acknowledges(member, zxid)
   end
 end
 
+--- A member whose vote can beat those of the quorum that committed a list must have that list on disk. Otherwise it
+--- could be elected under the old list.
+function Ledger:inspect(member)
+  local active, held = self.active, member.disk:held()
+  if not active or held.current_epoch < active.epoch or has_stored(member.disk, active.version) then
+    return
+  elseif held.current_epoch > math.floor(active.version / EPOCH) or held.zxid >= active.version then
+    self.chronicle:complain("%s has epoch %d and zxid %s on disk, but not list %s, which was committed in epoch %d",
+      member.name, held.current_epoch, zx(held.zxid), zx(active.version), active.epoch)
+  end
+end
+
 --- A member's role has ended.
 function Ledger:leaves(member)
   for _, proposal in pairs(self.proposals) do
@@ -115,8 +157,10 @@ function Ledger:activates(member, version)
   if version < (self.version or 0) then
     return self.chronicle:complain("%s activates list %s after %s", member.name, zx(version), zx(self.version))
   end
+  self.active = { version = version, epoch = member.disk:held().current_epoch }
   self.chronicle:claims_history(member, version)
   if self.version ~= version then
+    self.completed = self.completed + 1
     commit(self, proposal.text, version)
     self.chronicle.history:note("completed", { list = proposal.text, version = version })
   end

@@ -32,6 +32,7 @@ function M.watch(trial, member)
   local on_turn, turns = member.on_turn, 0
   function member.on_turn()
     on_turn()
+    ledger:inspect(member)
     turns = turns + 1
     if turns == TURNS_MAX then
       trial.chronicle:complain("%s has had %d turns: servers answer each other without end", member.name, turns)
