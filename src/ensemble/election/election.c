@@ -186,11 +186,13 @@ static void note_list(struct zkl_member *member, struct zkl_slice text)
     }
 }
 
-/* A learner gets its lists from its leader. A leader that serves has the newest one, or is about to
- * lose its quorum. */
+/* A learner gets its lists from its leader. A leader commits a list before its learners do, so a newer
+ * one is from a later leader. A first version changes no quorum, and ends no service. */
 static void adopt_list(struct zkl_member *member, struct zkl_slice text)
 {
-    if (member->learner != NULL || (member->leader != NULL && member->served)) return;
+    bool serves = member->leader != NULL && member->served;
+    if (member->learner != NULL) return;
+    if (serves && !zkl_is_reconfigured(zkl_config_version(text))) return;
     if (!zkl_lists_hear_committed(member, text)) return;
     zkl_election_relist(member);
     member->successor = ZKL_NO_SERVER;
