@@ -189,6 +189,7 @@ static void on_sync(struct zkl_member *member, const struct zkl_packet *packet)
     zkl_member_tell(member, ZKL_MEMBER_SYNC, member->leader_id, packet->zxid, names[packet->type]);
     learner->synced_to = packet->type == ZKL_PACKET_DIFF ? member->held.zxid : packet->zxid;
     learner->phase = ZKL_SYNCING;
+    zkl_learner_look_ahead(member);
     if (packet->type == ZKL_PACKET_TRUNC) {
         struct zkl_held held = member->held;
         held.zxid = packet->zxid;
@@ -209,6 +210,16 @@ static bool is_other_history(const struct zkl_member *member)
            !zkl_server_received_ours(member->server);
 }
 
+static void store_snapshot(struct zkl_member *member)
+{
+    struct zkl_held held = member->held;
+    held.zxid = member->learner->synced_to;
+    member->learner->has_snapshot = member->wants_tree = false;
+    bool keeps = is_other_history(member);
+    ask_disk(member, ZKL_JOB_RENEW, held);
+    member->job.keeps = keeps;
+}
+
 static size_t receive(struct zkl_member *member, const uint8_t *bytes, size_t size)
 {
     struct zkl_slice stream = { bytes, size };
@@ -222,13 +233,9 @@ static size_t receive(struct zkl_member *member, const uint8_t *bytes, size_t si
                !zkl_lists_hear_proposed(member, zkl_server_member_list(member->server))) {
         zkl_member_leave(member, "out of memory");
     } else if (whole) {
-        struct zkl_held held = member->held;
-        held.zxid = member->learner->synced_to;
         member->learner->phase = ZKL_SYNCING;
-        member->wants_tree = false;
-        bool keeps = is_other_history(member);
-        ask_disk(member, ZKL_JOB_RENEW, held);
-        member->job.keeps = keeps;
+        member->learner->has_snapshot = true;
+        if (!member->learner->looks_ahead) store_snapshot(member);
     }
     return size - stream.size;
 }
@@ -377,20 +384,33 @@ static void on_packet(struct zkl_member *member, const struct zkl_packet *packet
     }
 }
 
+/* Whether the packets up to NEWLEADER can be taken. They are then taken in one call, so that the
+ * list is the disk's next job. */
+static bool has_leaders_list(struct zkl_member *member, struct zkl_slice input)
+{
+    struct zkl_slice list;
+    if (!zkl_learner_find_list(member, input, &list)) return false;
+    if (!member->learner->has_snapshot) return true;
+    if (zkl_lists_precede_snapshot(member, list)) {
+        store_snapshot(member);
+    } else {
+        zkl_member_refuse(member, "its member list is invalid or too large");
+    }
+    return false;
+}
+
 size_t zkl_learner_take(struct zkl_channel *channel, const uint8_t *bytes, size_t size)
 {
     struct zkl_member *member = channel->member;
-    if (member->learner->phase == ZKL_RECEIVING) return receive(member, bytes, size);
+    const struct zkl_learner *learner = member->learner;
     struct zkl_packet packet;
-    size_t packet_size;
-    /* As much as the log takes: the leader's jute.maxbuffer may be a JVM flag that we cannot see. */
-    size_t data_max = 2 * (size_t)ZKL_REQUEST_SIZE_LIMIT;
-    int status = zkl_packet_read(bytes, size, data_max, &packet, &packet_size);
-    if (status != ZKL_OK || (packet_size > 0 && zkl_packet_crowded(&packet))) {
-        zkl_member_refuse(member, "what it sent is no packet, or is longer than 64 MiB");
-    } else if (packet_size > 0) {
-        on_packet(member, &packet);
+    if (learner->phase == ZKL_RECEIVING) return receive(member, bytes, size);
+    if (learner->phase == ZKL_SYNCING && learner->looks_ahead &&
+        !has_leaders_list(member, (struct zkl_slice) { bytes, size })) {
+        return 0;
     }
+    size_t packet_size = zkl_learner_read(member, bytes, size, &packet);
+    if (packet_size > 0) on_packet(member, &packet);
     return packet_size;
 }
 

@@ -27,9 +27,24 @@ struct zkl_learner {
     int64_t epoch;               /* the leader's */
     int64_t synced_to;           /* by DIFF, TRUNC or SNAP, before transactions followed */
     int64_t acknowledged;        /* followers: the last transaction that was */
+    bool looks_ahead;            /* SYNCING: nothing is taken until NEWLEADER has arrived */
+    size_t looked_at;            /* bytes of the channel's input that are not NEWLEADER */
+    bool has_snapshot;           /* received, and not yet given to the disk */
+    int64_t reported_list;       /* the last version that the leader was told is stored */
     bool leaves;                 /* a reconfig has changed its leader or its role */
     int64_t leave_ms;            /* then; ZKL_NEVER until the reconfig is applied */
 };
+
+/* --- lookahead.c ----------------------------------------------------------------------------- */
+
+/* The size of the packet at the front of `bytes`. 0: it is incomplete, or the leader is refused. */
+size_t zkl_learner_read(struct zkl_member *member, const uint8_t *bytes, size_t size,
+                        struct zkl_packet *packet);
+/* After DIFF, TRUNC or SNAP: sets `looks_ahead` unless the ensemble's list is static. */
+void zkl_learner_look_ahead(struct zkl_member *member);
+/* Whether `input`, all that was not taken yet, has NEWLEADER; and its list. May end the role. */
+bool zkl_learner_find_list(struct zkl_member *member, struct zkl_slice input,
+                           struct zkl_slice *list);
 
 /* --- broadcast.c ----------------------------------------------------------------------------- */
 

@@ -134,9 +134,17 @@ bool zkl_lists_hear_leader(struct zkl_member *member, struct zkl_slice text, int
     return true;
 }
 
-/* Whether the transaction of the proposed list was never logged here, or was truncated. A leader
- * must not complete such a list: a server could log its epoch without learning of the list, and then
- * win an election under the old one. */
+bool zkl_lists_precede_snapshot(struct zkl_member *member, struct zkl_slice text)
+{
+    const struct zkl_config *proposed = member->lists.proposed;
+    int64_t version = zkl_config_version(text);
+    if (version <= zkl_lists_committed(member)->version) return true;
+    return (proposed != NULL && proposed->version == version) || propose(member, text);
+}
+
+/* Whether no leader can have counted this member for the proposed list. Its own leader counts the
+ * ACK of its transaction. A later leader counts the ACK of NEWLEADER, with or without the
+ * transaction, so a member with a later epoch keeps the list until another NEWLEADER replaces it. */
 static bool is_orphaned(const struct zkl_member *member, int64_t tree_version)
 {
     const struct zkl_config *proposed = member->lists.proposed;
@@ -145,8 +153,7 @@ static bool is_orphaned(const struct zkl_member *member, int64_t tree_version)
     int64_t version = proposed->version;
     if (tree_version >= version) return false;
     if (zkl_epoch_of(last) == zkl_epoch_of(version) && last >= version) return false;
-    /* Apache ZooKeeper's leaders do complete it, and may have counted our ACK of NEWLEADER. */
-    return epoch <= zkl_epoch_of(version) || last > zkl_epoch_start(epoch);
+    return epoch <= zkl_epoch_of(version) && zkl_epoch_of(last) <= zkl_epoch_of(version);
 }
 
 /* A member that takes part in reconfigs has stored each list before its transaction, so it needs

@@ -62,6 +62,8 @@ bool zkl_lists_hear_committed(struct zkl_member *member, struct zkl_slice text);
 bool zkl_lists_hear_proposed(struct zkl_member *member, struct zkl_slice text);
 /* The list in NEWLEADER of `epoch`, which replaces or drops an earlier leader's proposal. */
 bool zkl_lists_hear_leader(struct zkl_member *member, struct zkl_slice text, int64_t epoch);
+/* The same list, read ahead of a snapshot. It drops no proposal, because the old log is still there. */
+bool zkl_lists_precede_snapshot(struct zkl_member *member, struct zkl_slice text);
 /* Before an election: /zookeeper/config may hold a reconfig that another program has logged, or
  * lack the proposed one. */
 void zkl_lists_read_tree(struct zkl_member *member);

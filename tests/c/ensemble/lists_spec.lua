@@ -203,6 +203,45 @@ describe("a proposed reconfig", function()
   end)
 end)
 
+describe("a list that a leader has committed without its transaction", function()
+  local VERSION = leaders.zxid(1, 2)
+
+  -- The member has followed the first leader. The second one has written in its own epoch, and the member joins it
+  -- with the old list.
+  local function joining(way, enabled)
+    local h, leader = followed({ reconfig_enabled = enabled })
+    leader = leader:successor({ sync = way, announces = FIRST, config = NEW .. "version=100000002" })
+    leader:write("create", "/b", "")
+    return host.new({ disk = h.disk, leader = leader, reconfig_enabled = enabled, split = true })
+  end
+
+  for _, way in ipairs({ "DIFF", "SNAP" }) do
+    for _, setting in ipairs({ "true", "false" }) do
+      it(("survives a crash after any job of a %s, with reconfigEnabled=%s"):format(way, setting), function()
+        local enabled = setting == "true" or nil
+        local jobs, advanced, more = 0, 0, true
+        while more do
+          local h = joining(way, enabled)
+          jobs = jobs + 1
+          for _ = 1, jobs do
+            h:settle(false)
+            more = h:work()
+          end
+          local epoch = math.max(h.disk.current_epoch, leaders.epoch_of(h:held().zxid)) -- as the store does
+          h.disk.current_epoch = epoch
+          local again = host.new({ disk = h.disk, leader = leaders.new({ mute = true }), reconfig_enabled = enabled })
+          again:settle()
+          if epoch == 2 then
+            advanced = advanced + 1
+            assert.matches(("version=%x"):format(VERSION), h.disk.lists, 1, true)
+          end
+        end
+        assert.is_true(advanced >= 3, advanced .. " of " .. jobs)
+      end)
+    end
+  end
+end)
+
 describe("a member with a static list", function()
   it("follows a leader that has other voters, and stores nothing", function()
     local h = host.new({ leader = leaders.new({ config = NEW .. "version=0" }) })

@@ -311,9 +311,10 @@ describe("a reconfig whose leader dies", function()
       g:kill(id)
     end
     assert.matches("# proposed", g.disks[3].lists)
-    g.withheld, g.disks[3].current_epoch = {}, 2 -- the store takes it from the log
+    assert.is_true(g.disks[3].entries[#g.disks[3].entries].zxid < 2 * 2 ^ 32)
+    g.withheld = {}
     restart(g, 1, 3)
-    assert.equal("1 following, 3 leading", g:roles())
+    assert.equal("1 leading, 3 following", g:roles())
     assert.equal("123", listed(g))
   end)
 
