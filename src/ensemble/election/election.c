@@ -131,6 +131,7 @@ void zkl_election_settled(struct zkl_member *member, int64_t epoch)
     member->election->voting.vote.epoch = epoch;
     member->election->settled = true;
     member->election->twin = false;
+    member->election->resumptions = 0;
 }
 
 /* --- what we hear ---------------------------------------------------------------------------- */
@@ -341,6 +342,10 @@ int64_t zkl_election_tick(struct zkl_member *member)
         zkl_election_begin(member);
     }
     int64_t leader = zkl_voting_decide(voting, member->clock.now_ms);
+    if (leader == ZKL_NO_SERVER) {
+        leader = zkl_successor_resume(member, !zkl_election_abstains(member));
+        if (leader != ZKL_NO_SERVER) zkl_election_skip(member, leader);
+    }
     if (leader == ZKL_NO_SERVER && zkl_voting_repeats(voting, member->clock.now_ms)) {
         renew_silent(member);
         tell_all(member);

@@ -47,6 +47,7 @@ struct zkl_election {
     bool twin;    /* another server has called by our id before that */
     bool yields;  /* it won without serving, and lets the others elect for a while */
     int64_t begun_ms;
+    int resumptions;              /* of a designated role, since a leader last served */
     struct zkl_contact *contacts; /* ZKL_CONTACTS_MAX places */
     size_t contact_count;         /* of those that were ever used */
     int64_t anonymous;            /* the last id given to a peer without one: -2, -3, ... */
@@ -86,6 +87,12 @@ size_t zkl_caller_take_hello(struct zkl_channel *channel, const uint8_t *bytes, 
 /* Ends who has called and says nothing; when to look again. */
 void zkl_callers_tick(struct zkl_member *member);
 int64_t zkl_callers_deadline(const struct zkl_election *election);
+
+/* --- successor.c --------------------------------------------------------------------------- */
+
+/* While LOOKING: a designated leader that this member tries again, or ZKL_NO_SERVER. The caller
+ * then skips the election. */
+int64_t zkl_successor_resume(struct zkl_member *member, bool may_lead);
 
 /* --- identity_votes.c ------------------------------------------------------------------------ */
 
