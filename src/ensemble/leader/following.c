@@ -49,6 +49,7 @@ void zkl_leader_closed(struct zkl_channel *channel)
                                    "to another ensemble"
                                  : "closed by peer");
     }
+    zkl_following_departs(following);
     channel->part = NULL;
     zkl_following_free(following);
 }
@@ -326,6 +327,7 @@ static void request(struct zkl_following *following, const struct zkl_packet *pa
         return;
     }
     int status = zkl_server_forwarded(member->server, following->number, &forward, member->clock);
+    if (status == ZKL_OK && forward.op == ZKL_OP_RECONFIG) zkl_following_asks_reconfig(following);
     if (status == ZKL_E_NOMEM)
         zkl_channel_end(following->channel, ZKL_MEMBER_LOST, "out of memory");
     if (status == ZKL_E_CORRUPT) refuse(following, "protocol error: invalid forwarded request");
@@ -344,6 +346,7 @@ static void hear(struct zkl_following *following, const struct zkl_packet *packe
         return;
     case ZKL_PACKET_PING:
         if (live) touch(following, packet->data);
+        zkl_following_hear_stored(following, packet->zxid);
         zkl_following_hear_ping(following, packet->zxid);
         return;
     case ZKL_PACKET_REQUEST:

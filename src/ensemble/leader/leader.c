@@ -76,7 +76,7 @@ static void decide(struct zkl_member *member)
     if (activates && !zkl_lists_store_commit(member)) return;
     leader->committed = decided;
     if (activates) zkl_leader_activate(member);
-    zkl_member_commit(member, decided);
+    zkl_leader_apply(member);
     advance_learners(leader);
     announce(leader);
 }
@@ -324,6 +324,7 @@ enum zkl_leader_outcome zkl_leader_tick(struct zkl_member *member)
 {
     struct zkl_leader *leader = member->leader;
     if (zkl_leader_has_quorum(member, ZKL_INTRODUCED)) leader->quorum_ms = member->clock.now_ms;
+    if (leader->unanswered != 0) zkl_leader_apply(member);
     if (leader->phase >= ZKL_OPENING) decide(member);
     if (zkl_leader_hands_off(member)) {
         zkl_leader_hand_off(member);

@@ -60,6 +60,8 @@ struct zkl_following {
     int64_t acked;               /* it is durable there, and all before it */
     int64_t asked_round, confirmed_round; /* the last that it was sent, and replied to */
     int64_t reconfig;                     /* proposed to it, and its commit not yet; 0: none */
+    int64_t requested;                    /* the last valid reconfig that it has forwarded */
+    int64_t stored_list;                  /* the last version that it has reported; 0: none */
     struct zkl_patience patience;
     bool asks;                 /* whether we know which of its sessions live */
     struct zkl_buffer answers; /* struct zkl_answer, in order */
@@ -86,6 +88,8 @@ struct zkl_leader {
     int64_t next_ping_ms;
     int64_t round, confirmed_round; /* the last that began, and that a quorum has confirmed */
     int64_t hand_off_ms;            /* when member->successor was designated */
+    int64_t unanswered;             /* a committed reconfig whose reply is held back; 0: none */
+    struct zkl_ids stored_by;       /* the voters that have its commit on disk */
     struct zkl_list learners;
     uint32_t live_count; /* that ever were LIVE: the numbers of learners */
     bool asked;          /* by a learner, whether we know of its sessions */
@@ -167,6 +171,21 @@ static inline bool zkl_leader_hands_off(const struct zkl_member *member)
 /* Replaces the rest of the leader's tick, and its deadline, while it hands off. */
 void zkl_leader_hand_off(struct zkl_member *member);
 int64_t zkl_leader_hand_off_deadline(const struct zkl_member *member);
+
+/* --- reconfig_reply.c ---------------------------------------------------------------------- */
+
+/* Applies the committed transactions, up to a reconfig that must not be answered yet. */
+void zkl_leader_apply(struct zkl_member *member);
+/* Whether that reconfig waits for a follower that is still connected. */
+bool zkl_leader_awaits_stored(const struct zkl_member *member);
+/* The server has just made a transaction of its reconfig request. */
+void zkl_following_asks_reconfig(struct zkl_following *following);
+/* The zxid of its PING. */
+void zkl_following_hear_stored(struct zkl_following *following, int64_t zxid);
+/* Its connection has closed. */
+void zkl_following_departs(const struct zkl_following *following);
+/* The last zxid whose commit it may be sent. */
+int64_t zkl_following_commit_limit(const struct zkl_following *following);
 
 /* --- sending.c ----------------------------------------------------------------------------- */
 

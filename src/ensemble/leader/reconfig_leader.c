@@ -59,6 +59,8 @@ void zkl_leader_activate(struct zkl_member *member)
 {
     int64_t successor = designate(member);
     zkl_lists_commit(member);
+    member->leader->unanswered = member->config->version;
+    zkl_ids_clear(&member->leader->stored_by);
     if (successor == member->options.id) return;
     member->successor = successor;
     member->leader->hand_off_ms = member->clock.now_ms;
@@ -75,12 +77,18 @@ bool zkl_leader_complete_list(struct zkl_member *member)
     return false;
 }
 
+static int64_t store_wait_ms(const struct zkl_member *member)
+{
+    return zkl_member_ticks(member, member->options.sync_limit);
+}
+
 /* This server's clients need one more turn for their replies. */
 void zkl_leader_hand_off(struct zkl_member *member)
 {
     const struct zkl_leader *leader = member->leader;
     int64_t waited_ms = member->clock.now_ms - leader->hand_off_ms;
     bool awaited = waited_ms == 0;
+    if (zkl_leader_awaits_stored(member) && waited_ms < store_wait_ms(member)) return;
     for (struct zkl_following *following = NULL; (following = zkl_next_of(leader, following));) {
         awaited = awaited || following->stage == ZKL_LIVE;
     }
@@ -91,6 +99,7 @@ void zkl_leader_hand_off(struct zkl_member *member)
 int64_t zkl_leader_hand_off_deadline(const struct zkl_member *member)
 {
     int64_t since_ms = member->leader->hand_off_ms;
+    if (zkl_leader_awaits_stored(member)) return since_ms + store_wait_ms(member);
     return since_ms + (member->clock.now_ms == since_ms ? 1 : HAND_OFF_MS);
 }
 

@@ -127,10 +127,10 @@ static void reply(struct zkl_following *following)
 
 static void inform(struct zkl_following *following)
 {
-    const struct zkl_leader *leader = following->channel->member->master;
+    int64_t last = zkl_following_commit_limit(following);
     struct zkl_logged next;
     reply(following);
-    while (following->committed < leader->committed && has_room(following)) {
+    while (following->committed < last && has_room(following)) {
         if (!find_next(following, following->committed, &next)) return;
         bool told = zkl_payload_is(next.payload, ZKL_OP_RECONFIG)
                         ? activate(following, next.zxid, next.payload)
@@ -144,8 +144,8 @@ static void inform(struct zkl_following *following)
 static void commit(struct zkl_following *following)
 {
     const struct zkl_leader *leader = following->channel->member->master;
-    int64_t start = zkl_epoch_start(leader->epoch), last = following->proposed;
-    if (last > leader->committed) last = leader->committed;
+    int64_t start = zkl_epoch_start(leader->epoch), last = zkl_following_commit_limit(following);
+    if (last > following->proposed) last = following->proposed;
     reply(following);
     while (following->committed < last && has_room(following)) {
         /* Zxids of an epoch have no gap; the one before the first is of another. */

@@ -447,6 +447,7 @@ void zkl_learner_tick(struct zkl_member *member)
 {
     int64_t now_ms = member->clock.now_ms;
     if (member->learner->retry_ms <= now_ms) dial(member);
+    zkl_learner_report_list(member);
     if (member->learner->leaves) {
         zkl_learner_depart(member);
     } else if (designated_end(member) <= now_ms) {

@@ -59,6 +59,8 @@ void zkl_learner_acknowledge(struct zkl_member *member);
 void zkl_learner_activate(struct zkl_member *member, int64_t zxid, int64_t designated);
 /* A leader that has a quorum has committed everything up to `zxid`. */
 void zkl_learner_complete_list(struct zkl_member *member, int64_t zxid);
+/* Each turn: tells the leader when a committed list has reached the disk. */
+void zkl_learner_report_list(struct zkl_member *member);
 /* Replaces the learner's tick while it `leaves`. */
 void zkl_learner_depart(struct zkl_member *member);
 

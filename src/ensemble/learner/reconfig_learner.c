@@ -38,6 +38,19 @@ void zkl_learner_complete_list(struct zkl_member *member, int64_t zxid)
     adapt(member, successor);
 }
 
+/* Other leaders take the report for the reply to a ping, whose data must not be null. */
+void zkl_learner_report_list(struct zkl_member *member)
+{
+    struct zkl_learner *learner = member->learner;
+    int64_t version = zkl_lists_committed(member)->version;
+    if (learner->phase != ZKL_SERVING || member->observer || version == learner->reported_list ||
+        !zkl_lists_are_stored(&member->lists)) {
+        return;
+    }
+    learner->reported_list = version;
+    zkl_channel_say(learner->channel, ZKL_PACKET_PING, -version, zkl_text(""));
+}
+
 /* The client that asked for the reconfig may be ours. It gets its reply in the turn in which the
  * transaction is applied, so the role ends one turn later. */
 void zkl_learner_depart(struct zkl_member *member)

@@ -9,8 +9,8 @@
  * leads while that list has other quorums than its own.
  *
  * A changed list is the disk's next job (ZKL_JOB_LISTS), so it is durable before any later
- * acknowledgement. A reconfig is answered only when its commit is durable at the leader and at the
- * server that answers. Lists with version 0 are static, and have no order.
+ * acknowledgement. A reconfig is answered only when its commit is durable at the server that answers
+ * and in every quorum of the new list. Lists with version 0 are static, and have no order.
  *
  * A change frees the list that it replaces, and reports that in `replaced`. The election points into
  * the lists, so zkl_election_relist must follow before the election's next call. member.c does that

@@ -450,6 +450,9 @@ struct zkl_reconfig {
 bool zkl_server_next_reconfig(const struct zkl_server *server, int64_t after,
                               struct zkl_reconfig *reconfig);
 
+/* At a leader: makes a transaction that changes nothing, unless there is no room for one. */
+void zkl_server_write_nothing(struct zkl_server *server);
+
 /* How a leader's server asks its member about a reconfig request that would get `zxid`. `judge`
  * returns 0 and appends the resulting member list to `list`, or returns the error code for the
  * client, or ZKL_RECONFIG_NOMEM. It changes nothing: the request may still fail. Without a judge,

@@ -240,6 +240,11 @@ int zkl_prep_error(struct zkl_server *server, int64_t session_id, int32_t cxid, 
     return queue_if_room(&p);
 }
 
+void zkl_server_write_nothing(struct zkl_server *server)
+{
+    zkl_prep_error(server, 0, 0, ZKL_CODE_OK);
+}
+
 int zkl_prep_create_session(struct zkl_server *server, struct zkl_connection *connection,
                             int64_t id, int32_t timeout_ms, int64_t learner)
 {

@@ -12,7 +12,17 @@ local OP_CREATE, OP_RECONFIG = 1, 16
 local pipe = {}
 pipe.__index = pipe
 
+-- A PING with the negated version of a stored list.
+local REPORT = ("(" .. leaders.int(5) .. "(\255.......)" .. leaders.int(0) .. leaders.int(-1) .. ")"):gsub("%z", "%%z")
+
+local function without_report(packet, zxid)
+  return leaders.read_long(zxid, 1) <= -2 ^ 32 and "" or packet
+end
+
 function pipe:feed(bytes)
+  if self.group.older[self.from] then
+    bytes = bytes:gsub(REPORT, without_report)
+  end
   self.peer.input = self.peer.input .. bytes
 end
 
@@ -39,10 +49,12 @@ function group.line(id, role, quorum_port)
 end
 
 --- Starts the voters `ids` and waits for a leader.
-function group.new(ids)
+function group.new(ids, older)
   local self = setmetatable({
     hosts = {}, disks = {}, configured = {}, cuts = {}, stalled = {}, now = 1,
     withheld = {}, -- by server: it receives nothing from these bytes on
+    older = older or {}, -- by server: like 0.4 and Apache ZooKeeper, it does not report the lists that it stores
+    slow = {}, -- by server: a function of a disk job, true while that job has to wait
   }, group)
   for _, id in ipairs(ids) do
     self:start(id, ids)
@@ -89,7 +101,7 @@ function group:kill(id)
   for _, own in pairs(self.hosts[id].channels) do
     own.peer.closed = true
   end
-  self.hosts[id], self.stalled[id] = nil, nil
+  self.hosts[id], self.stalled[id], self.slow[id] = nil, nil, nil
 end
 
 --- Bytes between `a` and `b` wait until `cuts` is emptied.
@@ -123,7 +135,9 @@ function group:settle()
       local one = self.hosts[id]
       if one then
         busy = close_ended(self, one) or busy
-        busy = one:settle(not self.stalled[id]) or busy
+        local slow = self.slow[id]
+        busy = one:settle(not self.stalled[id] and not slow) or busy
+        busy = slow and one.jobs[1] and not slow(one.jobs[1]) and one:work() or busy
       end
     end
   until not busy

@@ -29,6 +29,24 @@ return {
       from = "!zkl_lists_hear_proposed(member, proposed)", to = "false" },
   },
   {
+    name = "acknowledged-list-dropped", trial = "reconfig",
+    what = "a member drops a proposed list that it has acknowledged in NEWLEADER, because its transaction is missing",
+    { file = "src/ensemble/state/lists.c",
+      from = "epoch <= zkl_epoch_of(version) && zkl_epoch_of(last) <= zkl_epoch_of(version);",
+      to = "epoch <= zkl_epoch_of(version) || last > zkl_epoch_start(epoch);" },
+  },
+  {
+    name = "transactions-before-list", spec = "tests/c/ensemble/lists_spec.lua",
+    what = "a learner stores its leader's transactions or snapshot before the list in NEWLEADER",
+    { file = "src/ensemble/learner/learner.c", from = "    zkl_learner_look_ahead(member);\n", to = "" },
+  },
+  {
+    name = "reconfig-answered-early", trial = "reconfig",
+    what = "a reconfig is answered while a quorum of the new list has not stored its commit",
+    { file = "src/ensemble/leader/reconfig_leader.c",
+      from = "    member->leader->unanswered = member->config->version;\n", to = "" },
+  },
+  {
     name = "round-of-joiner-ignored", trial = "reconfig",
     what = "a voter ignores the election round of a server that only the proposed list makes a voter",
     { file = "src/ensemble/election/voting.c",
