@@ -123,6 +123,12 @@ bool zkl_lists_hear_leader(struct zkl_member *member, struct zkl_slice text, int
     int64_t version = zkl_config_version(text);
     int64_t proposed = lists->proposed != NULL ? lists->proposed->version : 0;
     lists->from_leader = true;
+    /* As a mere proposal it would be dropped after a crash, and it may have replaced a list that
+     * this member has missed. Only a commit in the leader's own epoch implies a quorum. */
+    if (zkl_is_reconfigured(version) && zkl_epoch_of(version) == epoch &&
+        version <= member->committed_to) {
+        return zkl_lists_hear_committed(member, text);
+    }
     if (version == proposed) return true;
     /* This leader's own proposal has overtaken its NEWLEADER. */
     if (version < proposed && zkl_is_reconfigured(proposed) && zkl_epoch_of(proposed) == epoch &&

@@ -204,24 +204,25 @@ describe("a proposed reconfig", function()
 end)
 
 describe("a list that a leader has committed without its transaction", function()
-  local VERSION = leaders.zxid(1, 2)
-
   -- The member has followed the first leader. The second one has written in its own epoch, and the member joins it
-  -- with the old list.
-  local function joining(way, enabled)
+  -- with the old list. `again`: meanwhile the second leader has committed a further reconfig.
+  local function joining(way, enabled, again)
     local h, leader = followed({ reconfig_enabled = enabled })
     leader = leader:successor({ sync = way, announces = FIRST, config = NEW .. "version=100000002" })
     leader:write("create", "/b", "")
+    if again then
+      leader.options.config = NEW .. ("version=%x"):format(leader:write("reconfig", NEW))
+    end
     return host.new({ disk = h.disk, leader = leader, reconfig_enabled = enabled, split = true })
   end
 
-  for _, way in ipairs({ "DIFF", "SNAP" }) do
+  for _, way in ipairs({ "DIFF", "SNAP", "DIFF with a further reconfig" }) do
     for _, setting in ipairs({ "true", "false" }) do
       it(("survives a crash after any job of a %s, with reconfigEnabled=%s"):format(way, setting), function()
         local enabled = setting == "true" or nil
         local jobs, advanced, more = 0, 0, true
         while more do
-          local h = joining(way, enabled)
+          local h = joining(way:sub(1, 4), enabled, #way > 4)
           jobs = jobs + 1
           for _ = 1, jobs do
             h:settle(false)
@@ -233,7 +234,7 @@ describe("a list that a leader has committed without its transaction", function(
           again:settle()
           if epoch == 2 then
             advanced = advanced + 1
-            assert.matches(("version=%x"):format(VERSION), h.disk.lists, 1, true)
+            assert.matches(h.leader.options.config, h.disk.lists, 1, true)
           end
         end
         assert.is_true(advanced >= 3, advanced .. " of " .. jobs)
