@@ -6,14 +6,17 @@ local EPOCH = 2 ^ 32
 
 describe("the reconfig trial", function()
   it("commits changes, and interrupts others", function()
-    local proposed, committed, recovered = 0, 0, 0
+    local proposed, committed, recovered, grouped, outages = 0, 0, 0, 0, 0
     for seed = 1, 15 do
-      local ledger = select(3, trial(seed)).ledger
+      local run = select(3, trial(seed))
+      local ledger = run.ledger
+      grouped, outages = grouped + ledger.grouped, outages + run.outages
       proposed, committed = proposed + ledger.proposed, committed + ledger.committed
       recovered = recovered + ledger.recovered
     end
     assert.is_true(committed >= 10, committed .. " committed")
     assert.is_true(recovered + proposed - committed >= 2, "too few were interrupted")
+    assert.is_true(grouped >= 1 and outages >= 10, grouped .. " with groups, " .. outages .. " power failures")
   end)
 
   it("finds a sync, or a read after it, that misses a commit of a later leader", function()

@@ -27,7 +27,8 @@ describe("the reply to a reconfig", function()
   for _, case in ipairs({
     { what = "removes a follower", leaving = "4", at = 5, slow = { 1, 2, 3 }, survivors = { 1, 2, 3 } },
     { what = "removes the client's server", leaving = "4", at = 4, slow = { 1, 2, 3 }, survivors = { 1, 2, 3 } },
-    { what = "keeps the client's server", joining = line(6), at = 4, slow = { 1, 2, 3, 6 }, survivors = { 1, 2, 3, 6 } },
+    { what = "keeps the client's server", joining = line(6), at = 4, slow = { 1, 2, 3, 6 },
+      survivors = { 1, 2, 3, 6 } },
     { what = "comes from an observer", leaving = "3,4", at = 7, slow = { 1, 2 }, survivors = { 1, 2 } },
     { what = "removes the leader", leaving = "3,4,5", at = 5, slow = { 1, 2 }, survivors = { 1, 2 } },
     { what = "removes the leader and the client's server", leaving = "4,5", at = 4, slow = { 1, 2 },

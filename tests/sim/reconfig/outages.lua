@@ -73,7 +73,7 @@ local function during_sync(trial, member, fails, late)
     elseif job.kind == "epochs" then
       return (fails or chance(trial, late and 0.3 or 0.05)) and 0 or nil, SLOW
     elseif job.kind == "lists" then
-      return chance(trial, late and not fails and 0.4 or 0.05) and world:pick(CHANCE, 0, 1) or nil
+      return chance(trial, late and not fails and 0.6 or 0.05) and (chance(trial, 0.8) and 0 or 1) or nil
     elseif late and fails and chance(trial, 0.8) then
       return 0
     end
@@ -123,7 +123,7 @@ local function start(trial, leader, fails, late)
   for _, member in ipairs(trial.server.members) do
     if not member.running and (late or not beats(member, leader)) then
       member:start()
-      arm(member, during_sync(trial, member, fails, late))
+      arm(member, during_sync(trial, member, fails, late or not fails and member ~= leader and chance(trial, 0.4)))
     end
   end
 end
