@@ -148,7 +148,7 @@ static void request_snapshot(struct zkl_member *member, const char *why)
     struct zkl_learner *learner = member->learner;
     zkl_channel_end(learner->channel, ZKL_MEMBER_LOST, why);
     learner->empty = true;
-    learner->has_gap = false;
+    learner->has_gap = learner->has_snapshot = false;
     member->committed_to = 0;
     call(member, zkl_earlier(RETRY_MS, member->options.tick_time_ms / 4));
 }
@@ -207,6 +207,7 @@ static void on_sync(struct zkl_member *member, const struct zkl_packet *packet)
     zkl_member_tell(member, ZKL_MEMBER_SYNC, member->leader_id, packet->zxid, names[packet->type]);
     learner->synced_to = packet->type == ZKL_PACKET_DIFF ? member->held.zxid : packet->zxid;
     learner->phase = ZKL_SYNCING;
+    zkl_learner_look_ahead(member);
     if (packet->type == ZKL_PACKET_TRUNC) {
         struct zkl_held held = member->held;
         held.zxid = packet->zxid;
@@ -228,6 +229,16 @@ static bool is_other_history(const struct zkl_member *member)
            !zkl_server_received_ours(member->server);
 }
 
+static void store_snapshot(struct zkl_member *member)
+{
+    struct zkl_held held = member->held;
+    held.zxid = member->learner->synced_to;
+    member->learner->has_snapshot = false;
+    bool keeps = is_other_history(member);
+    ask_disk(member, ZKL_JOB_RENEW, held);
+    member->job.keeps = keeps;
+}
+
 static size_t receive(struct zkl_member *member, const uint8_t *bytes, size_t size)
 {
     struct zkl_slice stream = { bytes, size };
@@ -241,12 +252,9 @@ static size_t receive(struct zkl_member *member, const uint8_t *bytes, size_t si
                !zkl_lists_hear_proposed(member, zkl_server_member_list(member->server))) {
         zkl_member_leave(member, "out of memory");
     } else if (whole) {
-        struct zkl_held held = member->held;
-        held.zxid = member->learner->synced_to;
         member->learner->phase = ZKL_SYNCING;
-        bool keeps = is_other_history(member);
-        ask_disk(member, ZKL_JOB_RENEW, held);
-        member->job.keeps = keeps;
+        member->learner->has_snapshot = true;
+        if (!member->learner->looks_ahead) store_snapshot(member);
     }
     return size - stream.size;
 }
@@ -426,21 +434,40 @@ static void on_packet(struct zkl_member *member, const struct zkl_packet *packet
     }
 }
 
+/* Whether the packets up to NEWLEADER can be taken. They are then taken in one call, so that the
+ * list is the disk's next job. */
+static bool has_leaders_list(struct zkl_member *member, struct zkl_slice input)
+{
+    struct zkl_slice list;
+    if (!zkl_learner_find_list(member, input, &list)) {
+        if (member->learner->looked_at >= ZKL_LOOKAHEAD_SIZE_MAX) {
+            request_snapshot(member, "it sent more than 1 GiB of transactions to synchronize this "
+                                     "server; requesting a full snapshot");
+        }
+        return false;
+    }
+    if (!member->learner->has_snapshot) return true;
+    if (zkl_lists_precede_snapshot(member, list)) {
+        store_snapshot(member);
+    } else {
+        zkl_member_refuse(member, "its member list is invalid or too large");
+    }
+    return false;
+}
+
 size_t zkl_learner_take(struct zkl_channel *channel, const uint8_t *bytes, size_t size)
 {
     struct zkl_member *member = channel->member;
-    if (member->learner->phase == ZKL_RECEIVING) {
-        zkl_learner_hear_life(member, NULL);
-        return receive(member, bytes, size);
-    }
+    const struct zkl_learner *learner = member->learner;
     struct zkl_packet packet;
-    size_t packet_size;
-    /* As much as the log takes: the leader's jute.maxbuffer may be a JVM flag that we cannot see. */
-    size_t data_max = 2 * (size_t)ZKL_REQUEST_SIZE_LIMIT;
-    int status = zkl_packet_read(bytes, size, data_max, &packet, &packet_size);
-    if (status != ZKL_OK || (packet_size > 0 && zkl_packet_crowded(&packet))) {
-        zkl_member_refuse(member, "what it sent is no packet, or is longer than 64 MiB");
-    } else if (packet_size == 0) {
+    if (learner->phase != ZKL_SERVING) zkl_learner_hear_life(member, NULL);
+    if (learner->phase == ZKL_RECEIVING) return receive(member, bytes, size);
+    if (learner->phase == ZKL_SYNCING && learner->looks_ahead &&
+        !has_leaders_list(member, (struct zkl_slice) { bytes, size })) {
+        return 0;
+    }
+    size_t packet_size = zkl_learner_read(member, bytes, size, &packet);
+    if (packet_size == 0) {
         zkl_learner_hear_life(member, NULL);
     } else if (!zkl_learner_hear_life(member, &packet)) {
         on_packet(member, &packet);
@@ -482,6 +509,7 @@ void zkl_learner_tick(struct zkl_member *member)
     int64_t now_ms = member->clock.now_ms;
     if (member->learner->retry_ms <= now_ms) dial(member);
     zkl_repair_check(member); /* a commit may have waited for the member list to be stored */
+    zkl_learner_report_list(member);
     if (member->learner->leaves) {
         zkl_learner_depart(member);
     } else if (designated_end(member) <= now_ms) {

@@ -123,6 +123,12 @@ bool zkl_lists_hear_leader(struct zkl_member *member, struct zkl_slice text, int
     int64_t version = zkl_config_version(text);
     int64_t proposed = lists->proposed != NULL ? lists->proposed->version : 0;
     lists->from_leader = true;
+    /* As a mere proposal it would be dropped after a crash, and it may have replaced a list that
+     * this member has missed. Only a commit in the leader's own epoch implies a quorum. */
+    if (zkl_is_reconfigured(version) && zkl_epoch_of(version) == epoch &&
+        version <= member->committed_to) {
+        return zkl_lists_hear_committed(member, text);
+    }
     if (version == proposed) return true;
     /* This leader's own proposal has overtaken its NEWLEADER. */
     if (version < proposed && zkl_is_reconfigured(proposed) && zkl_epoch_of(proposed) == epoch &&
@@ -134,9 +140,17 @@ bool zkl_lists_hear_leader(struct zkl_member *member, struct zkl_slice text, int
     return true;
 }
 
-/* Whether the transaction of the proposed list was never logged here, or was truncated. A leader
- * must not complete such a list: a server could log its epoch without learning of the list, and then
- * win an election under the old one. */
+bool zkl_lists_precede_snapshot(struct zkl_member *member, struct zkl_slice text)
+{
+    const struct zkl_config *proposed = member->lists.proposed;
+    int64_t version = zkl_config_version(text);
+    if (version <= zkl_lists_committed(member)->version) return true;
+    return (proposed != NULL && proposed->version == version) || propose(member, text);
+}
+
+/* Whether no leader can have counted this member for the proposed list. Its own leader counts the
+ * ACK of its transaction. A later leader counts the ACK of NEWLEADER, with or without the
+ * transaction, so a member with a later epoch keeps the list until another NEWLEADER replaces it. */
 static bool is_orphaned(const struct zkl_member *member, int64_t tree_version)
 {
     const struct zkl_config *proposed = member->lists.proposed;
@@ -145,8 +159,7 @@ static bool is_orphaned(const struct zkl_member *member, int64_t tree_version)
     int64_t version = proposed->version;
     if (tree_version >= version) return false;
     if (zkl_epoch_of(last) == zkl_epoch_of(version) && last >= version) return false;
-    /* Apache ZooKeeper's leaders do complete it, and may have counted our ACK of NEWLEADER. */
-    return epoch <= zkl_epoch_of(version) || last > zkl_epoch_start(epoch);
+    return epoch <= zkl_epoch_of(version) && zkl_epoch_of(last) <= zkl_epoch_of(version);
 }
 
 /* A member that takes part in reconfigs has stored each list before its transaction, so it needs

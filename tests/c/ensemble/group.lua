@@ -12,9 +12,16 @@ local OP_CREATE, OP_RECONFIG = 1, 16
 local pipe = {}
 pipe.__index = pipe
 
+-- A PING with the negated version of a stored list.
+local REPORT = ("(" .. leaders.int(5) .. "(\255.......)" .. leaders.int(0) .. leaders.int(-1) .. ")"):gsub("%z", "%%z")
+
+local function without_report(packet, zxid)
+  return leaders.read_long(zxid, 1) <= -2 ^ 32 and "" or packet
+end
+
 function pipe:feed(bytes)
   if self.group.old[self.from] then
-    bytes = bytes:gsub("zklh", "none")
+    bytes = bytes:gsub("zklh", "none"):gsub(REPORT, without_report)
   end
   self.peer.input = self.peer.input .. bytes
 end
@@ -41,8 +48,8 @@ function group.line(id, role, quorum_port)
   return ("server.%d=zk%d:%d:3888:%s;0.0.0.0:2181"):format(id, id, quorum_port or 2888, role or "participant")
 end
 
---- Starts the voters `ids` and waits for a leader. Options, by server: `old` (it knows no early failover), `delays`
---- (failover_delay_ms), `observers`.
+--- Starts the voters `ids` and waits for a leader. Options, by server: `old` (like 0.4 and Apache ZooKeeper, it knows
+--- no early failover and does not report the lists that it stores), `delays` (failover_delay_ms), `observers`.
 function group.new(ids, options)
   options = options or {}
   local self = setmetatable({
@@ -50,6 +57,7 @@ function group.new(ids, options)
     old = options.old or {}, delays = options.delays or {}, observers = options.observers or {},
     ignores_digests = {}, -- by server, from its next start on
     withheld = {}, -- by server: it receives nothing from these bytes on
+    slow = {}, -- by server: a function of a disk job, true while that job has to wait
   }, group)
   for _, id in ipairs(ids) do
     self:start(id, ids)
@@ -99,7 +107,7 @@ function group:kill(id)
   for _, own in pairs(self.hosts[id].channels) do
     own.peer.closed = true
   end
-  self.hosts[id], self.stalled[id] = nil, nil
+  self.hosts[id], self.stalled[id], self.slow[id] = nil, nil, nil
 end
 
 --- Bytes between `a` and `b` wait until `cuts` is emptied.
@@ -133,7 +141,9 @@ function group:settle()
       local one = self.hosts[id]
       if one then
         busy = close_ended(self, one) or busy
-        busy = one:settle(not self.stalled[id]) or busy
+        local slow = self.slow[id]
+        busy = one:settle(not self.stalled[id] and not slow) or busy
+        busy = slow and one.jobs[1] and not slow(one.jobs[1]) and one:work() or busy
       end
     end
   until not busy
