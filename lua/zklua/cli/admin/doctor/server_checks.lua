@@ -96,8 +96,10 @@ return {
     look = function(server, tell)
       local ms = average(server, "fsynctime", limits.FSYNCS)
       if ms and ms >= limits.FSYNC_MS then
-        tell("soon", ("slow disk: an fsync of the transaction log takes %.0f ms, and every write waits for it"):format(
-          ms), "put the transaction log on a dedicated disk (dataLogDir in zoo.cfg)")
+        local effect = server.mode == "standalone" and "every write waits for it"
+          or "writes wait for it whenever a quorum needs this server"
+        tell("soon", ("slow disk: an fsync of the transaction log takes %.0f ms, and %s"):format(ms, effect),
+          "put the transaction log on a dedicated disk (dataLogDir in zoo.cfg)")
       end
     end,
   },
