@@ -11,12 +11,16 @@ local ALL = { 1, 2, 3 }
 describe("an ensemble with a hung disk #once", function()
   local servers, disks
 
-  local function start(more)
+  -- `held`: the fsync of this file hangs at member 3 from the start.
+  local function start(more, held)
     servers, disks = Processes.new(), {}
     for _, id in ipairs(ALL) do
       local folder = servers.directory .. "/disk" .. id
       assert(uv.fs_mkdir(folder, tonumber("700", 8)))
       disks[id] = slow_disk(folder)
+      if held and id == 3 then
+        disks[id]:hold(held)
+      end
       servers:start(id, ALL, { env = disks[id].env, more = more })
     end
     return servers:leader(ALL)
@@ -65,6 +69,13 @@ describe("an ensemble with a hung disk #once", function()
     disks[leader]:release()
     servers:await(leader, "Mode: follower")
     assert.equal(0, servers:run(leader, "get", "/later").code)
+  end)
+
+  it("keeps writing at a member that cannot save the ensemble's identity", function()
+    start(nil, "zklua.ensemble")
+    assert(apache.wait_for(20, function() return disks[3]:reached() end))
+    connect(3)()
+    servers.running[3]:says("pending for %d+ s %(saving zklua.ensemble%)", "stderr")
   end)
 
   it("completes no snapshot that is ahead of the log", function()
