@@ -7,6 +7,7 @@
 #include "server/connections/watches.h"
 #include "server/forwards.h"
 #include "server/history.h"
+#include "server/hold.h"
 #include "server/memory.h"
 #include "server/rates.h"
 #include "server/sessions.h"
@@ -95,6 +96,8 @@ struct zkl_server {
     struct zkl_server_options options; /* defaults filled in; slices are ours */
     struct zkl_clock clock;         /* of the current call */
     enum zkl_role role;             /* while `serving` */
+    int64_t epoch;                  /* in which it serves, or served last */
+    struct zkl_hold hold;
     bool serving, failed;
     bool heard_password;            /* in the current feed */
     bool opening;                   /* a leader whose first transaction is not committed yet */

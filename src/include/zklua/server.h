@@ -407,6 +407,14 @@ bool zkl_server_epoch_spent(const struct zkl_server *server);
 /* Every connection is to be closed at once; what waits on them is never answered. What next_txn
  * has given can still be committed, what it has not is forgotten. */
 void zkl_server_retire(struct zkl_server *server, struct zkl_clock clock);
+/* Like retire, but connections with a session are held for up to one tick: they keep their watches, and
+ * are neither read nor given new output. They continue at the next serve, which declares that every
+ * transaction applied meanwhile is in the ensemble's history: otherwise call end_hold first. Requests
+ * that the history does not answer are then repeated, unless they could take effect twice; in that case
+ * their connection is closed. */
+void zkl_server_hold(struct zkl_server *server, struct zkl_clock clock);
+/* Closes the held connections at once and discards their output. Nothing if none are held. */
+void zkl_server_end_hold(struct zkl_server *server, struct zkl_clock clock);
 
 /* Between serve, or start, and retire; not in read-only mode. */
 bool zkl_server_serves(const struct zkl_server *server);
@@ -498,6 +506,15 @@ int zkl_server_forwarded(struct zkl_server *server, int64_t learner,
                          const struct zkl_forward *forward, struct zkl_clock clock);
 /* Whether zkl_server_forwarded takes this operation. */
 bool zkl_server_is_forwardable(int32_t op);
+/* The `learner` of a server. It stays the same when that server rejoins with held connections. */
+static inline int64_t zkl_learner_number(int64_t server_id)
+{
+    return server_id + 1;
+}
+/* Before revalidate: logs that the session moves to that server, unless it is there already. The reply
+ * to the learner has to wait for the commit. ZKL_E_NOMEM: drop that learner. */
+int zkl_server_log_move(struct zkl_server *server, int64_t server_id, int64_t session_id,
+                        struct zkl_clock clock);
 /* A client has come to a learner with its session: whether there is one. From now on it is that
  * learner's. */
 bool zkl_server_revalidate(struct zkl_server *server, int64_t learner, int64_t session_id,

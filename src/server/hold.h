@@ -1,0 +1,23 @@
+/* Client connections that a member keeps between two roles: see zkl_server_hold.
+ *
+ * Before an election, a member applies its whole log, which may end with transactions that are never
+ * committed. They fire watches and answer requests as usual, but a held connection sends none of that
+ * output. It is sent only if the member serves again with the same history, which proves all of it. */
+#ifndef ZKLUA_SERVER_HOLD_H
+#define ZKLUA_SERVER_HOLD_H
+
+#include "zklua/server.h"
+
+struct zkl_hold {
+    bool active;
+    int64_t until_ms;
+};
+
+/* When a role ends. Closes the connections that cannot be kept. */
+void zkl_hold_begin(struct zkl_server *server);
+/* When the next role begins, before server->epoch changes: makes the unanswered requests input again. */
+void zkl_hold_rejoin(struct zkl_server *server, int64_t epoch);
+/* Once clients are let in: sends the output, and takes input again. Nothing without a hold. */
+void zkl_hold_release(struct zkl_server *server);
+
+#endif
