@@ -42,6 +42,9 @@ void zkl_forwards_init(struct zkl_forwards *forwards);
 struct zkl_forwarding *zkl_forwarding_first(const struct zkl_list *list);
 /* Nobody waits for it any more. */
 void zkl_forwarding_release(struct zkl_server *server, struct zkl_forwarding *forwarding);
+/* The role has ended, and connections are held. Nothing is given out or confirmed any more, but the
+ * history may still answer what the leader was given. */
+void zkl_forwards_suspend(struct zkl_server *server);
 /* The leader is gone, and nobody waits here any more. */
 void zkl_forwards_forget(struct zkl_server *server);
 

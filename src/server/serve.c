@@ -95,6 +95,8 @@ void zkl_server_serve(struct zkl_server *server, enum zkl_role role, int64_t epo
         zkl_sessions_begin(&server->sessions, server->options.server_id, clock);
     }
     zkl_sessions_restart(&server->sessions, clock.now_ms, zkl_learns(server));
+    zkl_hold_rejoin(server, epoch);
+    server->epoch = epoch;
     zkl_memory_limit(server);
     server->serving = true;
     server->started_ms = server->last_tick_ms = clock.now_ms;
@@ -102,6 +104,7 @@ void zkl_server_serve(struct zkl_server *server, enum zkl_role role, int64_t epo
     zkl_rates_reset(&server->rates, clock.now_ms);
     begin_writes(server, epoch);
     zkl_ttl_warn(server);
+    zkl_hold_release(server);
 }
 
 void zkl_server_list_versioned_members(struct zkl_server *server, struct zkl_slice list,
@@ -111,6 +114,12 @@ void zkl_server_list_versioned_members(struct zkl_server *server, struct zkl_sli
     struct zkl_node *node = zkl_tree_find(tree, zkl_text("/zookeeper/config"));
     uint8_t *data = node != NULL ? zkl_pool_take(&tree->pool, list.size) : NULL;
     if (data == NULL) return;
+    /* A client that reconnects notices a new list when it sets its watches again; a held one cannot. */
+    if (server->hold.active &&
+        (node->data_size != list.size || memcmp(node->data, list.base, list.size) != 0)) {
+        zkl_reply_event(server, ZKL_WATCH_CHANGED, zkl_text("/zookeeper/config"), node->acl,
+                        server->zxid);
+    }
     memcpy(data, list.base, list.size);
     zkl_tree_set_stats(tree, node, data, list.size);
     if (version == 0) return;
@@ -135,18 +144,32 @@ void zkl_server_start(struct zkl_server *server, struct zkl_clock clock)
     zkl_server_serve(server, ZKL_STANDALONE, 0, clock);
 }
 
-void zkl_server_retire(struct zkl_server *server, struct zkl_clock clock)
+static void stop_serving(struct zkl_server *server)
 {
-    server->clock = clock;
-    zkl_connection_end_all(server);
-    if (zkl_is_read_only(server)) zkl_sessions_free(&server->read_only_sessions);
-    zkl_forwards_forget(server);
     zkl_prep_forget_unshown(server);
     zkl_history_cut(&server->history, zkl_prep_last_zxid(server));
     zkl_list_remove(&server->reap_cursor);
     server->reap_list = NULL;
     server->serving = server->opening = false;
     server->role = ZKL_STANDALONE;
+}
+
+void zkl_server_retire(struct zkl_server *server, struct zkl_clock clock)
+{
+    server->clock = clock;
+    server->hold.active = false;
+    zkl_connection_end_all(server);
+    if (zkl_is_read_only(server)) zkl_sessions_free(&server->read_only_sessions);
+    zkl_forwards_forget(server);
+    stop_serving(server);
+}
+
+void zkl_server_hold(struct zkl_server *server, struct zkl_clock clock)
+{
+    ZKL_ASSERT(!zkl_is_read_only(server));
+    server->clock = clock;
+    zkl_hold_begin(server);
+    stop_serving(server);
 }
 
 bool zkl_server_serves(const struct zkl_server *server)
@@ -172,6 +195,7 @@ int64_t zkl_server_deadline(const struct zkl_server *server)
                                   zkl_connection_early_deadline(server));
         if (!zkl_learns(server)) deadline_ms = zkl_earlier(deadline_ms, zkl_reap_deadline(server));
     }
+    if (server->hold.active) deadline_ms = zkl_earlier(deadline_ms, server->hold.until_ms);
     deadline_ms = zkl_earlier(deadline_ms, zkl_connection_rest_deadline(server));
     if (zkl_list_empty(&server->handshakes)) return deadline_ms;
     const struct zkl_connection *first = ZKL_LIST_ELEMENT(server->handshakes.next,
@@ -219,6 +243,7 @@ void zkl_server_tick(struct zkl_server *server, struct zkl_clock clock)
 {
     server->clock = clock;
     if (server->failed) return;
+    if (clock.now_ms >= server->hold.until_ms) zkl_server_end_hold(server, clock);
     bool judges = server->serving && zkl_judges(server);
     if (zkl_is_read_only(server)) zkl_read_only_expire(server);
     if (judges) expire_sessions(server);

@@ -27,6 +27,22 @@ static int server_retire(lua_State *L)
     return 0;
 }
 
+static int server_hold(lua_State *L)
+{
+    struct zkl_clock clock;
+    struct zkl_server *server = zkl_testing_to_server(L, &clock);
+    zkl_server_hold(server, clock);
+    return 0;
+}
+
+static int server_end_hold(lua_State *L)
+{
+    struct zkl_clock clock;
+    struct zkl_server *server = zkl_testing_to_server(L, &clock);
+    zkl_server_end_hold(server, clock);
+    return 0;
+}
+
 static int server_epoch_spent(lua_State *L)
 {
     lua_pushboolean(L, zkl_server_epoch_spent(zkl_testing_to_server(L, NULL)));
@@ -134,6 +150,17 @@ static int server_revalidate(lua_State *L)
     return 1;
 }
 
+/* log_move(server_id, session) -> whether there was memory for it */
+static int server_log_move(lua_State *L)
+{
+    struct zkl_clock clock;
+    struct zkl_server *server = zkl_testing_to_server(L, &clock);
+    int status = zkl_server_log_move(server, (int64_t)luaL_checknumber(L, 2),
+                                     zkl_testing_to_i64(L, 3), clock);
+    lua_pushboolean(L, status == ZKL_OK);
+    return 1;
+}
+
 /* touch(session, timeout_ms) */
 static int server_touch(lua_State *L)
 {
@@ -163,6 +190,9 @@ const luaL_Reg zkl_testing_ensemble_methods[] = {
     { "next_forward", server_next_forward },
     { "next_touched", server_next_touched },
     { "retire", server_retire },
+    { "hold", server_hold },
+    { "end_hold", server_end_hold },
+    { "log_move", server_log_move },
     { "revalidate", server_revalidate },
     { "revalidated", server_revalidated },
     { "serve", server_serve },

@@ -182,6 +182,7 @@ static void tell_driver(struct zkl_connection *connection)
 /* `output` comes to the front when nothing is being written. */
 static void turn_output(struct zkl_connection *connection)
 {
+    if (connection->held) return;
     if (zkl_buffer_size(&connection->shown) > 0 || zkl_buffer_size(&connection->output) == 0) {
         return;
     }
@@ -234,8 +235,8 @@ void zkl_connection_show(struct zkl_connection *connection)
 bool zkl_connection_takes(const struct zkl_connection *connection)
 {
     return (connection->phase == ZKL_CONNECTION_NEW || connection->phase == ZKL_CONNECTION_OPEN) &&
-           connection->login == NULL &&
-           zkl_list_empty(&connection->stopped) && zkl_list_empty(&connection->resting) &&
+           !connection->held && connection->login == NULL && zkl_list_empty(&connection->stopped) &&
+           zkl_list_empty(&connection->resting) &&
            zkl_connection_waiting(connection) <= ZKL_OUTPUT_STOP &&
            !zkl_prep_is_spent(&connection->server->prep);
 }
@@ -316,15 +317,18 @@ int64_t zkl_connection_session(const struct zkl_connection *connection)
 
 /* --- the end ------------------------------------------------------------------ */
 
+void zkl_deferred_free(struct zkl_server *server, struct zkl_deferred *deferred)
+{
+    zkl_list_remove(&deferred->link);
+    server->deferred_bytes -= deferred->size;
+    zkl_release(&server->connections_account.hook, deferred, sizeof *deferred + deferred->size);
+}
+
 static void forget_deferred(struct zkl_connection *connection)
 {
-    struct zkl_server *server = connection->server;
     while (!zkl_list_empty(&connection->deferred)) {
-        struct zkl_deferred *deferred =
-            ZKL_LIST_ELEMENT(connection->deferred.next, struct zkl_deferred, link);
-        zkl_list_remove(&deferred->link);
-        server->deferred_bytes -= deferred->size;
-        zkl_release(&server->connections_account.hook, deferred, sizeof *deferred + deferred->size);
+        zkl_deferred_free(connection->server,
+                          ZKL_LIST_ELEMENT(connection->deferred.next, struct zkl_deferred, link));
     }
 }
 
@@ -352,6 +356,7 @@ void zkl_connection_end(struct zkl_connection *connection, enum zkl_ending endin
 {
     struct zkl_server *server = connection->server;
     ZKL_ASSERT(ending != ZKL_STAYS);
+    if (connection->held) ending = ZKL_CLOSE_AT_ONCE; /* its output may never be sent */
     if (ending > connection->ending) {
         connection->ending = ending;
         tell_driver(connection);

@@ -75,9 +75,15 @@ struct zkl_connection {
     enum zkl_ending ending;
     bool reads;                    /* what the driver was told last */
     bool is_secure;                /* by TLS */
+    bool held;                     /* server/hold.h: it takes no input, and `output` is not shown */
+    bool superseded;               /* requests/moves.c: its session has written elsewhere */
+    bool unproven;                 /* it was held, and none of its writes has been answered since */
     bool old_client;               /* its handshake had no readOnly byte */
     struct zkl_server_session *session; /* NULL until attached, and when it has ended */
     int64_t session_id;            /* stays: what is deferred may be answered after the end */
+    int64_t attached_zxid;         /* the last one known here when it got its session */
+    int64_t heard_ms;              /* of its last input */
+    size_t rewound;                /* frames at the front of `input` that were counted before */
     struct zkl_identities identities;
     bool let_in;                   /* it has an identity of options.auth_schemes */
     struct zkl_login *login;       /* NULL: none is under way */
@@ -116,6 +122,9 @@ size_t zkl_connection_waiting(const struct zkl_connection *connection);
 void zkl_connection_update(struct zkl_connection *connection);
 /* Whether frames are taken from it now. */
 bool zkl_connection_takes(const struct zkl_connection *connection);
+
+/* Removes it from its connection's list. */
+void zkl_deferred_free(struct zkl_server *server, struct zkl_deferred *deferred);
 
 void zkl_connection_end(struct zkl_connection *connection, enum zkl_ending ending);
 /* All there are, at once. */

@@ -90,7 +90,7 @@ static void set_answers(struct zkl_proposal *learned, const struct zkl_forwardin
 }
 
 /* What that did was another transaction. */
-static bool ended_session(const struct zkl_forwarding *forwarding)
+bool zkl_forwarding_ends_session(const struct zkl_forwarding *forwarding)
 {
     struct zkl_reader reader = { forwarding->bytes + forwarding->identities_size,
                                  forwarding->bytes + forwarding->size, false };
@@ -138,19 +138,21 @@ static void end_syncs_before(struct zkl_server *server, int64_t turn)
 
 void zkl_forward_claim(struct zkl_server *server, struct zkl_proposal *learned)
 {
-    if (server->role == ZKL_LEADER) {
+    if (!learned->learned) { /* prepared here as leader; that role may have ended since */
         zkl_syncs_confirm_before(server, learned->header.zxid);
         zkl_forward_caught_up(server);
     }
     struct zkl_forwarding *forwarding = zkl_forwarding_first(&server->forwards.writes);
     if (forwarding == NULL || !is_answer(learned, forwarding)) return;
+    if (server->hold.active && learned->header.zxid >> 32 > server->epoch)
+        return; /* not its leader's */
     struct zkl_proposal *asked = &forwarding->proposal;
     end_syncs_before(server, asked->turn);
     if (learned->header.type == ZKL_OP_MULTI) set_answers(learned, forwarding);
     learned->op = asked->op;
     if (zkl_audits(&server->options)) audit(server, learned, forwarding);
     if (learned->header.type == ZKL_OP_ERROR && learned->code == ZKL_CODE_OK &&
-        !ended_session(forwarding)) {
+        !zkl_forwarding_ends_session(forwarding)) {
         learned->code = ZKL_CODE_SYSTEMERROR; /* nothing has happened, whatever it says */
     }
     learned->xid = asked->xid;

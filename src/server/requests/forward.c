@@ -147,6 +147,18 @@ bool zkl_server_next_touched(struct zkl_server *server, int64_t *session_id, int
     return true;
 }
 
+void zkl_forwards_suspend(struct zkl_server *server)
+{
+    struct zkl_forwards *forwards = &server->forwards;
+    struct zkl_forwarding *unsent;
+    while ((unsent = zkl_forwarding_first(&forwards->fresh)) != NULL) {
+        bool syncs = unsent->proposal.op == ZKL_OP_SYNC;
+        unsent->given_zxid = unsent->round = INT64_MAX;
+        zkl_list_remove(&unsent->proposal.link);
+        zkl_list_push(syncs ? &forwards->syncs : &forwards->writes, &unsent->proposal.link);
+    }
+}
+
 void zkl_forwards_forget(struct zkl_server *server)
 {
     struct zkl_forwards *forwards = &server->forwards;

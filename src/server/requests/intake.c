@@ -249,8 +249,12 @@ static size_t take_frames(struct zkl_connection *connection, const uint8_t *byte
         }
         struct zkl_slice body = { at + LENGTH_SIZE, (size_t)body_size };
         if (!may_take(connection, body)) break;
-        connection->received++;
-        server->received++;
+        if (connection->rewound > 0) {
+            connection->rewound--;
+        } else {
+            connection->received++;
+            server->received++;
+        }
         if (ahead.server != NULL) zkl_ahead_next(&ahead);
         if (connection->phase == ZKL_CONNECTION_NEW) {
             zkl_handshake_take(connection, body);
@@ -298,6 +302,7 @@ bool zkl_server_feed(struct zkl_connection *connection, const uint8_t *bytes, si
     struct zkl_server *server = connection->server;
     server->clock = clock;
     server->heard_password = false;
+    zkl_moves_hear(connection);
     if (connection->phase == ZKL_CONNECTION_ENDING) return false;
     zkl_rates_follow(&server->rates, clock.now_ms, server->received);
     server->bytes_in += size;

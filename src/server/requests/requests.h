@@ -58,12 +58,31 @@ void zkl_pings_answer(struct zkl_server *server);
 void zkl_forward_claim(struct zkl_server *server, struct zkl_proposal *learned);
 /* Afterwards: syncs that have waited for it are over. */
 void zkl_forward_caught_up(struct zkl_server *server);
+/* Whether it is the delete that ends another session: see ended.c. */
+bool zkl_forwarding_ends_session(const struct zkl_forwarding *forwarding);
 
 /* leader_syncs.c: zkl_forward_caught_up then answers the confirmed syncs. */
 void zkl_syncs_confirm_round(struct zkl_server *server, int64_t round);
 /* Before the leader applies `zxid`. A quorum has acknowledged that transaction, which confirms the
  * syncs that arrived before it was prepared. */
 void zkl_syncs_confirm_before(struct zkl_server *server, int64_t zxid);
+
+/* rewind.c. `is_later_epoch`: a forwarded write that is not in the history never will be. false: the
+ * connection has to be closed, because a request cannot be repeated or there is no memory. */
+bool zkl_rewind(struct zkl_connection *connection, bool is_later_epoch);
+
+/* moves.c */
+/* Before a client resumes its session here. false: out of memory. */
+bool zkl_moves_log_arrival(struct zkl_server *server, struct zkl_server_session *session);
+void zkl_moves_attached(struct zkl_connection *connection);
+/* Before a transaction is applied, after zkl_forward_claim. */
+void zkl_moves_note(struct zkl_server *server, const struct zkl_proposal *proposal);
+/* Whether the leader rejected the request because its session is at another server. */
+bool zkl_moves_rejected(const struct zkl_proposal *proposal);
+/* Whether the history shows that the client has resumed its session elsewhere. */
+bool zkl_moves_superseded(const struct zkl_connection *connection);
+/* Input has arrived. Closes an `unproven` connection that its client may have abandoned. */
+void zkl_moves_hear(struct zkl_connection *connection);
 
 /* kept.c: a request whose turn it is to stand for others in the server's rates; the reader is
  * behind its header. */
