@@ -60,7 +60,7 @@ static void answer(struct zkl_server *server, struct zkl_proposal *proposal)
     zkl_reply_timed(connection, &server->tally.updates, took_ms);
     if (is_new) {
         zkl_handshake_session_made(connection, proposal->session);
-    } else if (proposal->code == ZKL_CODE_SESSIONMOVED || proposal->op == ZKL_OP_CREATE_SESSION) {
+    } else if (zkl_moves_rejected(proposal) || proposal->op == ZKL_OP_CREATE_SESSION) {
         zkl_connection_end(connection, ZKL_CLOSE_AFTER_OUTPUT); /* its client is elsewhere by now */
     } else {
         zkl_order_answer(connection, proposal);
@@ -142,6 +142,7 @@ static void commit(struct zkl_server *server, struct zkl_proposal *proposal)
     struct zkl_list waiters;
     ZKL_ASSERT(proposal->shown);
     if (server->forwards.count > 0) zkl_forward_claim(server, proposal);
+    zkl_moves_note(server, proposal);
     if (closes) part(server, proposal, &parting);
     zkl_apply(server, proposal);
     if (proposal->turn != 0) server->turn = proposal->turn;
@@ -199,6 +200,7 @@ void zkl_server_committed(struct zkl_server *server, int64_t zxid, struct zkl_cl
         commit(server, proposal);
     }
     if (server->opening) server->opening = server->zxid < server->prep.zxid_first;
+    zkl_hold_release(server);
     if (!zkl_list_empty(&server->early)) zkl_intake_early(server);
     zkl_intake_wake(server);
 }

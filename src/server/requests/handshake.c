@@ -25,6 +25,7 @@ static void attach(struct zkl_connection *connection, struct zkl_server_session 
     connection->established_wall_ms = server->clock.wall_ms;
     session->connection = connection;
     session->askers = ZKL_ASKERS_HERE;
+    zkl_moves_attached(connection);
     zkl_list_remove(&connection->in_time);
     zkl_reply_connect(connection, session);
 }
@@ -42,6 +43,10 @@ static void reattach(struct zkl_connection *connection, struct zkl_server_sessio
 {
     struct zkl_server *server = connection->server;
     int32_t timeout_ms = connection->timeout_ms;
+    if (!zkl_moves_log_arrival(server, session)) {
+        zkl_connection_starve(connection, "out of memory for its session");
+        return;
+    }
     server->tally.came_back++;
     if (session->connection != NULL) {
         zkl_news(server, ZKL_NEWS_SESSION_MOVED, connection, session->id, timeout_ms, NULL);
