@@ -2,7 +2,7 @@
  *
  *   SETTLING -> LOOKING -> LEADING, FOLLOWING or OBSERVING -> SETTLING
  *
- * While it settles the clients have gone and the disk falls idle. Then all that is logged happens,
+ * While it settles the clients are held and the disk falls idle. Then all that is logged happens,
  * so that tree and log agree, and the next vote is made of what the disk holds. After a reconfig
  * that has named the leader, the next role begins without LOOKING. */
 #include "ensemble/member.h"
@@ -18,6 +18,7 @@
 #include "ensemble/learner/relay.h"
 #include "ensemble/learner/role.h"
 #include "ensemble/membership/config.h"
+#include "ensemble/state/hold.h"
 
 enum { REFUSED_AGAIN_MS = 60000 };
 
@@ -163,7 +164,7 @@ static void end_role(struct zkl_member *member)
     end_channels(member);
     member->job.kind = ZKL_JOB_NONE; /* the disk has not heard of it */
     /* While the disk's thread has the server, that has no clients, and waits for nothing. */
-    if (!zkl_member_busy(member)) zkl_server_retire(member->server, member->clock);
+    if (!zkl_member_busy(member)) zkl_member_stop_serving(member);
     enter(member, ZKL_SETTLING, ZKL_NO_SERVER);
     settle(member);
 }
@@ -339,6 +340,7 @@ void zkl_member_tick(struct zkl_member *member, struct zkl_clock clock)
     member->clock = clock;
     int64_t leader = zkl_election_tick(member);
     if (leader != ZKL_NO_SERVER) zkl_member_elected(member, leader);
+    if (!zkl_member_busy(member)) zkl_member_check_hold(member);
     zkl_read_only_tick(member);
     if (member->learner != NULL) zkl_learner_tick(member);
     if (member->relay != NULL) zkl_relay_tick(member);

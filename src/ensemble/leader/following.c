@@ -287,7 +287,12 @@ static void revalidate(struct zkl_following *following, struct zkl_slice data,
         following->asks = following->channel->member->master->asked = true;
         return;
     }
-    bool valid = zkl_server_revalidate(member->server, following->number, session_id,
+    int64_t id = following->channel->id;
+    if (zkl_server_log_move(member->server, id, session_id, member->clock) != ZKL_OK) {
+        zkl_channel_end(following->channel, ZKL_MEMBER_LOST, "out of memory");
+        return;
+    }
+    bool valid = zkl_server_revalidate(member->server, zkl_learner_number(id), session_id,
                                        zkl_load_i32(data.base + 8), member->clock);
     /* Behind all that the session has asked for elsewhere: its new server must not take the answer
      * to that for one to what is asked there. */
@@ -325,7 +330,8 @@ static void request(struct zkl_following *following, const struct zkl_packet *pa
                                                   .round = ++member->master->round });
         return;
     }
-    int status = zkl_server_forwarded(member->server, following->number, &forward, member->clock);
+    int status = zkl_server_forwarded(member->server, zkl_learner_number(following->channel->id),
+                                      &forward, member->clock);
     if (status == ZKL_E_NOMEM)
         zkl_channel_end(following->channel, ZKL_MEMBER_LOST, "out of memory");
     if (status == ZKL_E_CORRUPT) refuse(following, "protocol error: invalid forwarded request");

@@ -51,7 +51,7 @@ struct zkl_following {
     enum zkl_following_stage stage;
     int64_t since_ms;            /* of the stage, or when the socket took enough for it */
     uint64_t sent;               /* by its channel, then */
-    int64_t number;              /* what the server calls it, from LIVE on */
+    int64_t number;              /* identifies it at a relay, from LIVE on */
     bool observer;               /* hears of what is committed, and no more */
     bool promised;               /* to follow no earlier leader */
     int64_t epoch;               /* that it has accepted */

@@ -189,6 +189,7 @@ static void on_sync(struct zkl_member *member, const struct zkl_packet *packet)
     zkl_member_tell(member, ZKL_MEMBER_SYNC, member->leader_id, packet->zxid, names[packet->type]);
     learner->synced_to = packet->type == ZKL_PACKET_DIFF ? member->held.zxid : packet->zxid;
     learner->phase = ZKL_SYNCING;
+    if (packet->type != ZKL_PACKET_DIFF) zkl_server_end_hold(member->server, member->clock);
     if (packet->type == ZKL_PACKET_TRUNC) {
         struct zkl_held held = member->held;
         held.zxid = packet->zxid;

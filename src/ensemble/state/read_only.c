@@ -23,6 +23,7 @@ void zkl_read_only_restart(struct zkl_member *member)
 void zkl_read_only_tick(struct zkl_member *member)
 {
     if (member->clock.now_ms < member->read_only.begin_ms) return;
+    zkl_server_end_hold(member->server, member->clock);
     if (!zkl_server_serve_read_only(member->server, member->clock)) {
         schedule(member);
         return;

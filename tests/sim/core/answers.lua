@@ -141,6 +141,9 @@ local function step(tree, txn, requests, written)
     return ("zxid %d, of type %d, has a time that is %d ms off"):format(txn.zxid, txn.type, late)
   elseif txn.type == -1 and txn.session == "0x0" then
     return -- what a leader begins with
+  elseif histories.is_move(txn) then
+    return not tree.sessions[txn.session]
+      and ("zxid %d: session %s moves, and does not exist"):format(txn.zxid, txn.session) or nil
   elseif histories.is_late(txn) then
     return txn.code == core.codes.SESSIONEXPIRED and tree.sessions[txn.session]
       and ("zxid %d: session %s is there, and a request of it is refused as if it were not"):format(

@@ -80,6 +80,11 @@ function M.is_late(txn)
   return txn.code == core.codes.SESSIONMOVED or txn.code == core.codes.SESSIONEXPIRED
 end
 
+--- A leader's record that a session has moved to another member. No client has requested it.
+function M.is_move(txn)
+  return txn.type == -1 and txn.code == 0 and txn.xid < -2 ^ 30
+end
+
 --- session -> xid -> { who, xid, operation, at }, of all that was asked for by sessions that had a
 --- connection at some time.
 function M.requests(list)
