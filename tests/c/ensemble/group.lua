@@ -57,7 +57,7 @@ function group:dial(from, found)
   if not own or own[found.port .. "_port"] ~= found.port_number or self:is_cut(from.options.id, found.id) then
     return from.member:failed(found.number, "refuses")
   end
-  local near = setmetatable({ group = self, from = from.options.id, input = "" }, pipe)
+  local near = setmetatable({ group = self, from = from.options.id, input = "", port = found.port }, pipe)
   local far = setmetatable({ group = self, from = found.id, input = "", peer = near }, pipe)
   near.peer = far
   local channel = from.member:connected(found.number)

@@ -29,6 +29,7 @@ function host:start()
   local id, enabled = self.options.id or 2, self.options.reconfig_enabled
   self.server = self.core.server({
     id = id, log = true, tick_time = 2, reconfig_enabled = enabled, skip_acl = enabled, history = enabled and 65536,
+    secret = ("s"):rep(20),
   })
   self:recover()
   self.member = self.server:member({
@@ -110,14 +111,14 @@ end
 local client = {}
 client.__index = client
 
---- With a session of its own, which the leader has to agree to.
-function host:connect()
+--- With a new session, or with the given one, which the leader has to agree to.
+function host:connect(session, password)
   local one = setmetatable({
     host = self, number = assert(self.server:accept()), input = "", xid = 0, replies = {},
   }, client)
   self.clients[one.number] = one
-  one:write(leaders.int(0) .. leaders.long(0) .. leaders.int(10000) .. leaders.long(0)
-    .. codec.str(("\0"):rep(16)) .. "\0")
+  one:write(leaders.int(0) .. leaders.long(0) .. leaders.int(10000) .. (session or leaders.long(0))
+    .. codec.str(password or ("\0"):rep(16)) .. "\0")
   return one
 end
 
@@ -147,7 +148,7 @@ function client:take(bytes)
         code = leaders.read_int(body, 13), record = body:sub(17),
       }
     else
-      self.session = body:sub(9, 16)
+      self.session, self.password = body:sub(9, 16), body:sub(21, 36)
     end
   end
 end

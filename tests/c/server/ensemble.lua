@@ -13,7 +13,7 @@ end
 --- A leader and so many learners, with clients let in everywhere.
 ---@param options table|nil  for all of them, as for host.new
 function ensemble.new(learner_count, options)
-  local self = setmetatable({ epoch = 0, members = {}, learner_count = 0 }, ensemble)
+  local self = setmetatable({ epoch = 0, members = {} }, ensemble)
   for i = 1, learner_count + 1 do
     local all = { waits = true, server_id = i, seed = i, apache_passwords = true }
     for name, value in pairs(options or {}) do
@@ -31,12 +31,11 @@ function ensemble:elect(number)
   self.leader = self.members[number]
   self.leader.server:serve("leader", self.epoch)
   self.syncs, self.learners = {}, {}
-  for _, member in ipairs(self.members) do
+  for id, member in ipairs(self.members) do
     if member ~= self.leader then
       member.server:serve("follower", self.epoch)
-      self.learner_count = self.learner_count + 1
       self.learners[#self.learners + 1] = {
-        number = self.learner_count, host = member, asked = {}, told = {}, committed = "0x0",
+        id = id, number = id + 1, host = member, asked = {}, told = {}, committed = "0x0",
         durable = "0x0",
       }
     end
@@ -48,6 +47,16 @@ end
 function ensemble:retire()
   for _, member in ipairs(self.members) do
     member.server:retire()
+    member:drain()
+  end
+end
+
+--- Every role ends, and connections are held. Each member applies its log, which has to be the same everywhere.
+function ensemble:hold()
+  for _, member in ipairs(self.members) do
+    member.server:hold()
+    member.shown, member.payloads = {}, {}
+    member.server:committed(member.server:last_zxid())
     member:drain()
   end
 end
@@ -131,6 +140,7 @@ function ensemble:answer(learner)
   end
   local server, told = self.leader.server, learner.told
   if forward.kind == "revalidate" then
+    assert(self.logs_no_moves or server:log_move(learner.id, forward.session))
     local valid = server:revalidate(learner.number, forward.session, forward.timeout_ms)
     self:propose()
     told[#told + 1] = { "revalidated", forward.session, valid }
