@@ -1,70 +1,70 @@
--- What is held, as `zklua locks` and its like tell it: nodes of other programs, and a server that says little.
--- locks_spec.lua has holders of kazoo and Curator.
-local desks = require("support.shell")
-local json = require("zklua.cli.display.json")
-local zkserver = require("support.zkserver")
+-- kazoo and Curator at a zklua follower, while the leader of three real servers is killed.
+local java = require("support.java")
+local processes = require("c.ensemble.processes")
+local program = require("support.program")
+local uv = require("luv")
 
--- Some of what support/neighbours.lua has, by verb.
-local NEIGHBOURS = {
-  elections = {
-    "/controller 2 at kafka-2.example",
-    "/clickhouse/tables/01/hits/leader_election r1 at ch-1.example 1 waiting: r2 at ch-2.example",
-    "/hbase/master hm-1.example:16000 1 waiting: hm-2.example:16000",
-    "/overseer_elect/election solr-2.example:8983_solr 1 waiting: solr-1.example:8983_solr",
-  },
-  members = {
-    "/brokers/ids/1 kafka-1.example", "/live_nodes/solr-1.example:8983_solr solr-1.example",
-    "/clickhouse/tables/01/hits/replicas/r1/is_active r1 at ch-1.example",
-    "/hbase/rs/rs-1.example,16020,1700000000000 rs-1.example:16020",
-  },
-  locks = { "/jobs/nightly 192.0.2.11 1 waiting: 192.0.2.12" },
+local ALL = { 1, 2, 3 }
+local CLIENTS = {
+  { "/usr/bin/python3", "tests/interop/peers/kazoo_held.py" },
+  { "java", "-Xmx96m", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off",
+    "-cp", java.class_path("slf4j-simple slf4j-api guava netty-all snappy-java metrics-core curator-client "
+      .. "curator-framework curator-recipes"), "tests/interop/peers/CuratorHeld.java" },
 }
 
-it("tells who leads and who is there of Kafka, ClickHouse, Solr, HBase and others #once", function()
-  local zk, neighbours = require("zklua"), require("support.neighbours")
-  local server = zkserver.start()
-  finally(function() server:stop() end)
-  local clients = neighbours.move_in(function() return assert(zk.connect(server.connect_string)) end)
-  local c = assert(zk.connect(server.connect_string))
-  local desk = desks.new({}, c)
-  assert(c:create("/beside-the-controller", "", { ephemeral = true }))
-  assert(c:semaphore("/permits", { permits = 1, dialect = "kazoo" }):acquire())
-  zk.spawn(function() return c:semaphore("/permits", { permits = 1, dialect = "kazoo" }):acquire() end)
-  for verb, lines in pairs(NEIGHBOURS) do
-    local out = "\n" .. assert(desk:run(verb)):gsub(" +", " "):gsub(" for %d+s", ""):gsub(" 0x%x+", "")
-    for _, line in ipairs(lines) do
-      assert.truthy(out:find("\n" .. line .. "\n", 1, true), line .. " in " .. out)
-    end
+local function start_client(command, address)
+  local argv = {}
+  for i, word in ipairs(command) do
+    argv[i] = word
   end
-  -- Nothing that is held is hidden, or told by two verbs.
-  local told = {}
-  for _, verb in ipairs({ "locks", "elections", "queues", "tasks", "members", "services" }) do
-    for record in assert(desk:run(verb .. " --json")):gmatch("[^\n]+") do
-      local thing = json.decode(record)
-      for _, list in ipairs({ thing.holders, thing.waiting }) do
-        for _, one in ipairs(list) do
-          told[one.path] = (told[one.path] or "") .. verb
-        end
-      end
-    end
-  end
-  for path in assert(desk:run("find / --ephemeral")):gmatch("[^\n]+") do
-    assert.truthy(told[path] and #told[path] < 10, ("%s is told by %s"):format(path, told[path] or "nobody"))
-  end
-  c:close()
-  for _, client in pairs(clients) do
-    client:close()
-  end
-end)
+  argv[#argv + 1], argv[#argv + 2] = address, "/watched"
+  return program.start(argv, { stdin = true })
+end
 
-it("looks at all nodes where the server does not answer `dump`, and says which line allows it #once", function()
-  local server = zkserver.start({ config = { ["4lw.commands.whitelist"] = "srvr" } })
-  finally(function() server:stop() end)
-  local zk = require("zklua")
-  local c = assert(zk.connect(server.connect_string, { id = "web-1/4711" }))
-  local desk = desks.new({}, c)
-  assert(c:lock("/a/x"):acquire())
-  assert.equal("/a/x  web-1/4711", desk:run("locks"):match("^(/a/x +web%-1/4711)"))
-  assert.truthy(desk.said:find("zoo.cfg: 4lw.commands.whitelist=srvr,", 1, true))
-  c:close()
+describe("clients of a follower stay connected when the leader is killed #slow #once", function()
+  for _, case in ipairs({
+    { name = "and the follower follows the next", at = 1, apache = {} },
+    { name = "and the follower leads next", at = 2, apache = {} },
+    { name = "with Apache ZooKeeper as the leader before and after", at = 1, apache = { [2] = true, [3] = true } },
+  }) do
+    it(case.name, function()
+      -- Connections are held for one tick, which has to be enough for a JVM on a busy machine.
+      local all, clients = processes.new("tickTime=15000"), {}
+      finally(function()
+        for _, client in ipairs(clients) do
+          client:kill("sigkill")
+          client:finish()
+        end
+        all:close()
+      end)
+      local function start(id)
+        all:start(id, ALL, { apache = case.apache[id] and java.REFERENCE })
+      end
+      start(3)
+      start(2)
+      assert.equal(3, all:leader({ 2, 3 }))
+      start(1)
+      all:leader(ALL)
+      assert.equal(0, all:run(3, "create", "/watched", "old").code)
+      for i, command in ipairs(CLIENTS) do
+        clients[i] = start_client(command, all:address(case.at))
+        clients[i]:says("data old")
+      end
+      assert.equal(0, all:run(2, "sync", "/").code) -- with equal logs, the higher id wins
+
+      all:stop(3, "sigkill")
+      for i, client in ipairs(clients) do
+        uv.write(client.input, "/during-" .. i .. "\n")
+      end
+      assert.equal(2, all:leader({ 1, 2 }))
+      assert.equal(0, all:run(2, "set", "/watched", "new").code)
+      for i, client in ipairs(clients) do
+        client:says("created /during")
+        client:says("data new")
+        uv.write(client.input, "/after-" .. i .. "\n")
+        client:says("created /after")
+        assert.equal(1, select(2, client.stdout:gsub("state ", "")), client.stdout)
+      end
+    end)
+  end
 end)
