@@ -150,6 +150,16 @@ static int server_revalidate(lua_State *L)
     return 1;
 }
 
+/* list_members(text) */
+static int server_list_members(lua_State *L)
+{
+    size_t size;
+    const char *text = luaL_checklstring(L, 2, &size);
+    zkl_server_list_members(zkl_testing_to_server(L, NULL),
+                            (struct zkl_slice) { (const uint8_t *)text, size });
+    return 0;
+}
+
 /* log_move(server_id, session) -> whether there was memory for it */
 static int server_log_move(lua_State *L)
 {
@@ -192,6 +202,7 @@ const luaL_Reg zkl_testing_ensemble_methods[] = {
     { "retire", server_retire },
     { "hold", server_hold },
     { "end_hold", server_end_hold },
+    { "list_members", server_list_members },
     { "log_move", server_log_move },
     { "revalidate", server_revalidate },
     { "revalidated", server_revalidated },

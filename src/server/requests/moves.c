@@ -88,18 +88,23 @@ bool zkl_moves_rejected(const struct zkl_proposal *proposal)
            proposal->failed_code == ZKL_CODE_SESSIONMOVED;
 }
 
-bool zkl_moves_superseded(const struct zkl_connection *connection)
+/* Clients ping after a third of the session timeout, and abandon a connection after two thirds. */
+static bool has_timed_out(const struct zkl_connection *connection)
 {
-    return connection->superseded || connection->session->left_zxid != 0;
+    int64_t silent_ms = connection->server->clock.now_ms - connection->heard_ms;
+    return silent_ms > (int64_t)connection->timeout_ms * 2 / 3;
 }
 
-/* Clients ping after a third of the session timeout, and abandon a connection after two thirds. */
+bool zkl_moves_superseded(const struct zkl_connection *connection)
+{
+    return connection->superseded || connection->session->left_zxid != 0 ||
+           has_timed_out(connection);
+}
+
 void zkl_moves_hear(struct zkl_connection *connection)
 {
-    int64_t now_ms = connection->server->clock.now_ms;
-    if (connection->unproven &&
-        now_ms - connection->heard_ms > (int64_t)connection->timeout_ms * 2 / 3) {
+    if (connection->unproven && has_timed_out(connection)) {
         zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
     }
-    connection->heard_ms = now_ms;
+    connection->heard_ms = connection->server->clock.now_ms;
 }

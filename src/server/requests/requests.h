@@ -79,7 +79,7 @@ void zkl_moves_attached(struct zkl_connection *connection);
 void zkl_moves_note(struct zkl_server *server, const struct zkl_proposal *proposal);
 /* Whether the leader rejected the request because its session is at another server. */
 bool zkl_moves_rejected(const struct zkl_proposal *proposal);
-/* Whether the history shows that the client has resumed its session elsewhere. */
+/* Whether the history, or a long silence, shows that the client has left the connection. */
 bool zkl_moves_superseded(const struct zkl_connection *connection);
 /* Input has arrived. Closes an `unproven` connection that its client may have abandoned. */
 void zkl_moves_hear(struct zkl_connection *connection);

@@ -193,4 +193,36 @@ return {
       from = "    if (is_deserted(member)) return",
       to = "    if (is_deserted(member) && leader->epoch < 0) return" },
   },
+  {
+    name = "held-output-sent", trial = "ensemble", apache = "",
+    what = "held connections get the replies and events of uncommitted transactions",
+    { file = "src/server/connections/connection.c", from = "    if (connection->held) return;\n", to = "" },
+  },
+  {
+    name = "held-through-trunc", spec = "tests/c/ensemble/hold_spec.lua", apache = "",
+    what = "connections stay held although the leader truncates or replaces the log",
+    { file = "src/ensemble/learner/learner.c",
+      from = "    if (packet->type != ZKL_PACKET_DIFF) zkl_server_end_hold(",
+      to = "    if (packet->type == ZKL_PACKET_SNAP) zkl_server_end_hold(" },
+  },
+  {
+    name = "held-watches-silent", trial = "ensemble", apache = "",
+    what = "transactions that are applied during an election fire no watches",
+    { file = "src/server/effects.c", from = "server->serving || server->hold.active", to = "server->serving" },
+  },
+  {
+    name = "released-while-opening", spec = "tests/c/server/hold_spec.lua", apache = "",
+    what = "a new leader sends held output before it has committed a transaction",
+    { file = "src/server/hold.c", from = " || !zkl_lets_clients_in(server)) return;", to = " || !server->serving) return;" },
+  },
+  {
+    name = "repeated-in-same-epoch", spec = "tests/c/server/hold_spec.lua", apache = "",
+    what = "a forwarded write is repeated although the same leader may still propose it",
+    { file = "src/server/hold.c", from = "epoch > server->epoch", to = "epoch >= server->epoch" },
+  },
+  {
+    name = "moves-ignored", spec = "tests/c/ensemble/hold_spec.lua", apache = "",
+    what = "a member keeps a connection whose session has moved to another member",
+    { file = "src/server/requests/moves.c", from = " || connection->session->left_zxid != 0", to = "" },
+  },
 }
