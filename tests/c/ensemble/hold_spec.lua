@@ -41,6 +41,11 @@ describe("a learner that loses its leader", function()
     h:settle()
     h.leader = leader:successor(successor, count)
     h:close(h:open_channels()[1])
+    function h:work()
+      local kind = self.jobs[1] and self.jobs[1].kind
+      assert.is_true(client.ended ~= nil or kind ~= "truncate" and kind ~= "renew", "held while the tree is replaced")
+      return host.work(self)
+    end
     h:after(1.5)
     assert.equal("serving", h.member:status().phase)
     return client, h

@@ -200,7 +200,7 @@ return {
   },
   {
     name = "held-through-trunc", spec = "tests/c/ensemble/hold_spec.lua", apache = "",
-    what = "connections stay held although the leader truncates or replaces the log",
+    what = "connections stay held although the leader truncates the log",
     { file = "src/ensemble/learner/learner.c",
       from = "    if (packet->type != ZKL_PACKET_DIFF) zkl_server_end_hold(",
       to = "    if (packet->type == ZKL_PACKET_SNAP) zkl_server_end_hold(" },
