@@ -1,6 +1,5 @@
 -- Connections that a member holds between two roles: what their clients see, and when they are closed.
 local ensemble = require("c.server.ensemble")
-local host = require("c.server.host")
 
 local TICK = 2000
 

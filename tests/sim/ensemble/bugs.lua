@@ -213,7 +213,8 @@ return {
   {
     name = "released-while-opening", spec = "tests/c/server/hold_spec.lua", apache = "",
     what = "a new leader sends held output before it has committed a transaction",
-    { file = "src/server/hold.c", from = " || !zkl_lets_clients_in(server)) return;", to = " || !server->serving) return;" },
+    { file = "src/server/hold.c", from = " || !zkl_lets_clients_in(server)) return;",
+      to = " || !server->serving) return;" },
   },
   {
     name = "repeated-in-same-epoch", spec = "tests/c/server/hold_spec.lua", apache = "",
