@@ -180,6 +180,12 @@ function M.new(options)
     paused_until = math.max(paused_until, world.time + seconds)
   end
 
+  --- Ends a pause now.
+  function scheduler.resume()
+    paused_until = 0
+    turn_at(world.time)
+  end
+
   --- Seconds since 1970, by the wall clock of the process.
   function scheduler.wall()
     return WALL_BEGIN + world.time

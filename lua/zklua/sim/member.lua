@@ -32,6 +32,8 @@ local FAILURES = { UNRESOLVED = "does not resolve", CONNECT = "refuses", TIMEOUT
 ---@field tick_time number|nil  seconds; default 2
 ---@field container_interval number|nil  seconds between two checks for empty containers; default 60
 ---@field init_limit integer|nil, sync_limit integer|nil  ticks; default 10 and 5
+---@field failover_delay_ms integer|nil  default: half a tick, at least 1000; -1: off
+---@field session_timeout_min number|nil  seconds; default two ticks
 ---@field read_only boolean|nil  serves read-only clients while it has no leader
 ---@field history integer|nil  bytes of transactions kept for learners
 ---@field rate number|nil  of its clock; default 1
@@ -75,6 +77,8 @@ function M.new(world, options)
     container_interval = options.container_interval,
     init_limit = options.init_limit,
     sync_limit = options.sync_limit,
+    failover_delay_ms = options.failover_delay_ms,
+    session_timeout_min = options.session_timeout_min,
     read_only = options.read_only,
     history = options.history or HISTORY,
     reconfig = options.reconfig,
@@ -84,6 +88,8 @@ function M.new(world, options)
     sync_min = options.sync_min or 0.0002,
     sync_max = options.sync_max or 0.002,
     disk = disks.new(),
+    hangs_at = nil, -- see hang_disk
+    disk_hangs = false, -- a job has begun that does not return
     starts = 0,
     running = false,
     still_until = 0, -- by the world's clock: until then nothing of it runs
@@ -307,6 +313,11 @@ local function work_on_disk(self)
       local share = world:random(self.name .. " disk")
       scheduler.sleep(self.sync_min + share * (self.sync_max - self.sync_min))
       local job = jobs[1]
+      while self.hangs_at == "any" or self.hangs_at == job.kind do
+        self.disk_hangs = true
+        self.to_do:wait()
+      end
+      self.disk_hangs = false
       for _ = 1, count do
         self.disk:carry_out(table.remove(jobs, 1))
       end
@@ -390,7 +401,7 @@ function Member:start()
   self.core = self.system.server({
     log = true, id = self.id, history = self.history, secret = SECRET, tick_time = self.tick_time,
     ttl_nodes = true, reconfig_enabled = self.reconfig, super_digest = self.super_digest,
-    container_interval = self.container_interval,
+    container_interval = self.container_interval, session_timeout_min = self.session_timeout_min,
   })
   self.new_tree = take_tree(self)
   self.disk:recover(self.core, self.new_tree)
@@ -402,6 +413,7 @@ function Member:start()
     id = self.id, members = self.lines, held = self.disk:held(), tick_time = self.tick_time,
     reconfig_enabled = self.reconfig, allows_one_voter = self.reconfig, lists = self.disk.lists,
     init_limit = self.init_limit, sync_limit = self.sync_limit, read_only = self.read_only,
+    failover_delay_ms = self.failover_delay_ms,
   })
   self.jobs, self.log_at_tree = {}, #self.disk.log
   self.changed, self.to_do = self.scheduler.event(), self.scheduler.event()
@@ -422,7 +434,7 @@ function Member:crash()
   if not self.running then
     error("this member is not running", 2)
   end
-  self.running = false
+  self.running, self.disk_hangs = false, false
   self.scheduler.stop()
   local kept = self.world:pick(self.name .. " disk", 0, #self.jobs)
   for i = 1, kept do
@@ -440,6 +452,27 @@ function Member:pause(seconds)
   self.world:trace(self.name, ("pause %g"):format(seconds))
   self.still_until = math.max(self.still_until, self.world.time + seconds)
   self.scheduler.pause(seconds)
+end
+
+--- Ends a pause now, as SIGCONT does.
+function Member:resume()
+  self.world:trace(self.name, "resume")
+  self.still_until = math.min(self.still_until, self.world.time)
+  self.scheduler.resume()
+end
+
+--- The next disk job of this kind does not return until `release_disk`, and later jobs wait for it. A restart does not
+--- repair the disk.
+---@param kind string  of a job, or "any"
+function Member:hang_disk(kind)
+  self.world:trace(self.name, "the disk will hang at: " .. kind)
+  self.hangs_at = kind
+end
+
+--- Lets a hung disk continue.
+function Member:release_disk()
+  self.hangs_at = nil
+  self.to_do:set()
 end
 
 --- Ends a session ("0x...") as its expiry would, as soon as anything runs there; nothing where it does not
