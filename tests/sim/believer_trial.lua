@@ -5,7 +5,7 @@ local hosts = require("sim.ensemble.host")
 local trials = require("zklua.sim.trial")
 
 local FAULTS = { "part", "part", "part", "part", "deaf", "deaf", "pause_member", "crash_leader", "slow_disk", "cut",
-  "lose", "one_way", "slow" }
+  "lose", "one_way", "slow", "hung_disk", "half_connected", "broken_links", "restart" }
 local HABITS = {
   function() end,
   function(c)

@@ -1,5 +1,5 @@
 -- An ensemble and its clients while things go wrong: members lose their power, alone or all at once, stand
--- still, are cut off, hear and are not heard. Programs ask for anything of any member.
+-- still, are cut off, hear and are not heard, or have a disk that hangs. Programs ask for anything of any member.
 --
 -- What was decided is one chronicle (sim/ensemble/chronicle.lua), held against every member after each of
 -- its turns; what clients saw is held against that by the rules of the core's own trial.

@@ -8,7 +8,8 @@ Cluster.__index = Cluster
 local M = {}
 
 ---@class sim.ensemble.Options
----@field voters integer, observers integer
+---@field voters integer, observers integer|nil
+---@field lines table[]|nil  the member list; default: that many voters and observers, without groups
 ---@field member table|nil  options of each, see sim/member.lua
 
 ---@param options sim.ensemble.Options
@@ -22,7 +23,7 @@ function M.new(world, options)
     running = true, -- all of them
     expired = {}, -- sessions that were ended on purpose
   }, Cluster)
-  local lines = members.lines(options.voters, options.observers)
+  local lines = options.lines or members.lines(options.voters, options.observers)
   for _ = 1, #lines do
     self:add(lines)
   end

@@ -1,6 +1,7 @@
 --- What goes wrong in an ensemble, beside what does everywhere: each is a function of the trial, whose
 --- server is the cluster.
 local disks = require("zklua.sim.disk")
+local impairments = require("sim.ensemble.impairments")
 local trials = require("zklua.sim.trial")
 
 local M = {}
@@ -82,11 +83,12 @@ function M.spring(trial, member, news)
   end)
 end
 
---- A member loses its disk, and starts with an empty one: never two at a time, or nothing is promised.
+--- A member loses its disk, and starts with an empty one: never two at a time, or nothing is promised. With
+--- weights, one member can be all that two quorums have in common, so no disk is lost there.
 function M.empty_disk(trial)
   local unlucky = some_member(trial)
   for _, member in ipairs(trial.server.members) do
-    if member.disk:is_empty() then
+    if member.disk:is_empty() or member.lines[1].group then
       return
     end
   end
@@ -184,6 +186,37 @@ function M.slow_disk(trial)
   end
 end
 
+-- A fault of impairments.lua at some member, for a random time.
+for _, kind in ipairs({ "hung_disk", "half_connected", "broken_links", "far" }) do
+  M[kind] = function(trial)
+    local member = some_member(trial)
+    if member then
+      local undo = impairments[kind](trial, member)
+      table.insert(trial.undos, undo)
+      later(trial, long(trial), function()
+        if not trial.healing then
+          undo()
+        end
+      end)
+    end
+  end
+end
+
+--- Ends those faults early. A trial that uses them calls this when it heals.
+function M.undo_impairments(trial)
+  while trial.undos[1] do
+    table.remove(trial.undos)()
+  end
+end
+
+--- A member restarts, which those that it cannot reach do not notice.
+function M.restart(trial)
+  local member = some_member(trial)
+  if member then
+    impairments.restart(trial, member)
+  end
+end
+
 function M.expire(trial)
   for _, process in ipairs(trial.processes) do
     local id = process.status == nil and process.sessions and process:sessions()[1]
@@ -196,6 +229,7 @@ end
 
 --- All kinds, in an order that chance can follow.
 M.KINDS = { "cut", "cut_inside", "lose", "part", "pause", "kill", "crash", "crash_leader", "crash_all",
-  "trap", "empty_disk", "pause_member", "deaf", "slow_disk", "expire", "slow", "one_way" }
+  "trap", "empty_disk", "pause_member", "deaf", "slow_disk", "expire", "slow", "one_way", "hung_disk", "half_connected",
+  "broken_links", "far", "restart" }
 
 return M

@@ -4,6 +4,7 @@ local chronicles = require("sim.ensemble.chronicle")
 local clusters = require("sim.ensemble.cluster")
 local faults = require("sim.ensemble.faults")
 local promises = require("sim.ensemble.promises")
+local quorums = require("sim.ensemble.quorums")
 local taps = require("sim.core.tap")
 
 local M = {}
@@ -103,6 +104,7 @@ local function demand_order(trial, absent, next)
 end
 
 local function be_steady(trial)
+  faults.undo_impairments(trial)
   demand_order(trial, nil, function()
     trial.history:note("steady", { tick = TICK })
   end)
@@ -116,9 +118,10 @@ local function heal(trial)
   for _, member in ipairs(members) do
     absent = member.disk:is_empty() and member or absent -- one without a vote is enough
   end
-  if trial.world:random("absent") < 0.7 then
+  if trial.world:random("absent") < 0.7 or not quorums.remains(absent.lines, { [absent.id] = true }) then
     return be_steady(trial)
   end
+  faults.undo_impairments(trial)
   trial.network:part({ absent.name })
   demand_order(trial, absent, function()
     trial.network:heal()
@@ -138,9 +141,10 @@ function M.options(options)
     duration = 120, pause = 1, patience = 120,
     faults = faults.KINDS, mishaps = faults, healed = heal, spared = is_between_members,
     server = function(world, given)
+      local voters = world:random("ensemble") < 0.7 and 3 or 5
       return clusters.new(world, {
-        voters = world:random("ensemble") < 0.7 and 3 or 5,
-        observers = world:pick("ensemble", 0, 2),
+        voters = voters,
+        lines = quorums.draw(world, voters, world:pick("ensemble", 0, 2), world:random("groups") < 0.2),
         member = { tick_time = TICK, init_limit = INIT_LIMIT, sync_limit = SYNC_LIMIT,
           container_interval = given.container_interval,
           tree_every = world:pick("ensemble", 5, 100),
@@ -168,7 +172,7 @@ function M.attend(trial, history)
   trial.network.pieces = trial.world:random("ensemble")
   trial.endpoints = cluster:endpoints()
   trial.servers = table.concat(trial.endpoints, ",")
-  trial.history, trial.sent, trial.believers = history, {}, 0
+  trial.history, trial.sent, trial.believers, trial.undos = history, {}, 0, {}
   trial.chronicle = chronicles.new(history, function(session)
     ask_believers(trial, session)
   end)
