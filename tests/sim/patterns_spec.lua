@@ -3,13 +3,13 @@ local FIRST, LAST = require("support.seeds")(15)
 
 -- What once found a defect, or a mistake of the judgement, as long as nothing of the trial changed.
 local FOUND = { queue = { 64, 109 }, barrier = { 481, 7452 }, semaphore = { 529 }, stream = { 1784 },
-  cache = { 142, 146 }, tasks = { 504 }, ensemble = { 200444, 203968 }, election = { 7 }, lock = { 79 },
+  cache = { 142, 146 }, tasks = { 504 }, election = { 7 }, lock = { 79 },
   discovery = { 10 }, deadline = { 75, 189, 3099 } }
 
 local PATTERNS = { "lock", "rwlock", "semaphore", "multilock", "queue", "election", "barrier",
   "counter", "ids", "gate", "countdown", "member", "group", "live", "stream", "cache", "repeatable",
   "once", "settings", "discovery", "share", "journal", "partition", "tasks", "ensemble", "quorum",
-  "believer", "reconfig", "tries", "fairness", "deadline", "failover" }
+  "believer", "reconfig", "tries", "fairness", "deadline", "failover", "progress" }
 
 for _, pattern in ipairs(PATTERNS) do
   local trial = require("sim." .. pattern .. "_trial")

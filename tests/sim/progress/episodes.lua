@@ -1,0 +1,190 @@
+--- The faults of the progress trial, and what must hold while each lasts. An episode is a function(run). It does
+--- nothing if no quorum would remain, which can happen with groups and weights.
+local impairments = require("sim.ensemble.impairments")
+local leases = require("sim.progress.leases")
+
+local CHANCE = "episodes"
+local DISK_GAP = 2 -- seconds
+
+local function chance(run, share)
+  return run.world:random(CHANCE) < share
+end
+
+local function learners(run)
+  local list, leader = {}, run.server:leader()
+  for _, member in ipairs(run.server.members) do
+    list[#list + 1] = member ~= leader and member or nil
+  end
+  return list
+end
+
+local function leader_or_learner(run)
+  return run:impair(chance(run, 0.5) and { run.server:leader() } or learners(run))
+end
+
+-- Breaks all connections of the leader, or restarts it.
+local function force_election(run)
+  local leader = run.server:leader()
+  run.world:trace("fault", "an election is forced")
+  if leader and chance(run, 0.3) then
+    impairments.restart(run, leader)
+  elseif leader then
+    impairments.each_link(run, leader, function(link, own)
+      if not own.pipe.held then
+        link:cut()
+      end
+    end)
+  end
+end
+
+local function disk_fault(run, member, kind)
+  if chance(run, 0.5) then
+    return "slow", impairments.slow_disk(run, member)
+  end
+  return "hung", impairments.hung_disk(run, member, kind)
+end
+
+local function bad_disk(run)
+  local member = leader_or_learner(run)
+  if member then
+    local adjective, undo = disk_fault(run, member, "any")
+    run:defer(undo)
+    run:begin("a slow or hung disk", ("%s has a %s disk"):format(run:role_of(member), adjective), DISK_GAP)
+    run.is_calm = member ~= run.server:leader()
+    run:endure()
+    run:check_latency()
+  end
+end
+
+-- There are two gaps in a row: the election, and then the disk of its winner.
+local function bad_disk_in_election(run)
+  local member = run:impair(chance(run, 0.5) and { run.server.members[run.server.voters] } or run.server.members)
+  if member then
+    local adjective, undo = disk_fault(run, member)
+    run:defer(undo)
+    run:begin("a slow or hung disk in an election",
+      ("%s has a %s disk in an election"):format(run:role_of(member), adjective), DISK_GAP + run.failover_limit)
+    force_election(run)
+    run:endure()
+  end
+end
+
+-- The member falls behind or logs what is never committed, so it has to truncate its log or store a snapshot.
+local function bad_disk_at_return(run)
+  local member = leader_or_learner(run)
+  if member then
+    local who, epoch = run:role_of(member), run:epoch()
+    local was_leader, heal = member == run.server:leader(), impairments.block(run, member, run.server.members, "out")
+    run:begin("a slow or hung disk at rejoining", who .. " sends nothing", run.failover_limit)
+    run:pass(1)
+    run:await(run.limit, "no new leader is elected", function()
+      return not run.writer.waits_since and (not was_leader or run:epoch() > epoch)
+    end)
+    local adjective, undo = disk_fault(run, member)
+    run:defer(undo)
+    run:begin(nil, ("%s returns with a %s disk"):format(who, adjective), DISK_GAP)
+    run.is_calm = true
+    heal()
+    impairments.each_link(run, member, function(link)
+      link:cut()
+    end)
+    run:endure()
+  end
+end
+
+local function lost_leader(run)
+  local leader, fault = run:impair({ run.server:leader() }), run:one_of({ "stopped", "cut_off", "cut_off", "killed" })
+  if leader then
+    run:begin("a lost leader", ("%s: %s"):format(run:role_of(leader), fault), run.failover_limit)
+    run:defer(impairments[fault](run, leader))
+    run:endure()
+  end
+end
+
+local function flap(run, member, leader)
+  if not run.is_healed then
+    local heal, down = impairments.block(run, member, { leader }), run:between(0.2, 3)
+    run.world:at(run.world.time + down, heal)
+    run.world:at(run.world.time + down + run:between(0.01, 1), flap, run, member, leader)
+  end
+end
+
+local function bad_learner(run)
+  local member, leader = run:impair(learners(run)), run.server:leader()
+  local fault = run:one_of({ "stopped", "cut_off", "half_connected", "broken_links", "bad link", "flapping link" })
+  if member then
+    run:begin("a faulty learner", ("%s: %s"):format(run:role_of(member), fault), DISK_GAP)
+    run.is_calm = true
+    if fault == "flapping link" then
+      flap(run, member, leader)
+    else
+      run:defer(fault == "bad link" and impairments.block(run, member, { leader }) or impairments[fault](run, member))
+    end
+    run:endure()
+  end
+end
+
+-- Followers pause one after the other, each for longer than the failover delay. All have been silent, but not at once.
+local function pauses_in_turn(run)
+  run:begin("pauses in turn", "the learners pause in turn", run.limit)
+  run.is_calm = true
+  for _, member in ipairs(learners(run)) do
+    local seconds = run:between(0.2, math.min(3, run.sync_time / 2))
+    member:pause(seconds)
+    run:pass(seconds + run:between(0, 0.3))
+  end
+end
+
+-- As when the host of their virtual machines stalls. They do not continue at the same instant.
+local function pause_all(run)
+  local seconds = run:between(0.5, run.sync_time - run.tick - 0.1)
+  run:begin("a pause of all members", ("all members pause for %.1f s"):format(seconds), seconds + DISK_GAP)
+  run.is_calm = true
+  for _, member in ipairs(run.server.members) do
+    member:pause(seconds + run:between(0, 0.1))
+  end
+  run:pass(seconds + 2)
+end
+
+local function distant(run)
+  local elects = chance(run, 0.3)
+  run:begin("links with 100 ms of delay", "all links have 100 ms of delay", elects and run.limit or DISK_GAP)
+  for _, member in ipairs(run.server.members) do
+    run.network:slow(member.name, 0.05) -- at each end
+  end
+  if elects then
+    force_election(run)
+    run:pass(1)
+  end
+  run.is_calm = not elects
+  run:endure()
+end
+
+local MINORITY_FAULTS = { "half_connected", "half_connected", "half_connected", "half_connected", "cut_off", "stopped",
+  "killed", "hung_disk", "slow_disk", "broken_links", "far" }
+
+-- The members of a quorum reach each other and have working disks. Each of the others may have any fault.
+local function bad_minority(run)
+  local faults = {}
+  local member = run:impair(chance(run, 0.5) and { run.server.members[run.server.voters] } or run.server.members)
+  while member do
+    local fault = run:one_of(MINORITY_FAULTS)
+    faults[#faults + 1] = ("%s: %s"):format(run:role_of(member), fault)
+    run:defer(impairments[fault](run, member))
+    member = chance(run, 0.5) and run:impair(run.server.members)
+  end
+  if faults[1] then
+    run:begin("a faulty minority", table.concat(faults, ", "), run.limit)
+    if chance(run, 0.7) then
+      run:pass(run:between(0, 1.5))
+      force_election(run)
+    end
+    run:endure()
+  end
+end
+
+return {
+  bad_disk, bad_disk, bad_disk, bad_disk_in_election, bad_disk_in_election, bad_disk_at_return, lost_leader,
+  lost_leader, bad_learner, bad_learner, pauses_in_turn, pause_all, distant, bad_minority, bad_minority, bad_minority,
+  bad_minority, leases, leases, leases,
+}
