@@ -62,9 +62,11 @@ local function attend(trial, member)
     return promises.tap(member, function(...)
       chronicle:complain(...)
     end, function(zxid)
-      -- Where the voters change, sim/reconfig/ledger.lua checks the quorum of each commit.
-      local voters = member.reconfig and 1 or trial.server.voters
-      return 2 * promises.count_acks(trial.server.members, zxid) > voters
+      local lacking, count = promises.without_ack(trial.server.members, zxid)
+      if trial.ledger then -- where the voters change, sim/reconfig/ledger.lua checks the quorum of each commit
+        return count < #trial.server.members
+      end
+      return quorums.remains(member.lines, lacking)
     end)
   end
   local crash = member.crash

@@ -69,14 +69,17 @@ local function held_by(disk)
   }
 end
 
---- How many of `members` have acknowledged `zxid`, which each one's tap has checked against its disk.
-function M.count_acks(members, zxid)
-  local count = 0
+--- The `members` that have not acknowledged `zxid` (id -> true), and their number. Each member's tap has checked its
+--- acknowledgements against its disk.
+function M.without_ack(members, zxid)
+  local ids, count = {}, 0
   for _, member in ipairs(members) do
     local acked = member.acked and member.acked[math.floor(zxid / EPOCH)]
-    count = count + (acked and acked >= zxid and 1 or 0)
+    if not acked or acked < zxid then
+      ids[member.id], count = true, count + 1
+    end
   end
-  return count
+  return ids, count
 end
 
 --- A listener for one channel of `member`, whose complaints go to `complain(format, ...)`. It calls

@@ -45,12 +45,14 @@ local function disk_fault(run, member, kind)
 end
 
 local function bad_disk(run)
-  local member = leader_or_learner(run)
+  local observer = run.server.members[run.server.voters + 1]
+  local member = observer and chance(run, 0.5) and run:impair({ observer }) or leader_or_learner(run)
   if member then
     local adjective, undo = disk_fault(run, member, "any")
     run:defer(undo)
     run:begin("a slow or hung disk", ("%s has a %s disk"):format(run:role_of(member), adjective), DISK_GAP)
     run.is_calm = member ~= run.server:leader()
+    run:pass(member == observer and chance(run, 0.5) and run.sync_time + 2 * run.tick or 0) -- until its data is too old
     run:endure()
     run:check_latency()
   end
