@@ -126,10 +126,17 @@ local function bad_learner(run)
   end
 end
 
--- Followers pause one after the other, each for longer than the failover delay. All have been silent, but not at once.
+-- The leader pauses for less than the failover delay. Then the learners pause one after the other, mostly for longer.
+-- One of them may have a bad link meanwhile, so that one more suspicion makes a quorum.
 local function pauses_in_turn(run)
-  run:begin("pauses in turn", "the learners pause in turn", run.limit)
+  local leader, suspicious = run.server:leader(), chance(run, 0.5) and run:impair(learners(run))
+  run:begin("pauses in turn", "the members pause in turn", run.limit)
   run.is_calm = true
+  if suspicious then
+    run:defer(impairments.block(run, suspicious, { leader }))
+  end
+  leader:pause(run:between(0, run.failover_delay / 2))
+  run:pass(run.failover_delay)
   for _, member in ipairs(learners(run)) do
     local seconds = run:between(0.2, math.min(3, run.sync_time / 2))
     member:pause(seconds)

@@ -192,8 +192,8 @@ local function set_limits(self, settings)
   self.tick, self.session_timeout_min = tick, settings.session_timeout_min
   self.sync_time, self.init_time = settings.sync_limit * tick, settings.init_limit * tick
   self.limit = self.sync_time + 2 * self.init_time + writers.TIMEOUT -- for any fault that leaves a quorum
-  self.failover_limit = delay_ms == FAILOVER_OFF and self.limit
-    or (delay_ms and delay_ms / 1000 or math.max(1, tick / 2)) + ELECTION
+  self.failover_delay = delay_ms and delay_ms > 0 and delay_ms / 1000 or math.max(1, tick / 2)
+  self.failover_limit = delay_ms == FAILOVER_OFF and self.limit or self.failover_delay + ELECTION
 end
 
 --- An ensemble whose members all serve, with a writer.
