@@ -92,6 +92,7 @@ static void enter(struct zkl_member *member, enum zkl_member_state state, int64_
 {
     member->state = state;
     member->leader_id = leader;
+    member->lacks_quorum = state == ZKL_LEADING;
     zkl_suspicion_restart(member);
     zkl_read_only_restart(member);
     zkl_member_tell(member, ZKL_MEMBER_STATE, leader, 0, NULL)->state = state;
@@ -388,6 +389,11 @@ void zkl_member_status(const struct zkl_member *member, struct zkl_member_status
     } else {
         status->phase = phases[member->state];
     }
+}
+
+bool zkl_member_is_draining(const struct zkl_member *member)
+{
+    return member->leader != NULL && member->served && zkl_leader_has_writes_in_flight(member);
 }
 
 static size_t say_why(const struct zkl_member *member, bool for_log, char *text, size_t capacity)

@@ -133,6 +133,7 @@ static void advance(struct zkl_member *member)
         if (leader->epoch == 0) {
             if (!zkl_leader_has_quorum(member, ZKL_INTRODUCED)) return;
             leader->epoch = choose_epoch(member);
+            member->lacks_quorum = false;
         }
         if (leader->epoch > INT32_MAX) return; /* find_end says so */
         if (!zkl_lists_propose_first(member, leader->epoch)) return;
@@ -371,6 +372,15 @@ int64_t zkl_leader_deadline(const struct zkl_member *member)
 }
 
 /* --- what can be asked ------------------------------------------------------------------------ */
+
+bool zkl_leader_has_writes_in_flight(const struct zkl_member *member)
+{
+    const struct zkl_leader *leader = member->leader;
+    for (struct zkl_following *following = NULL; (following = zkl_next_of(leader, following));) {
+        if (following->stage == ZKL_LIVE && following->committed < leader->logged) return true;
+    }
+    return leader->committed < leader->logged;
+}
 
 const char *zkl_leader_phase(const struct zkl_member *member)
 {
