@@ -3,7 +3,7 @@
  * client is told here it may rely on.
  *
  * Sessions are the leader's. A learner asks it to make them, with ids of its own, and whether one
- * that comes here is alive. */
+ * that comes here is alive. The leader itself asks a quorum whether it still leads. */
 #include "server/connections/replies.h"
 #include "server/read_only.h"
 #include "server/requests/requests.h"
@@ -27,6 +27,15 @@ static void attach(struct zkl_connection *connection, struct zkl_server_session 
     session->askers = ZKL_ASKERS_HERE;
     zkl_list_remove(&connection->in_time);
     zkl_reply_connect(connection, session);
+}
+
+/* After a handshake that had to wait. Only input that came behind it queues with the stopped
+ * connections, which may be waiting for the disk. */
+static void start_reading(struct zkl_connection *connection)
+{
+    if (connection->phase != ZKL_CONNECTION_OPEN) return;
+    if (zkl_buffer_size(&connection->input) > 0) zkl_connection_soon(connection);
+    zkl_connection_update(connection);
 }
 
 static void refuse_session(struct zkl_connection *connection, int64_t session_id)
@@ -67,8 +76,8 @@ static void take_session(struct zkl_connection *connection,
     bool known = zkl_session_password_fits(&server->options, record->session_id,
                                            record->password);
     struct zkl_server_session *session = zkl_sessions_find(&server->sessions, record->session_id);
-    bool asks_leader = known && zkl_learns(server);
-    if (!known || (session == NULL && !asks_leader)) {
+    bool needs_quorum = server->role != ZKL_STANDALONE;
+    if (!known || (session == NULL && !needs_quorum)) {
         refuse_session(connection, record->session_id);
         return;
     }
@@ -76,7 +85,9 @@ static void take_session(struct zkl_connection *connection,
     if (session != NULL && session->closing) {
         /* Not durable yet: who is told "expired" may rely on it. */
         wait_for_end(connection, session);
-    } else if (asks_leader) {
+    } else if (needs_quorum) {
+        /* It must not expire while it waits. A learner's question renews it at the leader. */
+        if (zkl_judges(server)) zkl_server_renew(server, record->session_id, server->clock);
         connection->phase = ZKL_CONNECTION_ATTACHING;
         zkl_list_push(&server->forwards.comers, &connection->waiting);
     } else {
@@ -129,10 +140,12 @@ void zkl_handshake_resume(struct zkl_connection *connection)
                                                            connection->session_id);
     if (session == NULL) {
         zkl_handshake_session_gone(connection);
-        return;
+    } else if (session->closing) {
+        wait_for_end(connection, session);
+    } else {
+        reattach(connection, session);
+        start_reading(connection);
     }
-    reattach(connection, session);
-    if (connection->phase == ZKL_CONNECTION_OPEN) zkl_connection_soon(connection);
 }
 
 /* The leader knows more than has happened here: of a session that is new, or one that ends. */
@@ -229,5 +242,5 @@ void zkl_handshake_session_made(struct zkl_connection *connection,
     ZKL_ASSERT(connection->phase == ZKL_CONNECTION_ATTACHING);
     attach(connection, session);
     zkl_sessions_touch(&connection->server->sessions, session, connection->server->clock.now_ms);
-    if (connection->phase == ZKL_CONNECTION_OPEN) zkl_connection_soon(connection);
+    start_reading(connection);
 }
