@@ -272,7 +272,7 @@ static void revalidate(struct zkl_following *following, struct zkl_slice data,
         return;
     }
     if (session_id == ZKL_SESSION_OF_PROBE) {
-        zkl_leader_answer(following, &(struct zkl_answer) { .session_id = session_id });
+        zkl_following_reply(following, (struct zkl_answer) { .session_id = session_id });
         return;
     }
     if (session_id == ZKL_SESSION_OF_NOBODY) {
