@@ -4,10 +4,9 @@ local M = {}
 
 local CHANCE = "impairments"
 local SLOW_MIN, SLOW_MAX = 0.05, 5 -- seconds for a job of a slow disk
+local DIRECTIONS = { "in", "out", "both", "both" }
 local FAR = 0.1 -- seconds in each direction
-
---- The kinds of disk jobs.
-M.JOBS = { "append", "epochs", "truncate", "renew", "reload", "lists" }
+local JOBS = { "append", "epochs", "truncate", "renew", "reload", "lists" }
 
 local function one_of(trial, list)
   return list[trial.world:pick(CHANCE, 1, #list)]
@@ -36,7 +35,7 @@ end
 function M.block(trial, member, peers, direction)
   local network = trial.network
   for _, peer in ipairs(peers) do
-    local way = direction or one_of(trial, { "in", "out", "both", "both" })
+    local way = direction or one_of(trial, DIRECTIONS)
     trial.world:trace(member.name, ("blocked (%s): %s"):format(way, peer.name))
     if way ~= "out" then
       network:block(peer.name, member.name)
@@ -64,7 +63,7 @@ end
 --- The disk hangs at its next job, or at the next one of some kind.
 ---@param kind string|nil  default: a random one
 function M.hung_disk(trial, member, kind)
-  member:hang_disk(kind or trial.world:random(CHANCE) < 0.5 and "any" or one_of(trial, M.JOBS))
+  member:hang_disk(kind or trial.world:random(CHANCE) < 0.5 and "any" or one_of(trial, JOBS))
   return function()
     member:release_disk()
   end
@@ -89,8 +88,9 @@ function M.killed(trial, member)
 end
 
 --- No traffic passes to the other members, or from them, or both.
-function M.cut_off(trial, member)
-  return M.block(trial, member, peers_of(trial, member), one_of(trial, { "in", "out", "both", "both" }))
+---@param direction "in"|"out"|"both"|nil  default: a random one
+function M.cut_off(trial, member, direction)
+  return M.block(trial, member, peers_of(trial, member), direction or one_of(trial, DIRECTIONS))
 end
 
 --- The member reaches some of the others, often only one.

@@ -1,5 +1,6 @@
 --- The faults of the progress trial, and what must hold while each lasts. An episode is a function(run). It does
 --- nothing if no quorum would remain, which can happen with groups and weights.
+local hosts = require("sim.ensemble.host")
 local impairments = require("sim.ensemble.impairments")
 local leases = require("sim.progress.leases")
 
@@ -75,12 +76,11 @@ end
 local function bad_disk_at_return(run)
   local member = leader_or_learner(run)
   if member then
-    local who, epoch = run:role_of(member), run:epoch()
-    local was_leader, heal = member == run.server:leader(), impairments.block(run, member, run.server.members, "out")
+    local who, heal = run:role_of(member), impairments.cut_off(run, member, "out")
     run:begin("a slow or hung disk at rejoining", who .. " sends nothing", run.failover_limit)
     run:pass(1)
-    run:await(run.limit, "no new leader is elected", function()
-      return not run.writer.waits_since and (not was_leader or run:epoch() > epoch)
+    run:await(run.limit, "the other members do not all serve", function()
+      return run.server:leader() ~= member and not hosts.disorder(run, member) and not run.writer.waits_since
     end)
     local adjective, undo = disk_fault(run, member)
     run:defer(undo)

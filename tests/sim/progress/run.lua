@@ -40,15 +40,6 @@ function Run:role_of(member)
   return ("the %s %s"):format(role or "follower", member.name)
 end
 
---- The newest epoch in which a leader has served.
-function Run:epoch()
-  local newest = 0
-  for epoch in pairs(self.chronicle.leaders) do
-    newest = math.max(newest, epoch)
-  end
-  return newest
-end
-
 --- Chooses one of `candidates` to get a fault, such that the members without one remain a quorum. Nil if none can.
 function Run:impair(candidates)
   local spare = {}
