@@ -117,6 +117,7 @@ local function bad_learner(run)
   if member then
     run:begin("a faulty learner", ("%s: %s"):format(run:role_of(member), fault), DISK_GAP)
     run.is_calm = true
+    run.all_calm_until = fault ~= "broken_links" and run.world.time + run.sync_time - 1.5 * run.tick or 0
     if fault == "flapping link" then
       flap(run, member, leader)
     else

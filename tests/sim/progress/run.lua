@@ -154,12 +154,13 @@ function Run:recover()
   end)
 end
 
--- While `run.is_calm`, the members without a fault keep their roles.
+-- While `run.is_calm`, the members without a fault keep their roles. Until `run.all_calm_until`, all members do.
 local function watch_roles(self, member)
   local on_event = member.on_event
   function member.on_event(_, kind, state, id, number, detail)
-    if kind == "state" and self.is_calm and not self.impaired[member.id] then
-      self:complain("%s has no fault, and changes its state to %s", member.name, state)
+    local is_calm = self.is_calm and not self.impaired[member.id] or self.world.time < self.all_calm_until
+    if kind == "state" and is_calm then
+      self:complain("%s leaves its role without need", member.name)
     end
     on_event(member, kind, state, id, number, detail)
   end
@@ -200,6 +201,7 @@ function M.new(seed, lines)
     programs = {},
     episode = "before any fault",
     is_calm = false,
+    all_calm_until = 0,
     is_healed = false,
   }, Run)
   local settings, voters = draw_settings(self), world:random(CHANCE) < 0.6 and 3 or 5
