@@ -119,6 +119,8 @@ static void settle(struct zkl_member *member)
     zkl_election_relist(member); /* that may have committed or dropped a proposed list */
     int64_t successor = member->successor;
     member->successor = ZKL_NO_SERVER;
+    if (successor == member->options.id && zkl_member_data_is_suspect(member))
+        successor = ZKL_NO_SERVER;
     member->designated = successor != ZKL_NO_SERVER;
     if (member->designated) {
         zkl_election_skip(member, successor);
@@ -313,6 +315,7 @@ void zkl_member_done(struct zkl_member *member, enum zkl_job_kind kind, struct z
         ZKL_ASSERT(member->working == kind);
         member->working = ZKL_JOB_NONE;
         if (kind != ZKL_JOB_EPOCHS) member->reload = false;
+        if (kind == ZKL_JOB_RENEW) zkl_server_forget_mismatches(member->server);
     }
     if (member->state == ZKL_SETTLING) {
         settle(member);

@@ -125,6 +125,7 @@ struct zkl_server {
     bool settled, in_doubt;
     struct zkl_mismatches mismatches;
     int64_t mismatch_zxid; /* the last transaction that had one */
+    int64_t agreed_zxid;   /* the last one whose digest was the tree's; 0: none since the restore */
     uint64_t drift;
     int64_t missing_zxid; /* the first that the log does not have, until a digest agrees; 0: none */
     /* Once served, each digest of a leader's that disagrees contradicts; the last one has. */
@@ -149,7 +150,7 @@ struct zkl_server {
     struct zkl_connection *long_answers[ZKL_LONG_ANSWERS_MAX]; /* to words, a ring; or NULL */
     size_t long_answer_count;       /* ever */
 
-    int64_t spared_until_ms;        /* zkl_server_spare_sessions; 0: never called */
+    int64_t spared_until_ms; /* zkl_server_spare_sessions; 0: never called */
     int64_t last_tick_ms, next_reap_ms, reap_round_ms;
     struct zkl_list *reap_list;     /* reaper.c: the tree's list it is in; NULL: in none */
     struct zkl_list reap_cursor;    /* stands in that list behind what was looked at */
@@ -209,6 +210,8 @@ void zkl_apply(struct zkl_server *server, struct zkl_proposal *proposal);
 /* digest.c: after what was learned is in the tree. ZKL_E_CORRUPT, if its digest shows that the tree
  * cannot be what it was where that was judged. */
 int zkl_digest_compare(struct zkl_server *server, const struct zkl_proposal *proposal);
+/* Whether the transaction came with a digest of the version that this server computes. */
+bool zkl_digest_is_comparable(const struct zkl_proposal *proposal);
 /* mismatches.c: a member has applied `zxid`, and its digest differed from the tree's or did not. */
 void zkl_mismatches_note(struct zkl_server *server, int64_t zxid, bool differs);
 bool zkl_mismatches_cover(const struct zkl_server *server, int64_t zxid);

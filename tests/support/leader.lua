@@ -321,8 +321,10 @@ function learner:sync(zxid)
     self:write(lead:tree())
   end
   for i = place + 1, lead.committed do
-    self:say("PROPOSAL", lead.log[i].zxid, lead.log[i].payload)
-    self:say("COMMIT", lead.log[i].zxid)
+    if way == "SNAP" or lead.log[i].zxid ~= lead.options.omits then
+      self:say("PROPOSAL", lead.log[i].zxid, lead.log[i].payload)
+      self:say("COMMIT", lead.log[i].zxid)
+    end
   end
   for i = lead.committed + 1, self.observes and 0 or #lead.log do
     self:say("PROPOSAL", lead.log[i].zxid, lead.log[i].payload)
@@ -448,8 +450,9 @@ function elector:feed(bytes)
     self.leader.last_vote = { zxid = read_long(self.input, 17), config = config }
     self.input = self.input:sub(5 + size)
     if state == 0 and not options.mute then
-      self.output = self.output .. str(int(options.leads and 2 or 0) .. long(self.leader.id) .. long(EPOCH * 1000000)
-        .. long(round) .. long(1000000) .. int(2) .. str(options.announces or ""))
+      self.output = self.output .. str(int(options.leads and 2 or 0) .. long(self.leader.id)
+        .. long(options.voted or EPOCH * 1000000) .. long(round)
+        .. long(1000000) .. int(2) .. str(options.announces or ""))
     end
   end
 end
@@ -473,6 +476,7 @@ end
 ---@field start integer|nil    the zxid before its log, default 0
 ---@field sync string|nil      "SNAP": always
 ---@field repeats integer|nil  how many transactions come again behind a SNAP that has them
+---@field omits integer|nil    a zxid that is missing from each DIFF (ZOOKEEPER-4925)
 ---@field waits boolean|nil    says no UPTODATE by itself
 ---@field holds_back boolean|nil  commits nothing by itself
 ---@field hasty boolean|nil  says that a sync is over before it is
@@ -481,6 +485,7 @@ end
 ---@field config string|nil    the list of members in NEWLEADER
 ---@field announces string|nil  the list of members in election messages
 ---@field leads boolean|nil     its election messages say LEADING instead of LOOKING
+---@field voted integer|nil     the zxid in its election messages
 ---@field mute boolean|nil      sends no election messages
 
 ---@param options tests.LeaderOptions|nil
