@@ -184,7 +184,7 @@ local function bad_minority(run)
     member = chance(run, 0.5) and run:impair(run.server.members)
   end
   if faults[1] then
-    run:begin("a faulty minority", table.concat(faults, ", "), run.limit)
+    run:begin("a faulty minority", table.concat(faults, ", "), run.minority_limit)
     if chance(run, 0.7) then
       run:pass(run:between(0, 1.5))
       force_election(run)

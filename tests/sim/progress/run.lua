@@ -186,6 +186,7 @@ local function set_limits(self, settings)
   self.limit = self.sync_time + 2 * self.init_time + writers.TIMEOUT -- for any fault that leaves a quorum
   self.failover_delay = delay_ms and delay_ms > 0 and delay_ms / 1000 or math.max(1, tick / 2)
   self.failover_limit = delay_ms == FAILOVER_OFF and self.limit or self.failover_delay + ELECTION
+  self.minority_limit = math.min(self.limit, self.sync_time + tick + writers.TIMEOUT + 2 * self.failover_limit)
 end
 
 --- An ensemble whose members all serve, with a writer.
