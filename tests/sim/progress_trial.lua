@@ -10,7 +10,7 @@ local runs = require("sim.progress.run")
 
 local KINDS = { "a slow or hung disk", "a slow or hung disk in an election", "a slow or hung disk at rejoining",
   "a lost leader", "a faulty learner", "pauses in turn", "a pause of all members", "links with 100 ms of delay",
-  "a faulty minority", "leases" }
+  "a half-connected candidate", "a faulty minority", "leases" }
 
 --- One seed: true, or nil and what went wrong; and the run.
 return function(seed, lines)

@@ -22,10 +22,12 @@ return {
   },
   {
     name = "unreachable-candidate", trial = "progress",
-    what = "members vote for a candidate that they cannot reach, again and again",
+    what = "members vote for a candidate that they cannot reach, and wait for it",
     { file = "src/ensemble/election/voting.c",
       from = "candidate != NULL && candidate->speaks && now_ms >= candidate->shunned_until_ms &&",
       to = "candidate != NULL &&" },
+    { file = "src/ensemble/election/suspicion.c", -- this rule alone would end the wait after the failover delay
+      from = "(member->served || leader->kind == ZKL_PEER_WITH_HEALTH)", to = "member->served" },
   },
   {
     name = "waits-for-sync-limit", trial = "progress",

@@ -170,6 +170,23 @@ local function distant(run)
   run:endure()
 end
 
+-- The best candidate of an election reaches only the old leader, which passes its vote on.
+local function half_connected(run)
+  local leader, best = run.server:leader(), run.server.members[run.server.voters]
+  if best ~= leader and run:impair({ best }) then
+    local peers = {}
+    for _, member in ipairs(learners(run)) do
+      peers[#peers + 1] = member ~= best and member or nil
+    end
+    run:defer(impairments.block(run, best, peers, chance(run, 0.6) and "both" or nil))
+    run:pass(run:between(0, 6))
+    run:begin("a half-connected candidate", best.name .. " reaches only the leader, and there is an election",
+      math.min(run.limit, 2 * run.failover_limit))
+    force_election(run)
+    run:endure()
+  end
+end
+
 local MINORITY_FAULTS = { "half_connected", "half_connected", "half_connected", "half_connected", "cut_off", "stopped",
   "killed", "hung_disk", "slow_disk", "broken_links", "far" }
 
@@ -196,5 +213,5 @@ end
 return {
   bad_disk, bad_disk, bad_disk, bad_disk_in_election, bad_disk_in_election, bad_disk_at_return, lost_leader,
   lost_leader, bad_learner, bad_learner, pauses_in_turn, pause_all, distant, bad_minority, bad_minority, bad_minority,
-  bad_minority, leases, leases, leases,
+  half_connected, leases, leases, leases,
 }
