@@ -5,9 +5,14 @@
 
 #include "zklua/ensemble.h"
 
+struct zkl_member_hold {
+    int64_t checked_ms;    /* the last tick */
+    int64_t wary_until_ms; /* the member was paused, and holds no connections until then */
+};
+
 /* Stops serving when a role ends. */
 void zkl_member_stop_serving(struct zkl_member *member);
-/* Closes the held connections once it is known that the member will not rejoin that way. */
+/* Each tick: closes the held connections once it is known that the member will not rejoin that way. */
 void zkl_member_check_hold(struct zkl_member *member);
 
 #endif

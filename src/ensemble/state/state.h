@@ -9,6 +9,7 @@
 #include "ensemble/membership/config.h"
 #include "ensemble/protocol/packet.h"
 #include "ensemble/state/disk_watch.h"
+#include "ensemble/state/hold.h"
 #include "ensemble/state/identity.h"
 #include "ensemble/state/lists.h"
 #include "ensemble/state/read_only.h"
@@ -93,6 +94,7 @@ struct zkl_member {
     bool served;                   /* in this role; only then does committed_to imply a quorum */
     int64_t last_committed;        /* committed_to at the end of the last role that served */
 
+    struct zkl_member_hold hold;
     struct zkl_read_only read_only;
     struct zkl_election *election; /* always */
     struct zkl_learner *learner;   /* while following or observing */

@@ -85,7 +85,7 @@ struct zkl_connection {
     bool reads;                    /* what the driver was told last */
     bool is_secure;                /* by TLS */
     bool held;                     /* server/hold.h: it takes no input, and `output` is not shown */
-    bool superseded;               /* requests/moves.c: its session has written elsewhere */
+    bool superseded;               /* requests/moves.c: its client seems to have left it */
     bool unproven;                 /* it was held, and none of its writes has been answered since */
     bool old_client;               /* its handshake had no readOnly byte */
     struct zkl_server_session *session; /* NULL until attached, and when it has ended */

@@ -67,6 +67,8 @@ void zkl_moves_note(struct zkl_server *server, const struct zkl_proposal *propos
     const struct zkl_txn_header *header = &proposal->header;
     if (proposal->connection != NULL) {
         proposal->connection->unproven = false;
+        if (!zkl_moves_rejected(proposal) && !server->hold.active)
+            proposal->connection->superseded = false;
         return;
     }
     bool was_requested_elsewhere = proposal->learned && proposal->turn == 0;
@@ -103,8 +105,9 @@ bool zkl_moves_superseded(const struct zkl_connection *connection)
 
 void zkl_moves_hear(struct zkl_connection *connection)
 {
-    if (connection->unproven && has_timed_out(connection)) {
-        zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
+    if (connection->phase == ZKL_CONNECTION_OPEN && has_timed_out(connection)) {
+        connection->superseded = true;
+        if (connection->unproven) zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
     }
     connection->heard_ms = connection->server->clock.now_ms;
 }

@@ -119,6 +119,28 @@ describe("the clients of an ensemble", function()
     assert.same({ "1 -101, 2 0" }, { replies(moved), moved.ended })
   end)
 
+  it("are disconnected by a learner that was paused just before the election", function()
+    local all = group.new({ 1, 2, 3 })
+    local stays, leaves, paused = all:client(2), all:client(1), all.hosts[1]
+    all.hosts[1] = nil
+    all:wait(1.5)
+    all.hosts[1] = paused
+    paused:set_time(all.now)
+    all:kill(3)
+    all:wait(1)
+    assert.equal("1 following, 2 leading", all:roles())
+    assert.same({ [2] = "at once" }, { stays.ended, leaves.ended })
+  end)
+
+  it("are disconnected at once by a member whose disk hangs", function()
+    local all = group.new({ 1, 2, 3 })
+    local client = all:client(1)
+    all.stalled[1] = true
+    group.create(client, "/a")
+    all:wait(10.1)
+    assert.equal("at once", client.ended)
+  end)
+
   it("stay connected to a leader that a reconfig replaces, unless it is removed", function()
     local client = all:client(3)
     watch(client, "/zookeeper/config")
