@@ -231,6 +231,9 @@ static void greet(struct zkl_channel *channel, const struct zkl_hello *hello)
         zkl_channel_end(channel, ZKL_MEMBER_REFUSED,
                         "it is not in the member list, and too many unlisted servers are already "
                         "connected");
+    } else if (contact->id > member->options.id && contact->channel != NULL &&
+               contact->channel->serial > channel->serial) {
+        zkl_channel_end(channel, ZKL_MEMBER_NONE, NULL); /* the peer has replaced it already */
     } else if (contact->id > member->options.id) {
         establish(contact, channel);
     } else {

@@ -30,6 +30,7 @@ struct zkl_channel {
     bool paused;             /* what is fed waits: the disk works on what was said before */
     bool reads;              /* what the driver was told last */
     int64_t id;              /* the peer; ZKL_NO_SERVER: not known yet */
+    uint64_t serial;         /* grows from channel to channel */
     int64_t heard_ms;        /* when anything came, last */
     uint64_t sent;           /* bytes that the driver has written */
     struct zkl_buffer input; /* the beginning of a message; more while it is paused */
@@ -103,7 +104,7 @@ struct zkl_member {
     struct zkl_leader *master;     /* what learners are connected to: `leader`, or the relay's */
 
     struct zkl_list channels, changed, dialling;
-    uint64_t next_dial;
+    uint64_t next_dial, channel_count; /* ever */
     bool explains;
     struct zkl_member_event news[ZKL_MEMBER_NEWS_MAX];
     size_t news_start, news_count;
