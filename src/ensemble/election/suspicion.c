@@ -53,6 +53,16 @@ static bool has_given_up(const struct zkl_member *member, const struct zkl_voter
            (member->served || said->vote.leader != member->leader_id);
 }
 
+/* Votes can change after a member has counted a quorum of them. */
+static bool is_leader_looking(const struct zkl_member *member)
+{
+    const struct zkl_election *election = member->election;
+    const struct zkl_voter *leader = zkl_voting_find(&election->voting, member->leader_id);
+    return leader != NULL && leader->speaks && leader->said.state == ZKL_VOTER_LOOKING &&
+           leader->said_ms >= election->suspicion.since_ms &&
+           zkl_contact_find(election, leader->id)->health.lacks_leader;
+}
+
 static bool quorum_agrees(const struct zkl_member *member)
 {
     const struct zkl_voting *voting = &member->election->voting;
@@ -100,7 +110,11 @@ bool zkl_suspicion_tick(struct zkl_member *member)
         probes = probes || suspicion->since_ms == ZKL_NEVER;
         suspicion->since_ms = zkl_earlier(suspicion->since_ms, now_ms);
         if (probes) ask_voters(member);
-        if (quorum_agrees(member)) abandon(member);
+        if (is_leader_looking(member)) {
+            zkl_member_leave(member, "it is not leading, but looking for a leader");
+        } else if (quorum_agrees(member)) {
+            abandon(member);
+        }
     }
     if (probes) suspicion->probe_ms = now_ms + probe_interval_ms(member);
     return probes && member->served;

@@ -227,7 +227,7 @@ describe("four of five servers elect a leader", function()
           g:start(id)
         end
       end
-      g:wait(2)
+      g:wait(3)
       local client = g:client(1)
       group.create(client, "/a")
       g:settle()

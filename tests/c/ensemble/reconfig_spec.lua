@@ -206,7 +206,7 @@ describe("a reconfig", function()
       g:kill(killed)
       g:wait(3)
       assert.is_true(writes(g, 3, "/a"))
-      elected = elected + (g.hosts[3]:told("lost"):find("designated it, but it does not lead") and 1 or 0)
+      elected = elected + (g.hosts[3]:told("lost"):find("within failoverDelay") and 1 or 0)
     end
     assert.equal(1, elected)
   end)
