@@ -47,7 +47,7 @@ static void propose(struct zkl_voting *voting, struct zkl_vote vote)
 {
     struct zkl_voter *self = zkl_voting_find(voting, voting->id);
     voting->vote = vote;
-    voting->decide_ms = voting->shun_ms = ZKL_NEVER;
+    voting->decide_ms = ZKL_NEVER;
     if (self == NULL) return;
     self->speaks = vote.zxid != -1;
     self->said = (struct zkl_notice) { ZKL_VOTER_LOOKING, vote, voting->round };
@@ -68,17 +68,18 @@ static void decide(struct zkl_voting *voting)
     voting->leader = voting->vote.leader;
 }
 
-/* Whether a quorum is looking without the candidate, and part of it stays with a worse vote. */
+/* Whether a quorum has no leader without the candidate, and part of it stays with a worse vote. */
 static bool has_dissent(const struct zkl_voting *voting)
 {
     bool dissent = false;
     struct zkl_ids others;
+    if (voting->vote.leader == voting->id || voting->vote.leader == ZKL_VOTE_NONE) return false;
     zkl_ids_clear(&others);
     for (size_t i = 0; i < voting->voter_count; i++) {
         const struct zkl_voter *voter = &voting->voters[i];
         const struct zkl_notice *said = &voter->said;
         if (!voter->speaks || voter->id == voting->vote.leader) continue;
-        if (said->state != ZKL_VOTER_LOOKING || said->round != voting->round) continue;
+        if (said->state == ZKL_VOTER_LEADING || said->round != voting->round) continue;
         if (said->vote.zxid == -1 || is_better(voting, &said->vote, &voting->vote)) continue;
         dissent = dissent || !is_same(&said->vote, &voting->vote);
         zkl_ids_add(&others, voter->id);
@@ -86,14 +87,13 @@ static bool has_dissent(const struct zkl_voting *voting)
     return dissent && is_quorum(voting, &others);
 }
 
+/* The time runs on through later rounds, which the dissenters may begin in quick succession. */
 static void note_dissent(struct zkl_voting *voting, int64_t now_ms)
 {
-    int64_t leader = voting->vote.leader;
-    if (leader == voting->id || leader == ZKL_VOTE_NONE || !has_dissent(voting)) {
-        voting->shun_ms = ZKL_NEVER;
-    } else if (voting->shun_ms == ZKL_NEVER) {
-        voting->shun_ms = now_ms + DISSENT_MS;
-    }
+    bool is_noted = voting->shun_ms != ZKL_NEVER && voting->disputed == voting->vote.leader;
+    if (is_noted || !has_dissent(voting)) return;
+    voting->disputed = voting->vote.leader;
+    voting->shun_ms = now_ms + DISSENT_MS;
 }
 
 static void count(struct zkl_voting *voting, int64_t now_ms)
@@ -239,6 +239,7 @@ void zkl_voting_lose(struct zkl_voting *voting, int64_t id, bool away, int64_t n
 
 void zkl_voting_begin(struct zkl_voting *voting, struct zkl_vote first, int64_t now_ms)
 {
+    if (!voting->looking) voting->shun_ms = ZKL_NEVER;
     voting->looking = true;
     voting->leader = ZKL_NO_SERVER;
     voting->round = voting->round == INT64_MAX ? 1 : voting->round + 1; /* others choose it, too */
@@ -297,9 +298,13 @@ void zkl_voting_shun(struct zkl_voting *voting, int64_t id, int64_t now_ms)
     if (candidate != NULL) candidate->shunned_until_ms = now_ms + SHUN_MS;
 }
 
-bool zkl_voting_is_split(const struct zkl_voting *voting, int64_t now_ms)
+bool zkl_voting_is_split(struct zkl_voting *voting, int64_t now_ms)
 {
-    return voting->looking && now_ms >= voting->shun_ms;
+    if (!voting->looking || now_ms < voting->shun_ms) return false;
+    voting->shun_ms = ZKL_NEVER;
+    if (voting->disputed == voting->vote.leader) return has_dissent(voting);
+    note_dissent(voting, now_ms);
+    return false;
 }
 
 bool zkl_voting_repeats(struct zkl_voting *voting, int64_t now_ms)

@@ -43,7 +43,8 @@ struct zkl_voting {
     struct zkl_vote vote;  /* what we propose, and then what was decided */
     int64_t leader;        /* who was decided upon; ZKL_NO_SERVER: nobody yet */
     int64_t wait_ms, resend_ms, decide_ms;
-    int64_t shun_ms; /* when the candidate is given up, unless the others adopt it; or ZKL_NEVER */
+    int64_t disputed; /* the candidate that some do not adopt, */
+    int64_t shun_ms;  /* and when it is given up if they still do not; or ZKL_NEVER */
 };
 
 struct zkl_voter *zkl_voting_find(const struct zkl_voting *voting, int64_t id);
@@ -63,7 +64,7 @@ bool zkl_voting_outvoted(const struct zkl_voting *voting);
 void zkl_voting_shun(struct zkl_voting *voting, int64_t id, int64_t now_ms);
 /* Whether the rest of a quorum does not adopt our candidate. Shun it, and begin the next round:
  * Apache ZooKeeper never returns to a worse vote within a round. */
-bool zkl_voting_is_split(const struct zkl_voting *voting, int64_t now_ms);
+bool zkl_voting_is_split(struct zkl_voting *voting, int64_t now_ms);
 /* Whether it is time to tell all again. */
 bool zkl_voting_repeats(struct zkl_voting *voting, int64_t now_ms);
 int64_t zkl_voting_deadline(const struct zkl_voting *voting);
