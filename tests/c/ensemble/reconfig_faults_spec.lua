@@ -115,8 +115,8 @@ end)
 
 describe("after a reconfig that removes the leader", function()
   -- Returns the group and the designated leader.
-  local function handed_off(ids, slow)
-    local g = group.new(ids)
+  local function handed_off(ids, slow, options)
+    local g = group.new(ids, options)
     local client = g:client(#ids)
     for id = 1, #ids - 1 do
       g.slow[id] = function(job)
@@ -170,7 +170,7 @@ describe("after a reconfig that removes the leader", function()
   end)
 
   it("a successor leads again for a follower that still waits for it", function()
-    local g, successor = handed_off({ 1, 2, 3 }, is_epochs)
+    local g, successor = handed_off({ 1, 2, 3 }, is_epochs, { old = { true, true } })
     g.slow[successor] = nil
     g:settle()
     g.withheld[3 - successor] = "never sent" -- it does not notice that its connection was closed
