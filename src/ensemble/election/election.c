@@ -127,6 +127,7 @@ void zkl_election_settled(struct zkl_member *member, int64_t epoch)
     member->election->voting.vote.epoch = epoch;
     member->election->settled = true;
     member->election->twin = false;
+    member->election->resumptions = 0;
 }
 
 /* --- what we hear ---------------------------------------------------------------------------- */
@@ -182,11 +183,13 @@ static void note_list(struct zkl_member *member, struct zkl_slice text)
     }
 }
 
-/* A learner gets its lists from its leader. A leader that serves has the newest one, or is about to
- * lose its quorum. */
+/* A learner gets its lists from its leader. A leader commits a list before its learners do, so a newer
+ * one is from a later leader. A first version changes no quorum, and ends no service. */
 static void adopt_list(struct zkl_member *member, struct zkl_slice text)
 {
-    if (member->learner != NULL || (member->leader != NULL && member->served)) return;
+    bool serves = member->leader != NULL && member->served;
+    if (member->learner != NULL) return;
+    if (serves && !zkl_is_reconfigured(zkl_config_version(text))) return;
     if (!zkl_lists_hear_committed(member, text)) return;
     zkl_election_relist(member);
     member->successor = ZKL_NO_SERVER;
@@ -330,6 +333,10 @@ int64_t zkl_election_tick(struct zkl_member *member)
     if (zkl_voting_is_split(voting, member->clock.now_ms)) {
         zkl_voting_shun(voting, voting->vote.leader, member->clock.now_ms);
         zkl_election_begin(member);
+    }
+    if (leader == ZKL_NO_SERVER) {
+        leader = zkl_successor_resume(member, !zkl_election_abstains(member));
+        if (leader != ZKL_NO_SERVER) zkl_election_skip(member, leader);
     }
     if (leader == ZKL_NO_SERVER && zkl_voting_repeats(voting, member->clock.now_ms)) {
         renew_silent(member);

@@ -51,6 +51,7 @@ void zkl_leader_closed(struct zkl_channel *channel)
                                    "to another ensemble"
                                  : "closed by peer");
     }
+    zkl_following_departs(following);
     channel->part = NULL;
     zkl_following_free(following);
 }
@@ -282,7 +283,12 @@ static void revalidate(struct zkl_following *following, struct zkl_slice data,
         zkl_learner_pings_ask(following, zkl_load_i32(data.base + 8));
         return;
     }
-    bool valid = zkl_server_revalidate(member->server, following->number, session_id,
+    int64_t id = following->channel->id;
+    if (zkl_server_log_move(member->server, id, session_id, member->clock) != ZKL_OK) {
+        zkl_channel_end(following->channel, ZKL_MEMBER_LOST, "out of memory");
+        return;
+    }
+    bool valid = zkl_server_revalidate(member->server, zkl_learner_number(id), session_id,
                                        zkl_load_i32(data.base + 8), member->clock);
     /* Behind all that the session has asked for elsewhere: its new server must not take the answer
      * to that for one to what is asked there. */
@@ -322,7 +328,9 @@ static void request(struct zkl_following *following, const struct zkl_packet *pa
                                                   .round = ++member->master->round });
         return;
     }
-    int status = zkl_server_forwarded(member->server, following->number, &forward, member->clock);
+    int status = zkl_server_forwarded(member->server, zkl_learner_number(following->channel->id),
+                                      &forward, member->clock);
+    if (status == ZKL_OK && forward.op == ZKL_OP_RECONFIG) zkl_following_asks_reconfig(following);
     if (status == ZKL_E_NOMEM)
         zkl_channel_end(following->channel, ZKL_MEMBER_LOST, "out of memory");
     if (status == ZKL_E_CORRUPT) refuse(following, "protocol error: invalid forwarded request");
@@ -341,6 +349,7 @@ static void hear(struct zkl_following *following, const struct zkl_packet *packe
         return;
     case ZKL_PACKET_PING:
         if (live) touch(following, packet->data);
+        zkl_following_hear_stored(following, packet->zxid);
         zkl_following_hear_ping(following, packet->zxid);
         return;
     case ZKL_PACKET_REQUEST:

@@ -9,8 +9,8 @@
  * leads while that list has other quorums than its own.
  *
  * A changed list is the disk's next job (ZKL_JOB_LISTS), so it is durable before any later
- * acknowledgement. A reconfig is answered only when its commit is durable at the leader and at the
- * server that answers. Lists with version 0 are static, and have no order.
+ * acknowledgement. A reconfig is answered only when its commit is durable at the server that answers
+ * and in every quorum of the new list. Lists with version 0 are static, and have no order.
  *
  * A change frees the list that it replaces, and reports that in `replaced`. The election points into
  * the lists, so zkl_election_relist must follow before the election's next call. member.c does that
@@ -62,6 +62,8 @@ bool zkl_lists_hear_committed(struct zkl_member *member, struct zkl_slice text);
 bool zkl_lists_hear_proposed(struct zkl_member *member, struct zkl_slice text);
 /* The list in NEWLEADER of `epoch`, which replaces or drops an earlier leader's proposal. */
 bool zkl_lists_hear_leader(struct zkl_member *member, struct zkl_slice text, int64_t epoch);
+/* The same list, read ahead of a snapshot. It drops no proposal, because the old log is still there. */
+bool zkl_lists_precede_snapshot(struct zkl_member *member, struct zkl_slice text);
 /* Before an election: /zookeeper/config may hold a reconfig that another program has logged, or
  * lack the proposed one. */
 void zkl_lists_read_tree(struct zkl_member *member);
