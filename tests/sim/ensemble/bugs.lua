@@ -110,6 +110,8 @@ return {
         .. "        following->proposed = following->committed = zxid + 1;\n    }\n" },
     { file = "src/server/transactions/learned.c",
       from = "    if (zxid == last + 1) return true;", to = "    if (zxid > last) return true;" },
+    { file = "src/ensemble/learner/learner.c", -- or the learner would fetch a snapshot
+      from = "learner->has_gap = zkl_learner_finds_gap(", to = "learner->has_gap = false && zkl_learner_finds_gap(" },
   },
   {
     name = "epoch-behind-the-log", spec = "tests/c/store/epochs_spec.lua", apache = "2307, 2354",
@@ -119,7 +121,7 @@ return {
       to = "held->current_epoch = later(files.current_epoch, 0);" },
   },
   {
-    name = "waits-for-the-absent", trial = "ensemble", apache = "2930, 3756",
+    name = "waits-for-the-absent", trial = "progress", apache = "2930, 3756",
     what = "an unreachable member delays the election of the others",
     { file = "src/ensemble/state/dials.c",
       from = "    if (oldest == NULL) return false;",
