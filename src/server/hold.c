@@ -36,11 +36,23 @@ static bool has_unlogged_proposal(const struct zkl_server *server,
     return false;
 }
 
+/* Its reply promises that the commit is durable in every quorum, which only its own leader checks. */
+static bool awaits_reconfig(const struct zkl_connection *connection)
+{
+    struct zkl_list *link = connection->proposals.next;
+    for (; link != &connection->proposals; link = link->next) {
+        if (ZKL_LIST_ELEMENT(link, struct zkl_proposal, on_connection)->op == ZKL_OP_RECONFIG)
+            return true;
+    }
+    return false;
+}
+
 static bool can_keep(const struct zkl_connection *connection)
 {
     const struct zkl_server_session *session = connection->session;
     return connection->phase == ZKL_CONNECTION_OPEN && connection->login == NULL &&
-           !session->closing && !has_unlogged_proposal(connection->server, session);
+           !session->closing && !awaits_reconfig(connection) &&
+           !has_unlogged_proposal(connection->server, session);
 }
 
 void zkl_hold_begin(struct zkl_server *server)

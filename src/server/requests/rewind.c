@@ -19,9 +19,8 @@ static bool can_repeat(const struct zkl_connection *connection, const struct zkl
     zkl_identities_write(&identities, &connection->identities);
     if (identities.size != write->identities_size) return false;
     if (write->given_ms == ZKL_NEVER) return true;
-    /* The same leader may still propose it. The other two can take effect without their transaction. */
-    return is_later_epoch && write->proposal.op != ZKL_OP_RECONFIG &&
-           !zkl_forwarding_ends_session(write);
+    /* The same leader may still propose it. A session can end without that request's transaction. */
+    return is_later_epoch && !zkl_forwarding_ends_session(write);
 }
 
 static bool put_frame(struct zkl_connection *connection, struct zkl_buffer *frames,

@@ -141,6 +141,17 @@ describe("the clients of an ensemble", function()
     assert.equal("at once", client.ended)
   end)
 
+  it("get no reply to a reconfig that the next leader completes", function()
+    local client = all:client(1)
+    all.withheld[3] = leaders.int(3) -- ACK
+    group.reconfig(client, group.line(4, "observer"))
+    all:settle()
+    all:kill(3)
+    all:wait(1)
+    assert.matches("server.4=", all.hosts[1].member:list(), 1, true)
+    assert.same({ "", "at once" }, { replies(client), client.ended })
+  end)
+
   it("stay connected to a leader that a reconfig replaces, unless it is removed", function()
     local client = all:client(3)
     watch(client, "/zookeeper/config")
