@@ -151,7 +151,9 @@ local function lead(self, member, epoch)
   end
   self.leaders[epoch] = member.name
   local zxid = last_in(self, (member.core:digest()))
-  if zxid < self.last then
+  -- A leader may open its epoch late, by acknowledgements from before its successor's. It then has a decided prefix.
+  local is_superseded = math.floor(self.last / EPOCH) > epoch and self.at[zxid] and math.floor(zxid / EPOCH) == epoch
+  if zxid < self.last and not is_superseded then
     self:complain("%s leads epoch %d with zxid %s, and %s is decided", member.name, epoch, zx(zxid),
       zx(self.last))
   end
