@@ -36,7 +36,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Average fsync latency is {{ $value | humanize }} ms on {{ $labels.instance }}."
-          description: Every write waits for an fsync. Put the transaction log (dataLogDir) on a dedicated disk.
+          description: Writes wait for the fsyncs of a quorum. Put the transaction log (dataLogDir) on a dedicated disk.
       - alert: ZooKeeperSlowWrites
         expr: rate(updatelatency_sum{job="zookeeper"}[5m]) / rate(updatelatency_count[5m]) > 200
         for: 5m

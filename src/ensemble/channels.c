@@ -83,8 +83,13 @@ struct zkl_channel *zkl_channel_open(struct zkl_member *member, enum zkl_port po
     struct zkl_channel *channel = zkl_allocate(&member->allocator, sizeof *channel);
     if (channel == NULL) return NULL;
     *channel = (struct zkl_channel) {
-        .member = member, .port = port, .id = id, .dialled = dialled, .reads = true,
-        .serial = ++member->channel_count, .heard_ms = member->clock.now_ms,
+        .member = member,
+        .port = port,
+        .id = id,
+        .dialled = dialled,
+        .reads = true,
+        .serial = ++member->channel_count,
+        .heard_ms = member->clock.now_ms,
     };
     channel->to_relay = port == ZKL_PORT_OBSERVER;
     if (channel->to_relay) channel->port = ZKL_PORT_QUORUM;

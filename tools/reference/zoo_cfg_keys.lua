@@ -80,7 +80,8 @@ M.APPLIED = {
     { "snapshot.trust.empty", "Start from transaction logs that have no snapshot, as ZooKeeper 3.4 can leave them." },
     { "snapshot.compression.method", "Compress new snapshots: `gz` or `snappy`. A snapshot stays uncompressed if it "
       .. "comes from the leader, or if the disk has no room for both forms." },
-    { "digest.enabled", "Write and verify digests of the data tree." },
+    { "digest.enabled", "Write and verify digests of the data tree. With `false`, a member [stands for election]"
+      .. "(../operating/failover.md#members-that-do-not-stand-for-election) despite a mismatch." },
     { "closeSessionTxn.enabled",
       "Log the ephemeral nodes that a closed session deletes. Use one value on all members." },
     { "create2InMulti.enabled",
@@ -104,7 +105,7 @@ M.APPLIED = {
     { "initLimit", "Ticks that a follower may take to connect to the leader and synchronize." },
     { "syncLimit", "Ticks without a response after which leader and follower drop their connection." },
     { "failoverDelay", "zklua only. Milliseconds without a response after which a quorum [replaces the leader]"
-      .. "(../operating/ensemble.md#failover). With 0, only `syncLimit` applies.",
+      .. "(../operating/failover.md). With 0, only `syncLimit` applies.",
       default = "half a tick, at least 1000" },
     { "standaloneEnabled", "With `false`, a single `server.N` entry runs as an ensemble of one member, and "
       .. "`reconfig` may leave a single voter." },
@@ -175,7 +176,7 @@ M.APPLIED = {
   } },
   { title = "Monitoring, HTTP and audit log", rows = {
     { "4lw.commands.whitelist", "Comma-separated four-letter commands to enable, or `*`. `srvr` is always enabled." },
-    { "fsync.warningthresholdms", "Log a warning if an fsync takes longer, in milliseconds; 0 disables this." },
+    { "fsync.warningthresholdms", "Log a warning if a disk operation takes longer, in milliseconds; 0 disables this." },
     { "request.warningthresholdms",
       "zklua only. Record slower requests for `slow`, in milliseconds; 0 disables this." },
     { "admin.enableServer", "Serve the HTTP API. Setting its address or port also turns it on.",

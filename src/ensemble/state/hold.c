@@ -17,8 +17,7 @@ static bool has_just_paused(const struct zkl_member *member)
 static bool may_rejoin(const struct zkl_member *member)
 {
     return !member->reload && !member->disk.has_ended_role && !zkl_member_data_is_suspect(member) &&
-           !zkl_identity_is_foreign(member) &&
-           zkl_member_find(member, member->options.id) != NULL;
+           !zkl_identity_is_foreign(member) && zkl_member_find(member, member->options.id) != NULL;
 }
 
 void zkl_member_stop_serving(struct zkl_member *member)
