@@ -120,7 +120,6 @@ describe("the clients of an ensemble", function()
   end)
 
   it("are disconnected by a learner that was paused just before the election", function()
-    local all = group.new({ 1, 2, 3 })
     local stays, leaves, paused = all:client(2), all:client(1), all.hosts[1]
     all.hosts[1] = nil
     all:wait(1.5)
@@ -133,7 +132,6 @@ describe("the clients of an ensemble", function()
   end)
 
   it("are disconnected at once by a member whose disk hangs", function()
-    local all = group.new({ 1, 2, 3 })
     local client = all:client(1)
     all.stalled[1] = true
     group.create(client, "/a")
