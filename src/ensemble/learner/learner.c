@@ -388,14 +388,13 @@ static bool skips_leader_vote(const struct zkl_member *member, const struct zkl_
            zkl_server_last_zxid(member->server) < voted;
 }
 
-/* A gap is found before it reaches the log. Digests count only at the end, where even a tree from a
- * fuzzy snapshot is exact, and before the leader's epoch vouches for the data. */
+/* A gap is found before it reaches the log. Digests are checked in go_on, once the whole DIFF is
+ * applied: only then is a tree from a fuzzy snapshot exact. */
 static bool abandons_diff(struct zkl_member *member, const struct zkl_packet *packet)
 {
     struct zkl_learner *learner = member->learner;
     if (learner->phase != ZKL_SYNCING || learner->by_snapshot) return false;
     learner->has_gap = zkl_learner_finds_gap(member, packet) || skips_leader_vote(member, packet);
-    if (packet->type == ZKL_PACKET_NEW_LEADER) return zkl_repair_reason(member) != NULL;
     return learner->has_gap;
 }
 

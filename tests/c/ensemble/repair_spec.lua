@@ -26,12 +26,16 @@ local function count(h, kind)
   return found
 end
 
---- Makes the leader's digests those of the learner's tree, for a transaction that changes nothing.
-local function write_agreeing(leader, h)
+--- A transaction that changes nothing, with the digest of the tree of `h`.
+local function agreeing_payload(zxid, h)
   local digest = select(2, h.server:digest()):sub(3)
   local bytes = (("0"):rep(16 - #digest) .. digest):gsub("..", function(hex) return string.char(tonumber(hex, 16)) end)
+  return leaders.txn(zxid, -10, leaders.int(10000), leaders.long(zxid)) .. leaders.int(2) .. bytes
+end
+
+local function write_agreeing(leader, h)
   local zxid = leader:last_committed() + 1
-  local payload = leaders.txn(zxid, -10, leaders.int(10000), leaders.long(zxid)) .. leaders.int(2) .. bytes
+  local payload = agreeing_payload(zxid, h)
   leader.log[#leader.log + 1] = { zxid = zxid, payload = payload }
   leader.committed = #leader.log
   h:seen():say("PROPOSAL", zxid, payload)
@@ -83,6 +87,30 @@ describe("after a gap in a DIFF", function()
     h:after(1)
     h:after(1)
     assert.is_table(h:nodes()["/acknowledged"])
+  end)
+end)
+
+describe("after a mismatch that a later digest of the same DIFF resolves", function()
+  it("a follower stores the epoch before it acknowledges NEWLEADER", function()
+    local reference = host.new({ leader = new_leader() })
+    reference:settle()
+    local leader = new_leader({ digest = 77, silent = "ACKEPOCH" })
+    local zxid = leader:last_committed() + 1
+    leader.epoch = 2
+    local h = host.new({ leader = leader })
+    h:settle()
+    local seen = h:seen()
+    seen:say("DIFF", zxid)
+    for _, entry in ipairs(leader.log) do
+      seen:say("PROPOSAL", entry.zxid, entry.payload)
+      seen:say("COMMIT", entry.zxid)
+    end
+    h:settle()
+    seen:say("PROPOSAL", zxid, agreeing_payload(zxid, reference))
+    seen:say("COMMIT", zxid)
+    seen:say("NEWLEADER", leaders.zxid(2, 0))
+    h:settle()
+    assert.same({ "serving", 2 }, { h.member:status().phase, h.disk.current_epoch })
   end)
 end)
 
