@@ -104,6 +104,7 @@ static void establish(struct zkl_contact *contact, struct zkl_channel *channel)
     zkl_contact_disconnect(contact);
     contact->channel = channel;
     contact->poked = false;
+    contact->notices = 0;
     if (contact->trouble != hung_up) contact->trouble = NULL;
     contact->waits = contact->spoken;
     channel->id = contact->id;

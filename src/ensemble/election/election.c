@@ -280,6 +280,7 @@ static void take_notice(struct zkl_channel *channel, const struct zkl_notice *no
     if (verdict.restarts) zkl_election_begin(channel->member);
     struct zkl_contact *contact = channel->part;
     if (contact == NULL) return;
+    contact->notices++;
     contact->kind = zkl_health_read(extension, &contact->health) ? ZKL_PEER_WITH_HEALTH
                                                                  : ZKL_PEER_WITHOUT_HEALTH;
     if (verdict.objection != NULL) {

@@ -48,6 +48,7 @@ struct zkl_contact {
     bool told_list;  /* its list is older, and it was sent ours */
     enum zkl_peer_kind kind;
     struct zkl_health health; /* of its last notification */
+    uint64_t notices;         /* received on the current connection */
     bool is_asked;            /* the notification that waits asks for a reply */
     bool lingers;             /* it may still answer pings under an abandoned leader */
 };

@@ -17,10 +17,10 @@ static int64_t longest_ms(const struct zkl_member *member)
     return zkl_member_ticks(member, member->options.sync_limit) + zkl_member_ticks(member, 2);
 }
 
-/* An older notification is repeated on each new connection; its epoch gives it away. */
-static bool has_left(const struct zkl_grace *grace, const struct zkl_notice *notice)
+/* A follower's last notification usually says LOOKING, and it repeats that on each new connection. */
+static bool has_left(const struct zkl_contact *contact, const struct zkl_notice *notice)
 {
-    return notice->state == ZKL_VOTER_LOOKING && notice->vote.epoch >= grace->epoch;
+    return notice->state == ZKL_VOTER_LOOKING && contact->notices > 1;
 }
 
 /* Ends the grace period if no member lingers, and bars candidates for as long as it lasts. */
@@ -45,10 +45,8 @@ static void begin(struct zkl_member *member, struct zkl_grace grace)
     bool lasts = false;
     for (size_t i = 0; i < election->contact_count; i++) {
         struct zkl_contact *contact = &election->contacts[i];
-        const struct zkl_voter *voter = zkl_voting_find(&election->voting, contact->id);
         bool is_peer = contact->id != ZKL_NO_SERVER && contact->id != member->options.id;
-        contact->lingers = is_peer && contact->kind != ZKL_PEER_WITH_HEALTH &&
-                           !(voter != NULL && voter->speaks && has_left(&grace, &voter->said));
+        contact->lingers = is_peer && contact->kind != ZKL_PEER_WITH_HEALTH;
         lasts = lasts || contact->lingers;
     }
     if (!lasts) return;
@@ -73,7 +71,7 @@ void zkl_grace_hear(struct zkl_member *member, struct zkl_contact *contact,
         begin(member, (struct zkl_grace) { now_ms + left_ms, health->epoch });
     }
     if (now_ms >= grace->until_ms) return;
-    if (contact->kind == ZKL_PEER_WITH_HEALTH || has_left(grace, notice)) contact->lingers = false;
+    if (contact->kind == ZKL_PEER_WITH_HEALTH || has_left(contact, notice)) contact->lingers = false;
     review(member);
 }
 

@@ -184,6 +184,17 @@ describe("after an early failover, a session of 10 s whose client is at the old 
     assert_between(25, 27.5, lifetime(g))
   end)
 
+  it("lives on if that member is a follower that has restarted under the old leader", function()
+    local g = group.new(FIVE, { old = { true } })
+    g:kill(1)
+    g:start(1)
+    g:wait(60)
+    g:client(5)
+    isolate(g, 1)
+    isolate(g, 5)
+    assert_between(25, 27.5, lifetime(g))
+  end)
+
   it("lives on under a later leader that has restarted meanwhile", function()
     local g = partitioned(FIVE, { [5] = true })
     assert_between(25, 27.5, lifetime(g, function()
