@@ -31,7 +31,7 @@ struct zkl_learner {
     int64_t epoch;               /* the leader's */
     int64_t synced_to;           /* by DIFF, TRUNC or SNAP, before transactions followed */
     int64_t acknowledged;        /* followers: the last transaction that was */
-    bool probes;                 /* a probe is unanswered */
+    bool probe_pending;
     bool looks_ahead;            /* SYNCING: nothing is taken until NEWLEADER has arrived */
     size_t looked_at;            /* bytes of the channel's input that are not NEWLEADER */
     bool has_snapshot;           /* received, and not yet given to the disk */
@@ -64,8 +64,8 @@ void zkl_learner_acknowledge(struct zkl_member *member);
 
 /* --- probe.c --------------------------------------------------------------------------------- */
 
-/* Bytes have come from the leader; `packet` is NULL unless they complete one. Returns whether that
- * answers a probe, and so concerns nobody else. */
+/* Bytes have come from the leader; `packet` is NULL unless they complete one. Returns true if the
+ * packet answers a probe; the caller then drops it. */
 bool zkl_learner_hear_life(struct zkl_member *member, const struct zkl_packet *packet);
 
 /* --- reconfig_learner.c ---------------------------------------------------------------------- */

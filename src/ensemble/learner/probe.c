@@ -8,21 +8,21 @@ void zkl_learner_probe(struct zkl_member *member)
 {
     const struct zkl_forward probe = { .kind = ZKL_FORWARD_REVALIDATE,
                                        .session_id = ZKL_SESSION_OF_PROBE };
-    if (member->learner->probes) return;
-    member->learner->probes = true;
+    if (member->learner->probe_pending) return;
+    member->learner->probe_pending = true;
     zkl_learner_send(member, &probe);
 }
 
-/* Under load, the answer to a probe can be far behind, so other traffic counts, too. A PING does
- * not: a leader that receives nothing any more still sends those. */
+/* Under load, the answer to a probe can be far behind, so commits and a stream that ends inside a
+ * packet count, too. A PING or a PROPOSAL does not: a leader that receives nothing still sends those. */
 bool zkl_learner_hear_life(struct zkl_member *member, const struct zkl_packet *packet)
 {
-    if (packet == NULL || packet->type != ZKL_PACKET_PING)
+    if (packet == NULL || (packet->type != ZKL_PACKET_PING && packet->type != ZKL_PACKET_PROPOSAL))
         member->leader_alive_ms = member->clock.now_ms;
-    if (packet == NULL || packet->type != ZKL_PACKET_REVALIDATE || !member->learner->probes)
+    if (packet == NULL || packet->type != ZKL_PACKET_REVALIDATE || !member->learner->probe_pending)
         return false;
     if (packet->data.size < 8 || zkl_load_i64(packet->data.base) != ZKL_SESSION_OF_PROBE)
         return false;
-    member->learner->probes = false;
+    member->learner->probe_pending = false;
     return true;
 }

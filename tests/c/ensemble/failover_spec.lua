@@ -44,6 +44,17 @@ describe("a leader that stops responding is replaced", function()
     end)
   end
 
+  it("also if it cannot receive, and keeps proposing its own clients' writes", function()
+    local g = group.new(THREE)
+    local client = g:client(3)
+    g.withheld[3] = ""
+    for i = 1, 3 do
+      group.create(client, "/" .. i)
+      g:wait(0.4)
+    end
+    assert.matches("^1 following, 2 leading", g:roles())
+  end)
+
   it("also if it knows no early failover itself", function()
     local g = group.new(THREE, { old = { [3] = true } })
     stop(g, 3)
