@@ -127,7 +127,8 @@ void zkl_election_settled(struct zkl_member *member, int64_t epoch)
     member->election->voting.vote.epoch = epoch;
     member->election->settled = true;
     member->election->twin = false;
-    member->election->resumptions = 0;
+    member->election->resumptions = member->election->suspicion.misses = 0;
+    zkl_voting_end_shunning(&member->election->voting);
 }
 
 /* --- what we hear ---------------------------------------------------------------------------- */
@@ -228,6 +229,17 @@ static bool needs_answer(const struct zkl_member *member, struct zkl_contact *co
            (observes || notice->round <= voting->round);
 }
 
+/* Whether a notification of this learner's leader counts for suspicion.c. Connecting to a quorum port
+ * can be slow, with TLS and SASL above all, so each failed attempt doubles the time for it. */
+static bool shows_life(const struct zkl_member *member, const struct zkl_contact *leader,
+                       const struct zkl_notice *notice)
+{
+    const struct zkl_suspicion *suspicion = &member->election->suspicion;
+    int64_t gather_ms = (int64_t)member->options.failover_delay_ms * (1 << suspicion->misses);
+    if (member->served || notice->state != ZKL_VOTER_LEADING) return false;
+    return !leader->health.lacks_leader || member->clock.now_ms <= suspicion->joined_ms + gather_ms;
+}
+
 static void hear(struct zkl_member *member, struct zkl_contact *contact,
                  const struct zkl_notice *notice, struct zkl_slice config)
 {
@@ -238,10 +250,8 @@ static void hear(struct zkl_member *member, struct zkl_contact *contact,
     contact->trouble = NULL;
     check_list(member, contact, config);
     zkl_grace_hear(member, contact, notice);
-    bool leads = id == member->leader_id && notice->state == ZKL_VOTER_LEADING;
-    if (leads && !member->served && !contact->health.lacks_leader) {
+    if (id == member->leader_id && shows_life(member, contact, notice))
         member->leader_alive_ms = member->clock.now_ms;
-    }
     if (contact->health.asks && member->state != ZKL_SETTLING) zkl_election_tell(member, contact);
     bool counts = !zkl_lists_supersede(member, config);
     if (!counts) {

@@ -65,6 +65,8 @@ enum zkl_abstention {
 struct zkl_suspicion {
     int64_t probe_ms;  /* when the next probe is due */
     int64_t since_ms;  /* the leader is suspected since then; ZKL_NEVER: it is not */
+    int64_t joined_ms; /* when the role began */
+    int misses;        /* leaders abandoned before they served, since one did */
     int64_t abandoned; /* the leader that the next election does not wait for; or ZKL_NO_SERVER */
 };
 

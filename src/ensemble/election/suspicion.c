@@ -1,15 +1,20 @@
 /* Early failover: a learner leaves a silent leader long before syncLimit, if a quorum agrees.
  *
  * The learner probes its leader five times a second. Once it serves, it does so on the quorum port.
- * Before that it asks on the election port, where only zklua replies; a leader that has not gathered
- * a quorum counts as silent there. After failover_delay_ms without a sign of life, the learner
+ * Before that it asks on the election port, where only zklua replies; a leader that takes too long to
+ * gather a quorum counts as silent there. After failover_delay_ms without a sign of life, the learner
  * suspects the leader, and asks the voters for their view with each probe. It leaves when a quorum
  * has said since then that it has no working leader, or a newer one. So one bad link causes no
  * election. Members that send no zkl_health never count. */
 #include "base/moment.h"
 #include "ensemble/election/election.h"
 
-enum { PROBE_MS = 200, PROBES_MIN = 4 /* within a delay */ };
+enum {
+    PROBE_MS = 200,
+    PROBES_MIN = 4, /* within a delay */
+    REPLY_MS = 500, /* for a voter that is asked; then its connection is renewed */
+    MISSES_MAX = 5
+};
 
 static int64_t probe_interval_ms(const struct zkl_member *member)
 {
@@ -82,6 +87,7 @@ static void abandon(struct zkl_member *member)
     zkl_contact_hang_up(member, zkl_contact_find(election, member->leader_id));
     zkl_voting_shun(&election->voting, member->leader_id, member->clock.now_ms);
     election->suspicion.abandoned = member->leader_id;
+    if (!member->served && election->suspicion.misses < MISSES_MAX) election->suspicion.misses++;
     zkl_member_leave(member, "no response to a quorum within failoverDelay");
 }
 
@@ -89,7 +95,7 @@ void zkl_suspicion_restart(struct zkl_member *member)
 {
     member->election->suspicion.since_ms = ZKL_NEVER;
     member->election->suspicion.probe_ms = member->clock.now_ms + probe_interval_ms(member);
-    member->leader_alive_ms = member->clock.now_ms;
+    member->leader_alive_ms = member->election->suspicion.joined_ms = member->clock.now_ms;
 }
 
 bool zkl_suspicion_tick(struct zkl_member *member)

@@ -298,6 +298,11 @@ void zkl_voting_shun(struct zkl_voting *voting, int64_t id, int64_t now_ms)
     if (candidate != NULL) candidate->shunned_until_ms = now_ms + SHUN_MS;
 }
 
+void zkl_voting_end_shunning(struct zkl_voting *voting)
+{
+    for (size_t i = 0; i < voting->voter_count; i++) voting->voters[i].shunned_until_ms = 0;
+}
+
 bool zkl_voting_is_split(struct zkl_voting *voting, int64_t now_ms)
 {
     if (!voting->looking || now_ms < voting->shun_ms) return false;

@@ -60,8 +60,9 @@ void zkl_voting_lose(struct zkl_voting *voting, int64_t id, bool away, int64_t n
 int64_t zkl_voting_decide(struct zkl_voting *voting, int64_t now_ms);
 /* We were decided upon, but a quorum has come to want the same other one since. */
 bool zkl_voting_outvoted(const struct zkl_voting *voting);
-/* Votes for this candidate are not adopted for a few seconds. */
+/* Votes for a shunned candidate are not adopted, for 5 s or until end_shunning. */
 void zkl_voting_shun(struct zkl_voting *voting, int64_t id, int64_t now_ms);
+void zkl_voting_end_shunning(struct zkl_voting *voting);
 /* Whether the rest of a quorum does not adopt our candidate. Shun it, and begin the next round:
  * Apache ZooKeeper never returns to a worse vote within a round. */
 bool zkl_voting_is_split(struct zkl_voting *voting, int64_t now_ms);

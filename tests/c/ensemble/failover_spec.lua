@@ -105,6 +105,41 @@ describe("a leader that stops responding is replaced", function()
   end
 end)
 
+describe("an election succeeds", function()
+  for _, seconds in ipairs({ 1.1, 4 }) do
+    it(("although connecting to a quorum port takes %g s"):format(seconds), function()
+      local g, waiting = group.new(THREE), {}
+      function g.dial(_, from, found)
+        if found.port ~= "quorum" then
+          return group.dial(g, from, found)
+        end
+        table.insert(waiting, { due = g.now + seconds, from = from, found = found })
+      end
+      g:kill(3)
+      g:start(3)
+      for _ = 1, seconds < 2 and 20 or 200 do
+        g:wait(0.1)
+        while waiting[1] and waiting[1].due <= g.now do
+          local call = table.remove(waiting, 1)
+          group.dial(g, call.from, call.found)
+        end
+      end
+      assert.matches("leading", g:roles())
+    end)
+  end
+
+  it("at once, although its winner was abandoned as leader a moment ago", function()
+    local g = group.new(THREE)
+    local continue = stop(g, 3)
+    g:wait(1.3)
+    continue()
+    g:wait(0.5)
+    g:kill(2)
+    g:wait(0.5)
+    assert.equal("1 following, 3 leading", g:roles())
+  end)
+end)
+
 describe("a follower that restarts", function()
   it("rejoins at once, although the other follower is partitioned", function()
     local g = group.new(THREE)
@@ -272,7 +307,7 @@ describe("four of five servers elect a leader", function()
     end
     g:wait(0.5)
     assert.equal("leading", g:status(5).state)
-    g:wait(1.5)
+    g:wait(2.5)
     assert.matches("^1 following, 2 following, 4 leading", g:roles())
   end)
 end)
