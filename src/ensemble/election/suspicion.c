@@ -33,6 +33,12 @@ static void ask(struct zkl_member *member, int64_t id)
 {
     struct zkl_contact *contact = zkl_contact_find(member->election, id);
     if (id == member->options.id || contact->kind == ZKL_PEER_WITHOUT_HEALTH) return;
+    /* A firewall may have dropped the idle connection without a trace. */
+    int64_t since_ms = member->election->suspicion.since_ms;
+    if (id != member->leader_id && contact->channel != NULL &&
+        contact->channel->heard_ms < since_ms && member->clock.now_ms - REPLY_MS >= since_ms) {
+        zkl_contact_hang_up(member, contact);
+    }
     contact->is_asked = true;
     zkl_election_tell(member, contact);
 }

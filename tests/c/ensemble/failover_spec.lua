@@ -81,6 +81,20 @@ describe("a leader that stops responding is replaced", function()
     assert.equal("1 following, 2 following, 3 leading", g:roles())
   end)
 
+  it("also if a firewall has dropped the followers' idle election connection", function()
+    local g = group.new(THREE)
+    for _, own in pairs(g.hosts[1].channels) do
+      if own.peer.from == 2 then
+        own.feed = function() end
+        own.peer.feed = own.feed
+      end
+    end
+    g:wait(60)
+    stop(g, 3)
+    g:wait(1.9)
+    assert.equal("1 following, 2 leading", g:roles())
+  end)
+
   it("after the configured delay", function()
     local g = group.new(THREE, { delays = { 3000, 3000, 3000 } })
     stop(g, 3)
