@@ -119,6 +119,22 @@ describe("a leader that stops responding is replaced", function()
   end
 end)
 
+describe("a partitioned leader", function()
+  it("stops serving before its successor can expire a session of two ticks", function()
+    local g = group.new(THREE)
+    isolate(g, 3)
+    g:wait(4.5)
+    assert.equal("1 following, 2 leading", g:roles())
+  end)
+
+  it("serves until syncLimit if the others cannot replace it earlier", function()
+    local g = group.new(THREE, { old = { true } })
+    isolate(g, 3)
+    g:wait(8.5)
+    assert.equal("1 following, 2 following, 3 leading", g:roles())
+  end)
+end)
+
 describe("an election succeeds", function()
   for _, seconds in ipairs({ 1.1, 4 }) do
     it(("although connecting to a quorum port takes %g s"):format(seconds), function()
