@@ -1,6 +1,7 @@
 /* Why an election has no result yet, for the server log and the four-letter commands. */
 #include "ensemble/election/election.h"
 #include "ensemble/state/reasons.h"
+#include "wire/codec.h"
 
 static void say_name(const struct zkl_member *member, const struct zkl_contact *contact,
                      struct zkl_words *words)
@@ -64,8 +65,12 @@ static void say_abstentions(const struct zkl_member *member, struct zkl_words *w
         count++;
     }
     if (count == 0) return;
+    char zxid[ZKL_HEX_SIZE_MAX];
+    size_t size = zkl_format_hex(zxid, (uint64_t)member->held.zxid);
+    zkl_words_put(words, "; this server has zxid ");
+    zkl_words_slice(words, (struct zkl_slice) { (const uint8_t *)zxid, size });
     zkl_words_put(words, "; start a server whose data is intact and current; to accept data that "
-                         "may lack acknowledged writes, restart the server that has it with "
+                         "may lack acknowledged writes, restart the server with the highest zxid with "
                          "digest.enabled=false");
 }
 

@@ -307,7 +307,8 @@ describe("in an ensemble of three", function()
       all:start(1)
       all:wait(60)
       assert.same({ "looking", "looking" }, { all:status(1).state, all:status(2).state })
-      local advice = " does not stand for election because of a digest mismatch; .* digest.enabled=false$"
+      local advice = " does not stand for election because of a digest mismatch; this server has zxid 0x1%x+; .*"
+        .. " digest.enabled=false$"
       assert.matches("; this server" .. advice, all.hosts[2].member:why())
       assert.matches("; zk2" .. advice, all.hosts[1].member:why())
       all:kill(2)
