@@ -74,6 +74,7 @@ struct zkl_suspicion {
 struct zkl_grace {
     int64_t until_ms; /* 0: there has been none */
     int64_t epoch;    /* of the abandoned leader */
+    int64_t leader;   /* that one; ZKL_NO_SERVER if another member has reported it */
 };
 
 struct zkl_election {

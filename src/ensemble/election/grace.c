@@ -17,10 +17,14 @@ static int64_t longest_ms(const struct zkl_member *member)
     return zkl_member_ticks(member, member->options.sync_limit) + zkl_member_ticks(member, 2);
 }
 
-/* A follower's last notification usually says LOOKING, and it repeats that on each new connection. */
-static bool has_left(const struct zkl_contact *contact, const struct zkl_notice *notice)
+/* A follower's last notification usually says LOOKING, and it repeats that on each new connection.
+ * The leader's last one has an earlier epoch. */
+static bool has_left(const struct zkl_grace *grace, const struct zkl_contact *contact,
+                     const struct zkl_notice *notice)
 {
-    return notice->state == ZKL_VOTER_LOOKING && contact->notices > 1;
+    bool is_new = contact->notices > 1 ||
+                  (contact->id == grace->leader && notice->vote.epoch >= grace->epoch);
+    return notice->state == ZKL_VOTER_LOOKING && is_new;
 }
 
 /* Ends the grace period if no member lingers, and bars candidates for as long as it lasts. */
@@ -57,7 +61,7 @@ static void begin(struct zkl_member *member, struct zkl_grace grace)
 void zkl_grace_begin(struct zkl_member *member)
 {
     begin(member, (struct zkl_grace) { member->clock.now_ms + longest_ms(member),
-                                       member->held.current_epoch });
+                                       member->held.current_epoch, member->leader_id });
 }
 
 void zkl_grace_hear(struct zkl_member *member, struct zkl_contact *contact,
@@ -68,10 +72,10 @@ void zkl_grace_hear(struct zkl_member *member, struct zkl_contact *contact,
     int64_t now_ms = member->clock.now_ms;
     if (health->grace_ms > 0 && health->epoch > grace->epoch) {
         int64_t left_ms = zkl_earlier(health->grace_ms, longest_ms(member));
-        begin(member, (struct zkl_grace) { now_ms + left_ms, health->epoch });
+        begin(member, (struct zkl_grace) { now_ms + left_ms, health->epoch, ZKL_NO_SERVER });
     }
     if (now_ms >= grace->until_ms) return;
-    if (contact->kind == ZKL_PEER_WITH_HEALTH || has_left(contact, notice)) contact->lingers = false;
+    if (contact->kind == ZKL_PEER_WITH_HEALTH || has_left(grace, contact, notice)) contact->lingers = false;
     review(member);
 }
 
