@@ -18,7 +18,7 @@
 #include "ensemble/learner/relay.h"
 #include "ensemble/learner/role.h"
 #include "ensemble/membership/config.h"
-#include "ensemble/state/hold.h"
+#include "ensemble/state/keep_clients.h"
 
 enum { REFUSED_AGAIN_MS = 60000 };
 

@@ -9,7 +9,7 @@
 #include "ensemble/membership/config.h"
 #include "ensemble/protocol/packet.h"
 #include "ensemble/state/disk_watch.h"
-#include "ensemble/state/hold.h"
+#include "ensemble/state/keep_clients.h"
 #include "ensemble/state/identity.h"
 #include "ensemble/state/lists.h"
 #include "ensemble/state/read_only.h"

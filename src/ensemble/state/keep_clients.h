@@ -1,7 +1,7 @@
 /* A member keeps its clients' connections while it may rejoin with the history that it has. The server
  * holds them (zkl_server_hold), and closes them after one tick. */
-#ifndef ZKLUA_ENSEMBLE_HOLD_H
-#define ZKLUA_ENSEMBLE_HOLD_H
+#ifndef ZKLUA_ENSEMBLE_KEEP_CLIENTS_H
+#define ZKLUA_ENSEMBLE_KEEP_CLIENTS_H
 
 #include "zklua/ensemble.h"
 

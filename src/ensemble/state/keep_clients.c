@@ -1,5 +1,5 @@
-/* See hold.h. */
-#include "ensemble/state/hold.h"
+/* See keep_clients.h. */
+#include "ensemble/state/keep_clients.h"
 
 #include "ensemble/state/state.h"
 
