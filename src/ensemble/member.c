@@ -291,11 +291,6 @@ bool zkl_member_next_job(struct zkl_member *member, struct zkl_job *job)
     return true;
 }
 
-bool zkl_member_busy(const struct zkl_member *member)
-{
-    return member->working == ZKL_JOB_TRUNCATE || member->working == ZKL_JOB_RELOAD;
-}
-
 void zkl_member_done(struct zkl_member *member, enum zkl_job_kind kind, struct zkl_held held,
                      struct zkl_clock clock)
 {

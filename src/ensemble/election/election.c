@@ -341,7 +341,7 @@ int64_t zkl_election_tick(struct zkl_member *member)
     if (member->state != ZKL_LOOKING) return ZKL_NO_SERVER;
     if (member->clock.now_ms >= zkl_candidacy_deadline(member)) zkl_election_begin(member);
     int64_t leader = zkl_voting_decide(voting, member->clock.now_ms);
-    if (zkl_voting_is_split(voting, member->clock.now_ms)) {
+    if (zkl_voting_take_split(voting, member->clock.now_ms)) {
         zkl_voting_shun(voting, voting->vote.leader, member->clock.now_ms);
         zkl_election_begin(member);
     }

@@ -58,7 +58,7 @@ static void say_abstentions(const struct zkl_member *member, struct zkl_words *w
     for (size_t i = 0; i < election->voting.voter_count; i++) {
         const struct zkl_voter *voter = &election->voting.voters[i];
         const struct zkl_contact *contact = zkl_contact_find(election, voter->id);
-        if (!voter->speaks || !contact->health.is_suspect) continue;
+        if (!voter->speaks || !contact->health.has_mismatch) continue;
         zkl_words_put(words, "; ");
         say_name(member, contact, words);
         zkl_words_put(words, why);

@@ -303,7 +303,7 @@ void zkl_voting_end_shunning(struct zkl_voting *voting)
     for (size_t i = 0; i < voting->voter_count; i++) voting->voters[i].shunned_until_ms = 0;
 }
 
-bool zkl_voting_is_split(struct zkl_voting *voting, int64_t now_ms)
+bool zkl_voting_take_split(struct zkl_voting *voting, int64_t now_ms)
 {
     if (!voting->looking || now_ms < voting->shun_ms) return false;
     voting->shun_ms = ZKL_NEVER;

@@ -65,7 +65,7 @@ void zkl_voting_shun(struct zkl_voting *voting, int64_t id, int64_t now_ms);
 void zkl_voting_end_shunning(struct zkl_voting *voting);
 /* Whether the rest of a quorum does not adopt our candidate. Shun it, and begin the next round:
  * Apache ZooKeeper never returns to a worse vote within a round. */
-bool zkl_voting_is_split(struct zkl_voting *voting, int64_t now_ms);
+bool zkl_voting_take_split(struct zkl_voting *voting, int64_t now_ms);
 /* Whether it is time to tell all again. */
 bool zkl_voting_repeats(struct zkl_voting *voting, int64_t now_ms);
 int64_t zkl_voting_deadline(const struct zkl_voting *voting);

@@ -120,13 +120,13 @@ int zkl_notice_read(const uint8_t *bytes, size_t size, struct zkl_notice *notice
 
 /* --- health ---------------------------------------------------------------------------------- */
 
-enum { HEALTH_TAG = 0x7a6b6c68 /* "zklh" */, ASKS = 1, LACKS_LEADER = 2, IS_SUSPECT = 4 };
+enum { HEALTH_TAG = 0x7a6b6c68 /* "zklh" */, ASKS = 1, LACKS_LEADER = 2, HAS_MISMATCH = 4 };
 
 void zkl_health_write(struct zkl_writer *writer, const struct zkl_health *health)
 {
     zkl_write_i32(writer, HEALTH_TAG);
     zkl_write_i32(writer, (health->asks ? ASKS : 0) | (health->lacks_leader ? LACKS_LEADER : 0) |
-                              (health->is_suspect ? IS_SUSPECT : 0));
+                              (health->has_mismatch ? HAS_MISMATCH : 0));
     zkl_write_i32(writer, health->grace_ms);
     zkl_write_i32(writer, health->epoch);
 }
@@ -141,7 +141,7 @@ bool zkl_health_read(struct zkl_slice extension, struct zkl_health *health)
         *health = (struct zkl_health) {
             .asks = (flags & ASKS) != 0,
             .lacks_leader = (flags & LACKS_LEADER) != 0,
-            .is_suspect = (flags & IS_SUSPECT) != 0,
+            .has_mismatch = (flags & HAS_MISMATCH) != 0,
             .grace_ms = zkl_load_i32(block + 8),
             .epoch = zkl_load_i32(block + 12),
         };

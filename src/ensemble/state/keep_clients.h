@@ -5,7 +5,7 @@
 
 #include "zklua/ensemble.h"
 
-struct zkl_member_hold {
+struct zkl_pause_watch {
     int64_t checked_ms;    /* the last tick */
     int64_t wary_until_ms; /* the member was paused, and holds no connections until then */
 };

@@ -13,7 +13,5 @@ static bool has_other_candidate(const struct zkl_member *member)
 
 bool zkl_member_data_is_suspect(const struct zkl_member *member)
 {
-    /* The disk's thread has the server during these jobs. */
-    if (member->working == ZKL_JOB_TRUNCATE || member->working == ZKL_JOB_RELOAD) return false;
-    return zkl_server_has_mismatch(member->server) && has_other_candidate(member);
+    return !zkl_member_busy(member) && zkl_server_has_mismatch(member->server) && has_other_candidate(member);
 }

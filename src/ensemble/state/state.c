@@ -14,6 +14,11 @@ bool zkl_member_is_quorum(const struct zkl_member *member, const struct zkl_ids 
            (next == NULL || zkl_config_is_quorum(next, servers));
 }
 
+bool zkl_member_busy(const struct zkl_member *member)
+{
+    return member->working == ZKL_JOB_TRUNCATE || member->working == ZKL_JOB_RELOAD;
+}
+
 bool zkl_member_observes(const struct zkl_member *member)
 {
     const struct zkl_member_address *own = zkl_member_find(member, member->options.id);

@@ -95,7 +95,7 @@ struct zkl_member {
     bool served;                   /* in this role; only then does committed_to imply a quorum */
     int64_t last_committed;        /* committed_to at the end of the last role that served */
 
-    struct zkl_member_hold hold;
+    struct zkl_pause_watch pause;
     struct zkl_read_only read_only;
     struct zkl_election *election; /* always */
     struct zkl_learner *learner;   /* while following or observing */
