@@ -5,7 +5,8 @@
  * in the same order: with its transaction, which takes the proposal's place (commit.c), or with a
  * SYNC. A sync is over once all that was learned before its answer has happened here.
  *
- * A leader keeps its own clients' syncs in the same lists: see requests/leader_syncs.c. */
+ * A leader keeps its own clients' syncs, pings and resumed sessions in the same lists: see
+ * requests/leader_syncs.c. */
 #ifndef ZKLUA_SERVER_FORWARDS_H
 #define ZKLUA_SERVER_FORWARDS_H
 

@@ -17,7 +17,7 @@ struct zkl_hold {
 void zkl_hold_begin(struct zkl_server *server);
 /* When the next role begins, before server->epoch changes: makes the unanswered requests input again. */
 void zkl_hold_rejoin(struct zkl_server *server, int64_t epoch);
-/* Once clients are let in: sends the output, and takes input again. Nothing without a hold. */
+/* Once clients are let in: sends the output, and takes input again. Does nothing without a hold. */
 void zkl_hold_release(struct zkl_server *server);
 
 #endif

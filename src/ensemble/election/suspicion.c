@@ -94,7 +94,7 @@ static void abandon(struct zkl_member *member)
     zkl_voting_shun(&election->voting, member->leader_id, member->clock.now_ms);
     election->suspicion.abandoned = member->leader_id;
     if (!member->served && election->suspicion.misses < MISSES_MAX) election->suspicion.misses++;
-    zkl_member_leave(member, "no response to a quorum within failoverDelay");
+    zkl_member_leave(member, "a quorum has had no response from it within failoverDelay");
 }
 
 void zkl_suspicion_restart(struct zkl_member *member)

@@ -68,7 +68,7 @@ static void decide(struct zkl_voting *voting)
     voting->leader = voting->vote.leader;
 }
 
-/* Whether a quorum has no leader without the candidate, and part of it stays with a worse vote. */
+/* Whether the other voters form a quorum without the candidate, and some of them keep a worse vote. */
 static bool has_dissent(const struct zkl_voting *voting)
 {
     bool dissent = false;

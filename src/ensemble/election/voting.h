@@ -49,7 +49,7 @@ struct zkl_voting {
 
 struct zkl_voter *zkl_voting_find(const struct zkl_voting *voting, int64_t id);
 /* The next round. `first` is a vote for ourselves, or one of ZKL_VOTE_NONE. With a zxid of -1, the
- * member neither stands nor supports anybody. Set `stands` before. */
+ * member neither stands nor supports a candidate. Set `stands` before. */
 void zkl_voting_begin(struct zkl_voting *voting, struct zkl_vote first, int64_t now_ms);
 /* A voter has said something. true: we propose something else now, and all are to know. */
 bool zkl_voting_hear(struct zkl_voting *voting, int64_t id, const struct zkl_notice *notice,

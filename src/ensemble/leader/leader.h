@@ -17,7 +17,7 @@
     (16 * 1024 * 1024)             /* bytes of a PING: a million sessions and more */
 #define ZKL_FILL_SIZE (256 * 1024) /* of frames that are made at a time */
 
-/* In each one a quorum, of which the leader is always one, is waited for. */
+/* Each phase waits for a quorum. Before OPENING, that quorum includes the leader. */
 enum zkl_leader_phase {
     ZKL_GATHERING, /* FOLLOWERINFO. Then the new epoch is accepted on disk here */
     ZKL_PROMISING, /* ACKEPOCH: these follow no earlier leader any more. Then it is current on disk */
@@ -90,7 +90,7 @@ struct zkl_leader {
     int64_t committed;
     int64_t next_ping_ms;
     int64_t round, confirmed_round; /* the last that began, and that a quorum has confirmed */
-    int64_t hand_off_ms;            /* when member->successor was designated */
+    int64_t hand_off_ms;            /* when it designated a successor, or answered the reconfig */
     int64_t unanswered;             /* a committed reconfig whose reply is held back; 0: none */
     struct zkl_ids stored_by;       /* the voters that have its commit on disk */
     struct zkl_list learners;

@@ -28,6 +28,9 @@ enum zkl_packet_type {
     ZKL_PACKET_IDENTITY = 0x7a01 /* only between zklua servers: identity.h */
 };
 
+/* The zxid of a PING is the leader's last one, or a negated round (leader/rounds.c), which the learner
+ * copies into its reply; or the negated version of a list that a follower has stored (reconfig_reply.c). */
+
 /* No session has this id. Every leader answers a REVALIDATE for it, which makes that a probe. */
 #define ZKL_SESSION_OF_PROBE (-2)
 

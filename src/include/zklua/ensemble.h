@@ -21,7 +21,8 @@
  *    the driver must not complete a snapshot before the log has reached the snapshot's zxid;
  *  - a member list is on disk before the transaction that proposes it, and its commit before any
  *    transaction that the old list's quorum need not acknowledge;
- *  - one role at a time: clients are gone and the disk has fallen idle before the next election;
+ *  - one role at a time: before the next election the disk is idle, and clients are held
+ *    (zkl_server_hold) or disconnected;
  *  - no member waits for a slow one: each channel has its own output and deadline. */
 #ifndef ZKLUA_ENSEMBLE_H
 #define ZKLUA_ENSEMBLE_H

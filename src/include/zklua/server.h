@@ -286,7 +286,7 @@ struct zkl_logged {
 };
 /* The next prepared transaction, each once, zxids without a gap; false: none. */
 bool zkl_server_next_txn(struct zkl_server *server, struct zkl_logged *logged);
-/* All up to `zxid` are durable: applied, answered, told. */
+/* Applies and answers all up to `zxid`. They are durable here or, in an ensemble, at a quorum. */
 void zkl_server_committed(struct zkl_server *server, int64_t zxid, struct zkl_clock clock);
 /* The log cannot be written any more. What waits is never answered: every connection is to
  * be closed at once, and nothing is taken in from here on. */
@@ -395,7 +395,7 @@ enum zkl_role { ZKL_STANDALONE, ZKL_LEADER, ZKL_FOLLOWER, ZKL_OBSERVER, ZKL_READ
 
 /* From here on clients are served. A leader alone ends sessions, which live from `clock` on, and
  * removes containers and orphans; where it begins, nothing may wait to be committed. Before, and
- * after retire, a connection is answered four-letter words alone.
+ * after retire or hold, only four-letter commands are answered.
  *
  * A leader begins with a transaction of its own, epoch << 32 | 1, an error of session 0: who has it
  * at a quorum has all before it there, too. Its clients are served once that is committed. */
@@ -424,7 +424,7 @@ void zkl_server_retire(struct zkl_server *server, struct zkl_clock clock);
  * that the history does not answer are then repeated, unless they could take effect twice; in that case
  * their connection is closed. */
 void zkl_server_hold(struct zkl_server *server, struct zkl_clock clock);
-/* Closes the held connections at once and discards their output. Nothing if none are held. */
+/* Closes the held connections at once and discards their output. Does nothing if none are held. */
 void zkl_server_end_hold(struct zkl_server *server, struct zkl_clock clock);
 
 /* Between serve, or start, and retire; not in read-only mode. */
@@ -515,7 +515,7 @@ void zkl_server_revalidated(struct zkl_server *server, int64_t session_id, bool 
 /* The leader did not renew this session: the pings that wait for it are never answered. */
 void zkl_server_drop_pings(struct zkl_server *server, int64_t session_id);
 
-/* At the leader, from a learner with this number (> 0, never used again): a REQUEST that is no
+/* At the leader, from the learner with this zkl_learner_number: a REQUEST that is not a
  * sync. It becomes exactly one transaction, an error if need be. A session that is another
  * learner's, or has a client here, gets -118. ZKL_E_NOMEM, ZKL_E_CORRUPT: drop that learner. */
 int zkl_server_forwarded(struct zkl_server *server, int64_t learner,

@@ -40,7 +40,7 @@ describe("a leader that stops responding is replaced", function()
       assert.matches("^1 following, 2 following", g:roles())
       g:wait(0.3)
       assert.matches("^1 following, 2 leading", g:roles())
-      assert.equal("no response to a quorum within failoverDelay", g.hosts[1]:told("lost"))
+      assert.equal("a quorum has had no response from it within failoverDelay", g.hosts[1]:told("lost"))
     end)
   end
 
