@@ -278,7 +278,7 @@ static struct zkl_slice encode_extension(const struct zkl_member *member,
     struct zkl_health health = {
         .asks = contact->is_asked,
         .has_mismatch = member->state == ZKL_LOOKING &&
-                      member->election->abstention == ZKL_SUSPECT_DATA,
+                        member->election->abstention == ZKL_SUSPECT_DATA,
         .lacks_leader = member->leader_id == ZKL_NO_SERVER || member->lacks_quorum ||
                         member->election->suspicion.since_ms != ZKL_NEVER,
     };

@@ -69,9 +69,10 @@ static void say_abstentions(const struct zkl_member *member, struct zkl_words *w
     size_t size = zkl_format_hex(zxid, (uint64_t)member->held.zxid);
     zkl_words_put(words, "; this server has zxid ");
     zkl_words_slice(words, (struct zkl_slice) { (const uint8_t *)zxid, size });
-    zkl_words_put(words, "; start a server whose data is intact and current; to accept data that "
-                         "may lack acknowledged writes, restart the server with the highest zxid with "
-                         "digest.enabled=false");
+    zkl_words_put(words,
+                  "; start a server whose data is intact and current; to accept data that "
+                  "may lack acknowledged writes, restart the server with the highest zxid with "
+                  "digest.enabled=false");
 }
 
 static const char *trouble_of(const struct zkl_contact *contact)

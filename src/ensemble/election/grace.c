@@ -75,7 +75,8 @@ void zkl_grace_hear(struct zkl_member *member, struct zkl_contact *contact,
         begin(member, (struct zkl_grace) { now_ms + left_ms, health->epoch, ZKL_NO_SERVER });
     }
     if (now_ms >= grace->until_ms) return;
-    if (contact->kind == ZKL_PEER_WITH_HEALTH || has_left(grace, contact, notice)) contact->lingers = false;
+    if (contact->kind == ZKL_PEER_WITH_HEALTH || has_left(grace, contact, notice))
+        contact->lingers = false;
     review(member);
 }
 

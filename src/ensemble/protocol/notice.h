@@ -54,7 +54,7 @@ struct zkl_slice zkl_notice_extension(struct zkl_slice notice, struct zkl_slice 
 struct zkl_health {
     bool asks;         /* the receiver is to reply with its own notification */
     bool lacks_leader; /* the sender has none, suspects its own, or leads without a quorum */
-    bool has_mismatch;   /* it does not stand, because of a digest mismatch */
+    bool has_mismatch; /* it does not stand, because of a digest mismatch */
     int32_t grace_ms;  /* for so long, members may still answer pings under the leader of */
     int32_t epoch;     /* this epoch */
 };

@@ -13,5 +13,6 @@ static bool has_other_candidate(const struct zkl_member *member)
 
 bool zkl_member_data_is_suspect(const struct zkl_member *member)
 {
-    return !zkl_member_busy(member) && zkl_server_has_mismatch(member->server) && has_other_candidate(member);
+    return !zkl_member_busy(member) && zkl_server_has_mismatch(member->server) &&
+           has_other_candidate(member);
 }
