@@ -33,13 +33,13 @@ return {
     name = "waits-for-sync-limit", trial = "progress",
     what = "followers stay with a silent leader until syncLimit",
     { file = "src/ensemble/election/suspicion.c",
-      from = "if (quorum_agrees(member)) abandon(", to = "if (quorum_agrees(member) && now_ms < 0) abandon(" },
+      from = "if (quorum_agrees(member)) {", to = "if (quorum_agrees(member) && now_ms < 0) {" },
   },
   {
     name = "leaves-without-quorum", trial = "progress",
     what = "a follower leaves its leader although no quorum suspects it",
     { file = "src/ensemble/election/suspicion.c",
-      from = "if (quorum_agrees(member)) abandon(", to = "if (quorum_agrees(member) || probes) abandon(" },
+      from = "if (quorum_agrees(member)) {", to = "if (quorum_agrees(member) || probes) {" },
   },
   {
     name = "own-pause-is-silence", trial = "progress",
