@@ -373,6 +373,12 @@ int64_t zkl_election_leader_zxid(const struct zkl_member *member)
     return member->election->voting.vote.zxid;
 }
 
+bool zkl_election_sends_health(const struct zkl_member *member, int64_t id)
+{
+    const struct zkl_contact *contact = zkl_contact_find(member->election, id);
+    return contact != NULL && contact->kind == ZKL_PEER_WITH_HEALTH;
+}
+
 int64_t zkl_election_deadline(const struct zkl_member *member)
 {
     ZKL_ASSERT(!member->lists.replaced);

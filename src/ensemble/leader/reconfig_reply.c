@@ -13,6 +13,7 @@
  *   leader writes an empty one.
  * - A leader that hands off can write nothing more. Those followers close the connection when they
  *   have stored the commit, which the leader cannot tell from a crash of their process. */
+#include "ensemble/election/for_roles.h"
 #include "ensemble/leader/leader.h"
 
 void zkl_following_asks_reconfig(struct zkl_following *following)
@@ -73,7 +74,9 @@ void zkl_following_departs(const struct zkl_following *following)
     const struct zkl_member *member = following->channel->member;
     int64_t version = member->master->unanswered;
     if (version == 0) return;
-    bool obeys_hand_off = zkl_leader_hands_off(member) && following->stored_list == 0 &&
+    bool reports = following->stored_list != 0 ||
+                   zkl_election_sends_health(member, following->channel->id);
+    bool obeys_hand_off = zkl_leader_hands_off(member) && !reports &&
                           following->committed >= version && is_awaited(following, version);
     if (obeys_hand_off || (has_stored(following, version) && following->requested != version)) {
         count(following);
