@@ -1,5 +1,6 @@
 /* A learner's probes of its leader, and what counts as a sign of life. election/suspicion.c draws
  * the conclusions. */
+#include "ensemble/election/for_roles.h"
 #include "ensemble/learner/forwarding.h"
 #include "ensemble/learner/learner.h"
 #include "wire/reader.h"
@@ -8,6 +9,11 @@ void zkl_learner_probe(struct zkl_member *member)
 {
     const struct zkl_forward probe = { .kind = ZKL_FORWARD_REVALIDATE,
                                        .session_id = ZKL_SESSION_OF_PROBE };
+    /* zklua 0.4 would answer that only after its next commit, but not the question for pings. */
+    if (!zkl_election_sends_health(member, member->leader_id)) {
+        zkl_server_ask_leader(member->server);
+        return;
+    }
     if (member->learner->probe_pending) return;
     member->learner->probe_pending = true;
     zkl_learner_send(member, &probe);

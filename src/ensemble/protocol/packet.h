@@ -31,7 +31,7 @@ enum zkl_packet_type {
 /* The zxid of a PING is the leader's last one, or a negated round (leader/rounds.c), which the learner
  * copies into its reply; or the negated version of a list that a follower has stored (reconfig_reply.c). */
 
-/* No session has this id. Every leader answers a REVALIDATE for it, which makes that a probe. */
+/* No session has this id. A zklua leader answers a REVALIDATE for it at once, which makes that a probe. */
 #define ZKL_SESSION_OF_PROBE (-2)
 
 #define ZKL_QUORUM_PROTOCOL 0x10000

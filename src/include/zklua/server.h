@@ -487,6 +487,8 @@ void zkl_server_judge_reconfigs(struct zkl_server *server, struct zkl_reconfig_j
 /* No session has this id. A learner asks its leader for it, behind what it has said of others: the answer
  * shows that all of that was taken. */
 #define ZKL_SESSION_OF_NOBODY (-1)
+/* Has a learner ask that question even if no ping waits, unless it is unanswered. */
+void zkl_server_ask_leader(struct zkl_server *server);
 
 /* What a learner's clients want of the leader: first who comes with a session, then requests in the
  * order in which they came. */

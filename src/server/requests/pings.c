@@ -1,10 +1,8 @@
-/* Pings in an ensemble. A client knows by the answer until when nobody can have ended its session, and
- * who ends sessions is the leader: so it is answered when that has taken that the client lives, and is
- * followed by a quorum; not where they have lost each other. Reads are answered from here, and prove nothing.
+/* Pings in an ensemble. A client derives its lease from the reply, so a ping is answered only after
+ * the leader has renewed the session and a quorum has confirmed the leader.
  *
- * At a learner one question at a time goes for all who wait by then, behind the sessions that were touched: for a
- * session that there cannot be, which leaders of any version answer in its turn. At a leader, a round takes the
- * place of that question (leader_syncs.c). */
+ * A learner sends one REVALIDATE of ZKL_SESSION_OF_NOBODY for all waiting pings, after it has reported
+ * their sessions; leaders of every version answer it. A leader uses a round instead (leader_syncs.c). */
 #include "server/connections/replies.h"
 #include "server/requests/requests.h"
 
@@ -26,10 +24,17 @@ static void gather(struct zkl_forwards *forwards)
     zkl_list_join(&forwards->pings_given, &forwards->pings);
 }
 
+void zkl_server_ask_leader(struct zkl_server *server)
+{
+    server->forwards.asks_anyway = true;
+}
+
 bool zkl_pings_ask(struct zkl_server *server)
 {
     struct zkl_forwards *forwards = &server->forwards;
-    if (forwards->asks_for_pings || zkl_list_empty(&forwards->pings)) return false;
+    bool wants = forwards->asks_anyway || !zkl_list_empty(&forwards->pings);
+    forwards->asks_anyway = false;
+    if (forwards->asks_for_pings || !wants) return false;
     gather(forwards);
     forwards->asks_for_pings = true;
     return true;

@@ -206,6 +206,20 @@ describe("a learner", function()
     assert_same(leader, h)
   end)
 
+  it("probes an older leader with the question for pings, which waits for no commit there", function()
+    local h = host.new({ leader = new_leader() })
+    h:settle()
+    h:after(1)
+    local asked = {}
+    for _, packet in ipairs(h:seen().heard) do
+      if packet.name == "REVALIDATE" then
+        asked[#asked + 1] = packet.data:sub(1, 8)
+      end
+    end
+    assert.is_true(#asked >= 4)
+    assert.equal(("\255"):rep(8 * #asked), table.concat(asked))
+  end)
+
   describe("leaves a leader that", function()
     for _, case in ipairs({
       { "is silent before it says which epoch", { silent = "FOLLOWERINFO" }, 20 },
