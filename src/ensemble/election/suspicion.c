@@ -108,6 +108,15 @@ bool zkl_suspicion_tick(struct zkl_member *member)
 {
     struct zkl_suspicion *suspicion = &member->election->suspicion;
     int64_t now_ms = member->clock.now_ms, late_ms = now_ms - suspicion->probe_ms;
+    if (member->lacks_quorum && member->options.failover_delay_ms != ZKL_FAILOVER_OFF) {
+        /* The voters may have abandoned this leader, and only their replies would show it. */
+        bool is_due = late_ms >= 0 &&
+                      now_ms - suspicion->joined_ms >= member->options.failover_delay_ms;
+        if (!is_due) return false;
+        ask_voters(member);
+        suspicion->probe_ms = now_ms + probe_interval_ms(member);
+        return false;
+    }
     if (!watches(member)) {
         zkl_suspicion_restart(member);
         return false;

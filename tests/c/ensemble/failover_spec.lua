@@ -158,6 +158,27 @@ describe("an election succeeds", function()
     end)
   end
 
+  it("and a winner that was replaced before any follower connected joins its successor", function()
+    local g = group.new(THREE)
+    for id = 1, 3 do
+      g:kill(id)
+    end
+    function g.dial(_, from, found)
+      if found.port == "election" or found.id ~= 3 then
+        group.dial(g, from, found)
+      end
+    end
+    for id = 1, 3 do
+      g:start(id)
+    end
+    g:wait(0.5)
+    local continue = stop(g, 3)
+    g:wait(1.5)
+    continue()
+    g:wait(2)
+    assert.equal("1 following, 2 leading, 3 following", g:roles())
+  end)
+
   it("at once, although its winner was abandoned as leader a moment ago", function()
     local g = group.new(THREE)
     local continue = stop(g, 3)
