@@ -204,6 +204,7 @@ static void promise(struct zkl_following *following, const struct zkl_packet *pa
     int32_t epoch = zkl_load_i32(packet->data.base); /* -1: it has accepted this one before */
     const char *newer = find_newer(following, epoch, packet->zxid);
     if (newer != NULL) {
+        if (zkl_following_votes(following)) following->channel->member->master->is_behind = true;
         refuse(following, newer);
         return;
     }

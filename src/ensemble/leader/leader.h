@@ -95,6 +95,7 @@ struct zkl_leader {
     struct zkl_ids stored_by;       /* the voters that have its commit on disk */
     struct zkl_list learners;
     uint32_t live_count; /* that ever were LIVE: the numbers of learners */
+    bool is_behind;      /* it has refused a voter with newer data */
     bool announced;      /* all know that there is something new */
     bool sends_tree;     /* zkl_server_send_begin is on */
     bool eager;          /* and the next part can be made at once */
