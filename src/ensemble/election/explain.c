@@ -75,6 +75,20 @@ static void say_abstentions(const struct zkl_member *member, struct zkl_words *w
                   "digest.enabled=false");
 }
 
+static void say_barred(const struct zkl_member *member, struct zkl_words *words)
+{
+    const struct zkl_election *election = member->election;
+    for (size_t i = 0; i < election->voting.voter_count; i++) {
+        const struct zkl_voter *voter = &election->voting.voters[i];
+        if (voter->id == member->options.id || !voter->speaks) continue;
+        if (member->clock.now_ms >= voter->barred_until_ms) continue;
+        zkl_words_put(words, "; ");
+        say_name(member, zkl_contact_find(election, voter->id), words);
+        zkl_words_put(words, " is not elected until syncLimit has passed after an early failover, "
+                             "because it would expire sessions too soon");
+    }
+}
+
 static const char *trouble_of(const struct zkl_contact *contact)
 {
     if (contact->trouble != NULL) return contact->trouble;
@@ -111,6 +125,7 @@ size_t zkl_election_why(const struct zkl_member *member, bool for_log, char *tex
                    &words);
     }
     say_abstentions(member, &words);
+    say_barred(member, &words);
     say_objections(member, for_log, &words);
     return words.size;
 }

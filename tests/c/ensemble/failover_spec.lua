@@ -310,6 +310,12 @@ describe("after an early failover, a session of 10 s whose client is at the old 
     g:start(4)
     g:wait(1.5)
     assert.equal("leading", g:status(3).state)
+    g:kill(3)
+    g:wait(5)
+    assert.equal("looking", g:status(1).state)
+    assert.matches("; zk4 is not elected until syncLimit has passed", g.hosts[1].member:why(), 1, true)
+    g:wait(12)
+    assert.equal("leading", g:status(4).state)
   end)
 
   it("is spared no longer once that member looks for a leader", function()
