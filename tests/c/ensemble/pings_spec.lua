@@ -332,6 +332,7 @@ describe("a follower with a zklua leader", function()
     local client = members:client(1)
     for id = 2, 4 do
       members:cut(id, 5)
+      members:cut(id, 1)
     end
     ping(client)
     members:wait(12)
