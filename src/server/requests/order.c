@@ -7,6 +7,7 @@
  * the order of their requests, and nobody waits for another session's disk. Where reads behind an
  * earlier write are held up by a full output, the answer to a proposal goes in between them.
  * A ping has no place in that order: clients match its answer by a reserved xid, and ignore its zxid.
+ * Only the C client up to 3.4.6 does not; it is among those that send no readOnly byte.
  *
  * What is waited for has a turn, a number that grows, and turns are over in that order. Prep gives
  * one to each proposal. A learner gives one to what it forwards, long before there is a zxid. */
@@ -212,7 +213,7 @@ void zkl_order_read(struct zkl_connection *connection, int32_t op, struct zkl_sl
         zkl_connection_starve(connection, "out of memory for its request");
         return;
     }
-    if (op != ZKL_OP_PING && must_wait(connection, op, &turn)) {
+    if ((op != ZKL_OP_PING || connection->old_client) && must_wait(connection, op, &turn)) {
         defer(connection, &turn, ZKL_DEFERRED_REQUEST, body);
     } else {
         serve(connection, body, 0);

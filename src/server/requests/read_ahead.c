@@ -28,6 +28,7 @@ static bool is_ping(struct zkl_slice body)
 static bool may_take_pings(const struct zkl_connection *connection)
 {
     const struct zkl_server *server = connection->server;
+    if (connection->old_client && server->role == ZKL_STANDALONE) return false; /* see order.c */
     return zkl_lets_clients_in(server) && connection->session != NULL &&
            !connection->session->closing && !zkl_order_ends(connection) &&
            (connection->let_in || server->options.auth_schemes.size == 0) &&
