@@ -35,7 +35,7 @@ struct zkl_forwards {
     struct zkl_list pings;  /* connections that wait for the answer to one (requests/pings.c) */
     struct zkl_list pings_given; /* which hangs on a question that the leader has */
     bool asks_for_pings;
-    bool asks_anyway; /* zkl_server_ask_leader */
+    bool asks_anyway;    /* zkl_server_ask_leader */
     int64_t batch_round; /* at a leader: the round that confirms `pings_given` and `asked` */
 };
 

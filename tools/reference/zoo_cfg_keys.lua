@@ -105,7 +105,7 @@ M.APPLIED = {
     { "initLimit", "Ticks that a follower may take to connect to the leader and synchronize." },
     { "syncLimit", "Ticks without a response after which leader and follower drop their connection." },
     { "failoverDelay", "zklua only. Milliseconds without a response after which a quorum [replaces the leader]"
-      .. "(../operating/failover.md). With 0, only `syncLimit` applies.",
+      .. "(../operating/failover.md). At least 100; with 0, only `syncLimit` applies.",
       default = "half a tick, at least 1000" },
     { "standaloneEnabled", "With `false`, a single `server.N` entry runs as an ensemble of one member, and "
       .. "`reconfig` may leave a single voter." },

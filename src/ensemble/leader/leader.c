@@ -305,7 +305,8 @@ static const char *find_end(struct zkl_member *member)
     if (leader->phase == ZKL_PROMISING && leader->is_behind &&
         !zkl_leader_has_quorum(member, ZKL_PROMISED) &&
         now_ms - leader->since_ms >= member->options.tick_time_ms) {
-        return "stopped leading: a voter has newer data, and too few others have accepted the epoch";
+        return "stopped leading: a voter has newer data, and too few others have accepted the "
+               "epoch";
     }
     if (member->designated && leader->epoch == 0 &&
         now_ms - leader->since_ms >= ZKL_DESIGNATED_WAIT_MS) {
