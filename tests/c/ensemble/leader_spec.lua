@@ -80,6 +80,16 @@ describe("a leader", function()
     assert.equal("promising", stage:status().phase)
   end)
 
+  it("steps down after a tick if its quorum needs a voter with newer data", function()
+    local stage = three()
+    stage:join(peer({ zxid = zxid(1, 6) }))
+    stage:join(peer({ id = 2, accepted = 2 })) -- it has promised this epoch to another leader
+    stage:wait(1.5)
+    assert.equal("promising", stage:status().phase)
+    stage:wait(1.5)
+    assert.matches("a voter has newer data", table.concat(stage:told("lost"), ", "), 1, true)
+  end)
+
   for _, case in ipairs({
     { "in a later epoch", peer({ accepted = 2, epoch = 2, zxid = zxid(1, 2) }) },
     { "in the same epoch", peer({ zxid = zxid(1, 6) }) },
