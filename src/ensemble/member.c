@@ -102,6 +102,7 @@ static void enter(struct zkl_member *member, enum zkl_member_state state, int64_
 /* Nothing of what is in memory may be ahead of the disk, or behind it, when the votes are made. */
 static void settle(struct zkl_member *member)
 {
+    if (member->stopped) return;
     if (member->working != ZKL_JOB_NONE || member->job.kind != ZKL_JOB_NONE) return;
     if (member->reload) {
         zkl_member_ask(member, ZKL_JOB_RELOAD, member->held);
@@ -162,16 +163,30 @@ static void end_channels(struct zkl_member *member)
     }
 }
 
-static void end_role(struct zkl_member *member)
+static void free_role(struct zkl_member *member)
 {
     if (member->learner != NULL) zkl_learner_free(member);
     if (member->leader != NULL) zkl_leader_free(member);
     end_channels(member);
     member->job.kind = ZKL_JOB_NONE; /* the disk has not heard of it */
+}
+
+static void end_role(struct zkl_member *member)
+{
+    free_role(member);
     /* While the disk's thread has the server, that has no clients, and waits for nothing. */
     if (!zkl_member_busy(member)) zkl_member_stop_serving(member);
     enter(member, ZKL_SETTLING, ZKL_NO_SERVER);
     settle(member);
+}
+
+void zkl_member_stop(struct zkl_member *member, struct zkl_clock clock)
+{
+    member->clock = clock;
+    member->stopped = true;
+    free_role(member);
+    if (!zkl_member_busy(member)) zkl_server_retire(member->server, clock);
+    enter(member, ZKL_SETTLING, ZKL_NO_SERVER);
 }
 
 static void object(struct zkl_member *member, const char *why)

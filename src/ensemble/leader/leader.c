@@ -376,6 +376,7 @@ void zkl_leader_count(const struct zkl_member *member, struct zkl_member_status 
     const struct zkl_leader *leader = member->master;
     for (struct zkl_following *following = NULL; (following = zkl_next_of(leader, following));) {
         status->learners++;
+        if (following->stage == ZKL_WITHOUT_TREE) status->owes_snapshot = true;
         if (following->stage != ZKL_LIVE) continue;
         if (following->observer) {
             status->synced_observers++;

@@ -84,6 +84,7 @@ struct zkl_member {
     } ending;
     int64_t successor; /* leads next without an election, by a reconfig; or ZKL_NO_SERVER */
     bool designated;   /* this role began that way */
+    bool stopped;      /* by zkl_member_stop: it stays in ZKL_SETTLING */
     bool reload;                   /* before the next election: memory is in doubt */
     struct zkl_held held;          /* what the disk has answered */
     struct zkl_job job;            /* the one that waits, or NONE; APPENDs before it go first */

@@ -212,6 +212,9 @@ void zkl_member_tick(struct zkl_member *member, struct zkl_clock clock);
 /* For a driver that stops, and takes no more jobs: whether this leader still has proposals to commit,
  * or commits to send. Its followers can then report the outcome of every write that it proposed. */
 bool zkl_member_is_draining(const struct zkl_member *member);
+/* For a driver that has closed its channels: ends the role for good, and retires the server. No tick
+ * follows; jobs that were taken may still be reported as done. */
+void zkl_member_stop(struct zkl_member *member, struct zkl_clock clock);
 
 enum zkl_member_state {
     ZKL_SETTLING, /* a role has ended; the disk falls idle */
@@ -228,6 +231,7 @@ struct zkl_member_status {
     int64_t epoch;
     struct zkl_held held;
     uint32_t learners, synced_followers, synced_observers; /* of a leader */
+    bool owes_snapshot;    /* a learner is waiting for its SNAP to begin */
     bool read_only;        /* it is LOOKING, and serves read-only clients */
     bool serves_observers; /* a follower does, and counts them as a leader does */
     bool saves_lists; /* a member list that it has learned is not durable yet */
