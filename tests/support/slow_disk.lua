@@ -17,6 +17,7 @@ static int is_held(const char *hold, const char *name) {
     if (file < 0) return 0;
     ssize_t size = read(file, text, sizeof text - 1);
     close(file);
+    if (name[0] != '/' && text[0] == '*') return strstr(name, text + 1) != NULL;
     if (name[0] != '/') return strcmp(text, name) == 0;
     return size >= 0 && strstr(name, text) != NULL;
 }
@@ -48,6 +49,12 @@ ssize_t write(int file, const void *bytes, size_t size) {
     if (last != NULL && last[1] != 0) wait_for_it(last + 1);
     return syscall(SYS_write, file, bytes, size);
 }
+ssize_t pwrite64(int file, const void *bytes, size_t size, off_t offset) {
+    char name[4096], *last = strrchr(name_of(file, name), '/');
+    if (last != NULL && strstr(last, "snapshot.") != NULL) wait_for_it(last + 1);
+    return syscall(SYS_pwrite64, file, bytes, size, offset);
+}
+ssize_t pwrite(int file, const void *bytes, size_t size, off_t offset) { return pwrite64(file, bytes, size, offset); }
 DIR *opendir(const char *name) {
     if (strstr(name, "version-2") != NULL) wait_for_it("listings");
     int file = open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -61,7 +68,7 @@ local SlowDisk = {}
 SlowDisk.__index = SlowDisk
 
 ---@param part string|nil  only files whose path contains this. Instead of syncs: "listings" of version-2, or, with
----  the exact name of a file, its write() calls
+---  the exact name of a file, its write() calls; with "*snapshot.", the writes of snapshots
 function SlowDisk:hold(part)
   assert(os.rename(write(self.file .. ".new", part or ""), self.file))
 end

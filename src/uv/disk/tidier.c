@@ -183,13 +183,29 @@ static void remove_abandoned(struct zkl_tidier *tidier)
     send_errand(tidier, ZKL_ERRAND_ABORT);
 }
 
+/* The core makes one snapshot at a time, so a stalled one keeps a learner from receiving its own. */
+static bool blocks_learner(const struct zkl_tidier *tidier, int64_t now_ms)
+{
+    if (tidier->options->member == NULL || tidier->renews || tidier->snapshot != ZKL_SNAPSHOT_ON ||
+        zkl_job_timer_stalled(&tidier->timer, now_ms) == 0) {
+        return false;
+    }
+    struct zkl_member_status status;
+    zkl_member_status(tidier->options->member, &status);
+    return status.owes_snapshot;
+}
+
 void zkl_tidier_pump(struct zkl_tidier *tidier, int64_t logged, struct zkl_clock clock)
 {
     bool steady = is_steady(tidier);
-    /* The core makes one snapshot at a time, and a learner may be waiting for one. */
-    bool stalls = tidier->options->member != NULL &&
-                  zkl_job_timer_stalled(&tidier->timer, clock.now_ms) > 0;
-    if ((!steady || stalls) && !tidier->renews) abandon(tidier);
+    if (!steady && !tidier->renews) abandon(tidier);
+    if (blocks_learner(tidier, clock.now_ms)) {
+        zkl_log(ZKL_LOG_WARNING,
+                "snapshot at zxid 0x%llx aborted: the disk is stalled, and another server is "
+                "waiting for a SNAP; a new snapshot starts when the disk responds",
+                (unsigned long long)tidier->zxid);
+        abandon(tidier);
+    }
     if (!zkl_worker_free(&tidier->worker)) return;
     if (tidier->snapshot != ZKL_SNAPSHOT_NONE) {
         if (tidier->snapshot == ZKL_SNAPSHOT_ABANDONED) remove_abandoned(tidier);

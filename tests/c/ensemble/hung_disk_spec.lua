@@ -78,6 +78,38 @@ describe("an ensemble with a hung disk #once", function()
     servers.running[3]:says("pending for %d+ s %(saving zklua.ensemble%)", "stderr")
   end)
 
+  -- Returns the zxid of the leader's snapshot, one write of which has been pending for 3 s.
+  local function stall_snapshot(leader)
+    local create = connect(leader)
+    disks[leader]:hold("*snapshot.")
+    assert(apache.wait_for(20, function()
+      create()
+      return disks[leader]:reached()
+    end))
+    create() -- a second attempt would have another name
+    servers.running[leader]:says("pending for %d+ s %(saving a snapshot%)", "stderr")
+    return (select(2, newest_snapshot(leader)))
+  end
+
+  it("completes a snapshot that has stalled", function()
+    local leader = start("snapCount=20")
+    local zxid = stall_snapshot(leader)
+    disks[leader]:release()
+    servers.running[leader]:says(("snapshot of zxid 0x%x:"):format(zxid), "stderr")
+  end)
+
+  it("aborts a stalled snapshot for a learner that needs a SNAP", function()
+    local leader = start("snapCount=20")
+    local zxid, follower = stall_snapshot(leader), leader % 3 + 1
+    servers:stop(follower)
+    assert(os.execute(("rm -r '%s/%d'"):format(servers.directory, follower)))
+    servers:start(follower, ALL)
+    servers.running[leader]:says(("snapshot at zxid 0x%x aborted: the disk is stalled"):format(zxid), "stderr")
+    servers:await(follower, "Mode: follower")
+    disks[leader]:release()
+    assert(apache.wait_for(20, function() return newest_snapshot(leader) > zxid end))
+  end)
+
   it("completes no snapshot that is ahead of the log", function()
     local leader = start("snapCount=10")
     local follower = leader % 3 + 1
