@@ -64,6 +64,7 @@ struct zkl_host {
     bool hung_up;       /* what stops it is SIGHUP */
     int64_t stop_at_ms; /* of the signal that asked for it */
     int64_t leave_at_ms; /* while it stops: when a leader no longer waits for its last writes */
+    int64_t disconnect_at_ms; /* and when clients no longer wait for the disk; ZKL_NEVER: done */
 
     struct zkl_list connections; /* that are served */
     struct zkl_list draining;    /* to be closed when the output is sent, oldest first */

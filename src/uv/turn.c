@@ -8,7 +8,10 @@
 #include "uv/disk/durable.h"
 #include "uv/host.h"
 
-enum { HAND_OVER_MS = 500 }; /* for a leader's last writes to commit */
+enum {
+    HAND_OVER_MS = 500,   /* for a leader's last writes to commit */
+    LAST_WRITES_MS = 3000 /* for a standalone server's to become durable */
+};
 
 /* Without a disk all is as durable as it gets. */
 static void commit_at_once(struct zkl_host *host, struct zkl_clock clock)
@@ -27,7 +30,9 @@ void zkl_host_stop(struct zkl_host *host)
 {
     if (host->stopping) return;
     host->stopping = true;
-    host->leave_at_ms = zkl_host_clock().now_ms + HAND_OVER_MS;
+    int64_t now_ms = zkl_host_clock().now_ms;
+    host->leave_at_ms = now_ms + HAND_OVER_MS;
+    host->disconnect_at_ms = now_ms + LAST_WRITES_MS;
     if (host->listeners != NULL) zkl_listeners_close(host->listeners);
     host->listeners = NULL;
     zkl_host_stop_reading(host);
@@ -88,12 +93,26 @@ static void leave_ensemble(struct zkl_host *host)
     host->members = NULL;
 }
 
-/* The others elect a leader as soon as the ports are closed, so that must not wait for the disk. */
+/* The others elect a leader as soon as the ports are closed, so that must not wait for the disk.
+ * This turn has written the last replies that a member can give. */
 static void hand_over(struct zkl_host *host, int64_t now_ms)
 {
     if (!host->stopping || host->members == NULL) return;
     if (!host->failed && now_ms < host->leave_at_ms && zkl_member_is_draining(host->member)) return;
     leave_ensemble(host);
+    zkl_host_close_all(host);
+    zkl_member_stop(host->member, zkl_host_clock());
+}
+
+/* Clients do not wait for a disk that delays the exit. Returns when this is due, or ZKL_NEVER. */
+static int64_t disconnect_when_overdue(struct zkl_host *host, int64_t now_ms)
+{
+    if (now_ms < host->disconnect_at_ms) return host->disconnect_at_ms;
+    host->disconnect_at_ms = ZKL_NEVER;
+    zkl_host_close_all(host);
+    zkl_log(ZKL_LOG_WARNING, "waiting for the disk before exiting; all clients are disconnected; "
+                             "send a second signal to exit immediately");
+    return ZKL_NEVER;
 }
 
 static bool everything_is_settled(const struct zkl_host *host)
@@ -118,13 +137,14 @@ void zkl_host_finish_stop(struct zkl_host *host)
     host->status_socket = NULL;
     if (host->durable != NULL) zkl_durable_free(host->durable);
     host->durable = NULL;
-    if (host->auditor != NULL) zkl_auditor_end(host->auditor, host->server, zkl_host_clock());
-    host->auditor = NULL;
     uv_close((uv_handle_t *)&host->pump, NULL);
     uv_close((uv_handle_t *)&host->alarm, NULL);
     for (size_t i = 0; i < ZKL_SIGNALS; i++) {
         if (host->signals[i].data != NULL) uv_close((uv_handle_t *)&host->signals[i], NULL);
     }
+    /* Its last line can block this thread. Signals are no longer caught, so one ends the process. */
+    if (host->auditor != NULL) zkl_auditor_end(host->auditor, host->server, zkl_host_clock());
+    host->auditor = NULL;
 }
 
 /* Polling is over: now the clock counts, and what came in goes its way. */
@@ -178,6 +198,7 @@ void zkl_host_pump(uv_check_t *check)
     }
     int64_t now_ms = zkl_host_clock().now_ms;
     int64_t next = zkl_host_linger(host, now_ms);
+    if (host->stopping) next = zkl_earlier(next, disconnect_when_overdue(host, now_ms));
     if (host->members != NULL) {
         next = zkl_earlier(next, zkl_member_deadline(host->member));
         next = zkl_earlier(next, zkl_members_deadline(host->members));

@@ -4,6 +4,7 @@ local Writer = require("support.writer")
 local apache = require("support.apache")
 local java = require("support.java")
 local slow_disk = require("support.slow_disk")
+local talk = require("support.talk")
 
 local ALL = { 1, 2, 3 }
 
@@ -53,11 +54,20 @@ describe("the followers replace a leader #once", function()
 
   it("that has received SIGTERM, while it still waits for its disk", function()
     local disk = slow_disk(members.directory)
-    start({ env = disk.env })
+    local admin_port = apache.unused_ports(1)[1]
+    start({ env = disk.env, more = "admin.enableServer=true\nadmin.serverAddress=127.0.0.1\nadmin.serverPort="
+      .. admin_port })
+    local client = talk.open(members.ports[3])
+    client:handshake()
     disk:hold()
     assert(apache.wait_for(60, function() return disk:reached() end))
     members.running[3]:kill("sigterm")
     assert_replaced()
+    assert.equal("", (client:drain()))
+    local http = talk.open(admin_port)
+    http:write("GET /commands/mntr HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n")
+    assert.matches("not currently serving", (http:drain()))
+    members.running[3]:says("waiting for the disk before exiting", "stderr")
     disk:release()
     assert.equal(0, members.running[3]:finish().code)
     members.running[3] = nil
