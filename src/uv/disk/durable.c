@@ -152,7 +152,8 @@ static bool fail(struct zkl_durable *durable, int status, const char *text)
     if (text[0] == '\0') text = uv_strerror(status);
     zkl_log_report(ZKL_LOG_ERROR, "cannot write the transaction log: ", text);
     durable->failed = true;
-    zkl_server_log_failed(durable->options.server);
+    /* The marker can fail while the logger has the server, which has no connections then. */
+    if (!has_server(&durable->job)) zkl_server_log_failed(durable->options.server);
     return false;
 }
 
