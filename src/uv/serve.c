@@ -382,7 +382,8 @@ static bool open_audit(struct zkl_host *host)
 {
     const struct zkl_serve_options *options = host->options;
     if (options->audit_file == NULL) return true;
-    host->auditor = zkl_auditor_new(&host->loop, options->audit_file, options->audit_bytes_max, host->user);
+    host->auditor = zkl_auditor_new(&host->loop, options->audit_file, options->audit_bytes_max,
+                                    host->user, options->slow_sync_ms);
     return host->auditor != NULL;
 }
 

@@ -12,7 +12,7 @@
 #include "uv/disk/audit_file.h"
 #include "uv/disk/job_timer.h"
 
-enum { TOLD_EVERY_MS = 60000, NOTE_MAX = 512, SLOW_MS = 1000 };
+enum { TOLD_EVERY_MS = 60000, NOTE_MAX = 512 };
 
 struct zkl_auditor {
     struct zkl_worker worker;
@@ -130,12 +130,12 @@ static void on_closed(uv_handle_t *handle)
 }
 
 struct zkl_auditor *zkl_auditor_new(uv_loop_t *loop, const char *file, int64_t bytes_max,
-                                    const char *user)
+                                    const char *user, int64_t slow_ms)
 {
     struct zkl_auditor *auditor = calloc(1, sizeof *auditor);
     if (auditor == NULL) return NULL;
     auditor->user = user;
-    auditor->timer.slow_ms = SLOW_MS;
+    auditor->timer.slow_ms = slow_ms;
     auditor->done.data = auditor;
     if (!zkl_audit_file_open(&auditor->file, file, bytes_max)) {
         zkl_log(ZKL_LOG_ERROR, "cannot write the audit log %s: %s", file, strerror(errno));

@@ -11,9 +11,10 @@
 struct zkl_auditor;
 
 /* Appends to `file`; together with its older ones it takes less than `bytes_max`. NULL: it cannot, and
- * the server's log has said why. `user` is who runs this server, and stays. */
+ * the server's log has said why. `user` is who runs this server, and stays. A write that takes longer
+ * than `slow_ms` is logged; 0: none is. */
 struct zkl_auditor *zkl_auditor_new(uv_loop_t *loop, const char *file, int64_t bytes_max,
-                                    const char *user);
+                                    const char *user, int64_t slow_ms);
 /* Once a turn: what has come since is given to the thread, or waits until that is free. */
 void zkl_auditor_pump(struct zkl_auditor *auditor, struct zkl_server *server, struct zkl_clock clock);
 /* When pump is due without any news, or ZKL_NEVER. */

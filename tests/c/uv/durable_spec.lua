@@ -171,6 +171,17 @@ describe("a server whose disk hangs", function()
     end)
   end
 
+  it("logs no slow write of the audit log with fsync.warningthresholdms=0", function()
+    local disk, create = serve("audit.enable=true\nfsync.warningthresholdms=0\n")
+    disk:hold("zookeeper_audit.log")
+    create()
+    server:logs("pending for %d+ s %(writing the audit log%)")
+    disk:release()
+    create()
+    create()
+    assert.not_matches("slow disk", server:stop().stderr)
+  end)
+
   it("accepts clients and reports the last known sizes while a directory listing hangs", function()
     local disk, create = serve()
     local function size()
