@@ -528,7 +528,7 @@ int zkl_recover_repair(const struct zkl_place *place, struct zkl_recovery *recov
         if (status == 0) {
             zkl_warn(report,
                      "%s/log.%llx: truncated an interrupted write of %lld bytes after "
-                     "offset %lld; none of it had been acknowledged",
+                     "offset %lld; no acknowledged write depended on it",
                      place->log, (unsigned long long)recovery->torn_log,
                      (long long)recovery->torn_size, (long long)recovery->torn_at);
         }

@@ -384,8 +384,8 @@ static int refuse_batch(const struct zkl_store *store, const struct batch *batch
                         struct zkl_store_report *report)
 {
     return zkl_failed(report, store->failure,
-                      "%s/log.%llx: write failed after offset %lld; this server acknowledged "
-                      "nothing from zxid 0x%llx onward; free space or replace the disk, then "
+                      "%s/log.%llx: write failed after offset %lld, from zxid 0x%llx onward; no "
+                      "acknowledged write depends on it; free space or replace the disk, then "
                       "restart",
                       store->place.log, (unsigned long long)store->log.first_zxid,
                       (long long)store->log.position, (unsigned long long)batch->first_zxid);
