@@ -69,6 +69,7 @@ bool zkl_server_digest_has_agreed(const struct zkl_server *server)
 
 void zkl_server_forget_mismatches(struct zkl_server *server)
 {
+    server->repaired = server->contradictions;
     if (server->mismatches.count == 0) return;
     server->mismatches.count = 0;
     server->mismatches.changes++;

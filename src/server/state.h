@@ -133,6 +133,7 @@ struct zkl_server {
     int64_t missing_zxid; /* the first that the log does not have, until a digest agrees; 0: none */
     /* Once served, each digest of a leader's that disagrees contradicts; the last one has. */
     uint64_t contradictions;
+    uint64_t repaired; /* of these, the ones before the last snapshot from a leader */
     bool contradicted;
     bool ascii_digests;              /* digest.c: the last matching digest hashed ASCII paths */
     bool warned_ttl, warned_ttl_353; /* ttl.c: each warning is logged once */

@@ -121,9 +121,11 @@ static void print_counts(struct zkl_text *text, zkl_print_fact *print)
         { "ensemble_auth_fail", (int64_t)tally->ensemble_auth_fail },
         { "ensemble_auth_skip", (int64_t)tally->ensemble_auth_skip },
     };
+    const struct row repaired = { "digest_mismatches_repaired_count", (int64_t)server->repaired };
     const struct zkl_latency none = { 0 };
     PRINT_ROWS(text, print, ZKL_FACT_GAUGE, gauges);
     PRINT_ROWS(text, print, ZKL_FACT_COUNTER, counters);
+    if (server->repaired > 0) print_rows(text, print, ZKL_FACT_COUNTER, &repaired, 1);
     if ((server->options.schemes & ZKL_SCHEME_ENSEMBLE) != 0) {
         PRINT_ROWS(text, print, ZKL_FACT_COUNTER, ensemble_auth);
     }

@@ -1,5 +1,6 @@
 --- A member whose tree differs from its leader's, with real processes and data directories.
 local Processes = require("c.ensemble.processes")
+local apache = require("support.apache")
 local file = require("support.file")
 local files = require("c.store.files")
 local java = require("support.java")
@@ -62,6 +63,9 @@ describe("a follower of a diverged leader #once", function()
     servers:run(2, "create", "/later", "data") -- the leader may lose its quorum before it replies
     assert_repaired()
     assert.matches("digest mismatch", servers.running[1].stderr, 1, true)
+    local metrics = apache.four_letter({ port = servers.ports[1] }, "mntr")
+    local found = metrics:match("zk_digest_mismatches_count\t([1-9]%d*)")
+    assert.are.equal(assert(found), metrics:match("zk_digest_mismatches_repaired_count\t(%d+)"))
   end)
 
   for _, build in ipairs(java.BUILDS) do

@@ -37,7 +37,8 @@ describe("the servers of a connect string", function()
     server.answers.srvr = one[1] == "no leader" and NOT_SERVING
       or ("Zookeeper version: 3.9.3-c26634f, built on 2024-10-17\nReceived: 7\nConnections: 1\nZxid: 0x%x\nMode: %s\n"
         .. "Node count: %d\n"):format(one.zxid or 0x100000005, one[1], one.nodes or 5)
-    server.answers.mntr = ("zk_digest_mismatches_count\t%d\n%s"):format(one.mismatches or 0,
+    server.answers.mntr = ("zk_digest_mismatches_count\t%d\n%s%s"):format(one.mismatches or 0,
+      one.repaired and ("zk_digest_mismatches_repaired_count\t%d\n"):format(one.repaired) or "",
       one.learners and ("zk_learners\t%d\n"):format(one.learners) or "")
     server.answers.conf = one.list and ("clientPort=%s\nserverId=%d\nmembership: \n%sversion=0"):format(
       one.port or server.endpoint:match("%d+$"), #running, one.list)
@@ -70,6 +71,7 @@ describe("the servers of a connect string", function()
     { "follows a different leader", { "leader" }, { "follower", zxid = 0x200000001 } },
     { "has 4 nodes and the leader", { "leader" }, { "follower", nodes = 4 } },
     { "has found 2 digest mismatches", { "leader" }, { "follower", mismatches = 2 } },
+    { "has found 3 digest mismatches", { "leader" }, { "follower", mismatches = 5, repaired = 2 } },
     { "has found 1 digest mismatch:", { "standalone", mismatches = 1 } },
     { false, { "leader" }, { "follower", zxid = 0x100000004, nodes = 4 } },
     { false, { "leader", list = list_of("0.0.0.0", "zk2") },
@@ -85,6 +87,11 @@ describe("the servers of a connect string", function()
       assert.matches(case[1] or "", message or "", 1, true)
     end)
   end
+
+  it("are consistent once a snapshot has repaired every digest mismatch", function()
+    local endpoints = start_all({ { "leader" }, { "follower", mismatches = 2, repaired = 2 } })
+    assert.is_true(vitals.verdict(assert(vitals.look(zk.runtime, endpoints)).records))
+  end)
 
   it("have one leader if the other has stepped down when it is asked again", function()
     local endpoints = start_all({ { "leader", zxid = 0x200000001 }, { "leader" } })

@@ -28,7 +28,7 @@ local SERVING = { leader = true, follower = true, observer = true, standalone = 
 ---@field problem string|nil       why it is none of the first four
 ---@field conflict string|nil      how it contradicts the other servers, although it serves: see conflicts.lua
 ---@field warning string|nil       why it does not vote although it serves, and what to do
----@field digest_mismatches integer|nil  since its start, if there were any
+---@field digest_mismatches integer|nil  since its start or its last repair, if there were any
 ---@field zxid number|nil
 ---@field behind integer|nil       transactions that the leader had before this one was asked, and it has not, at least
 ---@field ping_ms number|nil     how long it took to answer just now, from here, connection included
@@ -125,6 +125,14 @@ local function mean(now, before, name)
   return count > 0 and sum >= 0 and rounded(sum / count) or nil
 end
 
+--- The number of digest mismatches that no snapshot from a leader has repaired; nil if there are none.
+---@param mntr table<string, any>
+---@return number|nil
+function M.unrepaired_mismatches(mntr)
+  local number = (mntr.digest_mismatches_count or 0) - (mntr.digest_mismatches_repaired_count or 0)
+  return number > 0 and number or nil
+end
+
 local function fill(seen, before, others)
   local record, srvr, mntr = seen.record, seen.srvr, seen.mntr
   record.mode = srvr.mode
@@ -132,7 +140,7 @@ local function fill(seen, before, others)
   record.connections = srvr.connections and srvr.connections - 1 -- it counts the one that asks
   record.version, record.zklua, record.keeper = srvr.version, srvr.zklua, srvr.keeper
   record.since = mntr.uptime and math.floor(os.time() - mntr.uptime / 1000)
-  record.digest_mismatches = (mntr.digest_mismatches_count or 0) > 0 and mntr.digest_mismatches_count or nil
+  record.digest_mismatches = M.unrepaired_mismatches(mntr)
   if not SERVING[record.mode] then
     record.problem = "no quorum: serving reads only"
   end

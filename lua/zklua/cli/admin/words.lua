@@ -17,7 +17,7 @@ local PAUSE = 5e-6 -- seconds for each byte of an answer: 5 for a megabyte
 
 local NOT_SERVING = "This ZooKeeper instance is not currently serving requests"
 local KEEPER_NOT_SERVING = "This instance is not currently serving requests"
-local WHY_MAX = 500 -- bytes of the reason that a zklua server gives for that
+local WHY_MAX = 1024 -- bytes of the reason that a zklua server gives for that
 local NOT_ALLOWED = " is not executed because it is not in the whitelist"
 
 local LOG_IN = "On zklua server, authenticate as the superuser (--auth @FILE, where FILE contains "

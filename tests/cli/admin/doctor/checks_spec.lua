@@ -260,6 +260,33 @@ describe("the checks of an ensemble", function()
     assert.matches("^check which disk is mounted", report:findings()[1].advice)
   end)
 
+  for reason, advice in pairs({
+    ["its disk has not answered for 19 s"] = "^check the disk",
+    ["LOOKING for a leader: 3 of 3 servers reachable; this server does not stand for election because of a digest "
+      .. "mismatch; start a server whose data is intact and current"] = "^start a server whose data is intact",
+  }) do
+    it("name the cause, not the ports, where the election is blocked: " .. reason, function()
+      local report, advised = reports.new(), {}
+      report:look(ensemble_checks, ensemble(function(list)
+        for i, one in ipairs(list) do
+          one.mode, one.fault = nil, "no leader"
+          one.problem = "is running but not serving: " .. (i < 3 and reason or "LOOKING for a leader: 3 of 3")
+        end
+      end))
+      for _, finding in ipairs(report:findings()) do
+        assert.not_matches("2888", finding.advice)
+        advised = finding.advice:find(advice) and finding.where or advised
+      end
+      assert.same({ "zk1:2181", "zk2:2181" }, advised)
+    end)
+  end
+
+  it("only note a digest mismatch that was repaired", function()
+    assert.same({ "note damage" }, found(ensemble_checks, ensemble(function(list)
+      list[1].mntr.digest_mismatches_count, list[1].mntr.digest_mismatches_repaired_count = 3, 3
+    end)))
+  end)
+
   -- Whose data are removed takes the leader's, right or wrong.
   for _, case in ipairs({
     { "one server of three has other nodes", "^stop the server, move its version%-2", function(list)

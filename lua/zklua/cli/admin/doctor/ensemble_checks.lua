@@ -4,6 +4,7 @@ local core = require "zklua.core"
 local maxbuffer = require "zklua.cli.admin.doctor.maxbuffer"
 local member_lists = require "zklua.cli.admin.member_list"
 local versions = require "zklua.cli.admin.doctor.versions"
+local vitals = require "zklua.cli.admin.vitals"
 local when = require "zklua.cli.display.when"
 local words = require "zklua.cli.admin.words"
 
@@ -91,7 +92,7 @@ end
 -- Whether a quorum of voters has the nodes that the leader has; itself among them.
 local function has_agreeing_quorum(ensemble)
   local ids, number = serving_voters(ensemble, function(server)
-    return server.mntr and (server.mntr.digest_mismatches_count or 0) == 0
+    return server.mntr and not vitals.unrepaired_mismatches(server.mntr)
   end)
   if ensemble.majority then
     return number >= ensemble.majority
@@ -113,15 +114,53 @@ local function cure(ensemble)
     .. "resynchronize from the others"
 end
 
+local HUNG_DISK = "its disk has not answered for"
+
+-- What a server that is not serving reports, and the advice for it, if a disk or a digest mismatch is the cause.
+local function own_cause(server)
+  local problem = server.fault and server.problem or ""
+  if problem:find(HUNG_DISK, 1, true) then
+    return problem, "check the disk of its dataDir and dataLogDir; the server rejoins when the disk responds"
+  end
+  return problem:match("^(.* because of a digest mismatch); (start a server .*)")
+end
+
+local function count_own_causes(ensemble)
+  local number = 0
+  for _, server in ipairs(ensemble.servers) do
+    number = number + (own_cause(server) and 1 or 0)
+  end
+  return number
+end
+
+local function no_quorum_advice(ensemble)
+  if ensemble.silent > 0 then
+    return "start the servers that are down"
+  elseif count_own_causes(ensemble) > 0 then
+    return "a hung disk or a digest mismatch blocks the election: follow the advice for each server"
+  end
+  return "a leader election may be in progress; if this persists, check the server logs, the free disk space, and "
+    .. "that the servers can reach each other on ports 2888 and 3888"
+end
+
+local function waiting_advice(ensemble, state)
+  if state ~= "LOOKING" then
+    return "check the server's log, whether its disk is full or slow, and that it can reach the other servers on "
+      .. "ports 2888 and 3888"
+  elseif not ensemble.is_led and count_own_causes(ensemble) > 0 then
+    return "first fix the servers that report a hung disk or a digest mismatch"
+  end
+  return "start the servers that refuse connections; open ports 2888 and 3888 to the unreachable ones; use "
+    .. "the same server.N entries in every zoo.cfg"
+end
+
 return {
   {
     name = "majority", fine = "the ensemble has a quorum", needs = { "together" },
     look = function(ensemble, tell)
       if not ensemble.is_led then
         tell("now", ensemble.serving == 0 and "no quorum: reads and writes are unavailable"
-          or "no quorum: writes are unavailable", ensemble.silent > 0 and "start the servers that are down"
-          or "a leader election may be in progress; if this persists, check the server logs, the free disk space, and "
-          .. "that the servers can reach each other on ports 2888 and 3888")
+          or "no quorum: writes are unavailable", no_quorum_advice(ensemble))
       end
     end,
   },
@@ -142,6 +181,7 @@ return {
     look = function(ensemble, tell)
       for _, server in ipairs(ensemble.servers) do
         local outdated, correction = (server.warning or server.problem or ""):match("(outdated member list: .-); (.*)")
+        local cause, remedy = own_cause(server)
         if outdated then
           tell("now", outdated, (correction:gsub("; %d+ of %d+ .*", "")), server.where)
         elseif server.fault == "down" and server.expires then
@@ -170,12 +210,10 @@ return {
           if server.problem:find("this server has the data of another ensemble", 1, true) then
             tell("now", server.problem, "check which disk is mounted at its dataDir, and compare "
               .. "version-2/zklua.ensemble on all servers", server.where)
+          elseif cause then
+            tell("now", cause, remedy, server.where)
           elseif state or ensemble.serving > 0 then
-            tell("now", server.problem, state == "LOOKING"
-              and "start the servers that refuse connections; open ports 2888 and 3888 to the unreachable ones; use "
-              .. "the same server.N entries in every zoo.cfg"
-              or "check the server's log, whether its disk is full or slow, and that it can reach the other servers on "
-              .. "ports 2888 and 3888", server.where)
+            tell("now", server.problem, waiting_advice(ensemble, state), server.where)
           end
         end
       end
@@ -203,11 +241,15 @@ return {
     name = "damage", fine = "no server reports corrupt data",
     look = function(ensemble, tell)
       for _, server in ipairs(ensemble.servers) do
-        local wrong = server.mntr and server.mntr.digest_mismatches_count or 0
-        if wrong > 0 then
+        local mntr = server.mntr or {}
+        local wrong = vitals.unrepaired_mismatches(mntr)
+        if wrong then
           tell("now", ("data differs from %s: %s digest mismatches since startup"):format(
-            ensemble.together and "the leader's" or "the transaction log", when.count(wrong)), cure(ensemble),
-            server.where)
+            ensemble.together and "the leader's" or "the transaction log", when.count(mntr.digest_mismatches_count)),
+            cure(ensemble), server.where)
+        elseif mntr.digest_mismatches_repaired_count then
+          tell("note", "a digest mismatch was repaired: the leader's snapshot replaced this server's data",
+            "check the server's log for the cause, and for where the old data is preserved", server.where)
         end
       end
     end,
