@@ -87,8 +87,11 @@ class Ensemble:
             if server.is_apache and server.runs():
                 self.counts["stuck Apache servers restarted"] += 1
                 server.kill()
-                if leader and number in missing:
+                is_joiner = not leader and number not in self.members  # a proposed list may need it
+                if is_joiner or leader and number in missing:
                     server.configure({number: members.Member(), **self.members})
+                if is_joiner:
+                    self.start(number)
 
     async def settle(self, joiners=()):
         """Waits until all members and the joiners serve. Returns the leader."""
