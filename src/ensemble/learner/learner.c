@@ -460,7 +460,7 @@ size_t zkl_learner_take(struct zkl_channel *channel, const uint8_t *bytes, size_
     struct zkl_member *member = channel->member;
     const struct zkl_learner *learner = member->learner;
     struct zkl_packet packet;
-    if (learner->phase != ZKL_SERVING) zkl_learner_hear_life(member, NULL);
+    if (learner->phase != ZKL_SERVING) zkl_learner_hear_bytes(member, size);
     if (learner->phase == ZKL_RECEIVING) return receive(member, bytes, size);
     if (learner->phase == ZKL_SYNCING && learner->looks_ahead &&
         !has_leaders_list(member, (struct zkl_slice) { bytes, size })) {
@@ -468,7 +468,7 @@ size_t zkl_learner_take(struct zkl_channel *channel, const uint8_t *bytes, size_
     }
     size_t packet_size = zkl_learner_read(member, bytes, size, &packet);
     if (packet_size == 0) {
-        zkl_learner_hear_life(member, NULL);
+        zkl_learner_hear_bytes(member, size);
     } else if (!zkl_learner_hear_life(member, &packet)) {
         on_packet(member, &packet);
     }

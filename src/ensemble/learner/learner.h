@@ -32,6 +32,7 @@ struct zkl_learner {
     int64_t synced_to;           /* by DIFF, TRUNC or SNAP, before transactions followed */
     int64_t acknowledged;        /* followers: the last transaction that was */
     bool probe_pending;
+    size_t proposed_size;        /* bytes of proposals since the leader's last sign of life */
     bool looks_ahead;            /* SYNCING: nothing is taken until NEWLEADER has arrived */
     size_t looked_at;            /* bytes of the channel's input that are not NEWLEADER */
     bool has_snapshot;           /* received, and not yet given to the disk */
@@ -64,8 +65,9 @@ void zkl_learner_acknowledge(struct zkl_member *member);
 
 /* --- probe.c --------------------------------------------------------------------------------- */
 
-/* Bytes have come from the leader; `packet` is NULL unless they complete one. Returns true if the
- * packet answers a probe; the caller then drops it. */
+/* So many bytes from the leader wait, and are not taken as a packet. */
+void zkl_learner_hear_bytes(struct zkl_member *member, size_t size);
+/* Returns true if the packet answers a probe; the caller then drops it. */
 bool zkl_learner_hear_life(struct zkl_member *member, const struct zkl_packet *packet);
 
 /* --- reconfig_learner.c ---------------------------------------------------------------------- */

@@ -5,6 +5,8 @@
 #include "ensemble/learner/learner.h"
 #include "wire/reader.h"
 
+enum { STREAM_SIZE_MIN = 16 * 1024 }; /* of proposals, or of one incomplete packet */
+
 void zkl_learner_probe(struct zkl_member *member)
 {
     const struct zkl_forward probe = { .kind = ZKL_FORWARD_REVALIDATE,
@@ -19,16 +21,32 @@ void zkl_learner_probe(struct zkl_member *member)
     zkl_learner_send(member, &probe);
 }
 
-/* Under load, the answer to a probe can be far behind, so commits and a stream that ends inside a
- * packet count, too. A PING or a PROPOSAL does not: a leader that receives nothing still sends those. */
+/* Under load, the answer to a probe can be far behind, so other packets count, too. A leader that
+ * receives nothing still sends a PING or a PROPOSAL, but TCP lets it send only a few. */
+static bool shows_life(struct zkl_learner *learner, int32_t type, size_t size)
+{
+    if (learner->phase != ZKL_SERVING) return true;
+    if (type != ZKL_PACKET_PING && type != ZKL_PACKET_PROPOSAL) return true;
+    if (type == ZKL_PACKET_PROPOSAL) learner->proposed_size += size;
+    return learner->proposed_size >= STREAM_SIZE_MIN;
+}
+
+void zkl_learner_hear_bytes(struct zkl_member *member, size_t size)
+{
+    if (member->learner->phase != ZKL_SERVING || size >= STREAM_SIZE_MIN)
+        member->leader_alive_ms = member->clock.now_ms;
+}
+
 bool zkl_learner_hear_life(struct zkl_member *member, const struct zkl_packet *packet)
 {
-    if (packet == NULL || (packet->type != ZKL_PACKET_PING && packet->type != ZKL_PACKET_PROPOSAL))
+    struct zkl_learner *learner = member->learner;
+    if (shows_life(learner, packet->type, ZKL_PACKET_SIZE + packet->data.size)) {
         member->leader_alive_ms = member->clock.now_ms;
-    if (packet == NULL || packet->type != ZKL_PACKET_REVALIDATE || !member->learner->probe_pending)
-        return false;
+        learner->proposed_size = 0;
+    }
+    if (packet->type != ZKL_PACKET_REVALIDATE || !learner->probe_pending) return false;
     if (packet->data.size < 8 || zkl_load_i64(packet->data.base) != ZKL_SESSION_OF_PROBE)
         return false;
-    member->learner->probe_pending = false;
+    learner->probe_pending = false;
     return true;
 }
