@@ -52,6 +52,7 @@ void zkl_disk_watch_given(struct zkl_member *member, const struct zkl_job *job)
 {
     struct zkl_disk_watch *watch = &member->disk;
     int64_t now_ms = member->clock.now_ms;
+    if (job->kind == ZKL_JOB_APPEND || member->leader == NULL) watch->held_up_ms = 0;
     if (job->kind != ZKL_JOB_APPEND) {
         watch->job = job->kind;
         watch->job_since_ms = now_ms;
@@ -71,6 +72,8 @@ void zkl_disk_watch_done(struct zkl_member *member, enum zkl_job_kind kind, int6
     int64_t now_ms = member->clock.now_ms;
     if (is_short(kind) && is_overdue(member)) watch->slow_until_ms = now_ms + REMEMBERED_MS;
     watch->answered_ms = now_ms;
+    if (kind != ZKL_JOB_APPEND && member->leader != NULL)
+        watch->held_up_ms += now_ms - watch->job_since_ms;
     if (kind != ZKL_JOB_APPEND) watch->job = ZKL_JOB_NONE;
     while (watch->older.bytes > 0 && watch->older.zxid <= zxid) {
         watch->older = watch->newer;
@@ -124,7 +127,10 @@ static int64_t give_way_deadline(const struct zkl_member *member)
         member->options.failover_delay_ms == ZKL_FAILOVER_OFF) {
         return ZKL_NEVER;
     }
-    return later(watch->job_since_ms + member->options.failover_delay_ms, watch->stays_until_ms);
+    /* Several jobs in a row get twice the time of one. */
+    int64_t delay_ms = member->options.failover_delay_ms;
+    int64_t wait_ms = zkl_earlier(delay_ms, 2 * delay_ms - watch->held_up_ms);
+    return later(watch->job_since_ms + wait_ms, watch->stays_until_ms);
 }
 
 /* A successor that a reconfig has designated will be out of date when the disk answers. */

@@ -21,6 +21,7 @@ struct zkl_disk_watch {
     struct zkl_disk_batch older, newer;
     enum zkl_job_kind job; /* the pending job that is not an APPEND, or NONE */
     int64_t job_since_ms;
+    int64_t held_up_ms;     /* a leader's waits for such jobs since its last APPEND */
     int64_t answered_ms;    /* when the disk last finished anything */
     int64_t checked_ms;     /* the last tick */
     int64_t slow_until_ms;  /* a job was slow */
