@@ -142,7 +142,7 @@ static void end_role(struct zkl_member *member, const char *why)
 }
 
 /* A learner's reason is logged after the name of its leader. */
-#define REASON(member, text) ((member)->leader != NULL ? "stopped leading: " text : text)
+#define REASON(member, text) ((member)->leader != NULL ? "stopped leading: " text : (text))
 
 void zkl_disk_watch_tick(struct zkl_member *member)
 {

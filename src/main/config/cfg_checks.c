@@ -45,7 +45,7 @@ static void check_failover_delay(struct zkl_cfg_reader *reader)
     enum { DELAY_MIN_MS = 100 };
     const struct zkl_zoo_cfg *cfg = reader->cfg;
     int delay_ms = cfg->failover_delay_ms;
-    int64_t ticks = cfg->sync_limit > 0 ? cfg->sync_limit : ZKL_SYNC_LIMIT_DEFAULT;
+    long long ticks = cfg->sync_limit > 0 ? cfg->sync_limit : ZKL_SYNC_LIMIT_DEFAULT;
     if (delay_ms <= 0) return;
     if (delay_ms < DELAY_MIN_MS) {
         zkl_cfg_say(reader, ZKL_CFG_ERROR,
@@ -58,7 +58,7 @@ static void check_failover_delay(struct zkl_cfg_reader *reader)
         zkl_cfg_say(reader, ZKL_CFG_NOTE,
                     "failoverDelay=%d does not speed up a failover: syncLimit ends sooner, after "
                     "%lld ms",
-                    delay_ms, (long long)(ticks * cfg->tick_time_ms));
+                    delay_ms, ticks * cfg->tick_time_ms);
     }
 }
 
