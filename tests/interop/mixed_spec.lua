@@ -201,6 +201,9 @@ describe("an ensemble of Apache's servers and ours #slow #once", function()
       stop(client)
       slow:release()
     end)
+    -- For a minute it would let the others win elections, and the next tests need it to lead.
+    leader:kill()
+    leader:restart()
   end)
 
   it("goes on without a leader whose disk is full", function()
