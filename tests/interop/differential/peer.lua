@@ -7,7 +7,7 @@ local wire = require("zklua_testing").wire
 local peer = {}
 
 local EVENT, HEADER_SIZE = -1, 16
-local CHECK = 13
+local PING, CHECK = 11, 13
 local ZERO_PASSWORD = ("\0"):rep(16)
 local WRONG_PASSWORD = ("\1"):rep(16)
 
@@ -38,7 +38,7 @@ local function on_frame(self, body)
   for i, pending in ipairs(self.pending) do
     if (pending.special or pending.xid) == xid then
       table.remove(self.pending, i)
-      if pending.record and pending.op ~= CHECK then
+      if pending.record and pending.op ~= CHECK and pending.op ~= PING then
         self.zxids[pending.xid] = zxid_of(body) -- others may have no counterpart elsewhere
       end
       if not pending.silent then
