@@ -362,7 +362,8 @@ known.words = {
     name = "when an answer counts as sent", words = { stat = true, cons = true },
     reason = "Apache counts it when it has written it, and may be about to; a `crst` in between is followed by 1.",
     explains = function(name, left, right, of_left)
-      local is_reset = of_left[name:gsub(" sent$", " lop")] == "NA"
+      -- `stat` shows no last operation.
+      local is_reset = of_left[name:gsub(" sent$", " lop")] == "NA" or of_left[name:gsub(" sent$", " recved")] == "0"
       return name:match(" sent$") and (below(right, left) or is_reset and left == "1" and right == "0")
     end,
   },

@@ -165,6 +165,12 @@ local function behind_crst(...)
   return frame
 end
 
+local function stat_sent(received, left, right)
+  local frame = value("stat", "connection 1 sent", left, right)
+  frame.left.values["connection 1 recved"] = received
+  return frame
+end
+
 local WORD_CASES = {
   ["what a connection at work is interested in"] = {
     { value("stat", "asker interest", "0", "1"), true },
@@ -176,6 +182,8 @@ local WORD_CASES = {
     { value("cons", "connection 1 sent", "1", "0") },
     { behind_crst("connection 1 sent", "1", "0"), true },
     { behind_crst("connection 1 sent", "2", "0") },
+    { stat_sent("0", "1", "0"), true },
+    { stat_sent("1", "1", "0") },
     { value("cons", "connection 1 recved", "37", "38") },
   },
   ["what is outstanding"] = {
