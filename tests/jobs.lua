@@ -59,7 +59,7 @@ local FILES = {
   { "c/ensemble", "*", "core sanitize" },
   { "c/ensemble", "diverged identity truncation", "core threads" },
   { "c/ensemble", "local_sessions reconfig_requests records", "apache" },
-  { "c/ensemble", "autocreate report", "core" },
+  { "c/ensemble", "autocreate hung_disk hung_leader report", "core" },
   { "c/ensemble", "observer_master quorums", "apache sanitize", "apache utilities" },
   { "c/ensemble", "electing", "core simulation sanitize search" },
   { "c/ensemble", "sasl", "apache", "sasl" },
