@@ -46,7 +46,7 @@ tests:
           - exp_labels: { severity: warning, job: zookeeper, instance: zk2 }
             exp_annotations:
               summary: Average fsync latency is 80 ms on zk2.
-              description: Every write waits for an fsync. Put the transaction log (dataLogDir) on a dedicated disk.
+              description: Writes wait for the fsyncs of a quorum. Put the transaction log (dataLogDir) on a dedicated disk.
 
   - name: no servers, and a program that lost its session
     interval: 1m
