@@ -107,7 +107,7 @@ local function judge(self, left, right, shared)
 end
 
 --- Plays a sequence that has the servers for itself.
----@return table verdict  { failures = frames, known = { name = count }, frames = all frames, pings = the right server's }
+---@return table verdict  { failures = frames, known = { name = count }, frames = all frames, pings }
 function Duel:play(sequence)
   local transcripts = together(self.players, function(each) return each:play(sequence) end)
   return judge(self, transcripts[1], transcripts[2], false)
