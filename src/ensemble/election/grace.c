@@ -5,7 +5,7 @@
  * clients, which still believe in their locks. So each such member `lingers` until that time is
  * over, or until it is heard looking for a leader. Meanwhile
  *
- *  - notifications carry the remaining time, so that whoever wins the election knows it;
+ *  - notifications carry the remaining time, so that the next leader knows it;
  *  - session timeouts at the leader count from the end of that time;
  *  - no member is elected that would not know of it. */
 #include "base/moment.h"

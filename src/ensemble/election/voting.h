@@ -10,7 +10,7 @@
  * If a quorum waits because some of it do not hear the candidate, the member shuns that one.
  *
  * A member that does not stand supports the best candidate whose log is not shorter than its own.
- * Until there is one, its vote has the zxid -1, which nobody counts or adopts.
+ * Until there is one, its vote has the zxid -1, which no member counts or adopts.
  *
  * What a voter has said last counts, as long as there is a connection to it. An observer listens
  * and decides in the same way; nobody counts what it says. */

@@ -164,7 +164,7 @@ void zkl_disk_watch_tick(struct zkl_member *member)
 int64_t zkl_disk_watch_deadline(const struct zkl_member *member)
 {
     if (!has_role(member)) return ZKL_NEVER;
-    /* A leader that nobody could replace at that time is asked again in each later tick. */
+    /* If no member could replace the leader at that time, each later tick checks again. */
     int64_t give_way_ms = give_way_deadline(member);
     if (give_way_ms <= member->disk.checked_ms) give_way_ms = ZKL_NEVER;
     return zkl_earlier(give_way_ms, zkl_earlier(lag_deadline(member), backlog_deadline(member)));
