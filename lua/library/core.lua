@@ -148,11 +148,11 @@ function core.parse_properties(text) end
 ---@param cwd string|nil  the server's working directory; default: that of this process
 ---@return string|nil, string|nil
 function core.path_spelling(text, key, path, cwd) end
---- Splits the value of a `server.N` entry. A missing part is "". Hosts keep their brackets. `client` is everything
---- after ";".
+--- Splits the value of a `server.N` entry. A missing part is "". Hosts keep their brackets. `client` is the whole
+--- address for plaintext clients; `secure_host` and `secure_port` are for TLS clients.
 ---@param value string
 ---@return { host: string, quorum_port: string, observer: boolean, client: string, client_host: string,
----  client_port: string }
+---  client_port: string, secure_host: string, secure_port: string }
 function core.split_member_line(value) end
 --- Parses the `group.N` and `weight.N` entries of a member list or a zoo.cfg. Never fails; other lines are ignored.
 ---@param text string

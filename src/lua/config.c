@@ -85,9 +85,11 @@ int zkl_split_member_line(lua_State *L)
     lua_newtable(L);
     set_part(L, "host", line.host);
     set_part(L, "quorum_port", line.quorum_port);
-    set_part(L, "client", line.client);
-    set_part(L, "client_host", line.client_host);
-    set_part(L, "client_port", line.client_port);
+    set_part(L, "client", line.clients[0].text);
+    set_part(L, "client_host", line.clients[0].host);
+    set_part(L, "client_port", line.clients[0].port);
+    set_part(L, "secure_host", line.clients[1].host);
+    set_part(L, "secure_port", line.clients[1].port);
     lua_pushboolean(L, line.is_observer);
     lua_setfield(L, -2, "observer");
     return 1;

@@ -65,7 +65,8 @@ static void read_address(lua_State *L, struct zkl_member_address *address)
         .id = integer_field(L, "id", 0, ZKL_EXACT_MAX, -1),
         .quorum_port = (uint16_t)integer_field(L, "quorum_port", 1, UINT16_MAX, -1),
         .election_port = (uint16_t)integer_field(L, "election_port", 1, UINT16_MAX, -1),
-        .client_port = (uint16_t)integer_field(L, "client_port", 0, UINT16_MAX, 0),
+        .clients[ZKL_CLIENTS_PLAIN].port = (uint16_t)integer_field(L, "client_port", 0, UINT16_MAX,
+                                                                   0),
         .group = integer_field(L, "group", 0, ZKL_EXACT_MAX, 0), /* 0: none */
         .weight = integer_field(L, "weight", 0, ZKL_WEIGHT_MAX, 1),
     };
@@ -391,7 +392,7 @@ static int method_list(lua_State *L)
     lua_setfield(L, -2, "host");
     zkl_set_count(L, "quorum_port", own->quorum_port);
     zkl_set_count(L, "election_port", own->election_port);
-    zkl_set_count(L, "client_port", own->client_port);
+    zkl_set_count(L, "client_port", own->clients[ZKL_CLIENTS_PLAIN].port);
     return 2;
 }
 

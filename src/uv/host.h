@@ -112,9 +112,9 @@ void zkl_host_finish_stop(struct zkl_host *host);
 bool zkl_host_bind(struct zkl_host *host);
 bool zkl_host_listen(struct zkl_host *host);
 bool zkl_host_listen_again(struct zkl_host *host);
-/* Replaces the address for clients without TLS; an empty one only closes it. After a failure there
- * is no listening socket, not even for TLS. */
-bool zkl_host_listen_at(struct zkl_host *host, const char *address,
+/* Replaces the HOST:PORT for plaintext and for TLS clients; an empty one stays closed. After a failure
+ * there is no listening socket. */
+bool zkl_host_listen_at(struct zkl_host *host, const char *plain, const char *tls,
                         struct zkl_listener_error *error);
 void zkl_host_accept(struct zkl_listener *listener, void *host);
 /* Tries again what has failed, when its time has come; when that is, or ZKL_NEVER. */

@@ -41,8 +41,7 @@ struct zkl_serve_options {
     uint32_t handshakes_max;           /* as in uv/common/secure.h */
     struct zkl_admin_options admin;
     const struct zkl_member_options *ensemble; /* NULL: it stands alone */
-    const struct zkl_client_binding
-        *client_binding; /* with it: the entry of `listen` without TLS */
+    const struct zkl_client_binding *client_binding; /* with it: the entries of `listen` */
     struct zkl_list_copier list_copier;
     bool quorum_at_every_address;              /* not only at that of its own line */
     int32_t election_bind_attempts;            /* 0: unlimited; < 0: the default */

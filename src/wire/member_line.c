@@ -74,24 +74,25 @@ static struct zkl_slice without_trailing(struct zkl_slice text, uint8_t separato
 }
 
 /* The port follows the last `:`, so an IPv6 address needs no brackets here. */
-static void split_client(struct zkl_member_line *line)
+static struct zkl_client_part split_client(struct zkl_slice text)
 {
-    struct zkl_slice text = without_trailing(line->client, ':');
+    struct zkl_client_part part = { .text = text };
+    text = without_trailing(text, ':');
     size_t at = text.size;
     while (at > 0 && text.base[at - 1] != ':') at--;
-    line->has_client_host = at > 0;
-    line->client_host = at > 0 ? take(&text, at - 1) : (struct zkl_slice) { text.base, 0 };
-    line->client_port = zkl_without_brackets(text);
+    part.has_host = at > 0;
+    part.host = at > 0 ? take(&text, at - 1) : (struct zkl_slice) { text.base, 0 };
+    part.port = zkl_without_brackets(text);
+    return part;
 }
 
 struct zkl_member_line zkl_member_line_split(struct zkl_slice value)
 {
+    struct zkl_member_line line = { .field_count = 0 };
     value = without_trailing(value, ';');
-    size_t size = find(value, ';');
-    struct zkl_member_line line = { .has_client = size < value.size };
-    line.addresses = without_trailing(without_trailing(take(&value, size), '|'), ':');
-    line.client = value;
-    split_client(&line);
+    line.addresses = without_trailing(without_trailing(take(&value, find(value, ';')), '|'), ':');
+    line.clients[0] = split_client(take(&value, find(value, ';')));
+    line.clients[1] = split_client(value);
 
     struct zkl_slice first = { line.addresses.base, find(line.addresses, '|') };
     line.has_several_addresses = first.size < line.addresses.size;

@@ -97,7 +97,8 @@ M.APPLIED = {
       .. "milliseconds; 0 means never." },
   } },
   { title = "Ensemble", rows = {
-    { "server.*", "A member: `server.N=HOST:QUORUM_PORT:ELECTION_PORT[:observer][;[ADDRESS:]CLIENT_PORT]`." },
+    { "server.*", "A member: `server.N=HOST:QUORUM_PORT:ELECTION_PORT[:observer][;[ADDRESS:]CLIENT_PORT]`. "
+      .. "As in Apache ZooKeeper 3.10, `;[ADDRESS:]TLS_PORT` may follow the client port, which may then be empty." },
     { "group.*", "The voters of one group of a hierarchical quorum: `group.N=ID:ID:ID`." },
     { "weight.*", "The weight of a server in its group, from 0 to 2147483647: `weight.ID=WEIGHT`. The default is 1." },
     { "dynamicConfigFile", "File with the `server.N`, `group.N` and `weight.N` entries. A hexadecimal suffix of its "

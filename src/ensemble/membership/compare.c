@@ -83,9 +83,12 @@ bool zkl_config_same_quorums(const struct zkl_config *a, const struct zkl_config
 
 static bool same_server(const struct zkl_member_address *a, const struct zkl_member_address *b)
 {
+    for (int kind = 0; kind < ZKL_CLIENT_KINDS; kind++) {
+        const struct zkl_client_address *x = &a->clients[kind], *y = &b->clients[kind];
+        if (x->port != y->port || (x->port != 0 && !same_host(x->host, y->host))) return false;
+    }
     return a->id == b->id && same_vote(a, b) && same_host(a->host, b->host) &&
-           zkl_address_same(a, b) && a->client_port == b->client_port &&
-           (a->client_port == 0 || same_host(a->client_host, b->client_host));
+           zkl_address_same(a, b);
 }
 
 bool zkl_config_equal(const struct zkl_config *a, const struct zkl_config *b)

@@ -32,7 +32,8 @@ static struct zkl_config *copy_servers(const struct zkl_allocator *allocator,
     size_t size = sizeof(struct owned) + config->count * sizeof config->servers[0] + text_size;
     for (size_t i = 0; i < config->count; i++) {
         const struct zkl_member_address *server = &config->servers[i];
-        size += server->host.size + server->client_host.size + server->addresses.size;
+        size += server->host.size + server->addresses.size;
+        for (int kind = 0; kind < ZKL_CLIENT_KINDS; kind++) size += server->clients[kind].host.size;
     }
     struct owned *owned = zkl_allocate(allocator, size);
     if (owned == NULL) return NULL;
@@ -41,7 +42,8 @@ static struct zkl_config *copy_servers(const struct zkl_allocator *allocator,
         struct zkl_member_address *server = &owned->servers[i];
         *server = config->servers[i];
         move_text(&server->host, text);
-        move_text(&server->client_host, text);
+        for (int kind = 0; kind < ZKL_CLIENT_KINDS; kind++)
+            move_text(&server->clients[kind].host, text);
         move_text(&server->addresses, text);
     }
     owned->size = size;

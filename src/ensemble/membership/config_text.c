@@ -43,11 +43,13 @@ static void write_server(struct zkl_writer *writer, const struct zkl_member_addr
         put_number(writer, ":", server->election_port);
         put(writer, server->observer ? ":observer" : ":participant");
     }
-    if (server->client_port != 0) {
-        put(writer, ";");
-        zkl_address_write(writer,
-                          server->client_host.size > 0 ? server->client_host : zkl_text("0.0.0.0"),
-                          server->client_port);
+    bool has_tls = server->clients[ZKL_CLIENTS_TLS].port != 0;
+    for (int kind = 0; kind < ZKL_CLIENT_KINDS; kind++) {
+        const struct zkl_client_address *client = &server->clients[kind];
+        if (client->port != 0 || has_tls) put(writer, ";");
+        if (client->port == 0) continue;
+        zkl_address_write(writer, client->host.size > 0 ? client->host : zkl_text("0.0.0.0"),
+                          client->port);
     }
     put(writer, "\n");
 }
@@ -166,9 +168,10 @@ int zkl_config_read_address(int64_t id, struct zkl_slice value, struct zkl_membe
                  is_printable(server->addresses, "\\") && read_host(parts.host, &server->host) &&
                  server->host.size > 0 && read_port(parts.quorum_port, &server->quorum_port) &&
                  read_port(parts.election_port, &server->election_port);
-    if (valid && parts.client.size > 0) {
-        valid = read_host(parts.client_host, &server->client_host) &&
-                read_port(parts.client_port, &server->client_port);
+    for (int kind = 0; valid && kind < ZKL_CLIENT_KINDS; kind++) {
+        const struct zkl_client_part *part = &parts.clients[kind];
+        valid = part->text.size == 0 || (read_host(part->host, &server->clients[kind].host) &&
+                                         read_port(part->port, &server->clients[kind].port));
     }
     return valid ? ZKL_OK : ZKL_E_CORRUPT;
 }

@@ -62,6 +62,14 @@ static bool has_bare_colon(struct zkl_slice host)
     return host.size > 0 && host.base[0] != '[' && memchr(host.base, ':', host.size) != NULL;
 }
 
+static int32_t check_client(const struct zkl_client_part *part)
+{
+    if (has_bare_colon(part->host) || zkl_without_brackets(part->host).size > HOST_SIZE_MAX) {
+        return ZKL_CODE_BADARGUMENTS;
+    }
+    return part->text.size > 0 ? check_port(part->port) : 0;
+}
+
 static int32_t read_server(const struct draft *draft, struct zkl_slice id_text,
                            struct zkl_slice value, struct zkl_member_address *server)
 {
@@ -70,19 +78,21 @@ static int32_t read_server(const struct draft *draft, struct zkl_slice id_text,
     if (!zkl_parse_decimal(id_text, &id)) return ZKL_CODE_MARSHALLINGERROR;
     *server = (struct zkl_member_address) { .id = id };
     if (draft->is_preview) return 0;
-    if (has_bare_colon(line.client_host)) return ZKL_CODE_BADARGUMENTS;
-    int32_t code = line.client.size > 0 ? check_port(line.client_port) : 0;
+    int32_t code = check_client(&line.clients[ZKL_CLIENTS_PLAIN]);
+    if (code == 0) code = check_client(&line.clients[ZKL_CLIENTS_TLS]);
     if (code == 0 && line.has_several_addresses) code = ZKL_CODE_BADARGUMENTS;
     if (code == 0) code = check_port(line.quorum_port);
     if (code == 0) code = check_port(line.election_port);
     if (code == 0) code = code_of(zkl_config_read_address(id, value, server));
     if (code != 0) return code;
     /* Java resolves an empty host name to the loopback address, not to the wildcard. */
-    if (line.has_client_host && server->client_host.size == 0) {
-        server->client_host = zkl_text("localhost");
+    for (int kind = 0; kind < ZKL_CLIENT_KINDS; kind++) {
+        if (line.clients[kind].has_host && server->clients[kind].host.size == 0) {
+            server->clients[kind].host = zkl_text("localhost");
+        }
     }
     bool is_valid = server->quorum_port != server->election_port &&
-                    server->host.size <= HOST_SIZE_MAX && server->client_host.size <= HOST_SIZE_MAX;
+                    server->host.size <= HOST_SIZE_MAX;
     return is_valid ? 0 : ZKL_CODE_BADARGUMENTS;
 }
 
@@ -109,7 +119,10 @@ static bool listens_at(const struct zkl_member_address *server, struct zkl_slice
                        uint16_t port)
 {
     if (is_relative(host)) return false;
-    if (port == server->client_port && is_same_host(host, server->client_host)) return true;
+    for (int kind = 0; kind < ZKL_CLIENT_KINDS; kind++) {
+        const struct zkl_client_address *client = &server->clients[kind];
+        if (port == client->port && is_same_host(host, client->host)) return true;
+    }
     return (port == server->quorum_port || port == server->election_port) &&
            is_same_host(host, server->host);
 }
@@ -120,9 +133,12 @@ static bool has_conflict(const struct draft *draft, const struct zkl_member_addr
         const struct zkl_member_address *other = &draft->servers[i];
         if (other->id == joiner->id) continue;
         if (listens_at(other, joiner->host, joiner->quorum_port) ||
-            listens_at(other, joiner->host, joiner->election_port) ||
-            listens_at(other, joiner->client_host, joiner->client_port)) {
+            listens_at(other, joiner->host, joiner->election_port)) {
             return true;
+        }
+        for (int kind = 0; kind < ZKL_CLIENT_KINDS; kind++) {
+            if (listens_at(other, joiner->clients[kind].host, joiner->clients[kind].port))
+                return true;
         }
     }
     return false;
@@ -156,7 +172,9 @@ static int32_t join(struct draft *draft, struct zkl_slice entry)
     struct zkl_slice id = { key.base + at, key.size - at };
     int32_t code = read_server(draft, id, value, &server);
     if (code != 0) return code;
-    if (!draft->is_preview && (server.client_port == 0 || has_conflict(draft, &server))) {
+    bool has_client = server.clients[ZKL_CLIENTS_PLAIN].port != 0 ||
+                      server.clients[ZKL_CLIENTS_TLS].port != 0;
+    if (!draft->is_preview && (!has_client || has_conflict(draft, &server))) {
         return ZKL_CODE_BADARGUMENTS;
     }
     return put_server(draft, &server, value);

@@ -40,14 +40,21 @@ struct zkl_held {
                                its member takes no part in elections before it has a leader's tree */
 };
 
-/* A line server.ID=HOST:QUORUM:ELECTION[:observer][;[CLIENT_HOST:]CLIENT_PORT]. */
+/* The client addresses of a member, in the order of its line. */
+enum { ZKL_CLIENTS_PLAIN, ZKL_CLIENTS_TLS, ZKL_CLIENT_KINDS };
+
+struct zkl_client_address {
+    struct zkl_slice host;
+    uint16_t port; /* 0: the line names none */
+};
+
+/* A line server.ID=HOST:QUORUM:ELECTION[:observer][;[[HOST:]PORT][;[HOST:]TLS_PORT]]. */
 struct zkl_member_address {
     int64_t id; /* 0 to ZKL_SERVER_ID_MAX */
     bool observer;
     struct zkl_slice host;
     uint16_t quorum_port, election_port;
-    struct zkl_slice client_host;
-    uint16_t client_port; /* 0: the line names none */
+    struct zkl_client_address clients[ZKL_CLIENT_KINDS];
     /* Lines group.GROUP=...:ID and weight.ID=WEIGHT. If any server is grouped, every voter is. */
     bool grouped;
     int64_t group, weight; /* not negative */

@@ -65,7 +65,8 @@ static void check_failover_delay(struct zkl_cfg_reader *reader)
 static bool has_plain_port(const struct zkl_zoo_cfg *cfg)
 {
     size_t ports = 0;
-    for (size_t i = 0; i < cfg->server_count; i++) ports += cfg->servers[i].client_port >= 0;
+    for (size_t i = 0; i < cfg->server_count; i++)
+        ports += cfg->servers[i].clients[ZKL_CLIENTS_PLAIN].port >= 0;
     return cfg->client_port >= 0 || (ports > 0 && ports == cfg->server_count);
 }
 

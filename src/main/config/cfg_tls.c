@@ -7,6 +7,7 @@
 
 #include "host/portable.h"
 #include "main/config/cfg_reader.h"
+#include "main/config/client_address.h"
 #include "tls/saved_files.h"
 #include "uv/peers/members.h"
 #include "zklua/sasl.h"
@@ -187,8 +188,8 @@ void zkl_cfg_check_tls(struct zkl_cfg_reader *reader)
     struct zkl_cfg_tls *tls = &reader->cfg->tls;
     bool for_members = check_quorum_tls(reader), for_admin = check_admin_tls(reader);
     if (for_members || for_admin) read_passwords(reader, &reader->cfg->quorum_tls.files);
-    bool is_served = tls->port >= 0 || tls->at_client_port;
-    if (tls->address[0] != '\0' && tls->port < 0) {
+    bool is_served = zkl_has_client_tls(reader->cfg);
+    if (tls->address[0] != '\0' && tls->port < 0 && !zkl_lines_have_tls_port(reader->cfg)) {
         zkl_cfg_say(reader, ZKL_CFG_ERROR,
                     "secureClientPortAddress requires secureClientPort, which is not set");
     }
@@ -230,9 +231,10 @@ static struct zkl_tls_options options_of(const struct zkl_cfg_tls_files *tls)
     };
 }
 
-struct zkl_tls_options zkl_cfg_tls_options(const struct zkl_cfg_tls *tls)
+struct zkl_tls_options zkl_cfg_tls_options(const struct zkl_zoo_cfg *cfg)
 {
-    if (tls->port < 0 && !tls->at_client_port) return (struct zkl_tls_options) { .cert = NULL };
+    const struct zkl_cfg_tls *tls = &cfg->tls;
+    if (!zkl_has_client_tls(cfg)) return (struct zkl_tls_options) { .cert = NULL };
     struct zkl_tls_options options = options_of(&tls->files);
     options.asks_address = tls->asks_address;
     return options;

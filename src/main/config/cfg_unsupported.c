@@ -3,15 +3,11 @@
 #include <strings.h>
 
 #include "main/config/cfg_reader.h"
+#include "main/config/client_address.h"
 
 static bool is_true(const char *value)
 {
     return strcasecmp(value, "true") == 0;
-}
-
-static bool has_client_tls(const struct zkl_zoo_cfg *cfg)
-{
-    return cfg->tls.port >= 0 || cfg->tls.at_client_port;
 }
 
 static bool has_quorum_tls(const struct zkl_zoo_cfg *cfg)
@@ -22,7 +18,7 @@ static bool has_quorum_tls(const struct zkl_zoo_cfg *cfg)
 static void refuse_with_tls(struct zkl_cfg_reader *reader, const char *key, const char *why)
 {
     bool is_quorum = strstr(key, "ssl.quorum.") == key;
-    zkl_cfg_refuse_if(reader, is_quorum ? has_quorum_tls : has_client_tls, why,
+    zkl_cfg_refuse_if(reader, is_quorum ? has_quorum_tls : zkl_has_client_tls, why,
                       is_quorum ? "quorum TLS is off" : "TLS for clients is off");
 }
 
@@ -56,7 +52,7 @@ void zkl_cfg_tls_provider(struct zkl_cfg_reader *reader, const char *key, const 
 
 static bool trusts_system(const struct zkl_zoo_cfg *cfg)
 {
-    return has_client_tls(cfg) && cfg->tls.files.ca[0] == '\0' &&
+    return zkl_has_client_tls(cfg) && cfg->tls.files.ca[0] == '\0' &&
            cfg->tls.files.verify != ZKL_TLS_UNCHECKED;
 }
 

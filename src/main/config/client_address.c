@@ -50,32 +50,63 @@ static bool is_within(const char *host, const char *other)
     return within;
 }
 
-bool zkl_client_address_merge(struct zkl_zoo_cfg *cfg, const struct zkl_server_line *own,
-                              zkl_cfg_tell_fn *tell, void *user)
+/* The two keys of zoo.cfg for one kind of clients. */
+struct keys {
+    const char *name; /* of the port; the other key ends in "Address" */
+    int32_t *port;
+    char *address;
+};
+
+static bool merge(struct keys keys, const struct zkl_server_line *own, int kind,
+                  zkl_cfg_tell_fn *tell, void *user)
 {
     char setting[ZKL_ZOO_CFG_LIST_MAX], text[2 * ZKL_ZOO_CFG_LIST_MAX];
-    const char *line = own->client_host;
-    if (own->client_port < 0) return true;
-    bool has_setting = cfg->client_port >= 0 || cfg->client_address[0] != '\0';
-    if (cfg->client_port < 0) cfg->client_port = own->client_port;
-    if (cfg->client_port != own->client_port) {
+    const char *line = own->clients[kind].host;
+    int32_t port = own->clients[kind].port;
+    if (port < 0) return true;
+    bool has_setting = *keys.port >= 0 || keys.address[0] != '\0';
+    if (*keys.port < 0) *keys.port = port;
+    if (*keys.port != port) {
         snprintf(text, sizeof text,
-                 "port %d of server.%lld is ignored: clientPort=%d takes precedence. Make them the "
+                 "port %d of server.%lld is ignored: %s=%d takes precedence. Make them the "
                  "same, as Apache ZooKeeper requires",
-                 own->client_port, (long long)own->id, cfg->client_port);
+                 port, (long long)own->id, keys.name, *keys.port);
         tell(user, ZKL_CFG_NOTE, own->line, text);
     }
-    strip_brackets(cfg->client_address, setting);
+    strip_brackets(keys.address, setting);
     if (has_setting && is_wildcard(line)) return true;
     if (!is_wildcard(setting) && is_within(setting, line)) return true;
     if (is_wildcard(setting) || is_within(line, setting)) {
-        strcpy(cfg->client_address, line);
+        strcpy(keys.address, line);
         return true;
     }
     snprintf(text, sizeof text,
-             "clientPortAddress=%s differs from the client address %s of server.%lld: remove one, "
+             "%sAddress=%s differs from the client address %s of server.%lld: remove one, "
              "or make them the same",
-             cfg->client_address, line, (long long)own->id);
+             keys.name, keys.address, line, (long long)own->id);
     tell(user, ZKL_CFG_ERROR, own->line, text);
     return false;
+}
+
+bool zkl_client_address_merge(struct zkl_zoo_cfg *cfg, const struct zkl_server_line *own,
+                              zkl_cfg_tell_fn *tell, void *user)
+{
+    struct keys plain = { "clientPort", &cfg->client_port, cfg->client_address };
+    struct keys tls = { "secureClientPort", &cfg->tls.port, cfg->tls.address };
+    return merge(plain, own, ZKL_CLIENTS_PLAIN, tell, user) &&
+           merge(tls, own, ZKL_CLIENTS_TLS, tell, user);
+}
+
+bool zkl_lines_have_tls_port(const struct zkl_zoo_cfg *cfg)
+{
+    for (size_t i = 0; i < cfg->server_count; i++) {
+        if (cfg->servers[i].clients[ZKL_CLIENTS_TLS].port >= 0) return true;
+    }
+    return false;
+}
+
+bool zkl_has_client_tls(const struct zkl_zoo_cfg *cfg)
+{
+    return cfg->tls.port >= 0 || cfg->tls.at_client_port ||
+           (cfg->tls.files.cert[0] != '\0' && zkl_lines_have_tls_port(cfg));
 }

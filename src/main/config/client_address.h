@@ -1,12 +1,18 @@
-/* Where plaintext clients connect: clientPort, clientPortAddress and the end of the server's own line
- * server.N can each say it. The server never listens more widely than one of them says. */
+/* Where clients connect: clientPort, clientPortAddress, the same two keys for TLS, and the end of the
+ * server's own line server.N can each set it. The server never listens more widely than one of them
+ * allows. */
 #ifndef ZKLUA_MAIN_CLIENT_ADDRESS_H
 #define ZKLUA_MAIN_CLIENT_ADDRESS_H
 
 #include "main/config/zoo_cfg.h"
 
-/* Sets cfg->client_address and cfg->client_port. false: two addresses conflict, which is reported. */
+/* Sets the client addresses and ports of `cfg`. false: two addresses conflict, which is reported. */
 bool zkl_client_address_merge(struct zkl_zoo_cfg *cfg, const struct zkl_server_line *own,
                               zkl_cfg_tell_fn *tell, void *user);
+
+bool zkl_lines_have_tls_port(const struct zkl_zoo_cfg *cfg);
+/* Whether the TLS settings for clients are in use. The keys are checked before myid is read, so with
+ * a key store the TLS port of any line counts. */
+bool zkl_has_client_tls(const struct zkl_zoo_cfg *cfg);
 
 #endif

@@ -83,6 +83,29 @@ static bool check_client_port(const struct zkl_zoo_cfg *cfg, const struct zkl_se
     return false;
 }
 
+/* As for secureClientPort, a TLS port without a key store stays closed if clients have another. */
+static bool check_tls_port(struct zkl_zoo_cfg *cfg, const struct zkl_server_line *own,
+                           zkl_cfg_tell_fn *tell, void *user)
+{
+    struct zkl_cfg_tls *tls = &cfg->tls;
+    if (tls->port < 0 && tls->address[0] != '\0') {
+        tell(
+            user, ZKL_CFG_ERROR, own->line,
+            "secureClientPortAddress requires a TLS port: set secureClientPort, or add the port to "
+            "this entry");
+        return false;
+    }
+    if (own->clients[ZKL_CLIENTS_TLS].port < 0 || tls->files.cert[0] != '\0') return true;
+    bool has_plain_port = cfg->client_port >= 0;
+    tell(user, has_plain_port ? ZKL_CFG_NOTE : ZKL_CFG_ERROR, own->line,
+         "the TLS port of this entry stays closed without a certificate and its key: set "
+         "ssl.keyStore.location");
+    tls->port = -1;
+    tls->address[0] = '\0';
+    tls->lacks_key = true;
+    return has_plain_port;
+}
+
 bool zkl_membership_find(struct zkl_zoo_cfg *cfg, zkl_cfg_tell_fn *tell, void *user)
 {
     char name[ZKL_ZOO_CFG_PATH_MAX + 8], text[MYID_MAX], ids[IDS_TEXT_MAX];
@@ -125,6 +148,7 @@ bool zkl_membership_find(struct zkl_zoo_cfg *cfg, zkl_cfg_tell_fn *tell, void *u
         tell(user, ZKL_CFG_NOTE, own->line, why);
     }
     if (!zkl_client_address_merge(cfg, own, tell, user)) return false;
+    if (!check_tls_port(cfg, own, tell, user)) return false;
     if (cfg->client_port >= 0) return check_client_port(cfg, own, tell, user);
     if (cfg->tls.port >= 0) return true;
     bool has_address = cfg->client_address[0] != '\0';
@@ -145,12 +169,15 @@ struct zkl_member_options zkl_membership_options(
             .host = zkl_text(line->host),
             .quorum_port = line->quorum_port,
             .election_port = line->election_port,
-            .client_host = zkl_text(line->client_host),
-            .client_port = line->client_port > 0 ? (uint16_t)line->client_port : 0,
             .grouped = line->grouped,
             .group = line->group,
             .weight = line->weight,
         };
+        for (int kind = 0; kind < ZKL_CLIENT_KINDS; kind++) {
+            const struct zkl_line_client *client = &line->clients[kind];
+            members[i].clients[kind].host = zkl_text(client->host);
+            members[i].clients[kind].port = client->port > 0 ? (uint16_t)client->port : 0;
+        }
     }
     return (struct zkl_member_options) {
         .allocator = zkl_machine_allocator,

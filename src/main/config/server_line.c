@@ -44,18 +44,19 @@ static bool has_stray_colon(const char *host)
     return strchr(host, ':') != NULL && inet_pton(AF_INET6, host, &address) != 1;
 }
 
-static bool read_client(const struct zkl_member_line *line, struct zkl_server_line *server)
+static bool read_client(const struct zkl_client_part *part, struct zkl_line_client *client)
 {
-    if (!copy_field(line->client_host, server->client_host, sizeof server->client_host))
-        return false;
-    bool has_brackets = line->client_host.size > 0 && line->client_host.base[0] == '[';
-    if (!has_brackets && has_stray_colon(server->client_host)) return false;
-    if (line->has_client_host && server->client_host[0] == '\0') {
+    if (part->text.size == 0) return true;
+    if (!copy_field(part->host, client->host, sizeof client->host)) return false;
+    bool has_brackets = part->host.size > 0 && part->host.base[0] == '[';
+    if (!has_brackets && has_stray_colon(client->host)) return false;
+    if (strchr(client->host, ';') != NULL) return false; /* a third address */
+    if (part->has_host && client->host[0] == '\0') {
         /* Java resolves an empty host name to the loopback address. */
-        strcpy(server->client_host, "127.0.0.1");
+        strcpy(client->host, "127.0.0.1");
     }
-    server->client_port = read_port(line->client_port);
-    return server->client_port >= 0;
+    client->port = read_port(part->port);
+    return client->port >= 0;
 }
 
 static const char *read_member(const struct zkl_member_line *line, struct zkl_server_line *server)
@@ -85,12 +86,16 @@ static const char *read_member(const struct zkl_member_line *line, struct zkl_se
 const char *zkl_server_line_read(const char *value, struct zkl_server_line *server)
 {
     struct zkl_member_line line = zkl_member_line_split(zkl_text(value));
-    server->client_port = -1;
-    server->client_host[0] = '\0';
+    struct zkl_line_client *plain = &server->clients[ZKL_CLIENTS_PLAIN];
+    struct zkl_line_client *tls = &server->clients[ZKL_CLIENTS_TLS];
+    *plain = *tls = (struct zkl_line_client) { .port = -1 };
     if (strpbrk(value, "\"'") != NULL) return "contains quotes, which are part of a value: remove them";
     if (strchr(value, '#') != NULL) return "contains a comment: move it to a line of its own";
-    if (line.has_client && !read_client(&line, server)) {
+    if (!read_client(&line.clients[ZKL_CLIENTS_PLAIN], plain)) {
         return "has an invalid client address after ';': expected PORT or ADDRESS:PORT";
+    }
+    if (!read_client(&line.clients[ZKL_CLIENTS_TLS], tls)) {
+        return "has an invalid TLS address after the second ';': expected PORT or ADDRESS:PORT";
     }
     if (line.addresses.size >= 2 * (size_t)ZKL_SERVER_HOST_MAX) return "is too long";
     return read_member(&line, server);

@@ -5,7 +5,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "zklua/ensemble.h"
+
 #define ZKL_SERVER_HOST_MAX 256
+
+struct zkl_line_client {
+    char host[ZKL_SERVER_HOST_MAX]; /* "": the line has none */
+    int32_t port;                   /* -1: the line has none */
+};
 
 struct zkl_server_line {
     int64_t id;
@@ -13,14 +20,13 @@ struct zkl_server_line {
     bool observer;
     char host[ZKL_SERVER_HOST_MAX]; /* without brackets */
     uint16_t quorum_port, election_port;
-    char client_host[ZKL_SERVER_HOST_MAX]; /* "": not said */
-    int32_t client_port; /* -1: not said */
-    bool grouped;        /* by a line group.N: cfg_groups.c */
+    struct zkl_line_client clients[ZKL_CLIENT_KINDS];
+    bool grouped; /* by a line group.N: cfg_groups.c */
     int64_t group, weight;
 };
 
 /* `value` is what stands behind `server.N=`:
- *     HOST:QUORUM:ELECTION[:participant|:observer][;[CLIENT_HOST:]CLIENT_PORT]
+ *     HOST:QUORUM:ELECTION[:participant|:observer][;[[HOST:]PORT][;[HOST:]TLS_PORT]]
  * NULL, or what is wrong with it. `id` and `line` stay as they are. */
 const char *zkl_server_line_read(const char *value, struct zkl_server_line *server);
 

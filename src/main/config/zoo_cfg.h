@@ -156,7 +156,7 @@ struct zkl_zoo_cfg {
 };
 
 /* What is served by it, which points into `tls`; without `cert`: nothing. */
-struct zkl_tls_options zkl_cfg_tls_options(const struct zkl_cfg_tls *tls);
+struct zkl_tls_options zkl_cfg_tls_options(const struct zkl_zoo_cfg *cfg);
 /* The same for the HTTP API. */
 struct zkl_tls_options zkl_cfg_admin_tls_options(const struct zkl_zoo_cfg *cfg);
 /* The same between members (uv/peers/members.h). `hosts` has room for all, and one more. */

@@ -158,7 +158,7 @@ static void set_members(lua_State *L, const struct zkl_zoo_cfg *cfg)
 /* Also of a configuration that was refused, so that one run reports all problems. */
 static void set_config(lua_State *L, const struct zkl_zoo_cfg *cfg)
 {
-    const struct zkl_tls_options tls = zkl_cfg_tls_options(&cfg->tls);
+    const struct zkl_tls_options tls = zkl_cfg_tls_options(cfg);
     char unused[ZKL_DIGEST_MESSAGE_SIZE];
     size_t hash_size = zkl_digest_size(cfg->schemes.algorithm, unused);
     lua_newtable(L);

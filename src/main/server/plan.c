@@ -88,7 +88,10 @@ static bool plan_reconfiguration(const struct zkl_plan *plan, struct zkl_member_
     const struct zkl_member_address *own = ensemble->members;
     while (own->id != ensemble->id) own++;
     result->on_every_address = cfg->quorum_on_all || zkl_host_is_wildcard(own->host);
-    zkl_client_binding_init(&result->binding, cfg->client_address, cfg->client_port, own);
+    zkl_client_port_init(&result->binding.ports[ZKL_CLIENTS_PLAIN], cfg->client_address,
+                         cfg->client_port, &own->clients[ZKL_CLIENTS_PLAIN]);
+    zkl_client_port_init(&result->binding.ports[ZKL_CLIENTS_TLS], cfg->tls.address, cfg->tls.port,
+                         &own->clients[ZKL_CLIENTS_TLS]);
     if (plan->cfg_name == NULL) return true;
     zkl_dynamic_files_init(&result->files, plan->cfg_name, cfg, &result->binding);
     if (cfg->reconfig_enabled)

@@ -78,7 +78,7 @@ int zkl_server_plan_jvm(struct zkl_plan *plan, const char *name, struct zkl_jvm_
     const char *kerberos_file = plan->cfg.logins.kerberos_file;
     if (kerberos_file[0] != '\0') setenv("KRB5_CONFIG", kerberos_file, 1);
     const struct zkl_cfg_tls *tls = &plan->cfg.tls;
-    plan->tls = zkl_cfg_tls_options(tls);
+    plan->tls = zkl_cfg_tls_options(&plan->cfg);
     plan->listen_count = 0;
     char *rest = plan->addresses;
     if (plan->cfg.client_port >= 0) {

@@ -67,7 +67,7 @@ int zkl_plan_locate(struct zkl_plan *plan, const char *cfg_name, const struct zk
              is_plain ? "" : "tls:", host, port);
     plan->listen[0] = plan->addresses;
     plan->listen_count = port >= 0 ? 1 : 0;
-    plan->tls = zkl_cfg_tls_options(&cfg->tls);
+    plan->tls = zkl_cfg_tls_options(cfg);
     return ZKL_EXIT_OK;
 }
 

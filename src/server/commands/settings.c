@@ -144,7 +144,7 @@ static void put_voter(struct zkl_text *text, struct zkl_slice number, struct zkl
     zkl_json_open(text, id, '{');
     put_address(text, "server_addresses", line.host, line.quorum_port);
     put_address(text, "election_addresses", line.host, line.election_port);
-    zkl_json_words(text, "client_address", line.client);
+    zkl_json_words(text, "client_address", line.clients[0].text);
     zkl_json_words(text, "learner_type", line.role);
     zkl_json_close(text);
 }

@@ -1,6 +1,7 @@
 /* The beginning of a connection: who may be served, and who has to wait. */
 #define _GNU_SOURCE /* struct ucred */
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -196,16 +197,15 @@ bool zkl_host_listen(struct zkl_host *host)
     return open_listeners(host, host->listeners, &error) || complain_of_listener(&error);
 }
 
-bool zkl_host_listen_at(struct zkl_host *host, const char *address,
+bool zkl_host_listen_at(struct zkl_host *host, const char *plain, const char *tls,
                         struct zkl_listener_error *error)
 {
-    const char *addresses[ZKL_LISTENERS_MAX + 1];
+    char secure[sizeof "tls:" + ZKL_ADDRESS_SIZE];
+    const char *addresses[2];
     size_t count = 0;
-    if (address[0] != '\0') addresses[count++] = address;
-    for (size_t i = 0; i < host->options->listen_count; i++) {
-        if (zkl_listen_address_is_secure(host->options->listen[i]))
-            addresses[count++] = host->options->listen[i];
-    }
+    snprintf(secure, sizeof secure, "tls:%s", tls);
+    if (plain[0] != '\0') addresses[count++] = plain;
+    if (tls[0] != '\0') addresses[count++] = secure;
     struct zkl_listeners *none = zkl_listeners_bind(&host->loop, addresses, 0, error);
     if (none == NULL) return false;
     zkl_listeners_close(host->listeners);

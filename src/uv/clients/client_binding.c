@@ -16,33 +16,47 @@ static void copy_host(char to[ZKL_BINDING_HOST_SIZE], struct zkl_slice host)
     snprintf(to, ZKL_BINDING_HOST_SIZE, "%.*s", (int)host.size, (const char *)host.base);
 }
 
-void zkl_client_binding_init(struct zkl_client_binding *binding, const char *host, int32_t port,
-                             const struct zkl_member_address *own)
+static void remember_line(struct zkl_client_port *self, const struct zkl_client_address *line)
 {
-    copy_host(binding->host, zkl_text(host));
-    binding->port = port;
-    copy_host(binding->line_host, own->client_host);
-    binding->line_port = own->client_port;
+    copy_host(self->line_host, line->host);
+    self->line_port = line->port;
+    if (line->port != 0) self->was_in_line = true;
 }
 
-bool zkl_client_binding_follow(struct zkl_client_binding *binding,
-                               const struct zkl_member_address *own)
+void zkl_client_port_init(struct zkl_client_port *self, const char *host, int32_t port,
+                          const struct zkl_client_address *line)
 {
-    const struct zkl_client_binding before = *binding;
-    copy_host(binding->line_host, own->client_host);
-    binding->line_port = own->client_port;
-    if (own->client_port == 0 || (own->client_port == before.line_port &&
-                                  strcmp(binding->line_host, before.line_host) == 0)) {
-        return false;
+    *self = (struct zkl_client_port) { .port = port };
+    copy_host(self->host, zkl_text(host));
+    remember_line(self, line);
+}
+
+static void follow(struct zkl_client_port *self, const struct zkl_client_address *line,
+                   bool has_other)
+{
+    const struct zkl_client_port before = *self;
+    remember_line(self, line);
+    if (line->port == before.line_port && strcmp(self->line_host, before.line_host) == 0) return;
+    if (line->port == 0) {
+        if (has_other) self->port = -1;
+        return;
     }
     bool is_restricted = strcmp(before.host, before.line_host) != 0;
-    if (binding->line_host[0] != '\0' || !is_restricted) strcpy(binding->host, binding->line_host);
-    binding->port = own->client_port;
-    return binding->port != before.port || strcmp(binding->host, before.host) != 0;
+    if (self->line_host[0] != '\0' || !is_restricted) strcpy(self->host, self->line_host);
+    self->port = line->port;
 }
 
-bool zkl_client_binding_is_in_line(const struct zkl_client_binding *binding)
+void zkl_client_binding_follow(struct zkl_client_binding *binding,
+                               const struct zkl_member_address *own)
 {
-    return binding->line_port != 0 && binding->port == binding->line_port &&
-           strcmp(binding->host, binding->line_host) == 0;
+    const struct zkl_client_address *plain = &own->clients[ZKL_CLIENTS_PLAIN];
+    const struct zkl_client_address *tls = &own->clients[ZKL_CLIENTS_TLS];
+    follow(&binding->ports[ZKL_CLIENTS_PLAIN], plain, tls->port != 0);
+    follow(&binding->ports[ZKL_CLIENTS_TLS], tls, plain->port != 0);
+}
+
+bool zkl_client_port_is_in_line(const struct zkl_client_port *self)
+{
+    return self->line_port != 0 && self->port == self->line_port &&
+           strcmp(self->host, self->line_host) == 0;
 }

@@ -13,7 +13,8 @@
 
 enum {
     CLIENT = 2, /* after enum zkl_port */
-    PORT_COUNT = 3,
+    TLS_CLIENT = CLIENT + ZKL_CLIENTS_TLS,
+    PORT_COUNT = CLIENT + ZKL_CLIENT_KINDS,
     FIRST_RETRY_MS = 250,
     LAST_RETRY_MS = 30000
 };
@@ -22,6 +23,7 @@ static const char *const PURPOSES[PORT_COUNT] = {
     [ZKL_PORT_ELECTION] = "leader elections",
     [ZKL_PORT_QUORUM] = "followers",
     [CLIENT] = "clients",
+    [TLS_CLIENT] = "TLS clients",
 };
 
 struct zkl_active_list {
@@ -30,15 +32,16 @@ struct zkl_active_list {
     struct zkl_client_binding binding;
     char bound[PORT_COUNT][ZKL_ADDRESS_SIZE]; /* "": none */
     char wanted[PORT_COUNT][ZKL_ADDRESS_SIZE];
+    bool is_closed[PORT_COUNT]; /* while it moves */
     int64_t retry_at_ms, retry_ms;
 };
 
 /* --- listening sockets --------------------------------------------------------------------------- */
 
-static void write_client_address(const struct zkl_client_binding *binding, char *address)
+static void write_client_address(const struct zkl_client_port *client, char *address)
 {
-    if (binding->port >= 0)
-        zkl_listen_address_write(address, zkl_text(binding->host), binding->port);
+    address[0] = '\0';
+    if (client->port >= 0) zkl_listen_address_write(address, zkl_text(client->host), client->port);
 }
 
 static void want_addresses(struct zkl_active_list *list)
@@ -47,15 +50,35 @@ static void want_addresses(struct zkl_active_list *list)
     zkl_members_address(host->members, ZKL_PORT_ELECTION, list->wanted[ZKL_PORT_ELECTION]);
     zkl_members_address(host->members, ZKL_PORT_QUORUM, list->wanted[ZKL_PORT_QUORUM]);
     zkl_client_binding_follow(&list->binding, zkl_member_own(host->member));
-    write_client_address(&list->binding, list->wanted[CLIENT]);
+    for (int kind = 0; kind < ZKL_CLIENT_KINDS; kind++)
+        write_client_address(&list->binding.ports[kind], list->wanted[CLIENT + kind]);
 }
 
-/* An empty address only closes the port. */
+/* An empty address only closes the port. The two client ports share their listeners, so the other
+ * one is opened again. */
 static bool listen_at(struct zkl_active_list *list, int port, const char *address,
                       struct zkl_listener_error *error)
 {
-    if (port == CLIENT) return zkl_host_listen_at(list->host, address, error);
-    return zkl_members_listen_at(list->host->members, (enum zkl_port)port, address, error);
+    if (port < CLIENT)
+        return zkl_members_listen_at(list->host->members, (enum zkl_port)port, address, error);
+    int other = port == CLIENT ? TLS_CLIENT : CLIENT;
+    const char *kept = list->is_closed[other] ? "" : list->bound[other];
+    list->is_closed[port] = address[0] == '\0';
+    return port == CLIENT ? zkl_host_listen_at(list->host, address, kept, error)
+                          : zkl_host_listen_at(list->host, kept, address, error);
+}
+
+/* The TLS settings are read only at the start, and only if some port uses them. */
+static void drop_unusable_tls(struct zkl_active_list *list)
+{
+    char *wanted = list->wanted[TLS_CLIENT];
+    if (wanted[0] == '\0' || list->host->handshakes != NULL) return;
+    zkl_log(ZKL_LOG_ERROR,
+            "cannot listen for TLS clients at %s%s, the address in the member list: this server "
+            "was started without TLS for clients; set ssl.keyStore.location and secureClientPort, "
+            "and restart it",
+            wanted[0] == ':' ? "*" : "", wanted);
+    wanted[0] = '\0';
 }
 
 static bool has_moved(const struct zkl_active_list *list, int port)
@@ -66,19 +89,27 @@ static bool has_moved(const struct zkl_active_list *list, int port)
 static bool move(struct zkl_active_list *list, int port)
 {
     struct zkl_listener_error error, ignored;
+    if (list->wanted[port][0] == '\0') {
+        list->bound[port][0] = '\0';
+        zkl_log(ZKL_LOG_INFO, "no longer listening for %s: the member list has no address for them",
+                port == CLIENT ? "plaintext clients" : PURPOSES[port]);
+        return true;
+    }
     if (listen_at(list, port, list->wanted[port], &error)) {
         strcpy(list->bound[port], list->wanted[port]);
         zkl_log(ZKL_LOG_INFO, "now listening for %s at %s%s", PURPOSES[port],
                 list->bound[port][0] == ':' ? "*" : "", list->bound[port]);
         return true;
     }
-    bool stays = listen_at(list, port, list->bound[port], &ignored);
+    bool stays = list->bound[port][0] != '\0' && listen_at(list, port, list->bound[port], &ignored);
     zkl_log(ZKL_LOG_ERROR,
             "cannot listen for %s at the address in the new member list, %s; %sfree that address, "
             "or correct it with reconfig; retrying in %lld ms",
             PURPOSES[port], error.text, stays ? "the old address stays in use; " : "",
             (long long)list->retry_ms);
-    if (!stays) list->bound[port][0] = '\0';
+    if (stays) return false;
+    list->bound[port][0] = '\0';
+    listen_at(list, port, "", &ignored);
     return false;
 }
 
@@ -150,7 +181,8 @@ struct zkl_active_list *zkl_active_list_new(struct zkl_host *host)
     list->version = -1;
     list->binding = *host->options->client_binding;
     list->retry_at_ms = ZKL_NEVER;
-    write_client_address(&list->binding, list->bound[CLIENT]); /* as zoo.cfg has it */
+    for (int kind = 0; kind < ZKL_CLIENT_KINDS; kind++) /* as zoo.cfg has them */
+        write_client_address(&list->binding.ports[kind], list->bound[CLIENT + kind]);
     want_addresses(list);
     strcpy(list->bound[ZKL_PORT_ELECTION], list->wanted[ZKL_PORT_ELECTION]);
     strcpy(list->bound[ZKL_PORT_QUORUM], list->wanted[ZKL_PORT_QUORUM]);
@@ -168,6 +200,7 @@ void zkl_active_list_settle(struct zkl_active_list *list, int64_t now_ms)
     list->proposed_version = status.proposed_version;
     if (is_new) {
         want_addresses(list);
+        drop_unusable_tls(list);
         list->retry_ms = FIRST_RETRY_MS;
     }
     if (is_new || now_ms >= list->retry_at_ms) rebind(list, now_ms);

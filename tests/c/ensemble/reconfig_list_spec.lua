@@ -20,6 +20,16 @@ describe("the list of a reconfig", function()
       .. "server.3=[::1]:1:2:participant;localhost:3\nversion=2a", text)
   end)
 
+  it("keeps a TLS port, with or without a plaintext port", function()
+    local _, text = list(ACTIVE, { joining = "server.3=x:1:2;3;[::1]:4,server.4=y:1:2;;5,server.5=z:1:2;6;" })
+    assert.equal(ACTIVE .. "server.3=x:1:2:participant;0.0.0.0:3;[::1]:4\nserver.4=y:1:2:participant;;0.0.0.0:5\n"
+      .. "server.5=z:1:2:participant;0.0.0.0:6\nversion=2a", text)
+    assert.equal(text, (select(2, list(text, { joining = "server.5=z:1:2;6" }))))
+    for _, clients in ipairs({ ";;", ";3;0", ";3;tls", ";3;4;5", ";3;a;b:4", ";3;::1:4", ";3;one:2181" }) do
+      assert.equal(BADARGUMENTS, list(ACTIVE, { joining = "server.3=x:1:2" .. clients }), clients)
+    end
+  end)
+
   it("may have one voter only with standaloneEnabled=false, and never none", function()
     assert.equal(BADARGUMENTS, list(ACTIVE, { leaving = "2" }))
     assert.equal(0, (list(ACTIVE, { leaving = "2" }, true)))

@@ -47,7 +47,8 @@ local CASES = {
   { BAD, { joining = "server.3=127.0.0.1:Q3:Q3;C3" } },
   { BAD, { joining = "server.3=127.0.0.1:x:E3;C3" } },
   { BAD, { joining = "server.3=127.0.0.1:Q3:E3;x" } },
-  { BAD, { joining = "server.3=127.0.0.1:Q3:E3;C3;C4" } },
+  { BAD, { joining = "server.3=127.0.0.1:Q3:E3;C3;C4" }, ours = "NOAUTH" }, -- valid since Apache ZooKeeper 3.10
+  { BAD, { joining = "server.3=127.0.0.1:Q3:E3;C3;C4;Q4" } },
   { BAD, { joining = "server.3=127.0.0.1:Q3:E3;127.0.0.1:C3:C4" } },
   { BAD, { joining = "server.3=127.0.0.1:Q3:E3:observer:x;C3" } },
   { BAD, { joining = "server.3=[::1:Q3:E3;C3" } },

@@ -14,7 +14,7 @@
 #include "wire/codec.h"
 #include "wire/properties.h"
 
-enum kind { OTHER, MEMBER, VERSION, POINTER, PEER_TYPE, CLIENT, STANDALONE };
+enum kind { OTHER, MEMBER, VERSION, POINTER, PEER_TYPE, CLIENT, SECURE, STANDALONE };
 
 /* A comment, an empty line, or a setting with its continuation lines. */
 struct entry {
@@ -60,6 +60,9 @@ static bool classify(void *user, int line, const char *key, const char *value)
         entry->kind = PEER_TYPE;
     } else if (strcmp(key, "clientPort") == 0 || strcmp(key, "clientPortAddress") == 0) {
         entry->kind = CLIENT;
+    } else if (strcmp(key, "secureClientPort") == 0 ||
+               strcmp(key, "secureClientPortAddress") == 0) {
+        entry->kind = SECURE;
     } else if (strcmp(key, "standaloneEnabled") == 0) {
         entry->kind = STANDALONE;
     }
@@ -115,28 +118,39 @@ static int put_setting(struct zkl_buffer *result, const char *key, const char *v
     return done ? 0 : -ENOMEM;
 }
 
-static int put_client_address(struct zkl_buffer *result, const struct zkl_client_binding *binding)
+static bool stays(enum kind kind, const struct zkl_static_change *change)
+{
+    const struct zkl_client_binding *binding = change->binding;
+    if (kind == CLIENT) return binding == NULL;
+    if (kind == SECURE) return binding == NULL || !binding->ports[ZKL_CLIENTS_TLS].was_in_line;
+    return kind == OTHER || (kind == STANDALONE && !change->has_one_voter);
+}
+
+static int put_client_address(struct zkl_buffer *result, const struct zkl_client_port *client,
+                              const char *port_key, const char *address_key)
 {
     char port[16];
-    if (binding == NULL || binding->port < 0 || zkl_client_binding_is_in_line(binding)) return 0;
-    snprintf(port, sizeof port, "%d", (int)binding->port);
-    int status = put_setting(result, "clientPort", port);
-    if (status != 0 || binding->host[0] == '\0') return status;
-    return put_setting(result, "clientPortAddress", binding->host);
+    if (client->port < 0 || zkl_client_port_is_in_line(client)) return 0;
+    snprintf(port, sizeof port, "%d", (int)client->port);
+    int status = put_setting(result, port_key, port);
+    if (status != 0 || client->host[0] == '\0') return status;
+    return put_setting(result, address_key, client->host);
 }
 
 static int put_change(struct zkl_buffer *result, const struct zkl_static_change *change)
 {
-    int status = put_client_address(result, change->binding);
+    int status = 0;
+    if (!stays(CLIENT, change)) {
+        status = put_client_address(result, &change->binding->ports[ZKL_CLIENTS_PLAIN],
+                                    "clientPort", "clientPortAddress");
+    }
+    if (status == 0 && !stays(SECURE, change)) {
+        status = put_client_address(result, &change->binding->ports[ZKL_CLIENTS_TLS],
+                                    "secureClientPort", "secureClientPortAddress");
+    }
     if (status == 0 && change->has_one_voter)
         status = put_setting(result, "standaloneEnabled", "false");
     return status == 0 ? put_setting(result, "dynamicConfigFile", change->dynamic_file) : status;
-}
-
-static bool stays(enum kind kind, const struct zkl_static_change *change)
-{
-    return kind == OTHER || (kind == CLIENT && change->binding == NULL) ||
-           (kind == STANDALONE && !change->has_one_voter);
 }
 
 int zkl_static_file_rewrite(const struct zkl_static_file *file,

@@ -20,7 +20,7 @@ bool zkl_static_file_members(const struct zkl_static_file *file, struct zkl_buff
 struct zkl_static_change {
     const char *dynamic_file;
     const struct zkl_client_binding
-        *binding;       /* NULL: clientPort and its address stay as they are */
+        *binding;       /* NULL: the client ports and addresses stay as they are */
     bool has_one_voter; /* which must not start as a standalone server */
 };
 /* Appends the text with dynamicConfigFile in place of the member list. Comments and other settings
