@@ -18,6 +18,7 @@ local SILENT = { down = true, hangs = true, unknown = true, unreachable = true }
 ---@class zklua.admin.Readiness
 ---@field is_certain boolean  a quorum of the new voters is known to be in sync
 ---@field is_possible boolean  such a quorum may be in sync
+---@field incompatible string|nil  why a member cannot read the new list
 ---@field problems string[]  one sentence for each voter that is not known to be in sync
 
 local M = {}
@@ -132,7 +133,7 @@ function M.describe(plan, change)
       steps[#steps + 1] = ("add server %s (%s) as %s"):format(id, new.host, role_of(new))
     elseif old.observer ~= new.observer then
       steps[#steps + 1] = ("make server %s (%s) %s"):format(id, new.host, role_of(new))
-    elseif named[id] or old.port ~= new.port or old.client ~= new.client
+    elseif named[id] or old.port ~= new.port or old.client ~= new.client or old.secure ~= new.secure
       or member_lists.is_same_host(old.host, new.host) == false then
       steps[#steps + 1] = ("set the addresses of server %s (%s)"):format(id, new.host)
     end
@@ -151,7 +152,8 @@ local function locate(plan, like)
   for _, id in ipairs(plan.ids) do
     local old, new = plan.before[id], plan.after[id]
     -- A member keeps its old port until the change. A new host means another machine with the same ID.
-    local is_new = not old or new and (not old.client or member_lists.is_same_host(old.host, new.host) == false)
+    local is_new = not old
+      or new and (not (old.client or old.secure) or member_lists.is_same_host(old.host, new.host) == false)
     local endpoint, is_guess = members.endpoint(is_new and new or old, like)
     if endpoint and not taken[endpoint] then
       endpoints[#endpoints + 1], taken[endpoint] = endpoint, true
@@ -199,6 +201,25 @@ local function judge(id, place, one)
   return "ready"
 end
 
+-- Returns a message if the new list has a TLS port, and one of its members runs a release that rejects such a list.
+---@param plan zklua.admin.ReconfigPlan
+---@param places table<string, { index: integer }>
+---@param seen table[]  as vitals.lua has examined them
+---@return string|nil
+local function find_incompatible(plan, places, seen)
+  local has_tls_port, message = false, nil
+  for _, member in ipairs(plan.members) do
+    local record = places[member.id] and seen[places[member.id].index].record or {}
+    local minor = not record.zklua and tonumber((record.version or ""):match("^3%.(%d+)"))
+    has_tls_port = has_tls_port or member.secure ~= nil
+    if minor and minor < 10 then
+      message = ("server %s runs Apache ZooKeeper %s, which cannot read a TLS port in a server.N line")
+        :format(member.id, record.version)
+    end
+  end
+  return has_tls_port and message or nil
+end
+
 --- Asks the members for their state. Returns nil, message, CODE if the caller's wait is cancelled.
 ---@param runtime table
 ---@param plan zklua.admin.ReconfigPlan
@@ -223,7 +244,7 @@ function M.check(runtime, plan, like)
     possible[id] = ready[id] or state == "unknown" or state == "silent" and unseen >= 0
     problems[#problems + 1] = why and ("server %s: %s"):format(id, why)
   end
-  return { is_certain = core.is_quorum(plan.members, ready),
+  return { is_certain = core.is_quorum(plan.members, ready), incompatible = find_incompatible(plan, places, seen),
     is_possible = core.is_quorum(plan.members, possible), problems = problems }
 end
 

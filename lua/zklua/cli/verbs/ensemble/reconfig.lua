@@ -85,6 +85,8 @@ local function check_quorum(sh, client, plan)
   local found, message, code = plans.check(sh.runtime, plan, like)
   if not found then
     return nil, message, code
+  elseif found.incompatible then
+    return nil, ("BADARGUMENTS: %s; use secureClientPort in zoo.cfg instead"):format(found.incompatible), "BADARGUMENTS"
   end
   local problems = table.concat(found.problems, "; ")
   if problems ~= "" and not found.is_possible then
