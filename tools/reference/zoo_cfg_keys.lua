@@ -77,6 +77,8 @@ M.APPLIED = {
     { "autopurge.snapRetainCount", "Number of snapshots that a purge always keeps, with their logs; at least 3." },
     { "autopurge.history", "zklua only. Keep older snapshots and logs for this long, as `--history` does." },
     { "autopurge.historySize", "zklua only. Purge them earlier if all files together reach this size." },
+    { "dataFileMode", "zklua only. Mode of the data files, whatever the umask: `0600`, or `0640` to "
+      .. "[let the group read them](../operating/storage.md#let-a-group-read-the-data)." },
     { "snapshot.trust.empty", "Start from transaction logs that have no snapshot, as ZooKeeper 3.4 can leave them." },
     { "snapshot.compression.method", "Compress new snapshots: `gz` or `snappy`. A snapshot stays uncompressed if it "
       .. "comes from the leader, or if the disk has no room for both forms." },

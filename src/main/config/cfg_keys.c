@@ -78,6 +78,7 @@ const struct zkl_cfg_key zkl_cfg_keys[] = {
       .below = 1, .flags = PREFIX_OPTIONAL },
     { "request.warningthresholdms", "1000", NUMBER(slow_request_ms, 0) }, /* zklua only */
     { "snapshot.compression.method", WITH(zkl_cfg_compression) },
+    { "dataFileMode", "0600", WITH(zkl_cfg_data_file_mode), .flags = RISKY }, /* zklua only */
 
     { "extendedTypesEnabled", "false", SWITCH(ttl_nodes, LENIENT), .without_file = "true" },
     { "emulate353TTLNodes", "false", SWITCH(ttl_353, LENIENT), .flags = RISKY },

@@ -84,7 +84,7 @@ const char *zkl_cfg_hint(const char *value);
 
 /* cfg_special.c */
 zkl_cfg_key_fn zkl_cfg_request_size, zkl_cfg_force_sync, zkl_cfg_compression,
-    zkl_cfg_session_password, zkl_cfg_words, zkl_cfg_super_digest;
+    zkl_cfg_session_password, zkl_cfg_words, zkl_cfg_super_digest, zkl_cfg_data_file_mode;
 
 /* cfg_settings.c: decides and reports the settings given to zkl_cfg_refuse_if. */
 void zkl_cfg_decide_deferred(struct zkl_cfg_reader *reader);

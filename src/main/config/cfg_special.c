@@ -52,6 +52,21 @@ void zkl_cfg_compression(struct zkl_cfg_reader *reader, const char *key, const c
     }
 }
 
+void zkl_cfg_data_file_mode(struct zkl_cfg_reader *reader, const char *key, const char *value)
+{
+    const char *digits = value + (value[0] == '0');
+    if (strcmp(digits, "600") == 0) {
+        reader->cfg->data_file_mode = 0600;
+    } else if (strcmp(digits, "640") == 0) {
+        reader->cfg->data_file_mode = 0640;
+    } else {
+        zkl_cfg_say(reader, ZKL_CFG_ERROR,
+                    "%s must be 0600 (only the server's user can read the data) or 0640 (its group "
+                    "can too), not '%s'%s",
+                    key, value, zkl_cfg_hint(value));
+    }
+}
+
 void zkl_cfg_session_password(struct zkl_cfg_reader *reader, const char *key, const char *value)
 {
     reader->cfg->apache_passwords = strcmp(value, "apache") == 0;
