@@ -20,7 +20,8 @@
 /* The variables that a launcher script reads, exported or not. */
 #define SCRIPT_VARIABLES                                                                           \
     "ZOOCFGDIR ZOOCFG ZOOPIDFILE ZOO_LOG_DIR ZOO_DATADIR_AUTOCREATE_DISABLE JVMFLAGS "             \
-    "SERVER_JVMFLAGS CLIENT_JVMFLAGS JMXPORT JAVA_OPTS KAFKA_OPTS USER HOSTNAME"
+    "SERVER_JVMFLAGS CLIENT_JVMFLAGS JMXPORT JAVA_OPTS KAFKA_OPTS USER HOSTNAME "                  \
+    "JMXDISABLE JMXHOSTNAME JMXAUTH JMXSSL JMXLOG4J JMXLOCALONLY JMX_PORT KAFKA_JMX_OPTS"
 /* Those that the server process reads, so only if they are exported. */
 #define PROCESS_VARIABLES                                                                          \
     "JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS KRB5_CONFIG KRB5_KTNAME KRB5CCNAME"

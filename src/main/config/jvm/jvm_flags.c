@@ -93,7 +93,8 @@ static bool add_plain_word(struct zkl_jvm_flags *flags, const char *word, const 
         " -enableassertions -disableassertions -enablesystemassertions -disablesystemassertions"
         " -agentlib -agentpath -javaagent -noverify -noclassgc --illegal-access --enable-preview"
         " --finalization --sun-misc-unsafe-memory-access --illegal-native-access ";
-    if (flags->process_directory != NULL && !begins(word, "-D")) return true;
+    bool is_agent = is_listed(word, " -javaagent -agentlib -agentpath ");
+    if (flags->process_directory != NULL && !begins(word, "-D") && !is_agent) return true;
     if (flags->expects_argument) {
         flags->expects_argument = false;
         return true;

@@ -25,8 +25,8 @@ struct zkl_jvm_flags {
     struct zkl_jvm_option *options;
     size_t option_count;
     /* Set by the caller for the options of a running JVM: its working directory, which is borrowed.
-     * Java has accepted those, so only properties are kept and no word is refused. A file of
-     * options that cannot be read sets `error`, but the words after it are still added. */
+     * Java has accepted those, so only properties and agents are kept and no word is refused. A
+     * file of options that cannot be read sets `error`, but the words after it are still added. */
     const char *process_directory;
     bool expects_argument; /* the last word was an option such as -cp */
     char error[ZKL_JVM_ERROR_SIZE];
