@@ -19,7 +19,10 @@ static void tell_line(void *user, enum zkl_cfg_level level, int line, const char
     const char *name = user;
     if (zkl_errors_are_redirected()) {
         enum zkl_cfg_outcome outcome = level == ZKL_CFG_NOTE ? ZKL_CFG_APPLIED : ZKL_CFG_REFUSED;
-        zkl_errors_report(NULL, &(struct zkl_cfg_setting) { "", NULL, name, line, outcome, text });
+        const struct zkl_cfg_setting finding = {
+            .name = "", .origin = name, .line = line, .outcome = outcome, .why = text
+        };
+        zkl_errors_report(NULL, &finding);
         return;
     }
     const char *kind = level == ZKL_CFG_NOTE ? "note: " : "";
