@@ -1,4 +1,5 @@
-/* The catalogue of the keys of a zoo.cfg: a row in cfg_keys.c has all the rules of one key.
+/* The catalogue of the keys of a zoo.cfg: a row in cfg_keys.c has all the rules for reading one key.
+ * cfg_differences.c lists the values that have another effect than in Apache ZooKeeper.
  * Syntaxes and flags have no ZKL_ prefix, which keeps the rows short. */
 #ifndef ZKLUA_MAIN_CONFIG_CFG_KEYS_H
 #define ZKLUA_MAIN_CONFIG_CFG_KEYS_H
@@ -98,6 +99,9 @@ const struct zkl_cfg_key *zkl_cfg_find_key(const char *name);
 /* cfg_values.c: parses and stores the value, as the row says. */
 void zkl_cfg_read_value(struct zkl_cfg_reader *reader, const struct zkl_cfg_key *key,
                         const char *name, const char *value);
+
+/* cfg_numbers.c: parses a number as Apache ZooKeeper does, and reports nothing. */
+bool zkl_cfg_parse_number(enum zkl_cfg_syntax syntax, const char *text, int64_t *number);
 
 /* cfg_numbers.c, cfg_booleans.c. Each reports a bad value. false: there is nothing to store. *yes
  * starts as the default. */

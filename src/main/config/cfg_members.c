@@ -3,7 +3,6 @@
 #include <strings.h>
 
 #include "main/config/cfg_reader.h"
-#include "main/config/client_address.h"
 #include "wire/codec.h"
 
 void zkl_cfg_peer_type(struct zkl_cfg_reader *reader, const char *key, const char *value)
@@ -84,7 +83,7 @@ static bool share_a_port(const struct zkl_server_line *a, const struct zkl_serve
 /* Who has locked the front door may believe in the others. */
 static bool guards_clients(const struct zkl_zoo_cfg *cfg)
 {
-    return cfg->users_file[0] != '\0' || cfg->logins.schemes[0] != '\0' || zkl_has_client_tls(cfg);
+    return cfg->users_file[0] != '\0' || cfg->logins.schemes[0] != '\0' || zkl_cfg_has_client_tls(cfg);
 }
 
 void zkl_cfg_check_members(struct zkl_cfg_reader *reader)

@@ -24,7 +24,7 @@ static bool decode(const char *text, int64_t *number)
     return errno == 0;
 }
 
-static bool parse(enum zkl_cfg_syntax syntax, const char *text, int64_t *number)
+bool zkl_cfg_parse_number(enum zkl_cfg_syntax syntax, const char *text, int64_t *number)
 {
     bool is_decoded = syntax == DECODED_INT || syntax == DECODED_LONG;
     if (!(is_decoded ? decode(text, number) : zkl_cfg_whole(text, number))) return false;
@@ -43,7 +43,7 @@ static void note_difference(struct zkl_cfg_reader *reader, const struct zkl_cfg_
                          "write 1 for that",
                          row->name);
     }
-    if (parse(row->syntax, value, &decoded) && decoded == decimal) return;
+    if (zkl_cfg_parse_number(row->syntax, value, &decoded) && decoded == decimal) return;
     zkl_cfg_conclude(reader, ZKL_CFG_DIFFERS,
                      "%s=%s is read as %lld, but Apache ZooKeeper takes a leading zero for octal: "
                      "remove the zero",
@@ -71,7 +71,7 @@ static bool bring_into_range(struct zkl_cfg_reader *reader, const struct zkl_cfg
 static bool is_invalid_port(const struct zkl_cfg_key *row, const char *value)
 {
     int64_t port;
-    if (!parse(row->syntax, value, &port)) return row->syntax == STRICT;
+    if (!zkl_cfg_parse_number(row->syntax, value, &port)) return row->syntax == STRICT;
     return port < row->low || port > row->high;
 }
 
@@ -91,7 +91,7 @@ bool zkl_cfg_read_number(struct zkl_cfg_reader *reader, const struct zkl_cfg_key
         *number = ZKL_CFG_INVALID_PORT;
         return true;
     }
-    if (row->syntax != STRICT && parse(row->syntax, value, number) &&
+    if (row->syntax != STRICT && zkl_cfg_parse_number(row->syntax, value, number) &&
         (*number <= high || row->syntax != DECIMAL)) {
         return bring_into_range(reader, row, value, number);
     }

@@ -93,6 +93,8 @@ void zkl_cfg_decide_deferred(struct zkl_cfg_reader *reader);
 zkl_cfg_key_fn zkl_cfg_tls_revocations, zkl_cfg_tls_supplier, zkl_cfg_tls_provider,
     zkl_cfg_java_trust_store, zkl_cfg_oracle, zkl_cfg_failed_logins, zkl_cfg_any_sasl_user,
     zkl_cfg_multi_address;
+zkl_cfg_condition zkl_cfg_has_client_tls, zkl_cfg_has_quorum_tls;
+size_t zkl_cfg_voter_count(const struct zkl_zoo_cfg *cfg);
 
 /* cfg_checks.c */
 void zkl_cfg_check_whole(struct zkl_cfg_reader *reader);

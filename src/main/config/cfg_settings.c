@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "main/config/cfg_differences.h"
 #include "main/config/cfg_dynamic.h"
 #include "main/config/cfg_secrets.h"
 #include "wire/properties.h"
@@ -93,6 +94,7 @@ static bool choose_winners(struct zkl_cfg_entries *entries)
         if (sorted[i]->source == ZKL_CFG_FROM_JVM &&
             (i == first || sorted[i - 1]->source != ZKL_CFG_FROM_JVM)) {
             sorted[first]->is_in_jvm = strcmp(sorted[i]->value, sorted[first]->value) == 0;
+            sorted[first]->overrides_jvm = !sorted[first]->is_in_jvm;
         }
     }
     free((void *)sorted);
@@ -120,9 +122,7 @@ static void apply(struct zkl_cfg_reader *reader, const struct zkl_cfg_entry *ent
     *seen = (struct zkl_cfg_seen) { .is_set = true, .is_from_jvm = entry->is_in_jvm };
     size_t deferred_count = reader->deferred_count;
     zkl_cfg_read_value(reader, entry->row, entry->key, entry->value);
-    if (reader->setting->outcome == ZKL_CFG_APPLIED && reader->deferred_count == deferred_count) {
-        zkl_cfg_compare_source(reader, entry);
-    }
+    if (reader->deferred_count == deferred_count) zkl_cfg_compare_source(reader, entry);
 }
 
 /* In a file, a prefix that disables a protective key is as grave as a typing error in it. */
@@ -190,6 +190,7 @@ static void read_entry(struct zkl_cfg_reader *reader, const struct zkl_cfg_entri
     if (entry->setting.line > 0 && zkl_cfg_is_password(entry->key)) {
         reader->cfg->secret_line = entry->setting.line;
     }
+    entry->setting.possible_differences = zkl_cfg_possible_differences(entry);
     begin_setting(reader, &entry->setting, entry->source);
     decide(reader, entries, entry);
     end_setting(reader, reader->deferred_count == deferred_count);

@@ -16,6 +16,7 @@ struct zkl_cfg_entry {
     const char *no_effect;              /* why it does not count where it stands; NULL: it does */
     const struct zkl_cfg_entry *winner; /* another entry of this key, which counts instead */
     bool is_in_jvm;                     /* a JVM property gives the key this value */
+    bool overrides_jvm;                 /* a JVM property gives it another value */
 };
 
 struct zkl_cfg_entries {
@@ -35,7 +36,7 @@ bool zkl_cfg_read_settings(struct zkl_cfg_reader *reader, char *text, size_t siz
 const char *zkl_cfg_no_effect(const struct zkl_cfg_entry *entry);
 /* cfg_sources.c: whether an entry without effect was meant to protect data or access. */
 bool zkl_cfg_loses_protection(const struct zkl_cfg_entry *entry);
-/* cfg_sources.c: reports if Apache would not apply the entry, which was applied. */
+/* cfg_sources.c: reports if Apache would take another value, because it does not read the entry. */
 void zkl_cfg_compare_source(struct zkl_cfg_reader *reader, const struct zkl_cfg_entry *entry);
 
 /* cfg_sources.c: whether an invalid value of the entry is ignored with a note, and not refused. */

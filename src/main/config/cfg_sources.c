@@ -59,13 +59,20 @@ bool zkl_cfg_loses_protection(const struct zkl_cfg_entry *entry)
 
 void zkl_cfg_compare_source(struct zkl_cfg_reader *reader, const struct zkl_cfg_entry *entry)
 {
+    const struct zkl_cfg_key *row = entry->row;
+    bool is_applied = reader->setting->outcome == ZKL_CFG_APPLIED;
+    bool is_default = row->default_value != NULL && strcmp(row->default_value, entry->value) == 0;
     if (entry->is_in_jvm) return;
-    if (entry->source == ZKL_CFG_FROM_PREFIXED) {
-        zkl_cfg_conclude(reader, ZKL_CFG_DIFFERS,
+    if (entry->source == ZKL_CFG_FROM_PREFIXED && is_applied) {
+        zkl_cfg_conclude(reader, is_default ? ZKL_CFG_APPLIED : ZKL_CFG_DIFFERS,
                          "%s is applied as %s; Apache ZooKeeper ignores it in this file because "
                          "of the prefix",
                          entry->setting.name, entry->key);
-    } else if (entry->row->flags & BARE_PROPERTY) {
+    } else if ((row->flags & BARE_PROPERTY) && entry->overrides_jvm) {
+        zkl_cfg_record(reader, ZKL_CFG_DIFFERS,
+                       "Apache ZooKeeper ignores this key in zoo.cfg, and uses the JVM flag, which "
+                       "has another value; in zklua, this line overrides the flag");
+    } else if ((row->flags & BARE_PROPERTY) && is_applied && !is_default) {
         zkl_cfg_record(reader, ZKL_CFG_DIFFERS,
                        "Apache ZooKeeper ignores this key in zoo.cfg, and takes it only as a JVM "
                        "flag; zklua applies the value in zoo.cfg");

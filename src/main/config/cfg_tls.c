@@ -188,7 +188,7 @@ void zkl_cfg_check_tls(struct zkl_cfg_reader *reader)
     struct zkl_cfg_tls *tls = &reader->cfg->tls;
     bool for_members = check_quorum_tls(reader), for_admin = check_admin_tls(reader);
     if (for_members || for_admin) read_passwords(reader, &reader->cfg->quorum_tls.files);
-    bool is_served = zkl_has_client_tls(reader->cfg);
+    bool is_served = zkl_cfg_has_client_tls(reader->cfg);
     if (tls->address[0] != '\0' && tls->port < 0 && !zkl_lines_have_tls_port(reader->cfg)) {
         zkl_cfg_say(reader, ZKL_CFG_ERROR,
                     "secureClientPortAddress requires secureClientPort, which is not set");
@@ -234,7 +234,7 @@ static struct zkl_tls_options options_of(const struct zkl_cfg_tls_files *tls)
 struct zkl_tls_options zkl_cfg_tls_options(const struct zkl_zoo_cfg *cfg)
 {
     const struct zkl_cfg_tls *tls = &cfg->tls;
-    if (!zkl_has_client_tls(cfg)) return (struct zkl_tls_options) { .cert = NULL };
+    if (!zkl_cfg_has_client_tls(cfg)) return (struct zkl_tls_options) { .cert = NULL };
     struct zkl_tls_options options = options_of(&tls->files);
     options.asks_address = tls->asks_address;
     return options;

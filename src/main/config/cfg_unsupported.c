@@ -10,7 +10,14 @@ static bool is_true(const char *value)
     return strcasecmp(value, "true") == 0;
 }
 
-static bool has_quorum_tls(const struct zkl_zoo_cfg *cfg)
+/* The keys are checked before myid is read, so with a key store the TLS port of any line counts. */
+bool zkl_cfg_has_client_tls(const struct zkl_zoo_cfg *cfg)
+{
+    return cfg->tls.port >= 0 || cfg->tls.at_client_port ||
+           (cfg->tls.files.cert[0] != '\0' && zkl_lines_have_tls_port(cfg));
+}
+
+bool zkl_cfg_has_quorum_tls(const struct zkl_zoo_cfg *cfg)
 {
     return zkl_zoo_cfg_is_member(cfg) && (cfg->quorum_tls.is_on || cfg->quorum_tls.takes_plain);
 }
@@ -18,7 +25,7 @@ static bool has_quorum_tls(const struct zkl_zoo_cfg *cfg)
 static void refuse_with_tls(struct zkl_cfg_reader *reader, const char *key, const char *why)
 {
     bool is_quorum = strstr(key, "ssl.quorum.") == key;
-    zkl_cfg_refuse_if(reader, is_quorum ? has_quorum_tls : zkl_has_client_tls, why,
+    zkl_cfg_refuse_if(reader, is_quorum ? zkl_cfg_has_quorum_tls : zkl_cfg_has_client_tls, why,
                       is_quorum ? "quorum TLS is off" : "TLS for clients is off");
 }
 
@@ -52,7 +59,7 @@ void zkl_cfg_tls_provider(struct zkl_cfg_reader *reader, const char *key, const 
 
 static bool trusts_system(const struct zkl_zoo_cfg *cfg)
 {
-    return zkl_has_client_tls(cfg) && cfg->tls.files.ca[0] == '\0' &&
+    return zkl_cfg_has_client_tls(cfg) && cfg->tls.files.ca[0] == '\0' &&
            cfg->tls.files.verify != ZKL_TLS_UNCHECKED;
 }
 
@@ -65,11 +72,16 @@ void zkl_cfg_java_trust_store(struct zkl_cfg_reader *reader, const char *key, co
                       "no TLS port depends on Java's default trust store");
 }
 
-static bool has_two_voters(const struct zkl_zoo_cfg *cfg)
+size_t zkl_cfg_voter_count(const struct zkl_zoo_cfg *cfg)
 {
     size_t voters = 0;
     for (size_t i = 0; i < cfg->server_count; i++) voters += !cfg->servers[i].observer;
-    return voters == 2;
+    return voters;
+}
+
+static bool has_two_voters(const struct zkl_zoo_cfg *cfg)
+{
+    return zkl_cfg_voter_count(cfg) == 2;
 }
 
 void zkl_cfg_oracle(struct zkl_cfg_reader *reader, const char *key, const char *value)

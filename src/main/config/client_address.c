@@ -104,9 +104,3 @@ bool zkl_lines_have_tls_port(const struct zkl_zoo_cfg *cfg)
     }
     return false;
 }
-
-bool zkl_has_client_tls(const struct zkl_zoo_cfg *cfg)
-{
-    return cfg->tls.port >= 0 || cfg->tls.at_client_port ||
-           (cfg->tls.files.cert[0] != '\0' && zkl_lines_have_tls_port(cfg));
-}

@@ -11,8 +11,5 @@ bool zkl_client_address_merge(struct zkl_zoo_cfg *cfg, const struct zkl_server_l
                               zkl_cfg_tell_fn *tell, void *user);
 
 bool zkl_lines_have_tls_port(const struct zkl_zoo_cfg *cfg);
-/* Whether the TLS settings for clients are in use. The keys are checked before myid is read, so with
- * a key store the TLS port of any line counts. */
-bool zkl_has_client_tls(const struct zkl_zoo_cfg *cfg);
 
 #endif

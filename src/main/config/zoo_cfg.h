@@ -215,7 +215,8 @@ struct zkl_cfg_setting {
     const char *origin; /* NULL: zoo.cfg; else the dynamic file, or the origin of a property */
     int line;           /* 0: none */
     enum zkl_cfg_outcome outcome;
-    const char *why; /* may be "" */
+    const char *why;               /* may be "" */
+    uint32_t possible_differences; /* see cfg_differences.h */
 };
 
 /* The setting and its texts are valid only during the call. */

@@ -21,6 +21,7 @@
 #include <sys/stat.h>
 
 #include "lua/binding.h"
+#include "main/config/cfg_differences.h"
 #include "main/config/jvm/installation.h"
 #include "main/server/errors.h"
 #include "main/server/plan.h"
@@ -107,7 +108,23 @@ static void on_setting(void *user, const struct zkl_cfg_setting *setting)
     set_integer(L, "line", setting->line);
     set_text(L, "outcome", outcomes[setting->outcome]);
     set_text(L, "why", setting->why);
+    set_integer(L, "possible_differences", setting->possible_differences);
     append(L, "settings");
+}
+
+/* Whether a difference has an effect depends on all settings, and on the role of this server. */
+static void set_differences(lua_State *L, const struct zkl_zoo_cfg *cfg)
+{
+    lua_getfield(L, RESULT, "settings");
+    for (lua_Integer i = 1; i <= luaL_len(L, -1); i++) {
+        lua_geti(L, -1, i);
+        lua_getfield(L, -1, "possible_differences");
+        uint32_t possible = (uint32_t)lua_tointeger(L, -1);
+        lua_pop(L, 1);
+        set_text(L, "difference", zkl_cfg_difference(cfg, text_field(L, -1, "name"), possible));
+        lua_pop(L, 1);
+    }
+    lua_pop(L, 1);
 }
 
 static void on_credential(void *user, const struct zkl_credential *credential)
@@ -181,6 +198,8 @@ static void set_config(lua_State *L, const struct zkl_zoo_cfg *cfg)
     set_flag(L, "has_sasl", cfg->logins.file[0] != '\0');
     set_flag(L, "has_x509", tls.cert != NULL && tls.verify != ZKL_TLS_UNCHECKED);
     set_flag(L, "omits_admin", cfg->admin.is_enabled && !cfg->admin.is_served);
+    set_flag(L, "exports_jvm", cfg->metrics.is_served && cfg->metrics.tells_process);
+    set_integer(L, "data_file_mode", cfg->data_file_mode);
     lua_setfield(L, RESULT, "config");
 }
 
@@ -225,6 +244,20 @@ static const char *find(lua_State *L, struct zkl_installation *installation, boo
         if (!is_found) return installation->error;
     }
     return add_flags(L, &installation->flags) ? NULL : installation->flags.error;
+}
+
+/* The variables that turn on or configure JMX in the scripts of Apache ZooKeeper and Kafka. */
+static void set_jmx_variables(lua_State *L, const struct zkl_env *env)
+{
+    static const char *const names[] = { "JMXPORT",  "JMXHOSTNAME",  "JMXAUTH",  "JMXSSL",
+                                         "JMXLOG4J", "JMXLOCALONLY", "JMX_PORT", "KAFKA_JMX_OPTS" };
+    const char *disable = zkl_env_get(env, "JMXDISABLE");
+    if (disable[0] != '\0' && strcmp(disable, "false") != 0) return;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (zkl_env_get(env, names[i])[0] == '\0') continue;
+        lua_pushstring(L, names[i]);
+        append(L, "jmx_variables");
+    }
 }
 
 static void set_sources(lua_State *L, const struct zkl_installation *installation)
@@ -283,7 +316,8 @@ static int installation_properties(lua_State *L)
 
 static int installation_read(lua_State *L)
 {
-    static const char *const lists[] = { "sourced", "options", "settings", "credentials" };
+    static const char *const lists[] = { "sourced", "options", "settings", "credentials",
+                                         "jmx_variables" };
     struct reading *reading = begin_reading(L);
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         lua_newtable(L);
@@ -294,6 +328,7 @@ static int installation_read(lua_State *L)
     const char *error = find(L, installation, only_flags);
     set_text(L, "error", error);
     set_sources(L, installation);
+    if (!only_flags) set_jmx_variables(L, &installation->env);
     if (error != NULL || installation->cfg_name[0] == '\0') return 1;
     zkl_errors_redirect(on_setting, L);
     const char *name = installation->cfg_name;
@@ -303,6 +338,7 @@ static int installation_read(lua_State *L)
                      : zkl_plan_with_flags(&reading->plan, name, flags, installation);
     if (status == ZKL_EXIT_OK) status = zkl_plan_run(&reading->plan, dry_start, L);
     set_flag(L, "starts", status == ZKL_EXIT_OK);
+    set_differences(L, &reading->plan.cfg);
     if (reading->plan.cfg.data_directory[0] != '\0') set_config(L, &reading->plan.cfg);
     return 1;
 }

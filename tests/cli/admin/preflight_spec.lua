@@ -111,7 +111,7 @@ describe("preflight #once", function()
   end)
 
   it("reports each setting of zoo.cfg, java.env, the environment and the command line, and changes nothing", function()
-    configure("tickTime=1000\nforceSync=no\nnoSuchThing=1\n")
+    configure("tickTime=1000\nmaxBatchSize=10\nnoSuchThing=1\n")
     made:write("java.env", 'SERVER_JVMFLAGS="-Xmx1g -Dzookeeper.snapCount=5000"\n')
     local listing = ("find %s -printf '%%p %%s %%T@ %%C@\\n'"):format(dir)
     local before = shell(listing)
@@ -123,7 +123,7 @@ describe("preflight #once", function()
     assert.are.equal("SERVER_JVMFLAGS", found["applied zookeeper.snapCount"].where)
     assert.are.equal("JVMFLAGS", found["applied zookeeper.maxCnxns"].where)
     assert.are.equal("--jvm-flags", found["applied zookeeper.enforceQuota"].where)
-    assert.truthy(found["ignored forceSync"] and found["ignored noSuchThing"] and found["ignored -Xmx1g"])
+    assert.truthy(found["ignored maxBatchSize"] and found["ignored noSuchThing"] and found["ignored -Xmx1g"])
     assert.matches("loads: 5 nodes and 0 sessions", found["ok data"].what)
     assert.are.equal(before, shell(listing))
     local text = program.run({ program.zklua(), "preflight", "zoo.cfg" }, { cwd = dir }).stdout
@@ -197,7 +197,7 @@ describe("preflight #once", function()
     assert(uv.fs_chmod(env, PUBLIC))
     local _, found, output = preflight({ dir, "--env-file", env })
     assert.not_matches("can read the secrets", output)
-    assert.equal("5", found["ignored zookeeper.connection_throttle_tokens"].value)
+    assert.equal("5", found["differs zookeeper.connection_throttle_tokens"].value)
     assert.not_matches("hunter2", output)
   end)
 
@@ -339,8 +339,9 @@ describe("preflight #once", function()
 
   it("beside a running Apache ZooKeeper compares its flags and settings, and writes nothing", function()
     local provider = "org.apache.zookeeper.server.auth.KeyAuthenticationProvider"
-    local flags = "-Dreadonlymode.enabled=false -Dzookeeper.snapCount=5000 -Dzookeeper.authProvider.1=" .. provider
-    local server = apache.start({ build = java.REFERENCE, properties = { ["file.encoding"] = "GBK",
+    local flags = "-Dreadonlymode.enabled=false -Dzookeeper.forceSync=yes -Dzookeeper.snapCount=5000 "
+      .. "-Dzookeeper.authProvider.1=" .. provider
+    local server = apache.start({ build = java.REFERENCE, force_sync = true, properties = { ["file.encoding"] = "GBK",
       ["zookeeper.snapCount"] = 5000, ["zookeeper.authProvider.1"] = provider } })
     finally(function() server:stop() end)
     local c = assert(zk.connect(server.connect_string, { session_timeout = 60 }))

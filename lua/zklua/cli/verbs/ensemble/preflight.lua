@@ -1,5 +1,6 @@
 local connect_string = require "zklua.session.connect_string"
 local data = require "zklua.cli.verbs.ensemble.preflight.data"
+local monitoring = require "zklua.cli.verbs.ensemble.preflight.monitoring"
 local processes = require "zklua.cli.verbs.ensemble.preflight.process"
 local repeated = require "zklua.cli.shell.repeated"
 local reports = require "zklua.cli.verbs.ensemble.preflight.report"
@@ -72,6 +73,7 @@ local function check(sh, report, installation)
     name = installation.name, process_directory = process.directory, flags = server_process.flags(process, true),
   })
   settings.check(report, installation, running)
+  monitoring.check(report, installation, running)
   if process and running then
     processes.compare(report, process, installation, running)
   else
@@ -121,7 +123,8 @@ a shell. It opens the key stores and the JAAS file, and loads all data into memo
 flags with those of the running JVM. With -s, it also checks the version, health and settings of
 each listed server.
 
-A setting is `applied` or `ignored`, or it `differs`: it has another meaning than in Apache ZooKeeper.
+A setting is `applied` if it means the same as in Apache ZooKeeper, and `ignored` if it has no effect
+there or only tunes Java. It `differs` if zklua limits, widens or drops its value.
 `refused` means that zklua would not start, and `unsafe` that it would start but could harm clients or
 the ensemble. `ok`, `info` and `warning` do not prevent the switch. --accept turns a `differs` or
 `unsafe` finding into `accepted`.

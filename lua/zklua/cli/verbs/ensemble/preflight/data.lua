@@ -1,5 +1,6 @@
 --- Loads a data directory as a starting server would, and reports what in it needs a setting.
 local core = require "zklua.core"
+local file_modes = require "zklua.cli.verbs.ensemble.preflight.file_modes"
 local files = require "zklua.cli.admin.doctor.files"
 local load_directory = require "zklua.cli.shell.load_directory"
 local plural = require("zklua.cli.verbs.ensemble.preflight.report").plural
@@ -254,6 +255,7 @@ function M.check(sh, report, config)
     end
   end
   check_access(report, config)
+  file_modes.check(report, config)
   return true
 end
 

@@ -14,6 +14,7 @@ local EXPIRY_NOTICE = 14 * 86400 -- seconds
 ---@field line integer       0: a JVM flag
 ---@field outcome "applied"|"ignored"|"differs"|"refused"
 ---@field why string
+---@field difference string|nil  how its effect differs from that in Apache ZooKeeper (cfg_differences.c)
 
 ---@class zklua.preflight.Config
 ---@field data string
@@ -35,6 +36,8 @@ local EXPIRY_NOTICE = 14 * 86400 -- seconds
 ---@field has_sasl boolean
 ---@field has_x509 boolean
 ---@field omits_admin boolean  Apache ZooKeeper starts its AdminServer, and zklua does not
+---@field exports_jvm boolean  Apache ZooKeeper's /metrics includes the metrics of the JVM
+---@field data_file_mode integer  of new snapshots and transaction logs
 
 --- A key store or JAAS file that was opened.
 ---@class zklua.preflight.Credential
@@ -52,6 +55,7 @@ local EXPIRY_NOTICE = 14 * 86400 -- seconds
 ---@field sourced string[]   environment files
 ---@field properties table<string, string>  with secrets
 ---@field options { name: string, origin: string }[]  JVM options other than -D
+---@field jmx_variables string[]  the names of those that are set
 ---@field settings zklua.preflight.Setting[]
 ---@field credentials zklua.preflight.Credential[]
 ---@field config zklua.preflight.Config|nil  nil: it names no dataDir
@@ -86,17 +90,45 @@ local function check_credential(report, credential)
   end
 end
 
---- Returns the lines of zoo.cfg that have Apache ZooKeeper's meaning, given the flags that it runs with.
+---@param setting zklua.preflight.Setting
+---@return "applied"|"ignored"|"differs"|"refused" outcome
+---@return string why
+local function verdict(setting)
+  if setting.difference and (setting.outcome == "applied" or setting.outcome == "ignored") then
+    return "differs", setting.difference
+  end
+  return setting.outcome, setting.why
+end
+
+--- Returns the settings of the files by place. What such a line means to Apache ZooKeeper depends on the flags that it
+--- runs with.
 ---@param running zklua.preflight.Installation|nil
----@return table<string, boolean>
-local function applied_lines(running)
-  local names = {}
+---@return table<string, zklua.preflight.Setting>
+local function running_lines(running)
+  local lines = {}
   for _, setting in ipairs(running and running.settings or {}) do
-    if setting.outcome == "applied" and setting.line > 0 then
-      names[setting.name] = true
+    if setting.name ~= "" and setting.line > 0 and setting.outcome ~= "refused" then
+      lines[place(setting, running)] = setting
     end
   end
-  return names
+  return lines
+end
+
+--- Reports the flags that zklua drops and that only the running JVM has. process.lua compares those that zklua applies.
+---@param report zklua.preflight.Report
+---@param installation zklua.preflight.Installation
+---@param running zklua.preflight.Installation|nil
+local function check_running_flags(report, installation, running)
+  local reported = {}
+  for _, setting in ipairs(installation.settings) do
+    reported[setting.name] = reported[setting.name] or setting.difference
+  end
+  for _, setting in ipairs(running and running.settings or {}) do
+    if setting.line == 0 and setting.outcome == "ignored" and setting.difference and not reported[setting.name] then
+      report:insert({ outcome = "differs", check = setting.name, setting = true, where = "the running JVM",
+        what = setting.difference })
+    end
+  end
 end
 
 --- Reports how the JVM flags that zklua applies can reach it.
@@ -125,21 +157,21 @@ end
 ---@param installation zklua.preflight.Installation
 ---@param running zklua.preflight.Installation|nil  the same with the flags of the running JVM
 function M.check(report, installation, running)
-  local same_meaning = applied_lines(running)
+  local lines = running_lines(running)
   for _, name in ipairs(installation.sourced) do
     report:add("ok", "environment", "read " .. name)
   end
   for _, setting in ipairs(installation.settings) do
-    local outcome, why, is_named = setting.outcome, setting.why, setting.name ~= ""
-    if outcome == "differs" and same_meaning[setting.name] then
-      outcome, why = "applied", ""
-    end
+    local is_named = setting.name ~= ""
+    local outcome, why = verdict(is_named and setting.outcome ~= "refused" and lines[place(setting, installation)]
+      or setting)
     report:insert({
       outcome = not is_named and outcome == "applied" and "info" or outcome,
       check = is_named and setting.name or "configuration", setting = is_named or nil,
       value = setting.value, where = place(setting, installation), what = why ~= "" and why or nil,
     })
   end
+  check_running_flags(report, installation, running)
   for _, option in ipairs(installation.options) do
     report:insert({ outcome = "ignored", check = option.name, setting = true, where = option.origin,
       what = "an option of the JVM" })

@@ -1,0 +1,164 @@
+-- `zklua preflight` says "applied" only for a setting with Apache ZooKeeper's meaning. Every key has a verdict in
+-- preflight_verdicts.lua, and the migration guide lists each key that can differ.
+local files = require("support.file")
+local preflight = require("support.preflight")
+local program = require("support.program")
+local verdicts = require("cli.admin.preflight_verdicts")
+
+local function name_of(setting)
+  return setting:match("^%-D([^=]+)") or setting:match("^[^=]+")
+end
+
+local function key_of(setting)
+  return (name_of(setting):gsub("^zookeeper%.", ""))
+end
+
+local function matches(pattern, key)
+  return key == pattern or pattern:sub(-1) == "*" and key:sub(1, #pattern - 1) == pattern:sub(1, -2)
+end
+
+describe("preflight #once", function()
+  local installation, rows
+
+  local function outcome(setting, others, env)
+    local found, _, output = installation:check((others or "") .. " " .. setting, env)
+    return assert(found[name_of(setting)], output).outcome
+  end
+
+  setup(function()
+    package.path = "./tools/?.lua;" .. package.path
+    installation, rows = preflight.new(), require("reference.server_source").keys()
+  end)
+
+  teardown(function()
+    installation:remove()
+  end)
+
+  it("has a verdict for every row of the table of keys, and a case for every difference", function()
+    local covered, differing = {}, {}
+    local function cover(key)
+      for _, row in ipairs(rows) do
+        if matches(row.name, key) then
+          covered[row.name] = true
+          return
+        end
+      end
+    end
+    for setting in (verdicts.APPLIED .. " " .. verdicts.IGNORED):gmatch("%S+") do
+      cover(key_of(setting))
+    end
+    for _, case in ipairs(verdicts.DIFFERS) do
+      cover(key_of(case[1]))
+      differing[#differing + 1] = key_of(case[1])
+    end
+    for _, row in ipairs(rows) do
+      assert.is_true(covered[row.name], row.name .. " has no verdict in preflight_verdicts.lua")
+    end
+    local count = 0
+    for pattern in files.read("src/main/config/cfg_differences.c"):gmatch('\n    { "(.-)"') do
+      local has_case = false
+      for _, key in ipairs(differing) do
+        has_case = has_case or matches(pattern, key)
+      end
+      assert.is_true(has_case, pattern .. " has no case in preflight_verdicts.lua")
+      count = count + 1
+    end
+    assert.is_true(count > 50)
+  end)
+
+  it("fails only for keys that the migration guide lists", function()
+    local section = files.read("docs/operating/migration.md"):match("\n## Differences that remain\n(.-)\n## ")
+    for _, case in ipairs(verdicts.DIFFERS) do
+      local is_listed = false
+      for pattern in section:gmatch("`([%w_.*]+)[^`]*`") do
+        is_listed = is_listed or matches(pattern:gsub("%.N$", ".*"), key_of(case[1]))
+      end
+      assert.is_true(is_listed, case[1] .. " is not in docs/operating/migration.md")
+    end
+  end)
+
+  it("says applied for the same meaning", function()
+    for setting in (verdicts.APPLIED .. " superUser=a superUser.1=a"):gmatch("%S+") do
+      assert.equal("applied", outcome(setting), setting)
+    end
+  end)
+
+  it("says ignored for tuning, and for what Apache ZooKeeper does not read", function()
+    local unread = " zookeeper.forceSync=no zookeeper.leaderServes=no -DforceSync=no java.net.preferIPv4Stack=true"
+    for setting in (verdicts.IGNORED .. unread):gmatch("%S+") do
+      assert.equal("ignored", outcome(setting:find("=") and setting or setting .. "=1", verdicts.VOTER), setting)
+    end
+  end)
+
+  for _, case in ipairs(verdicts.DIFFERS) do
+    it(("says differs for %s %s"):format(case[1], case.with or ""), function()
+      local env, passes = nil, { applied = true, ignored = true }
+      if case.lacks then -- the loader finds this file first, and rejects it
+        files.write(installation.dir .. "/" .. case.lacks, "")
+        env = { LD_LIBRARY_PATH = installation.dir }
+      end
+      assert.equal("differs", outcome(case[1], case.with, env))
+      if case.same then
+        assert.is_true(passes[outcome(case[1]:match("^[^=]+=") .. case.same, case.with)])
+      end
+      if case.unless then
+        assert.is_true(passes[outcome(case[1], case.unless)])
+      end
+    end)
+  end
+
+  it("does not pass a number that it replaces, unless the effect is the same", function()
+    local count = 0
+    for _, row in ipairs(rows) do
+      for side, step in pairs(row.low and { low = -1, high = 1 } or {}) do
+        local is_same = (" " .. verdicts.SAME_OUT_OF_RANGE[side] .. " "):find(" " .. row.name .. " ", 1, true)
+        -- Beyond the range of Java's integers, both servers refuse the number or use the default.
+        if not is_same and row[side] > -2 ^ 31 and row[side] ~= 2 ^ 31 - 1 then
+          local setting = ("%s=%d"):format(row.name, row[side] + step)
+          local got = outcome(setting, verdicts.VOTER)
+          if got == "ignored" then -- Apache ZooKeeper reads some keys only as a flag
+            got = outcome("-D" .. setting, verdicts.VOTER)
+          end
+          assert.is_true(got == "differs" or got == "refused", setting .. " is " .. got)
+          count = count + 1
+        end
+      end
+    end
+    assert.is_true(count > 15)
+  end)
+
+  it("finds common configurations safe", function()
+    local sample = "tickTime=2000 initLimit=10 syncLimit=5 "
+    local image = sample .. "autopurge.snapRetainCount=3 autopurge.purgeInterval=0 maxClientCnxns=60 "
+      .. "standaloneEnabled=true admin.enableServer=true -Xmx1000m -Dzookeeper.log.dir=/logs "
+    local chart = image .. "preAllocSize=65536 snapCount=100000 maxCnxns=0 reconfigEnabled=false "
+      .. "quorumListenOnAllIPs=false 4lw.commands.whitelist=srvr,mntr maxSessionTimeout=40000 admin.serverPort=8080 "
+    local prometheus = "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider "
+      .. "metricsProvider.httpHost=0.0.0.0 metricsProvider.httpPort=7000 metricsProvider.exportJvmInfo=true "
+    local defaults = "forceSync=yes leaderServes=yes syncEnabled=true globalOutstandingLimit=1000 "
+    for _, settings in ipairs({ sample, image, chart, chart .. prometheus, sample .. defaults }) do
+      for _, members in ipairs({ "", verdicts.VOTER }) do
+        local _, code, output = installation:check(settings .. members)
+        assert.equal(0, code, output)
+      end
+    end
+  end)
+
+  it("exits with 1 for a difference until it is accepted", function()
+    assert.equal(1, select(2, installation:check("forceSync=no")))
+    assert.equal(0, program.run({ program.zklua(), "preflight", installation.dir, "--accept", "forceSync" }).code)
+  end)
+
+  it("judges by the flags of the running JVM", function()
+    installation:check("")
+    local jvm = installation:start_jvm("-Dzookeeper.flushDelay=5", "-Djute.maxbuffer=2000000")
+    finally(function() jvm:kill("sigkill") end)
+    local found = installation:check("jute.maxbuffer=1048575")
+    assert.equal("differs", found["jute.maxbuffer"].outcome)
+    assert.same({ "differs", "the running JVM" },
+      { found["zookeeper.flushDelay"].outcome, found["zookeeper.flushDelay"].where })
+    found = installation:check("jute.maxbuffer=2000000 -Dzookeeper.flushDelay=5")
+    assert.equal("applied", found["jute.maxbuffer"].outcome)
+    assert.equal("--jvm-flags", found["zookeeper.flushDelay"].where)
+  end)
+end)
