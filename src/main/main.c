@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "host/pipe_wait.h"
 #include "main/container/entrypoint.h"
 #include "main/interrupt.h"
 #include "main/launcher/zk_server.h"
@@ -165,6 +166,7 @@ int main(int argc, char **argv)
     lua_State *L = luaL_newstate();
     if (L == NULL) return complain("cannot start Lua", strerror(ENOMEM));
     if (zkl_interrupt_install() != 0) return complain("cannot handle signals", strerror(errno));
+    zkl_pipe_hooks.is_cancelled = zkl_interrupt_signal;
 
     lua_pushcfunction(L, with_traceback);
     lua_pushcfunction(L, protected_main);

@@ -7,12 +7,12 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "host/input_file.h"
 #include "main/config/zoo_cfg.h"
 #include "store/file.h"
 
@@ -28,21 +28,7 @@ static int failure(void)
 
 int zkl_cfg_file_read(const char *name, char **text, size_t *size)
 {
-    *size = 0;
-    *text = malloc(ZKL_ZOO_CFG_SIZE_MAX + 1);
-    if (*text == NULL) return -ENOMEM;
-    FILE *file = fopen(name, "rbe");
-    int status = file == NULL ? failure() : 0;
-    if (file != NULL) {
-        *size = fread(*text, 1, ZKL_ZOO_CFG_SIZE_MAX + 1, file);
-        if (*size > ZKL_ZOO_CFG_SIZE_MAX) status = -EFBIG;
-        if (ferror(file) != 0) status = failure();
-        fclose(file);
-    }
-    if (status == 0) return 0;
-    free(*text);
-    *text = NULL;
-    return status;
+    return zkl_input_file_read(name, ZKL_ZOO_CFG_SIZE_MAX, text, size);
 }
 
 /* `name` has a slash. */

@@ -7,7 +7,7 @@
 
 #include "zklua/base.h"
 
-/* Reads up to ZKL_ZOO_CFG_SIZE_MAX bytes. *text has room for one more; the caller frees it. */
+/* Reads up to ZKL_ZOO_CFG_SIZE_MAX bytes, as zkl_input_file_read does. */
 int zkl_cfg_file_read(const char *name, char **text, size_t *size);
 
 /* Creates or replaces the file with the absolute path `name`, atomically and durably, with the
