@@ -146,6 +146,7 @@ int zkl_store_secret(const struct zkl_store_options *options, const struct zkl_c
     /* Under the lock, so that two starts at once agree on one. */
     status = zkl_lock_take(&locks, &place, options->owner, report);
     if (status != 0) return status;
+    if (options->on_locked != NULL) options->on_locked(options->user);
     status = read_secret(&place, secret, report);
     if (status == -ENOENT) {
         crypto->random(crypto->context, secret, SECRET_SIZE);

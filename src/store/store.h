@@ -39,6 +39,9 @@ struct zkl_store_options {
     const char *owner;            /* "host pid", for the lock file */
     /* salvage: is told, in words, each transaction that can be read and is not in OUT. */
     void (*left_out)(const char *transaction);
+    /* zkl_store_secret: is called with the directory locked, before a secret is created. */
+    void (*on_locked)(void *user);
+    void *user;
 };
 
 /* What is wrong, where, and what to do: for a person. */
