@@ -5,7 +5,6 @@
 #include "ensemble/membership/groups.h"
 #include "main/config/zoo_cfg.h"
 
-#define ZKL_CFG_KEYS_MAX 512 /* rows of the catalogue */
 #define ZKL_CFG_INVALID_PORT (-1) /* of an HTTP server: an error only if that is served */
 
 /* Where a setting stands, the strongest source first. */

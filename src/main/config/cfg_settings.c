@@ -120,6 +120,10 @@ static void apply(struct zkl_cfg_reader *reader, const struct zkl_cfg_entry *ent
     reader->is_lenient = zkl_cfg_forgives_value(entry);
     struct zkl_cfg_seen *seen = &reader->seen[entry->row - zkl_cfg_keys];
     *seen = (struct zkl_cfg_seen) { .is_set = true, .is_from_jvm = entry->is_in_jvm };
+    if (entry->value[0] != '\0') {
+        reader->cfg->key_sources[entry->row - zkl_cfg_keys] = entry->is_in_jvm ? ZKL_KEY_IN_JVM
+                                                                               : ZKL_KEY_IN_FILE;
+    }
     size_t deferred_count = reader->deferred_count;
     zkl_cfg_read_value(reader, entry->row, entry->key, entry->value);
     if (reader->deferred_count == deferred_count) zkl_cfg_compare_source(reader, entry);
