@@ -93,6 +93,7 @@ static void on_ready(void *user)
 static int serve_behind(struct zkl_service *service, int news, int starter)
 {
     int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+    signal(SIGHUP, SIG_IGN); /* Apache's script starts its server under nohup */
     setsid();
     dup2(null, STDIN_FILENO);
     dup2(null, STDOUT_FILENO);

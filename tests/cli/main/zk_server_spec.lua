@@ -1,4 +1,5 @@
 local capabilities = require("support.capabilities")
+local files = require("support.file")
 local ports = require("support.ports")
 local program = require("support.program")
 local uv = require("luv")
@@ -47,6 +48,28 @@ describe("zkServer.sh #once", function()
     assert.equal("Stopping zookeeper ... STOPPED\n", run("stop", config).stdout)
     assert.equal(1, run("status", config).code)
     assert.equal(0, run("stop", config).code)
+  end)
+
+  it("starts a server that survives SIGHUP, as under nohup", function()
+    local config = folder .. "/zoo.cfg"
+    assert.equal(0, run("start", config).code)
+    assert.equal(0, uv.kill(files.read(folder .. "/data/zookeeper_server.pid") + 0, "sighup"))
+    assert.equal(0, run("status", config).code)
+    assert.equal("Stopping zookeeper ... STOPPED\n", run("stop", config).stdout)
+    assert.same({ "15" }, { files.read(folder .. "/data/zookeeper.log"):match("stopping %(signal (%d+)") })
+  end)
+
+  it("stops in the foreground on SIGHUP, except under nohup", function()
+    for wrapper, status in pairs({ env = 1, nohup = 0 }) do
+      local server = program.start({ wrapper, folder .. "/zkServer.sh", "start-foreground", folder .. "/zoo.cfg" })
+      server:says("serving at", "stderr")
+      server:kill("sighup")
+      if wrapper == "nohup" then
+        assert.equal(0, run("status", folder .. "/zoo.cfg").code)
+        server:kill("sigterm")
+      end
+      assert.equal(status, server:finish().code)
+    end
   end)
 
   it("tells a server that hangs from one that is not there, and ends it", function()
