@@ -59,6 +59,8 @@ M.READ = {
     { "ZOOCFGDIR", "directory with `zoo.cfg`, `zookeeper-env.sh` and `java.env`",
       default = "`../conf` or `../etc/zookeeper` beside the script" },
     { "ZOOCFG", "name of the configuration file in that directory", default = "`zoo.cfg`" },
+    { "ZOOBINDIR", "directory of Apache ZooKeeper's scripts, for `preflight`; `zkServer.sh` sets it itself",
+      default = "`bin` beside the configuration directory" },
     { "ZOOPIDFILE", "pid file", default = "`zookeeper_server.pid` in `dataDir`" },
     { "ZOO_LOG_DIR", "directory for the log of `start`", default = "`../logs` beside the script, or `dataDir`" },
     { "ZOO_DATADIR_AUTOCREATE_DISABLE", "any non-empty value makes a missing data directory an error" },
@@ -74,12 +76,15 @@ M.READ = {
   { title = "Container image", reader = "the container image", rows = {
     { "ZKLUA_ID_FROM_NAME", "name of a StatefulSet's pod, whose ordinal plus one is the server id; the image also "
       .. "reads the `ZOO_` variables of the official ZooKeeper image" },
+    { "ZOO_CFG_EXTRA", "more settings for the generated `zoo.cfg`; a demand for authentication in it is recorded like "
+      .. "one in JVM flags" },
   } },
   { title = "Standard variables", rows = {
     { "HOME", "home directory, the base of the next two defaults" },
     { "XDG_CONFIG_HOME", "directory that contains `zklua/rc.lua`", default = "`~/.config`" },
     { "XDG_STATE_HOME", "directory that contains the server's `zklua/data` and the console's `zklua/history`",
       default = "`~/.local/state`" },
+    { "PATH", "searched for `bash`, and by `preflight` for `zkServer.sh`" },
     { "TMPDIR", "directory for temporary files", default = "`/tmp`" },
     { "VISUAL", "editor that `edit` opens", default = "`EDITOR`" },
     { "EDITOR", "editor that `edit` opens if `VISUAL` is not set", default = "`vi`" },

@@ -13,7 +13,11 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
+
+#include "host/input_file.h"
+#include "host/pipe_wait.h"
 
 #define SHELL "/bin/sh"
 
@@ -30,10 +34,11 @@
     "printf \"%s=%s\\000\" \"$zkl_name\" \"$zkl_value\" >&9; done"
 
 /* Sources a file at the top level, because `declare` is local in a function. The file may use
- * descriptor 9 itself. */
+ * descriptor 9 itself. As in Apache's script, only a regular file is sourced; but with zkl_piped, the
+ * shell's input is the content of the first file, which is a pipe. */
 #define SOURCE(file)                                                                               \
     "zkl_file=" file "\n"                                                                          \
-    "if [ -f \"$zkl_file\" ]; then\n"                                                              \
+    "if [ -f \"$zkl_file\" ] || [ -n \"$zkl_piped\" ]; then\n"                                     \
     "  zkl_open\n"                                                                                 \
     "  if [ -z \"$zkl_plain\" ]; then . \"$zkl_file\" 9>&-\n"                                      \
     "  else . /dev/stdin 9>&- <<END\n$zkl_text\nEND\n  fi\n"                                       \
@@ -45,9 +50,15 @@ static const char script[] =
     "zkl_tell() { printf '%s=%s\\000' \"$1\" \"$2\" >&9; }\n"
     "zkl_open() {\n"
     "  zkl_tell file \"$zkl_file\"\n"
-    "  [ -r \"$zkl_file\" ] || { zkl_tell problem unreadable; exit 1; }\n"
-    "  zkl_text=$(command -p tr '\\000' '\\001' <\"$zkl_file\") || exit 1\n"
-    "  zkl_mark=$(printf '\\357\\273\\277') zkl_plain=\n"
+    "  zkl_plain=$zkl_piped zkl_piped=\n"
+    "  if [ -n \"$zkl_plain\" ]; then zkl_text=$(command -p tr '\\000' '\\001') || exit 1\n"
+    "  else\n"
+    "    [ -r \"$zkl_file\" ] || { zkl_tell problem unreadable; exit 1; }\n"
+    "    zkl_size=$(command -p head -c $((zkl_limit + 1)) <\"$zkl_file\" | command -p wc -c)\n"
+    "    [ \"$zkl_size\" -le \"$zkl_limit\" ] || { zkl_tell problem size; exit 1; }\n"
+    "    zkl_text=$(command -p tr '\\000' '\\001' <\"$zkl_file\") || exit 1\n"
+    "  fi\n"
+    "  zkl_mark=$(printf '\\357\\273\\277')\n"
     "  case $zkl_text in\n"
     "  *\"$(printf '\\001')\"*) zkl_tell problem encoding; exit 1 ;;\n"
     "  \"$zkl_mark\"* | *\"$(printf '\\r')\"*)\n"
@@ -64,8 +75,10 @@ static const char script[] =
     "  then zkl_tell problem syntax; exit 1; fi\n"
     "  printf '\\000' >&2\n"
     "}\n"
-    "ZOOBINDIR=$1 ZOOBIN=$1 ZOOKEEPER_PREFIX=$1/.. ZOOCFGDIR=$2 zkl_first=$3\n"
-    "shift 3\n"
+    "ZOOBINDIR=$(CDPATH= cd -- \"$1\" 2>/dev/null && pwd) || ZOOBINDIR=$1\n"
+    "ZOOBIN=$ZOOBINDIR ZOOKEEPER_PREFIX=$ZOOBINDIR/.. ZOOCFGDIR=$2\n"
+    "zkl_first=$3 zkl_piped=$4 zkl_limit=$5\n"
+    "shift 5\n"
     "[ -n \"$2\" ] || set -- \"$1\"\n"
     "zkl_tell bash \"${BASH_VERSION-}\"\n"
     "[ -n \"${HOSTNAME-}\" ] || HOSTNAME=$(command -p uname -n)\n"
@@ -110,11 +123,58 @@ static int scratch_file(void)
     return moved;
 }
 
-/* Returns 0 or an errno. What the files print goes to standard error. */
-static int run_shell(const struct zkl_env_query *query, int records, int messages)
+/* Up to `limit` bytes of the file, and a zero byte. NULL: out of memory. */
+static char *read_back(int file, size_t limit, size_t *size)
 {
-    char name[ZKL_ZOO_CFG_PATH_MAX + 16];
+    char *text = calloc(1, limit + 1);
+    ssize_t got = text != NULL ? pread(file, text, limit, 0) : 0;
+    *size = got > 0 ? (size_t)got : 0;
+    return text;
+}
+
+/* Names the file that the shell is in, if its last record is that of a file. */
+static void name_awaited_file(int records)
+{
+    size_t size;
+    char *text = read_back(records, ZKL_ENV_OUTPUT_MAX, &size);
+    const char *last = "";
+    for (size_t at = 0; at < size; at += strlen(text + at) + 1) last = text + at;
+    if (strncmp(last, "file=", strlen("file=")) == 0) {
+        fprintf(stderr,
+                "zklua: waiting for %s: the shell has not finished running it; a command "
+                "in it may be waiting for a named pipe\n",
+                last + strlen("file="));
+    }
+    zkl_input_file_free(text, size);
+}
+
+/* Each record restarts the second, so the file that is named has run for that long. */
+static void await_shell(pid_t shell, int records)
+{
+    enum { PAUSE_MS_MAX = 50 };
+    off_t seen = 0;
+    long waited_ms = 0;
+    while (waitpid(shell, NULL, WNOHANG) == 0) {
+        struct stat about;
+        if (fstat(records, &about) == 0 && about.st_size != seen) {
+            seen = about.st_size;
+            waited_ms = 0;
+        }
+        long pause_ms = waited_ms < 10 * PAUSE_MS_MAX ? 1 + waited_ms / 10 : PAUSE_MS_MAX;
+        nanosleep(&(struct timespec) { .tv_nsec = pause_ms * 1000000 }, NULL);
+        if (waited_ms < ZKL_PIPE_NOTICE_MS && waited_ms + pause_ms >= ZKL_PIPE_NOTICE_MS)
+            name_awaited_file(records);
+        waited_ms += pause_ms;
+    }
+}
+
+/* Returns 0 or an errno. What the files print goes to standard error. `piped` has the content of the
+ * first file if that is a pipe, and is otherwise -1. */
+static int run_shell(const struct zkl_env_query *query, int piped, int records, int messages)
+{
+    char name[ZKL_ZOO_CFG_PATH_MAX + 16], limit[16];
     snprintf(name, sizeof name, "%s/zkServer.sh", query->bin_directory);
+    snprintf(limit, sizeof limit, "%d", ZKL_ENV_FILE_SIZE_MAX);
     const char *words[] = { "sh",
                             "-c",
                             launcher,
@@ -123,6 +183,8 @@ static int run_shell(const struct zkl_env_query *query, int records, int message
                             query->bin_directory,
                             query->cfg_directory,
                             query->first_file,
+                            piped >= 0 ? "1" : "",
+                            limit,
                             query->command,
                             query->cfg_name,
                             NULL };
@@ -131,22 +193,14 @@ static int run_shell(const struct zkl_env_query *query, int records, int message
     int status = posix_spawn_file_actions_init(&actions);
     if (status != 0) return status;
     posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    if (piped >= 0) posix_spawn_file_actions_adddup2(&actions, piped, STDIN_FILENO);
     posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
     posix_spawn_file_actions_adddup2(&actions, messages, STDERR_FILENO);
     posix_spawn_file_actions_adddup2(&actions, records, RECORDS);
     status = posix_spawn(&shell, SHELL, &actions, NULL, (char *const *)(uintptr_t)words, environ);
     posix_spawn_file_actions_destroy(&actions);
-    while (status == 0 && waitpid(shell, NULL, 0) < 0 && errno == EINTR) continue;
+    if (status == 0) await_shell(shell, records);
     return status;
-}
-
-/* Up to `limit` bytes of the file, and a zero byte. NULL: out of memory. */
-static char *read_back(int file, size_t limit, size_t *size)
-{
-    char *text = calloc(1, limit + 1);
-    ssize_t got = text != NULL ? pread(file, text, limit, 0) : 0;
-    *size = got > 0 ? (size_t)got : 0;
-    return text;
 }
 
 /* --- its result --------------------------------------------------------------------------- */
@@ -186,6 +240,7 @@ static bool check_file(struct zkl_env *env, const char *file, const char *messag
     find_line(message, file, line);
     if (strcmp(problem, "unreadable") == 0)
         return fail(error, "cannot read %s: %s", file, strerror(EACCES));
+    if (strcmp(problem, "size") == 0) return fail(error, ZKL_ENV_FILE_TOO_LARGE, file);
     if (strcmp(problem, "encoding") == 0)
         return fail(error, "%s is UTF-16 or binary: save it as UTF-8", file);
     if (zkl_env_get(env, "bash")[0] == '\0' && message[0] != '\0') {
@@ -268,19 +323,43 @@ static bool find_first_file(const struct zkl_env_query *query, char name[ZKL_ZOO
     return is_file(name);
 }
 
+/* Reads the pipe `name` into a scratch file, and returns that. -1: `error` says why. */
+static int read_pipe(const char *name, char *error)
+{
+    char *text;
+    size_t size;
+    int status = zkl_input_file_read(name, ZKL_ENV_FILE_SIZE_MAX, &text, &size);
+    int file = status == 0 ? scratch_file() : -1;
+    errno = file >= 0 ? ENOSPC : errno; /* for a short write */
+    if (status == 0 && (file < 0 || pwrite(file, text, size, 0) != (ssize_t)size)) status = -errno;
+    zkl_input_file_free(text, size);
+    if (status == 0) return file;
+    if (file >= 0) close(file);
+    if (status == -EFBIG)
+        fail(error, ZKL_ENV_FILE_TOO_LARGE, name);
+    else
+        fail(error, "cannot read %s: %s", name, zkl_input_file_error(status));
+    return -1;
+}
+
 bool zkl_env_source(struct zkl_env *env, const struct zkl_env_query *query,
                     char error[ZKL_JVM_ERROR_SIZE])
 {
     char first[ZKL_ZOO_CFG_PATH_MAX];
     if (!find_first_file(query, first)) return true;
-    if (!is_file(first)) return fail(error, "cannot read %s: no such file", first);
+    struct stat about;
+    bool is_pipe = stat(first, &about) == 0 && S_ISFIFO(about.st_mode);
+    if (!is_pipe && !is_file(first)) return fail(error, "cannot read %s: no such file", first);
+    int piped = is_pipe ? read_pipe(first, error) : -1;
+    if (is_pipe && piped < 0) return false;
     int records = scratch_file(), messages = scratch_file();
-    int status = records < 0 || messages < 0 ? errno : run_shell(query, records, messages);
+    int status = records < 0 || messages < 0 ? errno : run_shell(query, piped, records, messages);
     fail(error,
          "cannot source %s: " SHELL ": %s; set its variables in the environment instead, and "
          "remove the file",
          first, status != 0 ? strerror(status) : "the shell failed");
     bool good = status == 0 && collect(env, records, messages, error);
+    if (piped >= 0) close(piped);
     if (records >= 0) close(records);
     if (messages >= 0) close(messages);
     if (good) error[0] = '\0';

@@ -8,12 +8,17 @@
 
 enum {
     ZKL_ENV_FILES_MAX = 3,
+    ZKL_ENV_FILE_SIZE_MAX = 16 * 1024 * 1024,
     ZKL_ENV_OUTPUT_MAX = 1024 * 1024 /* bytes of all collected variables */
 };
 
+/* The format of the error, with the file's name. */
+#define ZKL_ENV_FILE_TOO_LARGE                                                                     \
+    "%s is larger than 16 MiB, the limit for an environment file: check that it is the right file"
+
 struct zkl_env_query {
     const char *bin_directory, *cfg_directory; /* $ZOOBINDIR and $ZOOCFGDIR */
-    const char *first_file;                    /* sourced before the others; "": none */
+    const char *first_file;                    /* sourced first, and may be a pipe; "": none */
     const char *command, *cfg_name;            /* $1 and $2 */
 };
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "host/same_file.h"
+#include "main/config/jvm/bin_directory.h"
 
 static const char *or_empty(const char *text)
 {
@@ -132,7 +133,7 @@ static bool source_files(struct zkl_installation *installation,
                          const struct zkl_installation_query *query)
 {
     const struct zkl_env_query files = {
-        .bin_directory = or_empty(query->bin_directory),
+        .bin_directory = installation->bin_directory,
         .cfg_directory = installation->cfg_directory,
         .first_file = or_empty(query->environment_file),
         .command = query->command != NULL ? query->command : "start",
@@ -165,6 +166,8 @@ bool zkl_installation_find(struct zkl_installation *installation,
             return false;
     }
     if (named[0] != '\0' && !set_path(installation, directory, named, "")) return false;
+    if (!set_path(installation, installation->bin_directory, bin, "")) return false;
+    if (bin[0] == '\0') zkl_bin_directory_infer(directory, installation->bin_directory);
     if (!source_files(installation, query)) return false;
     const struct zkl_env *env = &installation->env;
     const char *logs = zkl_env_get(env, "ZOO_LOG_DIR"), *argument = or_empty(query->cfg_name);

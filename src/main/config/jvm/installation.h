@@ -8,7 +8,8 @@
 
 /* Every field may be zero. */
 struct zkl_installation_query {
-    const char *bin_directory;    /* of zkServer.sh: ../conf or ../etc/zookeeper is the default */
+    const char *bin_directory;    /* of zkServer.sh: ../conf or ../etc/zookeeper is the default.
+                                     Without it, the directory is inferred (bin_directory.h) */
     const char *cfg_directory;    /* --config DIR, which overrides ZOOCFGDIR */
     const char *command;          /* the subcommand, which the files see as $1; NULL: start */
     const char *cfg_name;         /* the argument after it */
@@ -17,6 +18,7 @@ struct zkl_installation_query {
 };
 
 struct zkl_installation {
+    char bin_directory[ZKL_ZOO_CFG_PATH_MAX]; /* $ZOOBINDIR */
     char cfg_directory[ZKL_ZOO_CFG_PATH_MAX]; /* "": none */
     char cfg_name[ZKL_ZOO_CFG_PATH_MAX]; /* "": none is named, and the default does not exist */
     char shadowed[ZKL_ZOO_CFG_PATH_MAX]; /* another file that the argument could mean; "": none */
