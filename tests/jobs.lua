@@ -109,7 +109,7 @@ local FILES = {
   { "cli/main", "attacks saved_files", "system sanitize", "sasl utilities" },
   { "cli/main", "kill", "core search" },
   { "cli/main", "playground", "core system" },
-  { "cli/main", "zk_server_env", "core system", "sasl" },
+  { "cli/main", "auth_record zk_server_env", "core system", "sasl" },
   { "cli/page", "*", "core" },
   { "cli/page", "held", "core apache" },
   { "cli/page", "start", "core system" },

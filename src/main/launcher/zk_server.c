@@ -16,7 +16,7 @@
 #include "main/server/errors.h"
 #include "main/server/plan_cfg.h"
 #include "main/server/plan_jvm.h"
-#include "main/server/unread_flags.h"
+#include "main/server/start_check.h"
 
 /* --- which server ------------------------------------------------------------------------- */
 
@@ -60,8 +60,8 @@ static int plan_default_server(struct zkl_service *service, bool starts)
                      name, packaged[i]);
         return ZKL_EXIT_USAGE;
     }
-    if (!zkl_unread_flags_check(NULL, directory, NULL, &service->installation))
-        return ZKL_EXIT_USAGE;
+    status = zkl_start_check(&service->plan, NULL, &service->installation);
+    if (status != ZKL_EXIT_OK) return status;
     zkl_complain("note: there is no %s/zoo.cfg, so the data directory is the default, %s",
                  service->installation.cfg_directory, directory);
     return ZKL_EXIT_OK;

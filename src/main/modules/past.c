@@ -21,12 +21,14 @@
 #include <errno.h>
 #include <lauxlib.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <uv.h>
 
 #include "lua/binding.h"
 #include "main/modules/survey.h"
+#include "main/server/auth_record.h"
 #include "store/past.h"
 
 #define CLASS "zklua.past.Reading"
@@ -56,6 +58,16 @@ static int64_t read_counted(void *context, int file, void *bytes, size_t size, i
     return count;
 }
 
+/* A start refuses a record that it cannot use. */
+static void check_auth_record(struct reading *reading)
+{
+    const char *problem = zkl_auth_record_problem(reading->data);
+    if (problem == NULL) return;
+    snprintf(reading->report.text, sizeof reading->report.text, ZKL_AUTH_RECORD_UNUSABLE,
+             reading->data, problem);
+    reading->status = -EBADMSG;
+}
+
 static void run(void *context)
 {
     struct reading *reading = context;
@@ -70,6 +82,7 @@ static void run(void *context)
     if (reading->dry_run) {
         struct zkl_server *server = reading->replay ? reading->server : NULL;
         reading->status = zkl_store_dry_run(&options, server, &reading->report);
+        if (reading->status == 0) check_auth_record(reading);
     } else {
         reading->status = zkl_store_past(&options, &reading->moment, reading->server,
                                          &reading->past, &reading->report);

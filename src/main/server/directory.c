@@ -14,6 +14,7 @@
 
 #include "host/path_spelling.h"
 #include "main/machine.h"
+#include "main/server/auth_record.h"
 #include "main/server/directory.h"
 #include "main/server/errors.h"
 #include "main/server/plan_cfg.h"
@@ -205,6 +206,8 @@ int zkl_directory_check(const char *name)
     if (server == NULL) return ZKL_EXIT_FAILED;
     int status = zkl_store_check(&directory.options, server, &report);
     int exit_status = conclude(name, name, status, &report, server);
+    const char *problem = zkl_auth_record_problem(directory.data);
+    if (problem != NULL) exit_status = zkl_fail(ZKL_AUTH_RECORD_UNUSABLE, directory.data, problem);
     if (status == -EWOULDBLOCK) {
         zkl_complain("--check cannot read the files of a running server. Stop the server first, or "
                      "copy the data (cp -a) and check the copy; a write during the copy can leave "
@@ -261,6 +264,7 @@ int zkl_directory_salvage(const char *name, const char *out)
     int status = zkl_store_salvage(&directory.options, out, server, &report);
     if (status != 0) remove_directories(path, before);
     status = conclude(name, out, status, &report, server);
+    if (status == ZKL_EXIT_OK && !zkl_auth_record_copy(directory.data, out)) return ZKL_EXIT_FAILED;
     bool lost = report.zxid_last != 0 || report.left_out > 0;
     return status == ZKL_EXIT_OK && lost ? ZKL_EXIT_LOSS : status;
 }

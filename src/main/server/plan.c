@@ -16,6 +16,7 @@
 #include "main/config/rewrite/dynamic_files.h"
 #include "main/machine.h"
 #include "main/server/admission.h"
+#include "main/server/auth_demands.h"
 #include "main/server/errors.h"
 #include "tls/digest.h"
 #include "uv/common/log.h"
@@ -226,18 +227,45 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
     return status == 0 ? ZKL_EXIT_OK : ZKL_EXIT_FAILED;
 }
 
-static int serve(const struct zkl_serve_options *options, void *user)
+/* The hooks of a start, which keep the record of its authentication settings. */
+struct start {
+    const struct zkl_plan *plan;
+};
+
+static void on_locked(void *user)
 {
-    (void)user;
+    const struct start *start = user;
+    zkl_auth_demands_add(start->plan);
+}
+
+/* The plan's own hook reports success, and may redirect the log. */
+static void on_ready(void *user)
+{
+    const struct start *start = user;
+    const struct zkl_serve_local *local = &start->plan->local;
+    char warnings[ZKL_AUTH_WARNINGS_SIZE];
+    zkl_auth_demands_settle(start->plan, warnings);
+    if (local->on_ready != NULL) local->on_ready(local->user);
+    if (warnings[0] != '\0') zkl_log_report(ZKL_LOG_WARNING, "", warnings);
+}
+
+static int serve(const struct zkl_serve_options *planned, void *start)
+{
+    struct zkl_serve_options options = *planned;
+    options.store.on_locked = on_locked;
+    options.local.on_ready = on_ready;
+    options.store.user = options.local.user = start;
     zkl_log_start_writer();
-    int status = zkl_serve(options);
+    int status = zkl_serve(&options);
     zkl_log_drain();
     return status;
 }
 
+/* Every start passes here. Most were checked before, but `restart` has stopped a server since. */
 int zkl_plan_serve(const struct zkl_plan *plan)
 {
-    return zkl_plan_run(plan, serve, NULL);
+    if (zkl_auth_demands_check(plan) == ZKL_AUTH_REFUSED) return ZKL_EXIT_USAGE;
+    return zkl_plan_run(plan, serve, &(struct start) { plan });
 }
 
 void zkl_plan_http(struct zkl_plan *plan, const char *host, int port, unsigned topics)

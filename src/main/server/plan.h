@@ -10,6 +10,7 @@ struct zkl_plan {
     struct zkl_zoo_cfg cfg;
     const char *cfg_name; /* the zoo.cfg; NULL: there is none */
     bool memory; /* nothing is kept: no data_directory */
+    bool is_open; /* --open */
     char addresses[ZKL_LISTENERS_MAX * 64 +
                    2 * ZKL_ZOO_CFG_LIST_MAX]; /* what `listen` may point to */
     const char *listen[ZKL_LISTENERS_MAX];

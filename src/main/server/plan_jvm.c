@@ -11,7 +11,7 @@
 #include "main/config/membership.h"
 #include "main/server/errors.h"
 #include "main/server/plan_cfg.h"
-#include "main/server/unread_flags.h"
+#include "main/server/start_check.h"
 
 /* An agent may be what exports the metrics. The other options only tune Java. */
 static void note_agents(const struct zkl_jvm_flags *flags)
@@ -31,9 +31,7 @@ int zkl_plan_with_flags(struct zkl_plan *plan, const char *cfg_name,
 {
     note_agents(flags);
     int status = zkl_server_plan_jvm(plan, cfg_name, zkl_jvm_flags_properties(flags));
-    if (status != ZKL_EXIT_OK) return status;
-    bool is_safe = zkl_unread_flags_check(cfg_name, plan->cfg.data_directory, flags, installation);
-    return is_safe ? ZKL_EXIT_OK : ZKL_EXIT_USAGE;
+    return status == ZKL_EXIT_OK ? zkl_start_check(plan, flags, installation) : status;
 }
 
 static void discard_message(void *user, enum zkl_cfg_level level, int line, const char *text)

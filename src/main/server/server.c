@@ -17,8 +17,8 @@
 #include "main/server/plan_cfg.h"
 #include "main/server/plan_jvm.h"
 #include "main/server/playground.h"
+#include "main/server/start_check.h"
 #include "main/server/to_ensemble.h"
-#include "main/server/unread_flags.h"
 
 /* clang-format off */
 static const char usage[] =
@@ -53,7 +53,7 @@ static const char usage[] =
     "                        digest:USER:PASSWORD per line; `zklua --auth @FILE` authenticates\n"
     "                        as the first user\n"
     "  --open                allow unauthenticated clients on an address that other hosts\n"
-    "                        can reach\n"
+    "                        can reach, or on data that was served with authentication\n"
     "  --history TIME        keep old snapshots and transaction logs for TIME, for use by\n"
     "                        zklua history, show and restore (default 7d); 0 disables this.\n"
     "                        Units: ms, s, m, h, d, w, or sec, second, min, minute, hr, hour,\n"
@@ -333,8 +333,9 @@ static int run_options(int argc, char **argv, struct zkl_plan *plan)
         status = zkl_plan_state_directory(plan->cfg.data_directory);
         if (status != ZKL_EXIT_OK) return status;
     }
-    zkl_unread_flags_warn();
-    return zkl_plan_serve(plan);
+    plan->is_open = open;
+    status = zkl_start_check(plan, NULL, NULL);
+    return status == ZKL_EXIT_OK ? zkl_plan_serve(plan) : status;
 }
 
 /* Behind `--local`: a directory or none, then what is to be kept. */

@@ -21,6 +21,7 @@
 
 #include "main/config/rewrite/escape.h"
 #include "main/machine.h"
+#include "main/server/auth_record.h"
 #include "main/server/directory.h"
 #include "main/server/errors.h"
 #include "main/server/to_ensemble.h"
@@ -33,6 +34,7 @@ struct member {
 };
 
 struct export {
+    const char *source; /* the data directory */
     struct member members[MEMBERS_MAX];
     size_t count;
     char out[PATH_MAX]; /* absolute: zoo.cfg names directories by it */
@@ -199,11 +201,12 @@ static bool make_folder(const struct export *export, size_t index)
     char name[PATH_MAX];
     char id[32];
     snprintf(id, sizeof id, "%zu\n", index + 1);
-    return put_name(name, export, index, "%s", "") && make_directory(name)
-        && put_name(name, export, index, "/data") && make_directory(name)
-        && put_name(name, export, index, "/data/version-2") && make_directory(name)
-        && put_name(name, export, index, "/data/myid") && write_text(name, id)
-        && write_config(export, index);
+    return put_name(name, export, index, "%s", "") && make_directory(name) &&
+           put_name(name, export, index, "/data") && make_directory(name) &&
+           zkl_auth_record_copy(export->source, name) &&
+           put_name(name, export, index, "/data/version-2") && make_directory(name) &&
+           put_name(name, export, index, "/data/myid") && write_text(name, id) &&
+           write_config(export, index);
 }
 
 /* --- the data ------------------------------------------------------------------------- */
@@ -303,8 +306,9 @@ static bool write_all(struct export *export, struct zkl_server *server, const ch
 /* Some folders, or a part of the data, would pass for all of it. */
 static void remove_all(const struct export *export, int64_t zxid, const char *out)
 {
+    static const char record[] = "/data/" ZKL_AUTH_RECORD_NAME;
     static const char *const parts[] = {
-        "/zoo.cfg", "/data/myid", "/data/version-2", "/data", "",
+        "/zoo.cfg", "/data/myid", record, "/data/version-2", "/data", "",
     };
     char name[PATH_MAX];
     for (size_t i = 0; i < export->count && export->out[0] != '\0'; i++) {
@@ -350,6 +354,7 @@ static int export_directory(struct export *export, const char *name, const char 
     signal(SIGXFSZ, SIG_IGN); /* a file that may not grow is a failed write, which is told */
     bool done = zkl_store_read(&directory.options, server, &report) == 0;
     if (report.text[0] != '\0') zkl_complain("%s: %s", name, report.text);
+    export->source = directory.data;
     done = done && make_all(export, server, out);
     if (done) print_next_steps(export, server);
     if (done && directory.other_keys[0] != '\0') {

@@ -3,6 +3,7 @@
 
 #include "main/server/unread_flags.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,11 +11,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "host/input_file.h"
 #include "host/same_file.h"
 #include "main/config/cfg_file.h"
 #include "main/config/cfg_secrets.h"
+#include "main/config/jvm/bin_directory.h"
 #include "main/config/jvm/jvm_mentions.h"
-#include "main/server/directory.h"
 #include "main/server/errors.h"
 #include "wire/properties.h"
 #include "zklua/sasl.h"
@@ -22,14 +24,16 @@
 #define PREFIX "zookeeper."
 #define DEBIAN_CFG "/etc/zookeeper/conf/zoo.cfg"
 
-enum { WARNINGS_MAX = 50 };
+enum { WARNINGS_MAX = 50, FILES_MAX = 8, NAME_SIZE = ZKL_ZOO_CFG_PATH_MAX + 32 };
 
 struct search {
     const char *cfg_name;
     const struct zkl_jvm_flags *applied;
     const char *source; /* the variable or file that is searched */
     int warnings;
-    bool only_warns, has_demand;
+    bool only_warns, has_demand, has_large_file;
+    struct stat searched[FILES_MAX]; /* Debian's zkEnv.sh is a link to `environment` */
+    size_t searched_count;
 };
 
 static bool begins(const char *text, const char *prefix)
@@ -131,49 +135,83 @@ static void note_readable_secrets(const char *name)
 {
     char *text, note[ZKL_SASL_MESSAGE_SIZE];
     size_t size;
+    struct stat about;
     bool has_secret = false;
-    if (zkl_cfg_file_read(name, &text, &size) != 0) return;
+    if (stat(name, &about) != 0 || !S_ISREG(about.st_mode)) return;
+    if (zkl_input_file_read(name, ZKL_ENV_FILE_SIZE_MAX, &text, &size) != 0) return;
     zkl_jvm_mentions((struct zkl_slice) { (const uint8_t *)text, size }, on_secret, &has_secret);
-    explicit_bzero(text, size);
-    free(text);
+    zkl_input_file_free(text, size);
     if (has_secret && !zkl_sasl_is_private(name, note)) zkl_complain("note: %s", note);
 }
 
-/* Returns whether the file exists. */
-static bool search_file(struct search *search, const char *name,
+static bool is_first_visit(struct search *search, const struct stat *about)
+{
+    for (size_t i = 0; i < search->searched_count; i++) {
+        const struct stat *seen = &search->searched[i];
+        if (seen->st_dev == about->st_dev && seen->st_ino == about->st_ino) return false;
+    }
+    ZKL_ASSERT(search->searched_count < FILES_MAX);
+    search->searched[search->searched_count++] = *about;
+    return true;
+}
+
+/* Returns whether the file exists. Reading a pipe would take its content from the intended reader. */
+static bool search_file(struct search *search, const char *directory, const char *file,
                         const struct zkl_installation *installation)
 {
     struct stat about;
-    char *text;
-    size_t size;
-    if (stat(name, &about) != 0 || !S_ISREG(about.st_mode)) return false;
-    if (was_sourced(installation, name)) return true;
-    int status = zkl_cfg_file_read(name, &text, &size);
-    if (status != 0) {
-        zkl_complain("warning: JVM flags in %s are not applied, and it cannot be checked: %s", name,
-                     strerror(-status));
+    char *text = NULL, name[NAME_SIZE];
+    size_t size = 0;
+    snprintf(name, sizeof name, "%s%s", directory, file);
+    if (stat(name, &about) != 0 || !(S_ISREG(about.st_mode) || S_ISFIFO(about.st_mode)))
+        return false;
+    if (was_sourced(installation, name) || !is_first_visit(search, &about)) return true;
+    if (S_ISFIFO(about.st_mode)) {
+        zkl_complain("note: %s is not read, because it is a named pipe; make it a regular file, "
+                     "which may source the pipe",
+                     name);
         return true;
     }
-    search->source = name;
-    zkl_jvm_mentions((struct zkl_slice) { (const uint8_t *)text, size }, on_mention, search);
-    explicit_bzero(text, size);
-    free(text);
+    int status = about.st_size > ZKL_ENV_FILE_SIZE_MAX
+                     ? -EFBIG
+                     : zkl_input_file_read(name, ZKL_ENV_FILE_SIZE_MAX, &text, &size);
+    if (status == -EFBIG) {
+        search->has_large_file = true;
+        zkl_complain(ZKL_ENV_FILE_TOO_LARGE, name);
+    } else if (status != 0) {
+        zkl_complain("warning: JVM flags in %s are not applied, and it cannot be checked: %s", name,
+                     strerror(-status));
+    } else {
+        search->source = name;
+        zkl_jvm_mentions((struct zkl_slice) { (const uint8_t *)text, size }, on_mention, search);
+        search->source = NULL;
+        zkl_input_file_free(text, size);
+    }
     return true;
+}
+
+/* Apache's script sources the second if it exists, and else the first. */
+static void search_scripts(struct search *search, const char *bin_directory,
+                           const struct zkl_installation *installation)
+{
+    search_file(search, bin_directory, "/zkEnv.sh", installation);
+    search_file(search, bin_directory, "/../libexec/zkEnv.sh", installation);
 }
 
 static void search_files(struct search *search, const struct zkl_installation *installation)
 {
-    static const char *const files[] = { "zookeeper-env.sh", "java.env", "environment" };
+    char directory[ZKL_ZOO_CFG_PATH_MAX], bin_directory[ZKL_ZOO_CFG_PATH_MAX];
     const char *slash = strrchr(search->cfg_name, '/');
-    int size = slash != NULL ? (int)(slash + 1 - search->cfg_name) : 0;
-    bool is_debian = false; /* whose service reads both `environment` and /etc/default */
-    char name[ZKL_ZOO_CFG_PATH_MAX + 32];
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
-        snprintf(name, sizeof name, "%.*s%s", size, search->cfg_name, files[i]);
-        is_debian = search_file(search, name, installation);
-    }
-    if (is_debian) search_file(search, "/etc/default/zookeeper", installation);
-    search->source = NULL;
+    snprintf(directory, sizeof directory, "%.*s",
+             slash != NULL ? (int)(slash + 1 - search->cfg_name) : 0, search->cfg_name);
+    search_file(search, directory, "zookeeper-env.sh", installation);
+    search_file(search, directory, "java.env", installation);
+    if (search_file(search, directory, "environment",
+                    installation)) /* Debian's service reads both */
+        search_file(search, "/etc/default/", "zookeeper", installation);
+    if (installation != NULL) search_scripts(search, installation->bin_directory, installation);
+    if (zkl_bin_directory_beside(slash != NULL ? directory : ".", bin_directory))
+        search_scripts(search, bin_directory, installation);
 }
 
 static void search_variables(struct search *search, const struct zkl_installation *installation)
@@ -190,28 +228,26 @@ static void search_variables(struct search *search, const struct zkl_installatio
     }
 }
 
-void zkl_unread_flags_warn(void)
+void zkl_unread_flags_warn_service(void)
 {
-    struct search search = { .only_warns = true };
-    search_variables(&search, NULL);
     if (getenv("NOTIFY_SOCKET") == NULL || access(DEBIAN_CFG, F_OK) != 0) return;
     zkl_complain("warning: this service does not read " DEBIAN_CFG ", so it has neither the data "
                  "nor the access settings of that server; to use them, run `zklua server "
                  "$JAVA_OPTS " DEBIAN_CFG "`");
 }
 
-/* Release 0.3 does not search, and an upgrade must not stop its servers. */
-bool zkl_unread_flags_check(const char *cfg_name, const char *data_directory,
-                            const struct zkl_jvm_flags *applied,
-                            const struct zkl_installation *installation)
+bool zkl_unread_flags_check(const char *cfg_name, const struct zkl_jvm_flags *applied,
+                            const struct zkl_installation *installation, bool only_warns)
 {
-    struct search search = { .cfg_name = cfg_name,
-                             .applied = applied,
-                             .only_warns = zkl_directory_was_served(data_directory) };
+    struct search search = { .cfg_name = cfg_name, .applied = applied, .only_warns = only_warns };
     search_variables(&search, installation);
-    if (cfg_name != NULL) search_files(&search, installation);
+    if (cfg_name != NULL) {
+        search_files(&search, installation);
+    } else if (installation != NULL) {
+        search_scripts(&search, installation->bin_directory, installation);
+    }
     for (size_t i = 0; installation != NULL && i < installation->env.sourced_count; i++) {
         note_readable_secrets(installation->env.sourced[i]);
     }
-    return !search.has_demand;
+    return !search.has_demand && !search.has_large_file;
 }

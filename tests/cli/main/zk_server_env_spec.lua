@@ -159,6 +159,123 @@ describe("zkServer.sh in an Apache installation #once", function()
     end
   end)
 
+  local function preflight(env, ...)
+    return program.run({ program.zklua(), "preflight", ... }, { env = env, cwd = root })
+  end
+
+  for _, name in ipairs({ "bin/zkEnv.sh", "libexec/zkEnv.sh" }) do
+    it("refuses a demand for authentication in " .. name .. ", and names other properties there", function()
+      local message = name:gsub("%.", "%%.") .. " sets %-Dzookeeper.session"
+      assert(uv.fs_mkdir(root .. "/libexec", 448))
+      write(name, ('export SERVER_JVMFLAGS="-Xmx1g %s $SERVER_JVMFLAGS"\n'):format(DEMAND))
+      assert.matches(message, refused({}, "start"))
+      assert(uv.fs_mkdir(root .. "/other/conf", 448))
+      assert.matches(message, refused({}, "start", configure("other/conf/zoo.cfg")))
+      local result = program.run({ program.zklua(), "server", "zoo.cfg" }, { cwd = root .. "/conf" })
+      assert.equal(2, result.code)
+      assert.matches(message, result.stderr)
+      assert.matches("refused .*" .. message, preflight({}, "conf").stdout)
+      assert.matches(message, preflight({ PATH = root .. "/bin" }, "other/conf").stdout)
+      assert.matches(message, preflight({ ZOOBINDIR = "bin" }, "other/conf").stdout)
+      write(name, "JVMFLAGS=-Djute.maxbuffer=9999\n")
+      serve({})
+      assert.matches("warning: %S*zkEnv.sh sets %-Djute.maxbuffer", running.stderr)
+      assert.equal(1, select(2, running.stderr:gsub(" sets %-D", "")))
+    end)
+  end
+
+  it("names Debian's environment file once, although zkEnv.sh links to it", function()
+    assert(uv.fs_symlink(write("conf/environment", "JAVA_OPTS=-Djute.maxbuffer=9999\n"), root .. "/bin/zkEnv.sh"))
+    serve({})
+    assert.equal(1, select(2, running.stderr:gsub(" sets %-D", "")))
+  end)
+
+  it("neither runs nor mentions a zkEnv.sh without ZooKeeper's properties", function()
+    write("bin/zkEnv.sh", 'SERVER_JVMFLAGS="-Xmx1g -Dzookeeper.log.dir=. $SERVER_JVMFLAGS"\nexit 1\n')
+    serve({})
+    assert.not_matches("zkEnv", running.stderr)
+  end)
+
+  it("gives environment files the same variables in preflight", function()
+    local report = 'echo "$1 $ZOOBIN $ZOOBINDIR $ZOOKEEPER_PREFIX $(cd "$ZOOCFGDIR"; pwd -P)" >' .. root .. "/seen"
+    local function check(directory)
+      write(directory .. "/java.env", report)
+      local expected = ("start @/bin @/bin @/bin/.. %s\n"):gsub("@", root)
+        :format(uv.fs_realpath(root .. "/" .. directory))
+      assert.equal(0, program.run({ "../bin/zkServer.sh", "start" }, { cwd = root .. "/other" }).code)
+      assert.equal(expected, files.read(root .. "/seen"))
+      script({}, "stop")
+      for _, argument in ipairs({ directory, directory .. "/zoo.cfg", "bin/../" .. directory .. "/" }) do
+        assert(os.remove(root .. "/seen"))
+        preflight({}, argument)
+        assert.equal(expected, files.read(root .. "/seen"), argument)
+      end
+    end
+    check("conf")
+    assert(uv.fs_mkdir(root .. "/etc", 448) and uv.fs_rename(root .. "/conf", root .. "/etc/zookeeper"))
+    check("etc/zookeeper")
+    assert(uv.fs_rename(root .. "/etc/zookeeper", root .. "/other/linked"))
+    assert(uv.fs_symlink("other/linked", root .. "/conf"))
+    check("conf")
+  end)
+
+  it("takes environment files of up to 16 MiB", function()
+    local function padded(name, text, size)
+      return write(name, "#" .. ("x"):rep(size - #text - 2) .. "\n" .. text)
+    end
+    padded("conf/java.env", "JVMFLAGS=-Da=1\n", 16 * 1024 * 1024)
+    assert.equal("-Da=1 /bin/../conf/zoo.cfg", (command({}, "print-cmd")))
+    assert(os.remove(root .. "/conf/java.env"))
+    padded("bin/zkEnv.sh", "JVMFLAGS=" .. DEMAND, 16 * 1024 * 1024)
+    assert.matches("zkEnv.sh sets -Dzookeeper.session", refused({}, "start"), 1, true)
+    assert(os.remove(root .. "/bin/zkEnv.sh"))
+    for _, name in ipairs({ "conf/java.env", "conf/zookeeper-env.sh", "conf/environment", "bin/zkEnv.sh" }) do
+      local path, message = padded(name, "A=1\n", 16 * 1024 * 1024 + 1), name .. " is larger than 16 MiB"
+      assert.matches(message, refused({}, "start"), 1, true)
+      assert.matches(message, preflight({}, "conf").stdout, 1, true)
+      assert.matches(message, program.run({ program.zklua(), "server", root .. "/conf/zoo.cfg" }).stderr, 1, true)
+      assert(os.remove(path))
+    end
+    local endless = program.run({ "sh", "-c", 'yes | "$0" preflight conf --env-file /dev/stdin', program.zklua() },
+      { cwd = root })
+    assert.matches("/dev/stdin is larger than 16 MiB", endless.stdout, 1, true)
+  end)
+
+  describe("with a named pipe", function()
+    local function make_pipe(name)
+      assert.equal(0, program.run({ "mkfifo", "-m", "600", root .. "/" .. name }).code)
+    end
+
+    -- Waits until the program names `name`, and then writes to the pipe once.
+    local function feed(argv, name)
+      running = program.start(argv, { cwd = root })
+      running:says("waiting for %S*" .. name, "stderr")
+      program.run({ "sh", "-c", "echo JVMFLAGS=-Dzookeeper.snapCount=77 >pipe" }, { cwd = root })
+      local result = running:finish()
+      running = nil
+      return result.stdout
+    end
+
+    it("names the environment file that waits for it", function()
+      make_pipe("pipe")
+      write("conf/java.env", ". ./pipe\n")
+      finally(function() os.remove(root .. "/conf/java.env") end) -- or `stop` would wait too
+      assert.matches("snapCount=77", feed({ root .. "/bin/zkServer.sh", "print-cmd" }, "java.env"))
+    end)
+
+    it("reads it once as the --env-file of preflight", function()
+      make_pipe("pipe")
+      assert.matches("applied +zookeeper.snapCount=77",
+        feed({ program.zklua(), "preflight", "conf", "--env-file", "pipe" }, "pipe"))
+    end)
+
+    it("does not source it as java.env, like Apache's script, and says so", function()
+      make_pipe("conf/java.env")
+      serve({})
+      assert.matches("java.env is not read, because it is a named pipe", running.stderr, 1, true)
+    end)
+  end)
+
   -- Runs shell commands with mounts and a network of their own.
   local function isolated(commands)
     capabilities.need(pending, "mount_namespace", "network_namespace")

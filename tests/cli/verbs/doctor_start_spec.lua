@@ -105,6 +105,7 @@ describe("a data directory #once", function()
       says = "was written by a standalone server" },
     { "such writes, as the only member", { ["data/version-2/zklua.alone"] = "5" },
       "standaloneEnabled=False\nserver.1=a:1:2\n", says = "was written by a standalone server" },
+    { "a corrupt zklua.auth", { ["data/zklua.auth"] = "short" }, says = "zklua.auth: it is corrupt" },
     { "a truncated zklua.secret", { ["data/zklua.secret"] = "short" }, says = "zklua.secret has 5 bytes" },
   }) do
     it("is not passed as healthy with " .. case[1], function()

@@ -247,6 +247,15 @@ local function define_tests(release)
     end)
   end
 
+  it("it opens a directory with a record of authentication, and leaves that in force", function()
+    local config = files.write(directory .. "/zoo.cfg",
+      ("dataDir=%s/data\nclientPort=0\nclientPortAddress=127.0.0.1\n"):format(directory))
+    serve(program.zklua(), "-Dzookeeper.enforce.auth.enabled=true", "-Dzookeeper.enforce.auth.schemes=digest",
+      config):stop()
+    serve(old, config):stop()
+    assert.equal(2, program.run({ program.zklua(), "server", config }).code)
+  end)
+
   if release.ensemble_files then
     it("its ensemble's directories open whole, with their identity and member list", function()
       members = Processes.new("reconfigEnabled=true\nmaxSessionTimeout=900000\nsnapCount=20\n"

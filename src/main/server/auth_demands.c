@@ -1,0 +1,417 @@
+/* See auth_demands.h. */
+#define _POSIX_C_SOURCE 200809L /* what uv.h needs */
+
+#include "main/server/auth_demands.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "host/input_file.h"
+#include "host/same_file.h"
+#include "main/config/cfg_file.h"
+#include "main/server/errors.h"
+#include "wire/properties.h"
+
+/* --- the demands -------------------------------------------------------------------------- */
+
+enum state {
+    REQUIRED,
+    COVERED, /* another demand of the plan requires as much */
+    ABSENT,
+    UNUSED /* the plan does not serve what the demand protects */
+};
+
+static bool is_set(const struct zkl_plan *plan, const char *key)
+{
+    return zkl_zoo_cfg_source(&plan->cfg, key) != ZKL_KEY_UNSET;
+}
+
+static enum state sasl_by(const struct zkl_plan *plan, const char *key)
+{
+    if (plan->cfg.logins.is_required && is_set(plan, key)) return REQUIRED;
+    return strcmp(plan->cfg.logins.schemes, "sasl") == 0 ? COVERED : ABSENT;
+}
+
+static enum state session_sasl(const struct zkl_plan *plan)
+{
+    return sasl_by(plan, "sessionRequireClientSASLAuth");
+}
+
+static enum state scheme_sasl(const struct zkl_plan *plan)
+{
+    return sasl_by(plan, "requireClientAuthScheme");
+}
+
+static enum state listed_schemes(const struct zkl_plan *plan)
+{
+    if (plan->cfg.logins.is_required) return COVERED;
+    return plan->cfg.logins.is_enforced ? REQUIRED : ABSENT;
+}
+
+static enum state passwords(const struct zkl_plan *plan)
+{
+    if (plan->users != NULL) return REQUIRED;
+    return plan->cfg.logins.is_required ? COVERED : ABSENT;
+}
+
+static enum state certificates(const struct zkl_plan *plan)
+{
+    for (size_t i = 0; i < plan->listen_count; i++) {
+        if (!zkl_listen_address_is_secure(plan->listen[i])) return ABSENT;
+    }
+    return plan->tls.cert != NULL && plan->tls.verify == ZKL_TLS_REQUIRED ? REQUIRED : ABSENT;
+}
+
+/* Without a trust store, a certificate from any of the system's CAs is accepted. */
+static enum state own_authority(const struct zkl_plan *plan)
+{
+    if (plan->tls.cert == NULL) return UNUSED;
+    return plan->tls.ca != NULL && plan->tls.verify != ZKL_TLS_UNCHECKED ? REQUIRED : ABSENT;
+}
+
+static enum state client_names(const struct zkl_plan *plan)
+{
+    if (plan->tls.cert == NULL || plan->tls.verify == ZKL_TLS_UNCHECKED) return UNUSED;
+    return plan->tls.asks_address ? REQUIRED : ABSENT;
+}
+
+static enum state admin_certificates(const struct zkl_plan *plan)
+{
+    const struct zkl_cfg_admin *admin = &plan->cfg.admin;
+    if (admin->is_served)
+        return admin->needs_certificate && admin->forces_https ? REQUIRED : ABSENT;
+    return plan->cfg_name == NULL && plan->admin.port_count > 0 ? ABSENT : UNUSED; /* --http */
+}
+
+static enum state member_sasl(const struct zkl_plan *plan)
+{
+    if (!zkl_zoo_cfg_is_member(&plan->cfg)) return UNUSED;
+    return plan->cfg.quorum_sasl.server_requires ? REQUIRED : ABSENT;
+}
+
+static enum state member_tls(const struct zkl_plan *plan)
+{
+    if (!zkl_zoo_cfg_is_member(&plan->cfg)) return UNUSED;
+    return plan->cfg.quorum_tls.is_on ? REQUIRED : ABSENT;
+}
+
+#define FLAG(field) offsetof(struct zkl_zoo_cfg, field)
+#define CLIENT_AUTH SIZE_MAX /* in place of a flag: ssl.clientAuth is not `need` */
+
+static const struct demand {
+    const char *key, *what;
+    enum state (*state)(const struct zkl_plan *plan);
+    const char *off_key, *off_value; /* the setting that drops it */
+    size_t flag;                     /* the bool that is false with that setting */
+} demands[] = {
+    /* clang-format off */
+    { "sessionRequireClientSASLAuth", "SASL authentication of clients", session_sasl,
+      "sessionRequireClientSASLAuth", "false", FLAG(logins.is_required) },
+    { "requireClientAuthScheme", "SASL authentication of clients", scheme_sasl,
+      "sessionRequireClientSASLAuth", "false", FLAG(logins.is_required) },
+    { "enforce.auth.enabled", "authentication of clients", listed_schemes,
+      "enforce.auth.enabled", "false", FLAG(logins.is_enforced) },
+    { "digestUsersFile", "a user of the password file", passwords,
+      "enforce.auth.enabled", "false", FLAG(logins.is_enforced) },
+    { "secureClientPort", "a certificate from every client", certificates,
+      "ssl.clientAuth", "want", CLIENT_AUTH },
+    { "ssl.trustStore.location", "client certificates from its own trust store", own_authority,
+      "ssl.clientAuth", "none", CLIENT_AUTH },
+    { "ssl.clientHostnameVerification", "client certificates that name the client's host", client_names,
+      "ssl.clientHostnameVerification", "false", FLAG(tls.asks_address) },
+    { "admin.needClientAuth", "a client certificate for the HTTP API", admin_certificates,
+      "admin.needClientAuth", "false", FLAG(admin.needs_certificate) },
+    { "quorum.auth.serverRequireSasl", "SASL authentication of members", member_sasl,
+      "quorum.auth.serverRequireSasl", "false", FLAG(quorum_sasl.server_requires) },
+    { "sslQuorum", "TLS between members", member_tls,
+      "sslQuorum", "false", FLAG(quorum_tls.is_on) },
+    /* clang-format on */
+};
+
+enum { DEMAND_COUNT = sizeof demands / sizeof demands[0] };
+_Static_assert((int)DEMAND_COUNT <= (int)ZKL_AUTH_ENTRIES_MAX, "an entry for each");
+
+static bool is_turned_off(const struct zkl_plan *plan, const struct demand *demand)
+{
+    if (!is_set(plan, demand->off_key)) return false;
+    if (demand->flag != CLIENT_AUTH) return !*((const bool *)&plan->cfg + demand->flag);
+    enum zkl_tls_verify verify = plan->cfg.tls.files.verify;
+    return verify == ZKL_TLS_UNCHECKED ||
+           (verify == ZKL_TLS_WANTED && strcmp(demand->off_value, "want") == 0);
+}
+
+/* --- their entries ------------------------------------------------------------------------ */
+
+static const char *const scheme_names[] = { "sasl", "x509", "digest", "ip" };
+enum { SCHEME_COUNT = sizeof scheme_names / sizeof scheme_names[0] };
+
+/* The list was checked, and no name contains another. */
+static void describe_schemes(const char *list, char text[ZKL_AUTH_WORD_SIZE])
+{
+    int size = 0;
+    for (size_t i = 0; i < SCHEME_COUNT; i++) {
+        if (strstr(list, scheme_names[i]) == NULL) continue;
+        size += snprintf(text + size, (size_t)(ZKL_AUTH_WORD_SIZE - size), "%s%s",
+                         size > 0 ? "," : "", scheme_names[i]);
+    }
+}
+
+static bool is_wider(const char *schemes, const char *before)
+{
+    for (size_t i = 0; i < SCHEME_COUNT; i++) {
+        if (strstr(schemes, scheme_names[i]) != NULL && strstr(before, scheme_names[i]) == NULL)
+            return true;
+    }
+    return false;
+}
+
+/* The container image writes ZOO_CFG_EXTRA into a zoo.cfg that lasts only as long as the container. */
+static bool is_from_flags(const struct zkl_plan *plan, const char *key)
+{
+    const char *extra = getenv("ZOO_CFG_EXTRA");
+    enum zkl_key_source source = zkl_zoo_cfg_source(&plan->cfg, key);
+    return source == ZKL_KEY_IN_JVM ||
+           (source == ZKL_KEY_IN_FILE && extra != NULL && strstr(extra, key) != NULL);
+}
+
+/* Links are kept, because a deployment may point them at each new version of the file. */
+static bool find_cfg_path(const char *name, char path[ZKL_ZOO_CFG_PATH_MAX])
+{
+    char here[ZKL_ZOO_CFG_PATH_MAX] = "";
+    struct stat about;
+    if (name == NULL || stat(name, &about) != 0 || !S_ISREG(about.st_mode)) return false;
+    if (name[0] != '/' && getcwd(here, sizeof here) == NULL) return false;
+    int size = snprintf(path, ZKL_ZOO_CFG_PATH_MAX, "%s%s%s", here, name[0] != '/' ? "/" : "",
+                        name);
+    return size < ZKL_ZOO_CFG_PATH_MAX && strchr(path, '\n') == NULL;
+}
+
+static void make_entry(const struct zkl_plan *plan, const struct demand *demand,
+                       struct zkl_auth_entry *entry)
+{
+    snprintf(entry->key, sizeof entry->key, "%s", demand->key);
+    strcpy(entry->schemes, "-");
+    if (demand->state == listed_schemes) describe_schemes(plan->cfg.logins.schemes, entry->schemes);
+    if (is_from_flags(plan, demand->key)) {
+        strcpy(entry->source, ZKL_AUTH_FROM_FLAGS);
+    } else if (!find_cfg_path(plan->cfg_name, entry->source)) {
+        strcpy(entry->source, ZKL_AUTH_FROM_OPTIONS);
+    }
+}
+
+static bool is_flag_entry(const struct zkl_auth_entry *entry)
+{
+    return strcmp(entry->source, ZKL_AUTH_FROM_FLAGS) == 0;
+}
+
+static const struct zkl_auth_entry *find_entry(const struct zkl_auth_record *record,
+                                               const char *key)
+{
+    for (size_t i = 0; i < record->count; i++) {
+        if (strcmp(record->entries[i].key, key) == 0) return &record->entries[i];
+    }
+    return NULL;
+}
+
+/* Returns NULL, or why the record cannot be used. */
+static const char *read_record(const struct zkl_plan *plan, struct zkl_auth_record *record)
+{
+    const char *why = zkl_auth_record_read(plan->cfg.data_directory, record);
+    size_t known = 0;
+    for (size_t i = 0; i < DEMAND_COUNT; i++) known += find_entry(record, demands[i].key) != NULL;
+    return why != NULL || known == record->count ? why : "it has a setting of a later release";
+}
+
+/* The server of `local:` serves only the user who owns the files. */
+static bool has_record(const struct zkl_plan *plan)
+{
+    return !plan->memory && !plan->local.own_processes;
+}
+
+/* --- a recorded demand and this start ----------------------------------------------------- */
+
+struct cfg_search {
+    const char *key, *directory;
+    bool has_demand, names_directory;
+};
+
+static bool on_cfg_line(void *user, int line, const char *key, const char *value)
+{
+    static const char prefix[] = "zookeeper.";
+    struct cfg_search *search = user;
+    (void)line;
+    if (strcmp(key, "dataDir") == 0)
+        search->names_directory = zkl_is_same_file(value, search->directory);
+    if (strncmp(key, prefix, strlen(prefix)) == 0) key += strlen(prefix);
+    if (strcmp(key, search->key) == 0)
+        search->has_demand = value[0] != '\0' && strcasecmp(value, "false") != 0;
+    return true;
+}
+
+/* Whether the demand is still in its zoo.cfg, which this start does not read. A file that exists and
+ * cannot be read may have it. */
+static bool is_in_other_cfg(const struct zkl_plan *plan, const struct zkl_auth_entry *entry)
+{
+    struct cfg_search search = { .key = entry->key, .directory = plan->cfg.data_directory };
+    struct stat about;
+    char *text;
+    size_t size;
+    if (entry->source[0] != '/') return false;
+    if (stat(entry->source, &about) != 0) return errno != ENOENT && errno != ENOTDIR;
+    if (!S_ISREG(about.st_mode)) return false;
+    if (plan->cfg_name != NULL && zkl_is_same_file(entry->source, plan->cfg_name)) return false;
+    if (zkl_cfg_file_read(entry->source, &text, &size) != 0) return true;
+    zkl_properties_read_leniently(text, size, on_cfg_line, &search);
+    zkl_input_file_free(text, size);
+    return search.has_demand && search.names_directory;
+}
+
+enum fate { MET, KEPT, TURNED_OFF, LAPSED, MISSING };
+
+static enum fate judge(const struct zkl_plan *plan, const struct demand *demand,
+                       const struct zkl_auth_entry *entry)
+{
+    enum state state = demand->state(plan);
+    if (state == REQUIRED || state == COVERED) return MET;
+    if (is_turned_off(plan, demand)) return TURNED_OFF;
+    if (state == UNUSED) return KEPT;
+    /* Options cannot express most demands, so any authentication will do for one start. */
+    bool authenticates = plan->users != NULL || certificates(plan) == REQUIRED;
+    if (plan->cfg_name == NULL && authenticates && demand->state != admin_certificates) return KEPT;
+    if (plan->is_open) return TURNED_OFF;
+    return is_flag_entry(entry) || is_in_other_cfg(plan, entry) ? MISSING : LAPSED;
+}
+
+static void refuse(const struct zkl_plan *plan, const struct demand *demand,
+                   const struct zkl_auth_entry *entry)
+{
+    char drop[256];
+    bool is_flag = is_flag_entry(entry);
+    if (plan->cfg_name != NULL) {
+        snprintf(drop, sizeof drop, "with %s=%s in zoo.cfg", demand->off_key, demand->off_value);
+    } else {
+        strcpy(drop, "with `zklua server --data DIR --open`");
+    }
+    zkl_complain(
+        "%s was served with %s from %s, but this start does not require %s: %s. To drop the "
+        "requirement on purpose, start once %s",
+        plan->cfg.data_directory, demand->key,
+        is_flag ? "JVM flags or the environment" : entry->source, demand->what,
+        is_flag ? "pass the same settings again, or put them in zoo.cfg"
+                : "start with that file, or copy its settings",
+        drop);
+}
+
+enum zkl_auth_verdict zkl_auth_demands_check(const struct zkl_plan *plan)
+{
+    struct zkl_auth_record record;
+    enum zkl_auth_verdict verdict = ZKL_AUTH_MET;
+    if (!has_record(plan)) return verdict;
+    const char *why = read_record(plan, &record);
+    if (why != NULL) {
+        zkl_complain(ZKL_AUTH_RECORD_UNUSABLE, plan->cfg.data_directory, why);
+        return ZKL_AUTH_REFUSED;
+    }
+    for (const struct demand *demand = demands; demand < demands + DEMAND_COUNT; demand++) {
+        const struct zkl_auth_entry *entry = find_entry(&record, demand->key);
+        enum fate fate = entry != NULL ? judge(plan, demand, entry) : MET;
+        if (fate == LAPSED && verdict == ZKL_AUTH_MET) verdict = ZKL_AUTH_LAPSED;
+        if (fate != MISSING) continue;
+        refuse(plan, demand, entry);
+        verdict = ZKL_AUTH_REFUSED;
+    }
+    return verdict;
+}
+
+/* --- changing the record ------------------------------------------------------------------ */
+
+__attribute__((format(printf, 2, 3))) static void warn(char *warnings, const char *format, ...)
+{
+    size_t used = strlen(warnings);
+    va_list arguments;
+    if (used > 0 && used + 1 < ZKL_AUTH_WARNINGS_SIZE) warnings[used++] = '\n';
+    va_start(arguments, format);
+    vsnprintf(warnings + used, ZKL_AUTH_WARNINGS_SIZE - used, format, arguments);
+    va_end(arguments);
+}
+
+static bool is_same(const struct zkl_auth_entry *a, const struct zkl_auth_entry *b)
+{
+    if (a == NULL || b == NULL) return a == b;
+    return strcmp(a->schemes, b->schemes) == 0 && strcmp(a->source, b->source) == 0;
+}
+
+/* Returns the entry that a successful start leaves: `old`, `own` or NULL. */
+static const struct zkl_auth_entry *settle(const struct zkl_plan *plan, const struct demand *demand,
+                                           const struct zkl_auth_entry *old,
+                                           const struct zkl_auth_entry *own, char *warnings)
+{
+    enum fate fate = old != NULL ? judge(plan, demand, old) : MET;
+    if (fate == KEPT || fate == MISSING) return old;
+    if (fate == LAPSED) {
+        warn(warnings,
+             "this server no longer requires %s: an earlier start had %s, and this one "
+             "does not",
+             demand->what, old->source[0] == '/' ? demand->key : "a setting for it");
+    } else if (fate == TURNED_OFF && plan->is_open) {
+        warn(warnings, "this server no longer requires %s: dropped by --open", demand->what);
+    } else if (fate == TURNED_OFF) {
+        warn(warnings, "this server no longer requires %s: dropped by the setting %s", demand->what,
+             demand->off_key);
+    } else if (old != NULL && own != NULL && is_wider(own->schemes, old->schemes)) {
+        warn(warnings, "enforce.auth.schemes now accepts %s; an earlier start accepted only %s",
+             own->schemes, old->schemes);
+    }
+    return own;
+}
+
+/* A server that enforces its demands is not stopped because it cannot record them. */
+static void update(const struct zkl_plan *plan, bool has_started, char *warnings)
+{
+    struct zkl_auth_record before, after;
+    struct zkl_auth_entry made;
+    bool has_changed = false;
+    warnings[0] = '\0';
+    if (!has_record(plan)) return;
+    const char *why = read_record(plan, &before);
+    after.count = 0;
+    for (size_t i = 0; why == NULL && i < DEMAND_COUNT; i++) {
+        const struct demand *demand = &demands[i];
+        const struct zkl_auth_entry *old = find_entry(&before, demand->key), *own = NULL,
+                                    *next = old;
+        if (demand->state(plan) == REQUIRED) {
+            make_entry(plan, demand, &made);
+            own = &made;
+        }
+        if (has_started) {
+            next = settle(plan, demand, old, own, warnings);
+        } else if (old == NULL || (own != NULL && is_flag_entry(own) && !is_flag_entry(old))) {
+            next = own;
+        }
+        has_changed = has_changed || !is_same(old, next);
+        if (next != NULL) after.entries[after.count++] = *next;
+    }
+    int status = has_changed ? zkl_auth_record_write(plan->cfg.data_directory, &after) : 0;
+    if (why == NULL && status == 0) return;
+    warn(warnings,
+         "cannot update %s/" ZKL_AUTH_RECORD_NAME ": %s; correct that and restart, or the "
+         "next start is not compared with the authentication settings of this one",
+         plan->cfg.data_directory, why != NULL ? why : strerror(-status));
+}
+
+void zkl_auth_demands_add(const struct zkl_plan *plan)
+{
+    char unused[ZKL_AUTH_WARNINGS_SIZE]; /* zkl_auth_demands_settle tries again, and reports */
+    update(plan, false, unused);
+}
+
+void zkl_auth_demands_settle(const struct zkl_plan *plan, char warnings[ZKL_AUTH_WARNINGS_SIZE])
+{
+    update(plan, true, warnings);
+}

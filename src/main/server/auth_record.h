@@ -1,0 +1,49 @@
+/* Reads and writes zklua.auth, the record of the authentication that a data directory is served with.
+ * It lies beside version-2, where neither Apache ZooKeeper nor release 0.4 looks. Format version 1:
+ *
+ *     zklua.auth 1
+ *     KEY SCHEMES SOURCE     one line for each requirement
+ *     crc32 HHHHHHHH         of all bytes before this line
+ *
+ * KEY is a key of zoo.cfg. SCHEMES is a list with commas, or "-". SOURCE is "flags", "options", or the
+ * absolute path of a zoo.cfg. The file holds no secret. */
+#ifndef ZKLUA_MAIN_SERVER_AUTH_RECORD_H
+#define ZKLUA_MAIN_SERVER_AUTH_RECORD_H
+
+#include "main/config/zoo_cfg.h"
+
+#define ZKL_AUTH_RECORD_NAME "zklua.auth"
+#define ZKL_AUTH_FROM_FLAGS "flags"     /* JVM flags, or an environment variable */
+#define ZKL_AUTH_FROM_OPTIONS "options" /* options of `zklua server`, or a zoo.cfg without a path */
+
+/* The format of the error for a record that cannot be used, with the directory and the reason. */
+#define ZKL_AUTH_RECORD_UNUSABLE                                                                   \
+    "cannot use %.500s/" ZKL_AUTH_RECORD_NAME ": %s. It records the authentication that this "     \
+    "data requires: check that the server's settings require all that you need, then remove the "  \
+    "file"
+
+enum { ZKL_AUTH_ENTRIES_MAX = 16, ZKL_AUTH_WORD_SIZE = 64 };
+
+struct zkl_auth_entry {
+    char key[ZKL_AUTH_WORD_SIZE], schemes[ZKL_AUTH_WORD_SIZE];
+    char source[ZKL_ZOO_CFG_PATH_MAX]; /* has no line feed */
+};
+
+struct zkl_auth_record {
+    struct zkl_auth_entry entries[ZKL_AUTH_ENTRIES_MAX];
+    size_t count;
+};
+
+/* Returns NULL, or why the record cannot be used. A missing file is a record without entries. */
+const char *zkl_auth_record_read(const char *directory, struct zkl_auth_record *record);
+
+/* Replaces the file atomically and durably; without entries, removes it. Returns 0 or -errno. */
+int zkl_auth_record_write(const char *directory, const struct zkl_auth_record *record);
+
+/* Copies the file, if there is one, even if it is corrupt. false: the error was printed. */
+bool zkl_auth_record_copy(const char *from_directory, const char *to_directory);
+
+/* Returns NULL, or why the record cannot be used. */
+const char *zkl_auth_record_problem(const char *directory);
+
+#endif
