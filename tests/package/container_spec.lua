@@ -141,6 +141,16 @@ describe("the container #once", function()
       assert.is_true(container:is_healthy())
     end)
 
+    it("refuses a new container that has lost the demand for authentication in ZOO_CFG_EXTRA", function()
+      local mounts = { ["/data"] = volume() }
+      local demand = "enforce.auth.enabled=true enforce.auth.schemes=digest"
+      host:run({ mounts = mounts, env = { ZOO_CFG_EXTRA = demand } }):stop()
+      assert_has(refusal({ mounts = mounts, env = { ZOO_MY_ID = "1" } }), "was served with enforce.auth.enabled")
+      assert_has(refusal({ mounts = mounts }), "was served with enforce.auth.enabled")
+      assert_has(host:run({ mounts = mounts, env = { ZOO_CFG_EXTRA = "enforce.auth.enabled=false" } }):stop(),
+        "no longer requires authentication")
+    end)
+
     it("keeps an existing zoo.cfg and myid, and says which variables differ from them", function()
       local mounts = { ["/data"] = volume(), ["/conf"] = volume() }
       write_with({ mounts = mounts, env = { ZOO_MY_ID = "1", ZOO_TICK_TIME = "500", ZOO_INIT_LIMIT = "7" } })
