@@ -298,14 +298,22 @@ void zkl_audit_ephemeral(struct zkl_server *server, int64_t session_id, struct z
     add(server, &line);
 }
 
-void zkl_audit_refused(const struct zkl_connection *connection)
+void zkl_audit_invoked(struct zkl_server *server, const struct zkl_identities *identities,
+                       const char *name)
 {
-    struct zkl_server *server = connection->server;
+    const struct operation operation = { .name = name };
+    const struct line line = { .identities = identities, .operation = &operation, .result = "invoked" };
+    add(server, &line);
+}
+
+void zkl_audit_refused(struct zkl_server *server, int64_t session_id,
+                       const struct zkl_identities *identities)
+{
     struct zkl_audit *audit = &server->audit;
     const struct operation operation = { .name = "authentication" };
     const struct line line = {
-        .session_id = connection->session_id,
-        .identities = &connection->identities,
+        .session_id = session_id,
+        .identities = identities,
         .operation = &operation,
         .result = "failure",
     };

@@ -9,7 +9,6 @@
 #include "base/buffer.h"
 #include "server/access/identities.h"
 
-struct zkl_connection;
 struct zkl_proposal;
 struct zkl_server;
 
@@ -38,6 +37,10 @@ void zkl_audit_applied(struct zkl_server *server, const struct zkl_proposal *pro
 /* An ephemeral node goes with its session. */
 void zkl_audit_ephemeral(struct zkl_server *server, int64_t session_id, struct zkl_slice path);
 /* It could not show who it is. Those above the limit are in mntr's auth_failed alone. */
-void zkl_audit_refused(const struct zkl_connection *connection);
+void zkl_audit_refused(struct zkl_server *server, int64_t session_id,
+                       const struct zkl_identities *identities);
+/* An HTTP request was authorized to run the command `name`. */
+void zkl_audit_invoked(struct zkl_server *server, const struct zkl_identities *identities,
+                       const char *name);
 
 #endif

@@ -5,13 +5,8 @@
 #include "base/memory.h"
 #include "server/access/schemes.h"
 #include "server/connections/replies.h"
+#include "server/requests/login_failures.h"
 #include "server/requests/requests.h"
-
-enum {
-    FAILURE_MS = 1000 / ZKL_FAILED_LOGINS_PER_S,
-    FAILURES_MS = 10000, /* of failures that may come at once */
-    TOLD_EVERY_MS = 1000
-};
 
 static void answer(struct zkl_connection *connection, int32_t xid, int32_t code)
 {
@@ -34,59 +29,31 @@ static void answer_token(struct zkl_connection *connection, int32_t xid, int32_t
 
 /* --- failures ----------------------------------------------------------------- */
 
-/* When the failures from there are forgotten; NULL: they are not counted. Who has an IPv6 address has all
- * those with its first half. */
-static int64_t *paid_ms(struct zkl_connection *connection)
+static struct zkl_login_attempt attempt_of(const struct zkl_connection *connection)
 {
-    struct zkl_server *server = connection->server;
-    const struct zkl_peer *peer = &connection->peer;
-    size_t size = peer->address_size == 16 ? 8 : peer->address_size;
-    if (size == 0) return NULL;
-    uint64_t hash = zkl_hash(&server->tree.key, peer->address, size);
-    return &server->logins.paid_ms[hash % ZKL_LOGIN_PLACES];
-}
-
-static void count_failure(struct zkl_connection *connection)
-{
-    struct zkl_server *server = connection->server;
-    server->tally.auth_failed++;
-    if (zkl_audits(&server->options)) zkl_audit_refused(connection);
+    return (struct zkl_login_attempt) { connection->server, &connection->peer,
+                                        &connection->identities, connection->session_id };
 }
 
 static void tell_failure(struct zkl_connection *connection, const char *why)
 {
-    struct zkl_server *server = connection->server;
-    struct zkl_logins *logins = &server->logins;
-    int64_t now_ms = server->clock.now_ms;
-    count_failure(connection);
-    if (logins->told_ms != 0 && now_ms - logins->told_ms < TOLD_EVERY_MS) {
-        logins->untold++;
-        return;
-    }
-    size_t size = strlen(why);
-    if (size >= sizeof logins->why) size = sizeof logins->why - 1;
-    memcpy(logins->why, why, size);
-    logins->why[size] = '\0';
-    zkl_news(server, ZKL_NEWS_LOGIN, connection, connection->session_id, logins->untold, logins->why);
-    logins->told_ms = now_ms;
-    logins->untold = 0;
+    const struct zkl_login_attempt attempt = attempt_of(connection);
+    zkl_login_refused(&attempt, why);
 }
 
 /* From there so many failed lately that one more is not heard. */
 static bool is_crowded(struct zkl_connection *connection)
 {
-    const int64_t *paid = paid_ms(connection);
-    if (paid == NULL || *paid - connection->server->clock.now_ms < FAILURES_MS) return false;
-    tell_failure(connection, "too many failed attempts from this address");
+    const struct zkl_login_attempt attempt = attempt_of(connection);
+    if (!zkl_login_is_throttled(&attempt)) return false;
     zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
     return true;
 }
 
 static void note_failure(struct zkl_connection *connection, const char *why)
 {
-    int64_t now_ms = connection->server->clock.now_ms, *paid = paid_ms(connection);
-    if (paid != NULL) *paid = (*paid > now_ms ? *paid : now_ms) + FAILURE_MS;
-    tell_failure(connection, why);
+    const struct zkl_login_attempt attempt = attempt_of(connection);
+    zkl_login_failed(&attempt, why);
 }
 
 /* --- credentials in one packet ------------------------------------------------- */
