@@ -191,6 +191,11 @@ M.APPLIED = {
     { "admin.portUnification", "Accept HTTPS beside HTTP, with the `ssl.quorum.keyStore` certificate." },
     { "admin.forceHttps", "Accept only HTTPS, with the `ssl.quorum.keyStore` certificate." },
     { "admin.needClientAuth", "HTTPS clients need a certificate from a CA in `ssl.quorum.trustStore`." },
+    { "admin.snapshot.enabled", "Allow [backups](../operating/backup.md#back-up-over-http) with the HTTP command "
+      .. "`snapshot`. Apache ZooKeeper allows them by default." },
+    { "admin.rateLimiterIntervalInMS", "Minimum milliseconds between two such backups." },
+    { "admin.restore.enabled", "`true` has no effect: the HTTP command `restore` is not supported." },
+    { "IPAuthenticationProvider.usexforwardedfor", "`true` has no effect: `X-Forwarded-For` is never trusted." },
     { "metricsProvider.className", "`org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider` serves "
       .. "`/metrics`." },
     { "metricsProvider.httpHost", "Address of `/metrics`.", default = ALL_ADDRESSES },

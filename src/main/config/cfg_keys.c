@@ -28,7 +28,6 @@
 #define QUOTED(number) #number
 #define DIGITS(constant) QUOTED(constant)
 
-static const char no_command[] = "the HTTP API has no command that uses this setting";
 static const char no_https[] = "as in Apache ZooKeeper 3.9, /metrics is not served over HTTPS";
 static const char no_queue[] = "metrics are collected on request, which needs no such setting";
 static const char no_throttle[] = "throttling is not supported; use memoryLimitInMb, maxCnxns "
@@ -283,10 +282,11 @@ const struct zkl_cfg_key zkl_cfg_keys[] = {
       .flags = PROTECTIVE | TYPO_FATAL_AT_DEFAULT },
     { "admin.needClientAuth", "false", SWITCH(admin.needs_certificate, GUARDED),
       .flags = PROTECTIVE | TYPO_FATAL_AT_DEFAULT },
-    { "admin.snapshot.enabled", PASSED(no_command) },
-    { "admin.restore.enabled", PASSED(no_command) },
-    { "admin.rateLimiterIntervalInMS", PASSED(no_command) },
-    { "IPAuthenticationProvider.usexforwardedfor", PASSED(no_command) },
+    { "admin.snapshot.enabled", "false", SWITCH(admin.serves_snapshots, LENIENT), .flags = RISKY },
+    { "admin.restore.enabled", WITH(zkl_cfg_restore_command) },
+    { "admin.rateLimiterIntervalInMS", "300", WITH(zkl_cfg_snapshot_interval), RANGE(0, INT32_MAX),
+      .syntax = DECIMAL, .below = 0, .flags = FORGIVING },
+    { "IPAuthenticationProvider.usexforwardedfor", WITH(zkl_cfg_forwarded_for) },
     { "admin.httpVersion", QUIET },
     { "metricsProvider.className", WITH(zkl_cfg_metrics_class), .flags = FILE_ONLY },
     { "metricsProvider.httpHost", TEXT(metrics.address),
@@ -317,7 +317,7 @@ const struct zkl_cfg_key zkl_cfg_keys[] = {
     { "nio.sessionlessCnxnTimeout", PASSED("the timeout is fixed at 10000 ms") },
     { "digest.enabled", "true", SWITCH(writes_digest, LENIENT), .flags = RISKY },
     { "serializeLastProcessedZxid.enabled",
-      PASSED("snapshots are always written in the format that ZooKeeper 3.8 reads") },
+      PASSED("only the HTTP command snapshot writes that section, and always does") },
     /* Batch sizes, thread pools and caches, which no client can observe. */
     { "maxBatchSize", QUIET },
     { "flushDelay", QUIET },

@@ -102,7 +102,8 @@ void zkl_cfg_check_whole(struct zkl_cfg_reader *reader);
 zkl_cfg_key_fn zkl_cfg_purge_interval, zkl_cfg_history, zkl_cfg_history_size, zkl_cfg_audit_size;
 
 /* cfg_http.c */
-zkl_cfg_key_fn zkl_cfg_command_path, zkl_cfg_metrics_class;
+zkl_cfg_key_fn zkl_cfg_command_path, zkl_cfg_metrics_class, zkl_cfg_snapshot_interval,
+    zkl_cfg_restore_command, zkl_cfg_forwarded_for;
 /* `is_named`: a line says where it is to be, or that it is. */
 void zkl_cfg_check_admin(struct zkl_cfg_reader *reader, bool is_named);
 

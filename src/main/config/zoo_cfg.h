@@ -83,7 +83,8 @@ struct zkl_cfg_admin {
     bool is_enabled, is_served;
     bool forces_https, adds_https, needs_certificate; /* with the files of quorum_tls */
     char address[ZKL_ZOO_CFG_LIST_MAX]; /* "": every address */
-    int32_t port, idle_ms;
+    bool serves_snapshots;
+    int32_t port, idle_ms, snapshot_interval_ms;
     char path[64]; /* of commands */
 };
 

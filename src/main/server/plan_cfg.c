@@ -100,6 +100,8 @@ int zkl_server_plan_jvm(struct zkl_plan *plan, const char *name, struct zkl_jvm_
     plan->admin.hides_process = !metrics->tells_process;
     plan->admin.command_path = admin->path;
     plan->admin.idle_ms = admin->idle_ms;
+    plan->admin.serves_snapshots = admin->serves_snapshots;
+    plan->admin.snapshot_interval_ms = admin->snapshot_interval_ms;
     return zkl_admission_plan(plan, true);
 }
 

@@ -5,7 +5,8 @@
  *   /live            200: the process turns its loop
  *   /ready           200: clients are served now; 503: they are not, and why
  *
- * Nothing changes anything but a POST of what the list of four-letter words permits. */
+ * Nothing changes anything but a POST of what the list of four-letter words permits, and the command
+ * `snapshot` (snapshot_command.h). */
 #ifndef ZKLUA_UV_ADMIN_H
 #define ZKLUA_UV_ADMIN_H
 
@@ -17,6 +18,8 @@ struct zkl_admin_options {
     const char *command_path; /* NULL: /commands */
     int64_t idle_ms;          /* 0: 30000 */
     bool hides_process;       /* metrics tell nothing of it, only of the server */
+    bool serves_snapshots;
+    int64_t snapshot_interval_ms; /* at least, between two of them */
 };
 
 struct zkl_host;
