@@ -475,6 +475,11 @@ int64_t zkl_durable_deadline(struct zkl_durable *durable)
     return zkl_earlier(deadline_ms, zkl_tidier_deadline(&durable->tidier));
 }
 
+struct zkl_backup *zkl_durable_backup(struct zkl_durable *durable)
+{
+    return &durable->tidier.backup;
+}
+
 void zkl_durable_stop(struct zkl_durable *durable)
 {
     if (durable->stopped) return;

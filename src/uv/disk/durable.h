@@ -16,6 +16,7 @@
 #include <uv.h>
 
 #include "store/store.h"
+#include "uv/disk/backup.h"
 #include "uv/disk/standby.h"
 #include "zklua/ensemble.h"
 
@@ -62,6 +63,8 @@ int64_t zkl_durable_still(struct zkl_durable *durable, int64_t now_ms);
 /* See zkl_usage_report. */
 void zkl_durable_report(struct zkl_durable *durable, const struct zkl_store_options *directories,
                         int64_t now_ms, struct zkl_report *report);
+
+struct zkl_backup *zkl_durable_backup(struct zkl_durable *durable);
 
 /* From now on nothing more is taken from the core and no snapshot goes on; what was taken is
  * still made durable. */

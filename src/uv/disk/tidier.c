@@ -20,6 +20,9 @@ static void do_errand(void *argument)
     case ZKL_ERRAND_FINISH:
         tidier->status = zkl_store_snapshot_finish(store);
         break;
+    case ZKL_ERRAND_BACKUP:
+        tidier->status = zkl_store_finish_backup(store, &tidier->opened);
+        break;
     case ZKL_ERRAND_RENEW:
         tidier->status = zkl_store_renew(store, tidier->keeps, &tidier->report);
         break;
@@ -44,8 +47,20 @@ static void send_errand(struct zkl_tidier *tidier, enum zkl_errand errand)
 
 /* --- a snapshot ------------------------------------------------------------------- */
 
-static void give_up(struct zkl_tidier *tidier, const char *why)
+/* `file` is NULL after a failure. */
+static void end_backup(struct zkl_tidier *tidier, int status, const struct zkl_backup_file *file)
 {
+    if (tidier->backup.state == ZKL_BACKUP_RUNNING) {
+        tidier->backup = (struct zkl_backup) { .state = ZKL_BACKUP_DONE, .status = status };
+        if (file != NULL) tidier->backup.file = *file;
+    } else if (file != NULL) { /* the request was cancelled */
+        zkl_posix_files.close(NULL, file->file);
+    }
+}
+
+static void give_up(struct zkl_tidier *tidier, int status, const char *why)
+{
+    end_backup(tidier, status, NULL);
     if (tidier->renews) {
         tidier->renewed = UV_ENOMEM;
     } else {
@@ -65,7 +80,7 @@ static void send_slice(struct zkl_tidier *tidier)
     int status = zkl_server_snapshot_next(server, tidier->slice, sizeof tidier->slice,
                                           &tidier->size);
     if (status != ZKL_OK) {
-        give_up(tidier, "out of memory");
+        give_up(tidier, UV_ENOMEM, "out of memory");
         send_errand(tidier, ZKL_ERRAND_ABORT);
     } else if (tidier->size > 0) {
         tidier->bytes += tidier->size;
@@ -82,7 +97,12 @@ static void finish_snapshot(struct zkl_tidier *tidier, int64_t logged)
 {
     if (!tidier->renews && tidier->options->member != NULL && logged < tidier->zxid) return;
     tidier->snapshot = ZKL_SNAPSHOT_ENDING;
-    send_errand(tidier, tidier->renews ? ZKL_ERRAND_RENEW : ZKL_ERRAND_FINISH);
+    if (tidier->renews)
+        send_errand(tidier, ZKL_ERRAND_RENEW);
+    else if (tidier->backup.state == ZKL_BACKUP_RUNNING)
+        send_errand(tidier, ZKL_ERRAND_BACKUP);
+    else
+        send_errand(tidier, ZKL_ERRAND_FINISH);
 }
 
 static int begin_snapshot(struct zkl_tidier *tidier, struct zkl_clock clock, bool renews)
@@ -101,7 +121,11 @@ static void try_snapshot(struct zkl_tidier *tidier, struct zkl_clock clock)
 {
     int status = begin_snapshot(tidier, clock, false);
     tidier->due = status == ZKL_E_LIMIT; /* a learner is being sent one: later */
+    if (!tidier->due && tidier->backup.state == ZKL_BACKUP_WANTED) {
+        tidier->backup.state = ZKL_BACKUP_RUNNING;
+    }
     if (status == ZKL_E_NOMEM) {
+        end_backup(tidier, UV_ENOMEM, NULL);
         zkl_log(ZKL_LOG_WARNING, "cannot start a snapshot: out of memory; writes continue to the "
                                  "transaction log");
     }
@@ -136,7 +160,7 @@ void zkl_tidier_settle(struct zkl_tidier *tidier, struct zkl_clock clock)
     case ZKL_ERRAND_WRITE:
         if (status == 0) break;
         /* The store has taken its temporary file away itself. */
-        if (tidier->snapshot == ZKL_SNAPSHOT_ON) give_up(tidier, uv_strerror(status));
+        if (tidier->snapshot == ZKL_SNAPSHOT_ON) give_up(tidier, status, uv_strerror(status));
         tidier->snapshot = ZKL_SNAPSHOT_NONE;
         if (!tidier->renews) break;
         tidier->renewed = status;
@@ -144,6 +168,10 @@ void zkl_tidier_settle(struct zkl_tidier *tidier, struct zkl_clock clock)
         break;
     case ZKL_ERRAND_FINISH:
         settle_snapshot(tidier, clock);
+        break;
+    case ZKL_ERRAND_BACKUP:
+        settle_snapshot(tidier, clock);
+        end_backup(tidier, status, status == 0 ? &tidier->opened : NULL);
         break;
     case ZKL_ERRAND_RENEW:
         tidier->snapshot = ZKL_SNAPSHOT_NONE;
@@ -175,6 +203,7 @@ static void abandon(struct zkl_tidier *tidier)
     if (tidier->snapshot == ZKL_SNAPSHOT_ON) zkl_server_snapshot_end(tidier->options->server);
     tidier->snapshot = ZKL_SNAPSHOT_ABANDONED;
     tidier->due = true;
+    if (tidier->backup.state == ZKL_BACKUP_RUNNING) tidier->backup.state = ZKL_BACKUP_WANTED;
 }
 
 static void remove_abandoned(struct zkl_tidier *tidier)
@@ -214,7 +243,8 @@ void zkl_tidier_pump(struct zkl_tidier *tidier, int64_t logged, struct zkl_clock
         return;
     }
     tidier->due = zkl_store_wants_snapshot(tidier->options->store) || tidier->due;
-    if (steady && tidier->due) try_snapshot(tidier, clock);
+    if (steady && (tidier->due || tidier->backup.state == ZKL_BACKUP_WANTED))
+        try_snapshot(tidier, clock);
     if (zkl_worker_free(&tidier->worker) && clock.now_ms >= tidier->purge_at_ms) {
         tidier->purge_at_ms = clock.now_ms + tidier->options->purge_interval_ms;
         send_errand(tidier, ZKL_ERRAND_PURGE);
@@ -261,6 +291,9 @@ void zkl_tidier_stop(struct zkl_tidier *tidier)
 void zkl_tidier_end(struct zkl_tidier *tidier)
 {
     zkl_worker_stop(&tidier->worker);
+    if (tidier->backup.state == ZKL_BACKUP_DONE && tidier->backup.status == 0) {
+        zkl_posix_files.close(NULL, tidier->backup.file.file);
+    }
     if (tidier->snapshot == ZKL_SNAPSHOT_ABANDONED) {
         zkl_store_snapshot_abort(tidier->options->store);
     }

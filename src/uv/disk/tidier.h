@@ -16,7 +16,8 @@ enum zkl_errand {
     ZKL_ERRAND_BEGIN, /* a snapshot's file */
     ZKL_ERRAND_WRITE, /* a slice of it */
     ZKL_ERRAND_FINISH,
-    ZKL_ERRAND_RENEW, /* to finish it in place of all else */
+    ZKL_ERRAND_BACKUP, /* to finish it, and to open it */
+    ZKL_ERRAND_RENEW,  /* to finish it in place of all else */
     ZKL_ERRAND_ABORT,
     ZKL_ERRAND_PURGE
 };
@@ -41,6 +42,7 @@ struct zkl_tidier {
     size_t size; /* of the slice */
     uint8_t slice[ZKL_SNAPSHOT_SLICE];
     struct zkl_store_report report; /* of RENEW */
+    struct zkl_backup_file opened;  /* of BACKUP */
 
     enum zkl_snapshot_state snapshot;
     bool renews; /* it takes the place of all there is, */
@@ -50,6 +52,7 @@ struct zkl_tidier {
     int64_t zxid, began_ms;
     uint64_t bytes;
     int64_t purge_at_ms; /* ZKL_NEVER: not due */
+    struct zkl_backup backup;
 };
 
 /* 0, or libuv's error. `options` stay, and `done` wakes the loop. */
