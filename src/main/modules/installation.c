@@ -200,6 +200,9 @@ static void set_config(lua_State *L, const struct zkl_zoo_cfg *cfg)
     set_flag(L, "omits_admin", cfg->admin.is_enabled && !cfg->admin.is_served);
     set_flag(L, "exports_jvm", cfg->metrics.is_served && cfg->metrics.tells_process);
     set_integer(L, "data_file_mode", cfg->data_file_mode);
+    set_flag(L, "has_admin", cfg->admin.is_enabled);
+    set_flag(L, "serves_snapshots", cfg->admin.serves_snapshots);
+    set_text(L, "required_schemes", cfg->logins.schemes);
     lua_setfield(L, RESULT, "config");
 }
 

@@ -6,6 +6,7 @@
 
 #include "lua/binding.h"
 #include "server/access/schemes.h"
+#include "server/requests/snapshot_access.h"
 #include "server/state.h"
 
 /* Further schemes are counted with the last one. The known schemes and hash sizes leave it free. */
@@ -102,6 +103,23 @@ static void set_group(lua_State *L, const char *name, const struct group *group)
     lua_setfield(L, -2, name);
 }
 
+static void set_root_acl(lua_State *L, const struct zkl_server *server)
+{
+    const struct zkl_vector root = zkl_acls_list(server->tree.acls, server->tree.root->acl);
+    struct zkl_vector rest = root;
+    struct zkl_acl acl;
+    lua_newtable(L);
+    for (lua_Integer i = 1; zkl_vector_next_acl(&rest, &acl); i++) {
+        lua_newtable(L);
+        lua_pushlstring(L, (const char *)acl.scheme.base, acl.scheme.size);
+        lua_setfield(L, -2, "scheme");
+        lua_pushboolean(L, zkl_snapshot_acl_allows(root, acl.scheme, acl.id));
+        lua_setfield(L, -2, "allows_snapshot");
+        lua_rawseti(L, -2, i);
+    }
+    lua_setfield(L, -2, "root_acl");
+}
+
 void zkl_push_survey(lua_State *L, const struct zkl_server *server, size_t size_max)
 {
     struct survey survey = { .largest = 0 };
@@ -118,6 +136,7 @@ void zkl_push_survey(lua_State *L, const struct zkl_server *server, size_t size_
     zkl_set_count(L, "largest", survey.largest);
     lua_pushboolean(L, server->ascii_digests);
     lua_setfield(L, -2, "ascii_digests");
+    set_root_acl(L, server);
     set_group(L, "ttl", &survey.ttl);
     set_group(L, "ttl_353", &survey.ttl_353);
     set_group(L, "large", &survey.large);

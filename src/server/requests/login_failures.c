@@ -40,8 +40,8 @@ void zkl_login_refused(const struct zkl_login_attempt *attempt, const char *why)
     if (size >= sizeof logins->why) size = sizeof logins->why - 1;
     memcpy(logins->why, why, size);
     logins->why[size] = '\0';
-    struct zkl_server_event *event =
-        zkl_news(server, ZKL_NEWS_LOGIN, NULL, attempt->session_id, logins->untold, logins->why);
+    struct zkl_server_event *event = zkl_news(server, ZKL_NEWS_LOGIN, NULL, attempt->session_id,
+                                              logins->untold, logins->why);
     event->peer = *attempt->peer;
     logins->told_ms = now_ms;
     logins->untold = 0;

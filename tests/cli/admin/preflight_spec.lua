@@ -131,6 +131,43 @@ describe("preflight #once", function()
     assert.matches("\nSafe to switch: %d+ applied, [^\n]*\n$", text)
   end)
 
+  it("reports backups over HTTP that would stop", function()
+    local key, http = "admin.snapshot.enabled", "admin.serverAddress=127.0.0.1\nadmin.serverPort=0\n"
+    local enabled, joe = http .. key .. "=true\n", zk.acl.digest("joe", "pw")
+    local function check(text, data, ...)
+      configure(text, data)
+      return (select(2, preflight({ dir, ... })))
+    end
+    local function differs(why, text, data)
+      local found = check(text, data)
+      assert.are.same({ "differs " .. key }, blockers(found))
+      assert.is_nil(found["applied " .. key])
+      assert.matches(why, found["differs " .. key].what, 1, true)
+    end
+    for name, acl in pairs({ restricted = { joe, zk.acl.ip("127.0.0.1") }, readable = { joe, zk.acl.world("r") },
+      network = { zk.acl.ip("127.0.0.0/8") } }) do
+      fill(name, "", function(c) assert(c:set_acl("/", acl)) end)
+    end
+    assert.truthy(check("")["warning http-backup"] and check(http)["warning http-backup"])
+    assert.is_nil(check(http .. key .. "=false\n")["warning http-backup"])
+    assert.is_nil(check("admin.enableServer=false\n")["warning http-backup"])
+    assert.truthy(check(enabled, "restricted")["applied " .. key])
+    differs("scheme 'world'", enabled)
+    differs("scheme 'world'", enabled, "readable")
+    differs("scheme 'ip'", enabled, "network")
+    differs("no HTTP port", key .. "=true\n", "restricted")
+    differs("only to a superuser", enabled .. "skipACL=yes\n", "restricted")
+    differs("refuses 'ip'", enabled .. "enforce.auth.enabled=true\nenforce.auth.schemes=digest\n", "restricted")
+    assert.truthy(check(http, "plain", "--jvm-flags=-Dzookeeper." .. key .. "=true")["differs zookeeper." .. key])
+    assert.are.same({}, blockers(check(enabled, "plain", "--accept", key)))
+    for name, values in pairs({ ["admin.restore.enabled"] = { "true", "false" },
+      ["admin.rateLimiterIntervalInMS"] = { "300000", "0" },
+      ["IPAuthenticationProvider.usexforwardedfor"] = { "true", "false" } }) do
+      assert.are.same({ "differs " .. name }, blockers(check(name .. "=" .. values[1] .. "\n")))
+      assert.truthy(check(name .. "=" .. values[2] .. "\n")["applied " .. name])
+    end
+  end)
+
   it("rejects a second --env-file, whose flags would go unchecked", function()
     local result = program.run({ program.zklua(), "preflight", "--env-file", "a", "--env-file=b", dir })
     assert.are.equal(2, result.code)

@@ -1,4 +1,5 @@
 --- Loads a data directory as a starting server would, and reports what in it needs a setting.
+local backups = require "zklua.cli.verbs.ensemble.preflight.backups"
 local core = require "zklua.core"
 local file_modes = require "zklua.cli.verbs.ensemble.preflight.file_modes"
 local files = require "zklua.cli.admin.doctor.files"
@@ -34,6 +35,7 @@ local ALGORITHMS = { [28] = "SHA1", [44] = "SHA-256 or SHA3-256", [64] = "SHA-38
 ---@field largest integer              its path and data, in bytes
 ---@field largest_write number         in the log since the last snapshot
 ---@field schemes zklua.preflight.Scheme[]
+---@field root_acl { scheme: string, allows_snapshot: boolean }[]
 ---@field ascii_digests boolean
 ---@field is_empty boolean
 ---@field without_snapshot boolean
@@ -250,7 +252,7 @@ function M.check(sh, report, config)
       plural(survey.sessions, "session"), core.format_zxid(survey.zxid)))
   end
   if survey then
-    for _, check in ipairs({ check_files, check_ttl, check_sizes, check_schemes, check_sessions }) do
+    for _, check in ipairs({ check_files, check_ttl, check_sizes, check_schemes, check_sessions, backups.check }) do
       check(report, survey, config)
     end
   end

@@ -53,6 +53,31 @@ function Report:add(outcome, check, what, advice, where)
   self:insert({ outcome = outcome, check = check, what = what, advice = advice, where = where })
 end
 
+--- Returns the finding of a setting that Apache ZooKeeper and zklua both apply, or nil.
+---@param name string  without the prefix "zookeeper."
+---@return zklua.preflight.Finding|nil finding
+---@return integer|nil index
+function Report:find_applied(name)
+  for index, finding in ipairs(self.findings) do
+    if finding.setting and finding.outcome == "applied" and finding.check:gsub("^zookeeper%.", "") == name then
+      return finding, index
+    end
+  end
+end
+
+--- Changes an applied setting to `differs`, for a reason that the configuration alone does not show.
+---@param name string
+---@param what string
+---@param advice string
+function Report:mark_differs(name, what, advice)
+  local finding, index = self:find_applied(name)
+  if finding then
+    table.remove(self.findings, index)
+    finding.outcome, finding.what, finding.advice = "differs", what, advice
+    self:insert(finding)
+  end
+end
+
 --- Reports the names in --accept that changed no finding, such as misspelled ones.
 function Report:add_unused_accepts()
   local used = {}

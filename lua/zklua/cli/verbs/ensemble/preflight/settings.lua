@@ -38,6 +38,9 @@ local EXPIRY_NOTICE = 14 * 86400 -- seconds
 ---@field omits_admin boolean  Apache ZooKeeper starts its AdminServer, and zklua does not
 ---@field exports_jvm boolean  Apache ZooKeeper's /metrics includes the metrics of the JVM
 ---@field data_file_mode integer  of new snapshots and transaction logs
+---@field has_admin boolean    Apache ZooKeeper starts its AdminServer
+---@field serves_snapshots boolean
+---@field required_schemes string  of which a client needs one, separated by commas; "": none
 
 --- A key store or JAAS file that was opened.
 ---@class zklua.preflight.Credential
