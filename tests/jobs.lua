@@ -139,6 +139,7 @@ local FILES = {
   { "interop", "judge", "core luajit" },
   { "interop", "linear", "core luajit search" },
   { "interop", "clickhouse", "apache", "clickhouse" },
+  { "interop", "http_backup", "apache", "utilities" },
   { "interop/differential", "*", "core" },
   { "interop/differential", "differential", "apache" },
   { "interop/differential/config", "*", "apache" },

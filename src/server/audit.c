@@ -302,7 +302,9 @@ void zkl_audit_invoked(struct zkl_server *server, const struct zkl_identities *i
                        const char *name)
 {
     const struct operation operation = { .name = name };
-    const struct line line = { .identities = identities, .operation = &operation, .result = "invoked" };
+    const struct line line = { .identities = identities,
+                               .operation = &operation,
+                               .result = "invoked" };
     add(server, &line);
 }
 

@@ -50,6 +50,7 @@ struct zkl_host {
     bool fresh;                  /* there was nothing in the directory */
     struct zkl_listeners *listeners;
     struct zkl_web *web;         /* NULL: no HTTP */
+    int64_t next_backup_ms;      /* snapshot_command.c: its rate limit ends then */
     struct zkl_status_socket *status_socket; /* NULL: there is none */
     struct zkl_auditor *auditor; /* NULL: no audit log */
     char user[128];              /* who runs this server, for it */

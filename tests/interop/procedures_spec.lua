@@ -88,6 +88,34 @@ describe("the procedure #once", function()
       end)
     end
 
+    for name, size in pairs({ ["a standalone server"] = 1, ["an ensemble"] = 3 }) do
+      it("restores " .. name .. " from a backup over HTTP", function()
+        local source = start(size, backup.httpcfg:gsub("8080", "0") .. "admin.serverAddress=127.0.0.1\n")
+        local port = source.server:says("admin HTTP server listening at [%d.]+:(%d+)", "stderr")
+        local commands = backup.httpacl .. backup.httpcopy:gsub("localhost:8080", "127.0.0.1:" .. port)
+          .. backup.httpverify
+        start_writer(source.name)
+        local count = writer:count()
+        assert.matches("zxid 0x%x+, %d+ nodes", source:type((commands:gsub("zk1", source.name))))
+        writer:stop()
+        client(source, "create /load/later")
+        for _, step in ipairs({ backup.stop, backup.restore, backup.start }) do
+          for _, machine in ipairs(all) do
+            machine:type(step)
+          end
+        end
+        if size > 1 then
+          all:wait(size)
+        else
+          source.server:says("serving at", "stderr")
+        end
+        for _, machine in ipairs(all) do
+          Writer.verify(machine, count)
+          assert.is_nil(client(machine, "ls /load"):find("later"))
+        end
+      end)
+    end
+
     it("restores an ensemble", function()
       local count = back_up(start(3), backup.copy .. backup.backup)
       for _, step in ipairs({ backup.stop, backup.restore, backup.start }) do

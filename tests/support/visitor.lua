@@ -56,7 +56,7 @@ local function split(text)
     return nil
   end
   local answer = { status = tonumber(head:match("^HTTP/1%.1 (%d+)")), headers = {}, body = rest }
-  for name, value in head:gmatch("\n([%w-]+): ([^\r]*)") do
+  for name, value in head:gmatch("\n([%w_-]+): ([^\r]*)") do
     answer.headers[name:lower()] = value
   end
   return answer

@@ -4,6 +4,9 @@
 
 #include <string.h>
 
+#include "server/access/schemes.h"
+#include "server/commands/adminserver.h"
+#include "uv/admin/snapshot_command.h"
 #include "uv/common/log.h"
 #include "uv/host.h"
 
@@ -61,19 +64,25 @@ static const char *command_path(const struct zkl_host *host)
     return path != NULL ? path : "/commands";
 }
 
+static void put_link(const struct zkl_host *host, const char *name, struct zkl_response *response)
+{
+    put_text(response, "<a href=\"");
+    put_text(response, command_path(host));
+    put_text(response, "/");
+    put_text(response, name);
+    put_text(response, "\">");
+    put_text(response, name);
+    put_text(response, "</a>\n<br/>\n");
+}
+
 static void list_commands(const struct zkl_host *host, struct zkl_response *response)
 {
     const char *name;
     response->type = "text/html";
     for (size_t i = 0; (name = zkl_server_command_name(i)) != NULL; i++) {
-        put_text(response, "<a href=\"");
-        put_text(response, command_path(host));
-        put_text(response, "/");
-        put_text(response, name);
-        put_text(response, "\">");
-        put_text(response, name);
-        put_text(response, "</a>\n<br/>\n");
+        put_link(host, name, response);
     }
+    if (host->options->admin.serves_snapshots) put_link(host, "snapshot", response);
 }
 
 /* What follows the path of commands, or base NULL: it is another path. */
@@ -90,11 +99,18 @@ static struct zkl_slice command_name(const struct zkl_host *host, struct zkl_sli
 }
 
 /* false: not yet. */
-static bool say_command(struct zkl_host *host, struct zkl_slice name, bool may_change,
-                        struct zkl_response *response)
+static bool say_command(struct zkl_host *host, struct zkl_slice name,
+                        const struct zkl_question *question, struct zkl_response *response)
 {
     if (name.size == 0) {
         list_commands(host, response);
+        return true;
+    }
+    if (zkl_slice_is(name, "snapshot") || zkl_slice_is(name, "snap")) {
+        return zkl_command_snapshot(host, question, response);
+    }
+    if (zkl_slice_is(name, "restore") || zkl_slice_is(name, "rest")) {
+        zkl_command_restore(response);
         return true;
     }
     if (!zkl_host_has_server(host)) {
@@ -105,7 +121,10 @@ static bool say_command(struct zkl_host *host, struct zkl_slice name, bool may_c
     struct zkl_clock clock = zkl_host_clock();
     zkl_host_report(host, clock.now_ms);
     response->type = "application/json";
-    int status = zkl_server_command(host->server, name, may_change, clock, response->body);
+    response->status = zkl_server_command_status(host->server, name, question->is_post,
+                                                 question->may_change);
+    int status = zkl_server_command(host->server, name, question->may_change, clock,
+                                    response->body);
     if (status != ZKL_E_NOMEM) return status == ZKL_OK;
     zkl_buffer_clear(response->body);
     response->status = 503;
@@ -139,7 +158,7 @@ static bool respond(void *user, const struct zkl_question *question, struct zkl_
     }
     if (question->topics & ZKL_TOPIC_COMMANDS) {
         struct zkl_slice name = command_name(host, path);
-        if (name.base != NULL) return say_command(host, name, question->may_change, response);
+        if (name.base != NULL) return say_command(host, name, question, response);
     }
     response->status = 404;
     put_text(response, "There is nothing here. Ask for /ready, /live");

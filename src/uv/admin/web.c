@@ -11,15 +11,19 @@
 #include "http/http.h"
 #include "uv/admin/web_tls.h"
 #include "uv/common/log.h"
+#include "uv/common/peer.h"
 #include "zklua/server.h"
 
 enum {
     INPUT_SIZE = 4096,
-    HEAD_SIZE = 512,
-    LINGER_MS = 2000, /* for a visitor to take the last answer and to hang up */
+    HEAD_SIZE = 768,
+    SUBJECT_SIZE = 1024, /* longer than any identity */
+    LINGER_MS = 2000,    /* for a visitor to take the last answer and to hang up */
     SWEEP_MS = 500,
     TLS_HANDSHAKE = 22 /* the first byte from a TLS client */
 };
+
+#define BAD_REQUEST "This is no request that could be answered.\n"
 
 struct port {
     struct zkl_web *web;
@@ -34,7 +38,7 @@ struct zkl_web {
     struct port ports[ZKL_WEB_PORTS_MAX];
     size_t port_count;
     struct zkl_list visitors; /* who has been still for longest first */
-    size_t visitor_count;
+    size_t visitor_count, download_count;
     uv_timer_t timer; /* runs while there is a visitor, or one that could not be let in */
     size_t open_count; /* handles, until the loop has closed them */
     bool paused, closing;
@@ -51,6 +55,7 @@ struct visitor {
     struct zkl_list link;
     const struct port *port;
     uv_tcp_t socket;
+    struct zkl_peer peer;
     struct zkl_http *http;
     struct zkl_tls *tls; /* NULL: plaintext */
     bool has_spoken;
@@ -59,6 +64,8 @@ struct visitor {
     bool listens;     /* its bytes are read */
     int refused;      /* the status with which its connection ends; 0: it goes on */
     bool stays;       /* behind this answer */
+    bool is_accepted; /* see zkl_response */
+    struct zkl_download *download; /* the rest of the response; NULL: none */
     char head[HEAD_SIZE];
     struct zkl_buffer body;
     uv_write_t write;
@@ -91,11 +98,20 @@ static void on_visitor_closed(uv_handle_t *handle)
     on_handle_closed(web);
 }
 
+static void end_download(struct visitor *visitor)
+{
+    if (visitor->download == NULL) return;
+    visitor->port->web->download_count--;
+    zkl_download_free(visitor->download);
+    visitor->download = NULL;
+}
+
 static void cut(struct visitor *visitor)
 {
     if (uv_is_closing((uv_handle_t *)&visitor->socket)) return;
     zkl_list_remove(&visitor->link);
     visitor->port->web->visitor_count--;
+    end_download(visitor);
     uv_close((uv_handle_t *)&visitor->socket, on_visitor_closed);
 }
 
@@ -112,11 +128,22 @@ static void enter(struct visitor *visitor, enum state state)
 
 static const char *reason(int status)
 {
-    static const struct { int status; const char *reason; } REASONS[] = {
-        { 200, "OK" }, { 400, "Bad Request" }, { 403, "Forbidden" }, { 404, "Not Found" },
-        { 405, "Method Not Allowed" }, { 413, "Content Too Large" }, { 414, "URI Too Long" },
-        { 431, "Request Header Fields Too Large" }, { 501, "Not Implemented" },
-        { 503, "Service Unavailable" }, { 505, "HTTP Version Not Supported" },
+    static const struct { int status; const char *reason;
+    } REASONS[] = {
+        { 200, "OK" },
+        { 400, "Bad Request" },
+        { 401, "Unauthorized" },
+        { 403, "Forbidden" },
+        { 404, "Not Found" },
+        { 405, "Method Not Allowed" },
+        { 413, "Content Too Large" },
+        { 414, "URI Too Long" },
+        { 429, "Too Many Requests" },
+        { 431, "Request Header Fields Too Large" },
+        { 500, "Internal Server Error" },
+        { 501, "Not Implemented" },
+        { 503, "Service Unavailable" },
+        { 505, "HTTP Version Not Supported" },
     };
     for (size_t i = 0; i < sizeof REASONS / sizeof REASONS[0]; i++) {
         if (REASONS[i].status == status) return REASONS[i].reason;
@@ -151,13 +178,24 @@ static void listen_to(struct visitor *visitor, bool on)
         cut(visitor);
 }
 
+/* Whether a part of the response has not been handed to the socket yet. */
+static bool has_more(const struct visitor *visitor)
+{
+    return visitor->download != NULL && zkl_download_left(visitor->download) > 0;
+}
+
+static zkl_chunk_fn send_chunk;
+
 static void on_written(uv_write_t *request, int status)
 {
     struct visitor *visitor = request->handle->data;
     if (uv_is_closing((uv_handle_t *)&visitor->socket)) return;
     zkl_buffer_clear(&visitor->body);
+    if (!has_more(visitor)) end_download(visitor);
     if (status != 0) {
         cut(visitor);
+    } else if (visitor->download != NULL) {
+        if (!zkl_download_read(visitor->download, send_chunk, visitor)) cut(visitor);
     } else if (visitor->stays) {
         go_on(visitor);
     } else { /* what it still sends would cost it the answer, if nobody read that */
@@ -183,56 +221,76 @@ static void make_room(const struct visitor *newest)
         struct visitor *visitor = ZKL_LIST_ELEMENT(link, struct visitor, link);
         size_t size = zkl_buffer_size(&visitor->body);
         next = link->next;
-        if (visitor == newest || size == 0) continue;
+        if (visitor == newest || size == 0 || visitor->download != NULL) continue;
         total -= size;
         cut(visitor);
     }
 }
 
-/* Replaces the body with the records of the whole answer. */
-static bool encrypt_answer(struct visitor *visitor, size_t body_size)
+/* Replaces the visitor's body with the records of `head` and `body`. */
+static bool encrypt_answer(struct visitor *visitor, struct zkl_slice head, struct zkl_slice body)
 {
     struct zkl_buffer records;
     zkl_buffer_init(&records, &visitor->port->web->options.allocator);
-    const struct zkl_slice body = { zkl_buffer_start(&visitor->body), body_size };
-    bool ok = zkl_web_tls_encrypt(visitor->tls, zkl_text(visitor->head), &records) &&
+    bool ok = zkl_web_tls_encrypt(visitor->tls, head, &records) &&
               zkl_web_tls_encrypt(visitor->tls, body, &records) &&
-              (visitor->stays || zkl_web_tls_end(visitor->tls, &records));
+              (visitor->stays || has_more(visitor) || zkl_web_tls_end(visitor->tls, &records));
     zkl_buffer_free(&visitor->body);
     visitor->body = records;
     return ok;
 }
 
-static void respond(struct visitor *visitor, const struct zkl_response *response, bool with_body)
+/* Both slices stay valid until on_written. */
+static void send_part(struct visitor *visitor, struct zkl_slice head, struct zkl_slice body)
 {
-    size_t size = zkl_buffer_size(&visitor->body);
-    int head_size =
-        snprintf(visitor->head, sizeof visitor->head,
-                 "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n%s%s"
-                 "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n"
-                 "Content-Security-Policy: default-src 'none'; frame-ancestors 'none'\r\n\r\n",
-                 response->status, reason(response->status), response->type, size,
-                 response->status == 405 ? "Allow: GET, HEAD, POST\r\n" : "",
-                 visitor->stays ? "" : "Connection: close\r\n");
-    if (!with_body) size = 0;
     if (visitor->tls != NULL) {
-        if (!encrypt_answer(visitor, size)) {
+        if (!encrypt_answer(visitor, head, body)) {
             cut(visitor);
             return;
         }
-        head_size = 0;
-        size = zkl_buffer_size(&visitor->body);
+        head.size = 0;
+        body = (struct zkl_slice) { zkl_buffer_start(&visitor->body),
+                                    zkl_buffer_size(&visitor->body) };
     }
     const uv_buf_t parts[] = {
-        uv_buf_init(visitor->head, (unsigned)head_size),
-        uv_buf_init((char *)(uintptr_t)zkl_buffer_start(&visitor->body), (unsigned)size),
+        uv_buf_init((char *)(uintptr_t)head.base, (unsigned)head.size),
+        uv_buf_init((char *)(uintptr_t)body.base, (unsigned)body.size),
     };
     enter(visitor, READS);
     make_room(visitor);
-    if (uv_write(&visitor->write, (uv_stream_t *)&visitor->socket, parts, size > 0 ? 2 : 1,
+    if (uv_write(&visitor->write, (uv_stream_t *)&visitor->socket, parts, body.size > 0 ? 2 : 1,
                  on_written) != 0) {
         cut(visitor);
     }
+}
+
+/* After a read error the client gets fewer bytes than Content-Length, and so notices the failure. */
+static void send_chunk(void *user, struct zkl_slice chunk)
+{
+    if (chunk.size == 0)
+        cut(user);
+    else
+        send_part(user, zkl_text(""), chunk);
+}
+
+static void respond(struct visitor *visitor, const struct zkl_response *response, bool with_body)
+{
+    struct zkl_slice body = { zkl_buffer_start(&visitor->body), zkl_buffer_size(&visitor->body) };
+    visitor->download = response->download;
+    visitor->port->web->download_count += visitor->download != NULL;
+    int64_t length = has_more(visitor) ? zkl_download_left(visitor->download) : (int64_t)body.size;
+    snprintf(visitor->head, sizeof visitor->head,
+             "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %lld\r\n%s%s%s"
+             "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n"
+             "Content-Security-Policy: default-src 'none'; frame-ancestors 'none'\r\n\r\n",
+             response->status, reason(response->status), response->type, (long long)length,
+             response->headers, response->status == 405 ? "Allow: GET, HEAD, POST\r\n" : "",
+             visitor->stays ? "" : "Connection: close\r\n");
+    if (!with_body) {
+        body.size = 0;
+        end_download(visitor);
+    }
+    send_part(visitor, zkl_text(visitor->head), body);
 }
 
 static void refuse(struct visitor *visitor, int status, const char *why)
@@ -260,6 +318,21 @@ static bool is_called_well(const struct visitor *visitor)
     return digits == size || (size == 9 && memcmp(host.base, "localhost", 9) == 0);
 }
 
+static struct zkl_http_credentials read_credentials(const struct visitor *visitor,
+                                                    char subject[SUBJECT_SIZE])
+{
+    struct zkl_http_credentials credentials = {
+        .authorization = zkl_http_header(visitor->http, "authorization"),
+        .peer = visitor->peer,
+    };
+    if (visitor->tls != NULL && credentials.authorization.base != NULL) {
+        size_t size = zkl_tls_subject(visitor->tls, subject, SUBJECT_SIZE);
+        if (size < SUBJECT_SIZE)
+            credentials.subject = (struct zkl_slice) { (const uint8_t *)subject, size };
+    }
+    return credentials;
+}
+
 /* false: its answer cannot be made yet. */
 static bool answer(struct visitor *visitor, const struct zkl_http_request *request)
 {
@@ -275,14 +348,27 @@ static bool answer(struct visitor *visitor, const struct zkl_http_request *reque
         return true;
     }
     const uint8_t *query = memchr(request->target.base, '?', request->target.size);
+    char subject[SUBJECT_SIZE];
     struct zkl_question question = {
         .path = request->target,
         .topics = visitor->port->topics,
         .may_change = posts && zkl_http_header(visitor->http, "origin").base == NULL,
+        .is_post = posts,
+        .credentials = read_credentials(visitor, subject),
+        .download_count = visitor->port->web->download_count,
     };
-    if (query != NULL) question.path.size = (size_t)(query - request->target.base);
-    struct zkl_response response = { .status = 200, .type = "text/plain", .body = &visitor->body };
-    if (!options->respond(options->user, &question, &response)) return false;
+    if (query != NULL) {
+        question.path.size = (size_t)(query - request->target.base);
+        question.query = (struct zkl_slice) { query + 1,
+                                              request->target.size - question.path.size - 1 };
+    }
+    struct zkl_response response = { .status = 200,
+                                     .type = "text/plain",
+                                     .body = &visitor->body,
+                                     .is_accepted = visitor->is_accepted };
+    bool is_complete = options->respond(options->user, &question, &response);
+    visitor->is_accepted = response.is_accepted && !is_complete;
+    if (!is_complete) return false;
     respond(visitor, &response, !heads);
     return true;
 }
@@ -302,7 +388,10 @@ static void go_on(struct visitor *visitor)
     } else if (visitor->refused != 0) {
         listen_to(visitor, false);
         visitor->stays = false;
-        refuse(visitor, visitor->refused, "This is no request that could be answered.\n");
+        refuse(visitor, visitor->refused,
+               visitor->refused == 413 ? BAD_REQUEST "No command reads a body, and " ZKL_NO_RESTORE
+                                                     ".\n"
+                                       : BAD_REQUEST);
     } else {
         if (visitor->state != ASKS) enter(visitor, ASKS);
         listen_to(visitor, true);
@@ -346,7 +435,7 @@ static void look_at(struct visitor *visitor)
 {
     int64_t limit_ms = visitor->state == LEAVES ? LINGER_MS : visitor->port->web->options.idle_ms;
     bool is_late = now_ms() - visitor->since_ms >= limit_ms;
-    if (visitor->state == WAITS && is_late) {
+    if (visitor->state == WAITS && is_late && !visitor->is_accepted) {
         visitor->stays = false;
         refuse(visitor, 503, "Too many ask for so much.\n");
     } else if (visitor->state == WAITS) {
@@ -409,8 +498,21 @@ static bool let_in(const struct port *port, int socket)
         return false;
     }
     uv_tcp_nodelay(&visitor->socket, 1);
-    go_on(visitor);
+    if (zkl_tcp_peer(&visitor->socket, &visitor->peer))
+        go_on(visitor);
+    else
+        cut(visitor);
     return true;
+}
+
+/* Backups are spared, so that unauthenticated connections cannot abort them. They are few. */
+static struct visitor *longest_idle(const struct zkl_web *web)
+{
+    for (struct zkl_list *link = web->visitors.next;; link = link->next) {
+        ZKL_ASSERT(link != &web->visitors);
+        struct visitor *visitor = ZKL_LIST_ELEMENT(link, struct visitor, link);
+        if (!visitor->is_accepted && visitor->download == NULL) return visitor;
+    }
 }
 
 static void on_waiting(struct zkl_listener *listener, void *user)
@@ -425,9 +527,7 @@ static void on_waiting(struct zkl_listener *listener, void *user)
         ask_timer(web, SWEEP_MS);
         return;
     }
-    if (web->visitor_count == ZKL_VISITORS_MAX) {
-        cut(ZKL_LIST_ELEMENT(web->visitors.next, struct visitor, link));
-    }
+    if (web->visitor_count == ZKL_VISITORS_MAX) cut(longest_idle(web));
     if (!let_in(port, socket)) close(socket);
 }
 

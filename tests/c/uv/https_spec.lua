@@ -1,6 +1,8 @@
 --- HTTPS on the port of the HTTP API, asked by curl.
 local certificates = require("support.certificates")
+local files = require("support.file")
 local program = require("support.program")
+local zk = require("zklua")
 local zkserver = require("support.zkserver")
 
 describe("HTTPS of a server #once", function()
@@ -58,6 +60,39 @@ describe("HTTPS of a server #once", function()
       local result = curl(scheme, "/live")
       assert.same({ true, "" }, { result.code ~= 0, result.stdout })
     end
+  end)
+
+  it("sends a snapshot to a certificate that the ACL of / names, or to the superuser's", function()
+    local subject = program.run({ "openssl", "x509", "-in", made:file("client.pem"), "-noout", "-subject", "-nameopt",
+      "RFC2253" }).stdout:match("subject=([^\n]*)")
+    local function start(...)
+      if server then
+        server:stop()
+      end
+      serve("admin.portUnification=true", "admin.needClientAuth=true", "admin.snapshot.enabled=true",
+        "admin.rateLimiterIntervalInMS=0", "secureClientPort=0", "secureClientPortAddress=127.0.0.1",
+        "ssl.keyStore.location=" .. made:file("ec.jks"), "ssl.keyStore.password=secret",
+        "ssl.trustStore.location=" .. made:file("trust.jks"), ...)
+    end
+    local function download(scheme, ...)
+      return curl(scheme, "/commands/snapshot", "--cert", made:file("client.pem"), "-H", "Authorization: x509", "-o",
+        made:file("download"), "-w", "%{http_code} %{exitcode}", ...).stdout
+    end
+    start("X509AuthenticationProvider.superUser=" .. subject)
+    assert.same({ "200 0", "401 0" }, { download("https"), download("http") })
+
+    start()
+    assert.equal("403 0", download("https"))
+    local c = assert(zk.connect(server.connect_string))
+    assert(c:create("/large", ("0123456789"):rep(100000)))
+    local zxid = assert(c:set("/", "")).mzxid + 1
+    assert(c:set_acl("/", zk.acl.x509(subject)))
+    for _, connection in ipairs({ "keep-alive", "close" }) do
+      assert.equal("200 0", download("https", "-H", "Connection: " .. connection))
+      assert.is_true(files.read(made:file("download")) ==
+        files.read(made:file(("data/version-2/snapshot.%x"):format(zxid))))
+    end
+    c:close()
   end)
 
   it("keeps the server from starting if its key store cannot be read", function()
