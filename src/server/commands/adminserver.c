@@ -1,8 +1,6 @@
 /* What Apache's AdminServer answers to GET /commands/NAME: what the four-letter words tell, as members of
  * an object by its names. Not there is what tells of Java, and the file of settings, for there are passwords
  * in it. */
-#include "server/commands/adminserver.h"
-
 #include "server/access/schemes.h"
 #include "server/commands/json.h"
 
@@ -181,16 +179,6 @@ static const char *why_not(const struct zkl_server *server, const struct command
     if (!may_change) return "It changes something: ask by POST";
     bool is_listed = zkl_list_names(server->options.commands, zkl_text(command->names[1]));
     return is_listed ? NULL : "It is not in the list of four-letter words";
-}
-
-int zkl_server_command_status(const struct zkl_server *server, struct zkl_slice name, bool is_post,
-                              bool may_change)
-{
-    const struct command *command = find_command(name);
-    if (command == NULL || why_not(server, command, may_change) == NULL) return 200;
-    if (!zkl_lets_clients_in(server)) return command->say == zkl_say_mntr ? 500 : 200;
-    if (!is_post) return 200;
-    return (command->flags & CHANGES) ? 403 : 500;
 }
 
 static void put_answer(struct zkl_text *text, const struct command *command, struct zkl_slice asked,

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "server/access/schemes.h"
-#include "server/commands/adminserver.h"
 #include "uv/admin/snapshot_command.h"
 #include "uv/common/log.h"
 #include "uv/host.h"
@@ -121,8 +120,6 @@ static bool say_command(struct zkl_host *host, struct zkl_slice name,
     struct zkl_clock clock = zkl_host_clock();
     zkl_host_report(host, clock.now_ms);
     response->type = "application/json";
-    response->status = zkl_server_command_status(host->server, name, question->is_post,
-                                                 question->may_change);
     int status = zkl_server_command(host->server, name, question->may_change, clock,
                                     response->body);
     if (status != ZKL_E_NOMEM) return status == ZKL_OK;

@@ -353,7 +353,6 @@ static bool answer(struct visitor *visitor, const struct zkl_http_request *reque
         .path = request->target,
         .topics = visitor->port->topics,
         .may_change = posts && zkl_http_header(visitor->http, "origin").base == NULL,
-        .is_post = posts,
         .credentials = read_credentials(visitor, subject),
         .download_count = visitor->port->web->download_count,
     };

@@ -37,7 +37,6 @@ struct zkl_question {
     struct zkl_slice path; /* without what follows '?' */
     unsigned topics;        /* that this port has */
     bool may_change;       /* it is a POST, and no browser sent it for another site */
-    bool is_post;
     struct zkl_slice query; /* what follows '?' */
     struct zkl_http_credentials credentials;
     size_t download_count; /* of all connections */
