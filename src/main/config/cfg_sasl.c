@@ -107,6 +107,12 @@ void zkl_cfg_check_logins(struct zkl_cfg_reader *reader)
 {
     struct zkl_cfg_logins *logins = &reader->cfg->logins;
     unwrap_jaas_name(logins->file);
+    if (!logins->is_required && zkl_cfg_is_set(reader, "requireClientAuthScheme") &&
+        zkl_cfg_is_set(reader, "sessionRequireClientSASLAuth")) {
+        zkl_cfg_say(reader, ZKL_CFG_NOTE,
+                    "SASL authentication is not required: sessionRequireClientSASLAuth=false takes "
+                    "precedence over requireClientAuthScheme");
+    }
     if (logins->is_required) {
         strcpy(logins->schemes, "sasl");
     } else if (logins->is_enforced) {

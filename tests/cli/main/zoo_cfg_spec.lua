@@ -76,6 +76,8 @@ local BAD = {
     message = "required but not configured: set java.security.auth.login.config" },
   { text = GOOD .. "requireClientAuthScheme=sasl\n",
     message = "required but not configured: set java.security.auth.login.config" },
+  { text = "requireClientAuthScheme=sasl\nsessionRequireClientSASLAuth=false\n", -- dataDir is missing too
+    message = "note: SASL authentication is not required: sessionRequireClientSASLAuth=false takes precedence" },
   { "requireClientAuthScheme=digest", "must be sasl, not 'digest'" },
   { "superUser=a,b", "superUser must be a single user name" },
   { "superUser=*", "superUser must be a single user name" },
