@@ -198,6 +198,8 @@ static void set_config(lua_State *L, const struct zkl_zoo_cfg *cfg)
     set_flag(L, "has_sasl", cfg->logins.file[0] != '\0');
     set_flag(L, "has_x509", tls.cert != NULL && tls.verify != ZKL_TLS_UNCHECKED);
     set_flag(L, "omits_admin", cfg->admin.is_enabled && !cfg->admin.is_served);
+    set_flag(L, "listens_on_ipv4_wildcard",
+             strcmp(cfg->client_address, "0.0.0.0") == 0 || strcmp(cfg->tls.address, "0.0.0.0") == 0);
     set_flag(L, "exports_jvm", cfg->metrics.is_served && cfg->metrics.tells_process);
     set_integer(L, "data_file_mode", cfg->data_file_mode);
     set_flag(L, "has_admin", cfg->admin.is_enabled);

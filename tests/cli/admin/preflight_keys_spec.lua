@@ -1,5 +1,6 @@
 -- `zklua preflight` says "applied" only for a setting with Apache ZooKeeper's meaning. Every key has a verdict in
 -- preflight_verdicts.lua, and the migration guide lists each key that can differ.
+local capabilities = require("support.capabilities")
 local files = require("support.file")
 local preflight = require("support.preflight")
 local program = require("support.program")
@@ -70,7 +71,8 @@ describe("preflight #once", function()
     local section = files.read("docs/operating/migration.md"):match("\n## Differences that remain\n(.-)\n## ")
     for _, case in ipairs(verdicts.DIFFERS) do
       local is_listed = false
-      for pattern in section:gmatch("`([%w_.*]+)[^`]*`") do
+      for quoted in section:gmatch("`([^`]+)`") do
+        local pattern = quoted:match("^[%w_.*]*")
         is_listed = is_listed or matches(pattern:gsub("%.N$", ".*"), key_of(case[1]))
       end
       assert.is_true(is_listed, case[1] .. " is not in docs/operating/migration.md")
@@ -142,6 +144,22 @@ describe("preflight #once", function()
         assert.equal(0, code, output)
       end
     end
+  end)
+
+  it("says differs for the address 0.0.0.0 on a host that has an IPv6 address", function()
+    capabilities.need(pending, "user_network")
+    capabilities.need(pending, "ipv6")
+    local function output(address, settings, flags)
+      installation:check(settings)
+      return program.run({ "unshare", "--map-root-user", "--net", "sh", "-ec",
+        'ip link set lo up; ip address add "$0" dev lo; exec "$@"', address,
+        program.zklua(), "preflight", installation.dir, "--jvm-flags=" .. (flags or "") }).stdout
+    end
+    assert.matches("differs +ipv6: [^\n]*clients at fd00::1\n", output("fd00::1", "clientPortAddress=0.0.0.0"))
+    assert.matches("Safe to switch", output("fd00::1", "server.1=127.0.0.1:1:2;0.0.0.0:2181")) -- beside clientPort
+    assert.matches("Safe to switch", output("fd00::1", ""))
+    assert.matches("Safe to switch", output("fe80::1", "clientPortAddress=0.0.0.0"))
+    assert.matches("Safe to switch", output("fd00::1", "clientPortAddress=0.0.0.0", "-Djava.net.preferIPv4Stack=true"))
   end)
 
   it("exits with 1 for a difference until it is accepted", function()

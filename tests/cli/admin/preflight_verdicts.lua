@@ -22,9 +22,9 @@ M.APPLIED = [[
   quorum.auth.learner.saslLoginContext=A quorum.auth.server.saslLoginContext=A quorum.auth.kerberos.servicePrincipal=a/b
   sasl.serverconfig=A security.auth_to_local=DEFAULT enforce.auth.enabled=true enforce.auth.schemes=ip
   sessionRequireClientSASLAuth=true SASLAuthenticationProvider.superPassword=a X509AuthenticationProvider.superUser=CN=a
-  secureClientPort=2281 secureClientPortAddress=127.0.0.1 client.portUnification=false sslQuorum=true
+  secureClientPort=2281 secureClientPortAddress=127.0.0.1 sslQuorum=true
   portUnification=true netty.server.outstandingHandshake.limit=10 ssl.authProvider=x509
-  admin.serverAddress=127.0.0.1 admin.serverPort=1
+  admin.serverAddress=127.0.0.1 admin.serverPort=1 admin.snapshot.enabled=false
   metricsProvider.httpHost=127.0.0.1 metricsProvider.httpPort=1 metricsProvider.exportJvmInfo=false
 
   memoryLimitInMb=64 autopurge.history=1d autopurge.historySize=2G request.warningthresholdms=1 dataFileMode=0640
@@ -41,7 +41,6 @@ M.IGNORED = [[
   maxTimeToWaitForEpoch maxConcurrentSnapSyncs maxConcurrentDiffSyncs ipReachableTimeout
   ssl.hostnameVerification ssl.sslProvider ssl.tcnative.ocsp client.certReload sslQuorumReloadCertFiles fips-mode
   javax.net.ssl.trustStore authProvider jaasLoginRenew requireKerberosConfig kerberos.minReLoginTimeMs kinit
-  admin.snapshot.enabled admin.restore.enabled admin.rateLimiterIntervalInMS IPAuthenticationProvider.usexforwardedfor
   metricsProvider.httpVersion metricsProvider.httpsPort metricsProvider.numWorkerThreads metricsProvider.maxQueueSize
   metricsProvider.workerShutdownTimeoutMs metricsProvider.ssl.keyStore.location
   maxBatchSize maxWriteQueuePollTime maxResponseCacheSize maxGetChildrenResponseCacheSize enableEagerACLCheck
@@ -89,6 +88,8 @@ M.DIFFERS = {
   { "globalOutstandingLimit=5000", with = VOTER, same = "1000", unless = OBSERVER },
   { "nio.sessionlessCnxnTimeout=30000", same = "10000" },
   { "clientTcpKeepAlive=true", same = "false" },
+  { "client.portUnification=true", with = "ssl.keyStore.location=/key", same = "false",
+    unless = "ssl.keyStore.location=/key serverCnxnFactory=" .. APACHE .. "server.NettyServerCnxnFactory" },
   { "request_throttle_max_requests=100", same = "0" },
   { "-Dzookeeper.connection_throttle_tokens=0x10", same = "many" },
   { "throttled_op_wait_time=100", same = "0" },
@@ -147,6 +148,9 @@ M.DIFFERS = {
   { "audit.enable=true", same = "false", unless = "audit.file=/audit" },
   { "audit.impl.class=com.example.Audit", with = "audit.enable=true", same = APACHE .. "audit.Slf4jAuditLogger",
     unless = "" },
+  { "admin.restore.enabled=true", same = "false" },
+  { "admin.rateLimiterIntervalInMS=300000", same = "1000" },
+  { "IPAuthenticationProvider.usexforwardedfor=true", same = "false" },
   { "admin.enableServer=no", same = "false" },
   { "admin.commandURL=/zk", same = "/commands", unless = "admin.enableServer=true" },
   { "admin.idleTimeout=0", with = "admin.enableServer=true", same = "1", unless = "admin.enableServer=false" },
@@ -165,7 +169,8 @@ M.DIFFERS = {
 -- Beyond these ends of their ranges, both servers do the same, or the limit is too large to be reached.
 M.SAME_OUT_OF_RANGE = {
   low = "clientPortListenBacklog maxClientCnxns maxCnxns minSessionTimeout jute.maxbuffer.extrasize "
-    .. "observerMasterPort netty.server.outstandingHandshake.limit admin.serverPort metricsProvider.httpPort",
+    .. "observerMasterPort netty.server.outstandingHandshake.limit admin.serverPort metricsProvider.httpPort "
+    .. "admin.rateLimiterIntervalInMS",
   high = "snapSizeLimitInKb preAllocSize txnLogSizeLimitInKb fsync.warningthresholdms observerMasterPort "
     .. "admin.serverPort metricsProvider.httpPort",
 }

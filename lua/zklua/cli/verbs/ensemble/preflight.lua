@@ -1,5 +1,6 @@
 local connect_string = require "zklua.session.connect_string"
 local data = require "zklua.cli.verbs.ensemble.preflight.data"
+local ipv6 = require "zklua.cli.verbs.ensemble.preflight.ipv6"
 local monitoring = require "zklua.cli.verbs.ensemble.preflight.monitoring"
 local processes = require "zklua.cli.verbs.ensemble.preflight.process"
 local repeated = require "zklua.cli.shell.repeated"
@@ -74,6 +75,7 @@ local function check(sh, report, installation)
   })
   settings.check(report, installation, running)
   monitoring.check(report, installation, running)
+  ipv6.check(report, installation)
   if process and running then
     processes.compare(report, process, installation, running)
   else

@@ -36,6 +36,7 @@ local EXPIRY_NOTICE = 14 * 86400 -- seconds
 ---@field has_sasl boolean
 ---@field has_x509 boolean
 ---@field omits_admin boolean  Apache ZooKeeper starts its AdminServer, and zklua does not
+---@field listens_on_ipv4_wildcard boolean  a client address is 0.0.0.0
 ---@field exports_jvm boolean  Apache ZooKeeper's /metrics includes the metrics of the JVM
 ---@field data_file_mode integer  of new snapshots and transaction logs
 ---@field has_admin boolean    Apache ZooKeeper starts its AdminServer
