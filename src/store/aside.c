@@ -19,7 +19,17 @@ int zkl_directory_beside(const struct zkl_place *place, const char *version, con
     int top = (int)(strrchr(version, '/') - version);
     int size = snprintf(path, ZKL_DIRECTORY_SIZE_MAX, "%.*s/%s/version-2", top, version, name);
     if (size >= ZKL_DIRECTORY_SIZE_MAX) return -ENAMETOOLONG;
+    /* In two steps, because root gives only the last directory of a path to its parent's owner. */
+    char *slash = strrchr(path, '/');
+    *slash = 0;
     int status = place->files->make_directory(place->files->context, path);
+    *slash = '/';
+    if (status == 1) {
+        char parent[ZKL_DIRECTORY_SIZE_MAX];
+        snprintf(parent, sizeof parent, "%.*s", top > 0 ? top : 1, version);
+        status = zkl_sync_names(place->files, parent);
+    }
+    if (status == 0) status = place->files->make_directory(place->files->context, path);
     return status < 0 ? status : 0;
 }
 

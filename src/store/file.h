@@ -58,5 +58,7 @@ struct zkl_files {
 
 /* The real ones. */
 extern const struct zkl_files zkl_posix_files;
+/* The same, but new files get mode 0640 and new directories 0750, less the umask. */
+struct zkl_files zkl_posix_group_files(void);
 
 #endif

@@ -16,6 +16,14 @@
 
 enum { PATH_SIZE_MAX = 4096 + 256 };
 
+static char group_context; /* only its address is used */
+
+/* Returns the mode of a new file or directory, given the owner's permissions. */
+static mode_t new_mode(const void *context, mode_t owner)
+{
+    return context == &group_context ? owner | (owner >> 3 & (S_IRGRP | S_IXGRP)) : owner;
+}
+
 static int failure(void)
 {
     return errno != 0 ? -errno : -EIO;
@@ -29,12 +37,17 @@ static int join(char path[PATH_SIZE_MAX], const char *directory, const char *nam
 
 /* Without O_NONBLOCK a pipe that lies among the files of somebody else's directory would hold us for
  * ever, out of reach of signals. Files take no notice of it; who writes does not wait anyway. */
-static int open_path(const char *path, int flags)
+static int open_with_mode(const char *path, int flags, mode_t mode)
 {
     int file;
     if ((flags & O_ACCMODE) == O_RDONLY) flags |= O_NONBLOCK;
-    do file = open(path, flags | O_CLOEXEC, 0600); while (file < 0 && errno == EINTR);
+    do file = open(path, flags | O_CLOEXEC, mode); while (file < 0 && errno == EINTR);
     return file < 0 ? failure() : file;
+}
+
+static int open_path(const char *path, int flags)
+{
+    return open_with_mode(path, flags, 0);
 }
 
 /* What root makes is its directory's owner's, who could not go on with the data otherwise: a server
@@ -48,9 +61,9 @@ static void give_to_owner(int file, const char *directory)
 }
 
 /* A new one, or -EEXIST. */
-static int make_file(const char *directory, const char *path)
+static int make_file(const void *context, const char *directory, const char *path)
 {
-    int file = open_path(path, O_RDWR | O_CREAT | O_EXCL);
+    int file = open_with_mode(path, O_RDWR | O_CREAT | O_EXCL, new_mode(context, 0600));
     if (file >= 0) give_to_owner(file, directory);
     return file;
 }
@@ -58,11 +71,10 @@ static int make_file(const char *directory, const char *path)
 static int posix_open(void *context, const char *directory, const char *name,
                       enum zkl_open_mode mode)
 {
-    (void)context;
     char path[PATH_SIZE_MAX];
     int status = join(path, directory, name);
     if (status != 0) return status;
-    if (mode == ZKL_OPEN_CREATE) return make_file(directory, path);
+    if (mode == ZKL_OPEN_CREATE) return make_file(context, directory, path);
     int file = open_path(path, mode == ZKL_OPEN_READ ? O_RDONLY : O_RDWR);
     struct stat about;
     if (file < 0 || (fstat(file, &about) == 0 && S_ISREG(about.st_mode))) return file;
@@ -180,9 +192,9 @@ static int posix_sync_directory(void *context, const char *directory)
 }
 
 /* Makes the one directory `path`, whose parent is there. 1: it is new. */
-static int make_one(const char *path)
+static int make_one(const void *context, const char *path)
 {
-    if (mkdir(path, 0700) == 0) return 1;
+    if (mkdir(path, new_mode(context, 0700)) == 0) return 1;
     if (errno != EEXIST) return failure();
     struct stat about;
     if (stat(path, &about) != 0) return failure();
@@ -221,13 +233,13 @@ static int posix_make_directory(void *context, const char *directory)
     for (char *at = path + 1; *at != 0; at++) {
         if (*at != '/' || at[-1] == '/') continue;
         *at = 0;
-        int status = make_one(path);
+        int status = make_one(context, path);
         if (status == 1) status = sync_parent(context, path);
         *at = '/';
         if (status != 0) return status;
     }
     while (size > 1 && path[size - 1] == '/') path[--size] = 0;
-    int status = make_one(path);
+    int status = make_one(context, path);
     if (status == 1) give_directory(path);
     return status;
 }
@@ -257,12 +269,11 @@ static int posix_list(void *context, const char *directory,
  * shared needs no right to write, and so it can be had on a disk that is read-only. */
 static int posix_lock(void *context, const char *directory, const char *name, bool shared)
 {
-    (void)context;
     char path[PATH_SIZE_MAX];
     int status = join(path, directory, name != NULL ? name : ".");
     if (status != 0) return status;
     bool makes = name != NULL && !shared;
-    int file = makes ? make_file(directory, path) : -EEXIST;
+    int file = makes ? make_file(context, directory, path) : -EEXIST;
     if (file == -EEXIST) {
         file = open_path(path, makes ? O_RDWR : name != NULL ? O_RDONLY : O_RDONLY | O_DIRECTORY);
     }
@@ -350,3 +361,10 @@ const struct zkl_files zkl_posix_files = {
     .same = posix_same,
     .context = NULL,
 };
+
+struct zkl_files zkl_posix_group_files(void)
+{
+    struct zkl_files files = zkl_posix_files;
+    files.context = &group_context;
+    return files;
+}

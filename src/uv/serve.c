@@ -20,6 +20,7 @@
 #include "uv/clients/owners.h"
 #include "uv/common/log.h"
 #include "uv/disk/durable.h"
+#include "uv/disk/group_access.h"
 #include "uv/disk/standby.h"
 #include "uv/host.h"
 #include "uv/notify.h"
@@ -193,6 +194,10 @@ static bool recover(struct zkl_host *host)
     if (host->store == NULL) return complain_of_directory(host, report.text);
     if (report.text[0] != '\0') zkl_log_report(ZKL_LOG_WARNING, "", report.text);
     host->fresh = report.fresh;
+    if (host->options->group_reads) {
+        zkl_group_access_grant(options->data_directory);
+        if (logs != NULL) zkl_group_access_grant(logs);
+    }
     if (zkl_store_room(host->store, &report) != 0) return complain_of_directory(host, report.text);
     zkl_server_measured(host->server, ZKL_MEASURED_START_MS,
                         zkl_host_clock().now_ms - began_ms);
@@ -389,7 +394,7 @@ static bool open_audit(struct zkl_host *host)
 
 static bool start(struct zkl_host *host)
 {
-    host->open_max = raise_descriptor_limit();
+    if (host->options->group_reads) zkl_group_access_unmask();
     /* These can block in a DNS lookup. Until signals are caught, one ends the process at once. */
     if (!zkl_host_bind(host) || !zkl_admin_open(host) || !prepare_tls(host) ||
         !prepare_quorum_tls(host) || !prepare_logins(host)) {
@@ -416,6 +421,7 @@ int zkl_serve(const struct zkl_serve_options *options)
         free(host);
         return 1;
     }
+    host->open_max = raise_descriptor_limit();
     host->options = options;
     host->alarm_at_ms = host->accept_at_ms = host->idle_at_ms = ZKL_NEVER;
     zkl_list_init(&host->connections);

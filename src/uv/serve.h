@@ -27,6 +27,7 @@ struct zkl_serve_local {
 struct zkl_serve_options {
     struct zkl_server_options server; /* config_text, secret: written here */
     struct zkl_store_options store;   /* data_directory NULL: nothing is kept */
+    bool group_reads;                 /* dataFileMode=0640; store.files is to match */
     const char *const *listen;
     size_t listen_count;
     int backlog;                      /* <= 0: ZKL_LISTEN_BACKLOG */

@@ -129,6 +129,8 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
     char audit_file[ZKL_ZOO_CFG_PATH_MAX + sizeof ZKL_AUDIT_NAME];
     snprintf(audit_file, sizeof audit_file, cfg->audit_file[0] == '\0' ? "%s/" ZKL_AUDIT_NAME : "%s",
              cfg->audit_file[0] == '\0' ? cfg->data_directory : cfg->audit_file);
+    const struct zkl_files group_files = zkl_posix_group_files();
+    bool group_reads = cfg->data_file_mode == 0640;
     const struct zkl_serve_options options = {
         .server = {
             .allocator = zkl_machine_allocator,
@@ -180,7 +182,7 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
         },
         .store = {
             .allocator = zkl_machine_allocator,
-            .files = &zkl_posix_files,
+            .files = group_reads ? &group_files : &zkl_posix_files,
             .data_directory = plan->memory ? NULL : cfg->data_directory,
             .log_directory = cfg->log_directory[0] != '\0' ? cfg->log_directory : NULL,
             .snapshot_count = cfg->snapshot_count < 2 ? 2 : (uint32_t)cfg->snapshot_count,
@@ -199,6 +201,7 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
             .seed = zkl_machine_seed(),
             .owner = owner,
         },
+        .group_reads = group_reads,
         .listen = plan->listen,
         .listen_count = plan->listen_count,
         .backlog = cfg->backlog,
