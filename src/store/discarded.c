@@ -118,8 +118,8 @@ int zkl_store_keep_discarded(struct zkl_store *store, int64_t zxid, struct zkl_s
     if (status != 0) {
         return zkl_failed(report, status,
                           "cannot copy the transactions after zxid 0x%llx to %s before truncating "
-                          "them; free space or replace the disk, then restart",
-                          (unsigned long long)zxid, directory);
+                          "them; %s, then restart",
+                          (unsigned long long)zxid, directory, zkl_write_remedy(status));
     }
     zkl_headline(report, "a copy is kept: read it with `zklua history / -r --data %s`", top);
     return 0;

@@ -48,6 +48,25 @@ int zkl_epoch_write(const struct zkl_place *place, const char *name, int64_t epo
     return zkl_file_make(place->files, place->data, name, text, (size_t)size);
 }
 
+/* Votes are ranked by epoch first. With the epoch of its deleted data, an empty member would beat one
+ * that has data of an earlier epoch, and would vote in spite of db.autocreate=false. */
+int zkl_epoch_forget(const struct zkl_place *place, struct zkl_store_report *report)
+{
+    int64_t epoch;
+    int status = zkl_epoch_read(place, ZKL_CURRENT_EPOCH, &epoch);
+    if (status != 0 || epoch <= 0) return 0; /* zkl_epochs_read reports an invalid file */
+    status = place->files->remove(place->files->context, place->data, ZKL_CURRENT_EPOCH);
+    if (status == 0) status = zkl_sync_names(place->files, place->data);
+    if (status != 0) {
+        return zkl_failed(report, status, "cannot remove %s/" ZKL_CURRENT_EPOCH, place->data);
+    }
+    zkl_warn(report,
+             "%s has no snapshot or transaction log, but " ZKL_CURRENT_EPOCH " was %lld; this member "
+             "starts as an empty one",
+             place->data, (long long)epoch);
+    return 0;
+}
+
 int zkl_epochs_keep(const struct zkl_place *place, int64_t zxid)
 {
     int64_t accepted, current, epoch = zxid >> 32;

@@ -17,6 +17,7 @@
 
 struct note {
     bool found;
+    int error; /* -errno: it may exist, but cannot be read */
     char number[NUMBER_SIZE + 1];
     char other[ZKL_DIRECTORY_SIZE_MAX]; /* as it was called then */
 };
@@ -28,9 +29,13 @@ static void read_note(const struct zkl_place *place, const char *directory, cons
     char text[NUMBER_SIZE + 1 + ZKL_DIRECTORY_SIZE_MAX] = "";
     memset(note, 0, sizeof *note);
     int file = files->open(files->context, directory, name, ZKL_OPEN_READ);
-    if (file < 0) return; /* what else is wrong there is said by who needs more of it */
+    if (file < 0) {
+        if (file != -ENOENT && file != -ENOTDIR) note->error = file;
+        return;
+    }
     note->found = true;
-    zkl_file_read(files, file, text, sizeof text - 1, 0);
+    int64_t size = zkl_file_read(files, file, text, sizeof text - 1, 0);
+    if (size < 0) note->error = (int)size;
     files->close(files->context, file);
     for (char *c = text; *c != 0; c++) { /* it is shown to a person: one plain line */
         if ((unsigned char)*c < ' ') *c = 0;
@@ -51,6 +56,15 @@ static size_t count(int (*list)(struct zkl_listing *, const struct zkl_place *),
     return found;
 }
 
+/* `condition` opens a parenthesis, which this closes. */
+static int advise(const struct zkl_place *place, struct zkl_store_report *report,
+                  const char *condition, const char *alone)
+{
+    int status = zkl_advise(place, report, condition, alone);
+    zkl_extend_headline(report, ")");
+    return status;
+}
+
 static int no_logs(const struct zkl_place *place, const struct note *note,
                    struct zkl_store_report *report)
 {
@@ -61,12 +75,13 @@ static int no_logs(const struct zkl_place *place, const struct note *note,
                            "were moved to the data directory, remove " LOGS_NOTE ")",
                            place->data, note->other);
     }
-    return zkl_damaged(report, 0, 0,
-                       "the transaction logs of %s are not in %s; check that the "
-                       "disk is mounted (if the logs are permanently lost, create "
-                       "that directory and remove %s/" LOGS_NOTE
-                       " to start from the newest snapshot alone)",
-                       place->data, place->log, place->data);
+    char alone[ZKL_DIRECTORY_SIZE_MAX + 128];
+    snprintf(alone, sizeof alone,
+             "create that directory and remove %s/" LOGS_NOTE
+             " to start from the newest snapshot alone",
+             place->data);
+    zkl_damaged(report, 0, 0, "the transaction logs of %s are not in %s", place->data, place->log);
+    return advise(place, report, "; check that the disk is mounted (if the logs are permanently lost, ", alone);
 }
 
 /* A beginning that nobody has written to yet has lost nothing. */
@@ -74,12 +89,11 @@ static int no_snapshots(const struct zkl_place *place, const struct note *note,
                         struct zkl_store_report *report)
 {
     if (count(zkl_list_snapshots, place) > 0 || count(zkl_list_logs, place) == 0) return 0;
-    return zkl_damaged(report, 0, 0,
-                       "the snapshots for the transaction logs in %s are not in %s "
-                       "(they were in %s); check that the disk is mounted (if the "
-                       "snapshots are permanently lost, remove %s/" DATA_NOTE
-                       " to recover from the logs alone)",
-                       place->log, place->data, note->other, place->log);
+    char alone[ZKL_DIRECTORY_SIZE_MAX + 128];
+    snprintf(alone, sizeof alone, "remove %s/" DATA_NOTE " to recover from the logs alone", place->log);
+    zkl_damaged(report, 0, 0, "the snapshots for the transaction logs in %s are not in %s (they were in %s)",
+                place->log, place->data, note->other);
+    return advise(place, report, "; check that the disk is mounted (if the snapshots are permanently lost, ", alone);
 }
 
 static int no_notes(const struct zkl_place *place, struct zkl_store_report *report)
@@ -88,11 +102,9 @@ static int no_notes(const struct zkl_place *place, struct zkl_store_report *repo
     int status = zkl_listing_read(&logs, place, place->log);
     if (status == 0) zkl_listing_free(&logs);
     if (status != -ENOENT || count(zkl_list_snapshots, place) == 0) return 0;
-    return zkl_damaged(report, 0, 0,
-                       "%s has snapshots, but the transaction log directory %s does "
-                       "not exist; check that the disk is mounted (if there are no "
-                       "logs, create that directory)",
-                       place->data, place->log);
+    zkl_damaged(report, 0, 0, "%s has snapshots, but the transaction log directory %s does not exist",
+                place->data, place->log);
+    return advise(place, report, "; check that the disk is mounted (if there are no logs, ", "create that directory");
 }
 
 static int stop_at_first(void *user, const char *name)
@@ -131,16 +143,26 @@ int zkl_halves_check(const struct zkl_place *place, struct zkl_store_report *rep
     if (status != 0) return status;
     read_note(place, place->data, LOGS_NOTE, &logs);
     read_note(place, place->log, DATA_NOTE, &data);
+    /* A note that cannot be read must not pass for a missing disk. Without either note, a later step
+     * reports what is wrong with the directory. */
+    if (logs.error != 0 && (logs.found || data.found)) {
+        return zkl_failed(report, logs.error, "cannot read %s/" LOGS_NOTE, place->data);
+    }
+    if (data.error != 0 && (logs.found || data.found)) {
+        return zkl_failed(report, data.error, "cannot read %s/" DATA_NOTE, place->log);
+    }
     if (logs.found && !data.found) return no_logs(place, &logs, report);
     if (data.found && !logs.found) return no_snapshots(place, &data, report);
     if (!logs.found) return place->apart ? no_notes(place, report) : 0;
     if (strcmp(logs.number, data.number) == 0) return 0;
-    return zkl_damaged(report, 0, 0,
+    zkl_damaged(report, 0, 0,
                        "the transaction logs in %s do not belong to %s: they were "
                        "started while the original logs were missing, or are from "
                        "another server; restore the matching logs (their " DATA_NOTE
                        " begins with %s)",
                        place->log, place->data, logs.number);
+    if (place->role <= ZKL_ROLE_SOLE_VOTER) return -EBADMSG;
+    return advise(place, report, " (if they are permanently lost, ", "");
 }
 
 static int write_note(const struct zkl_place *place, const char *directory, const char *name,

@@ -4,9 +4,9 @@
 
 #include "store/running.h"
 
-#define WAY_OUT                                                                                    \
-    "make sure that the other servers have a quorum without this one, then "                       \
-    "move %s aside so that it resynchronizes from the leader"
+#define REMOVE_EPOCHS                                                                              \
+    "remove " ZKL_ACCEPTED_EPOCH " and " ZKL_CURRENT_EPOCH ", and the server takes the epoch "     \
+    "from its last transaction"
 
 static int read_one(const struct zkl_place *place, const char *name, int64_t *epoch,
                     struct zkl_store_report *report)
@@ -16,8 +16,8 @@ static int read_one(const struct zkl_place *place, const char *name, int64_t *ep
     if (status != -EBADMSG) {
         return zkl_failed(report, status, "cannot read %s/%s", place->data, name);
     }
-    return zkl_damaged(report, 0, 0, "%s/%s does not contain a valid epoch number; " WAY_OUT,
-                       place->data, name, place->data);
+    zkl_damaged(report, 0, 0, "%s/%s does not contain a valid epoch number", place->data, name);
+    return zkl_advise(place, report, "; ", REMOVE_EPOCHS);
 }
 
 static int64_t later(int64_t a, int64_t b)
@@ -55,9 +55,8 @@ int zkl_store_epochs(struct zkl_store *store, const struct zkl_held *held,
     }
     if (status == 0) return 0;
     return zkl_failed(report, status,
-                      "cannot write the epoch files in %s; free space or replace the disk, then "
-                      "restart",
-                      store->place.data);
+                      "cannot write the epoch files in %s; %s, then restart",
+                      store->place.data, zkl_write_remedy(status));
 }
 
 /* Its ensemble may have gone on meanwhile, with other writes under the same numbers: no leader would notice,
@@ -86,10 +85,14 @@ int zkl_alone_check(const struct zkl_place *place, int64_t last, struct zkl_stor
     }
     zkl_headline(report,
                  "%s was written by a standalone server from zxid 0x%llx to 0x%llx, and the "
-                 "ensemble may have different writes with these zxids; move that directory away "
-                 "to resynchronize from the leader, or, if all servers should get this data, "
-                 "remove " ZKL_ALONE_NAME " from it",
+                 "ensemble may have different writes with these zxids",
                  place->data, (unsigned long long)before, (unsigned long long)last);
+    if (place->role > ZKL_ROLE_SOLE_VOTER) {
+        zkl_extend_headline(report, "; if all servers should get this data, remove " ZKL_ALONE_NAME
+                                    " from it and copy it to all of them");
+    }
+    zkl_advise(place, report, place->role > ZKL_ROLE_SOLE_VOTER ? "; otherwise " : "; ",
+               "remove " ZKL_ALONE_NAME " from it to keep this data");
     return -EEXIST;
 }
 
@@ -115,12 +118,13 @@ int zkl_epochs_read(const struct zkl_place *place, struct zkl_held *files,
     if (status == 0) status = read_one(place, ZKL_CURRENT_EPOCH, &current, report);
     if (status != 0) return status;
     if (accepted != ZKL_NO_EPOCH && accepted < current) {
-        return zkl_damaged(report, 0, 0,
+        zkl_damaged(report, 0, 0,
                            "%s: " ZKL_ACCEPTED_EPOCH " is %lld and " ZKL_CURRENT_EPOCH
                            " %lld, but the current epoch cannot be later than "
                            "the accepted epoch: one of the files is from "
-                           "another time or server; " WAY_OUT,
-                           place->data, (long long)accepted, (long long)current, place->data);
+                           "another time or server",
+                           place->data, (long long)accepted, (long long)current);
+        return zkl_advise(place, report, "; ", REMOVE_EPOCHS);
     }
     files->accepted_epoch = accepted;
     files->current_epoch = current;
@@ -158,8 +162,8 @@ int zkl_store_write_file(struct zkl_store *store, const char *directory, const c
     store->failure = status;
     if (status == 0) return 0;
     return zkl_failed(report, status,
-                      "cannot write %s/%s; free space or replace the disk, then restart", directory,
-                      name);
+                      "cannot write %s/%s; %s, then restart", directory,
+                      name, zkl_write_remedy(status));
 }
 
 static int write_mismatches(const struct zkl_place *place, const void *mismatches)

@@ -4,6 +4,7 @@
  *   place.c     the directories, and whether what lies there may be ours
  *   names.c     what lies in a directory, by name
  *   report.c    sentences for a person
+ *   advice.c    what to do about corrupt data or a failed write
  *   log.c       a log's bytes: entries off a file, batches onto one
  *   tail.c      a log that ends badly: an interrupted write, or damage
  *   snapshot.c  a snapshot's parts off a file; its bytes onto one
@@ -69,6 +70,7 @@ struct zkl_place {
     bool omits_digest;                 /* see zkl_store_options */
     bool may_grow;                     /* a dry run: a server may be appending to the last log */
     enum zkl_compression compression;  /* see zkl_store_options */
+    enum zkl_store_role role;          /* see zkl_store_options */
     bool made;                         /* `data` or `log` is new: zkl_place_sync */
 };
 
@@ -84,6 +86,20 @@ ZKL_PRINTF(4) int zkl_damaged(struct zkl_store_report *report, int64_t zxid_firs
                               int64_t zxid_last, const char *format, ...);
 /* The same for the environment: "WHAT: No space left ..."; returns `status`. */
 ZKL_PRINTF(3) int zkl_failed(struct zkl_store_report *report, int status, const char *format, ...);
+
+/* Appends to the line that says why a call fails. */
+ZKL_PRINTF(2) void zkl_extend_headline(struct zkl_store_report *report, const char *format, ...);
+
+/* --- advice.c ------------------------------------------------------------------------- */
+
+/* Appends `separator` and the way to recover to the headline of a report about corrupt or missing
+ * data: `alone` if no other server has the data, or else the steps that fetch it. Returns -EBADMSG. */
+int zkl_advise(const struct zkl_place *place, struct zkl_store_report *report,
+               const char *separator, const char *alone);
+/* Warns if the result of a salvage that lost data could be put in the place of a member's. */
+void zkl_warn_of_salvaged_member(const struct zkl_place *place, struct zkl_store_report *report);
+/* Returns what to do before a restart about a write that failed with -errno `status`. */
+const char *zkl_write_remedy(int status);
 
 /* --- place.c -------------------------------------------------------------------------- */
 
@@ -444,6 +460,8 @@ int zkl_epochs_read(const struct zkl_place *place, struct zkl_held *files,
 int zkl_alone_check(const struct zkl_place *place, int64_t last, struct zkl_store_report *report);
 /* Durable when it returns 0. */
 int zkl_epoch_write(const struct zkl_place *place, const char *name, int64_t epoch);
+/* For a member that has no snapshot and no log: removes currentEpoch, durably. */
+int zkl_epoch_forget(const struct zkl_place *place, struct zkl_store_report *report);
 /* Where there are such files, and no member: Apache starts on them only while they are not behind the
  * log. Those that say nothing sensible stay as they are. */
 int zkl_epochs_keep(const struct zkl_place *place, int64_t zxid);

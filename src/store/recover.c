@@ -10,9 +10,10 @@
 #include <string.h>
 
 #include "store/internal.h"
+#include "store/snappy.h"
 #include "wire/bytes.h"
 
-#define WAY_OUT                                                                                    \
+#define SALVAGE                                                                                    \
     "keep a copy and run zklua server --salvage DIR OUT to recover the readable data "             \
     "into another directory"
 
@@ -27,9 +28,20 @@ struct walk {
     int64_t snapshot; /* its zxid, or 0 */
     int64_t floor;    /* damaged snapshots say that zxids went to here at least */
     char floor_name[ZKL_NAME_SIZE_MAX];
+    bool lacks_snappy; /* a snapshot was skipped only because that library cannot be loaded */
     int64_t last;     /* accounted for: by the snapshot, or read */
     int64_t chain;    /* the last entry that was read, -1: none yet */
 };
+
+static int advise(const struct walk *walk, const char *alone)
+{
+    if (walk->lacks_snappy) {
+        zkl_extend_headline(walk->report, "; install " ZKL_SNAPPY_LIBRARY " (Debian: libsnappy1v5) "
+                                          "first, because a snapshot needs it");
+        return -EBADMSG;
+    }
+    return zkl_advise(walk->place, walk->report, "; ", alone);
+}
 
 /* --- snapshots -------------------------------------------------------------------------- */
 
@@ -38,9 +50,10 @@ static int refused_snapshot(struct walk *walk, const char *name, int status)
     if (status != -EPROTO) {
         return zkl_failed(walk->report, status, "cannot read %s/%s", walk->place->data, name);
     }
-    return zkl_damaged(walk->report, 1, walk->snapshot,
-                       "%s/%s is readable but inconsistent: %s; " WAY_OUT, walk->place->data, name,
+    zkl_damaged(walk->report, 1, walk->snapshot,
+                       "%s/%s is readable but inconsistent: %s", walk->place->data, name,
                        walk->sink->why(walk->sink->context));
+    return advise(walk, SALVAGE);
 }
 
 /* Looks at one candidate: 1: loaded; 0: damaged, and warned of, or too new; or a failure. */
@@ -53,6 +66,7 @@ static int try_snapshot(struct walk *walk, const struct zkl_found *found)
     if (status == -EBADMSG) {
         zkl_warn(walk->report, "%s/%s %s; ignoring this snapshot", walk->place->data, found->name,
                  wrong);
+        if (wrong == zkl_snappy_unavailable) walk->lacks_snappy = true;
         if (found->zxid > walk->floor || walk->floor_name[0] == 0) {
             walk->floor = found->zxid;
             memcpy(walk->floor_name, found->name, sizeof found->name);
@@ -96,12 +110,12 @@ static int begin_without(struct walk *walk)
     bool trusted = walk->trust_empty_snapshot && walk->floor_name[0] == 0 &&
                    zkl_zxid_follows(0, first);
     if (first != 1 && !trusted) {
-        return zkl_damaged(walk->report, 1, first - 1,
+        zkl_damaged(walk->report, 1, first - 1,
                            "%s has no readable snapshot, and the oldest "
                            "transaction log, %s, begins at zxid 0x%llx: "
-                           "earlier transactions are missing; restore a "
-                           "snapshot, or " WAY_OUT,
+                           "earlier transactions are missing",
                            walk->place->data, walk->logs.items[0].name, (unsigned long long)first);
+        return advise(walk, "restore a snapshot, or " SALVAGE);
     }
     zkl_warn(walk->report,
              "%s has no readable snapshot; recovering from the transaction logs, "
@@ -121,21 +135,22 @@ static int read_failed(struct walk *walk, const struct zkl_log_reader *reader, i
 static int gap(struct walk *walk, const char *name, int64_t offset, int64_t next)
 {
     if (next <= walk->last) {
-        return zkl_damaged(walk->report, next, next,
+        zkl_damaged(walk->report, next, next,
                            "%s/%s has zxid 0x%llx at offset %lld, but the "
                            "preceding data already reaches 0x%llx: two servers "
-                           "have written to this directory; " WAY_OUT,
+                           "have written to this directory",
                            walk->place->log, name, (unsigned long long)next, (long long)offset,
                            (unsigned long long)walk->last);
+        return advise(walk, SALVAGE);
     }
-    return zkl_damaged(walk->report, walk->last + 1, next - 1,
+    zkl_damaged(walk->report, walk->last + 1, next - 1,
                        "%s/%s continues with zxid 0x%llx at offset %lld, "
                        "but the preceding data ends at 0x%llx: zxids "
-                       "0x%llx to 0x%llx are missing; restore the "
-                       "transaction log that contains them, or " WAY_OUT,
+                       "0x%llx to 0x%llx are missing",
                        walk->place->log, name, (unsigned long long)next, (long long)offset,
                        (unsigned long long)walk->last, (unsigned long long)walk->last + 1,
                        (unsigned long long)next - 1);
+    return advise(walk, "restore the transaction log that contains them, or " SALVAGE);
 }
 
 /* Zxids are missing within a log: a later digest must prove that no change is lost. */
@@ -176,11 +191,11 @@ static int take_entry(struct walk *walk, const struct zkl_log_reader *reader,
                       const struct zkl_entry *entry, bool first)
 {
     if (first && entry->zxid != reader->first_zxid) {
-        return zkl_damaged(walk->report, reader->first_zxid, entry->zxid,
+        zkl_damaged(walk->report, reader->first_zxid, entry->zxid,
                            "%s/%s begins with zxid 0x%llx, which does not "
-                           "match its name: the file was renamed; restore its "
-                           "original name, or " WAY_OUT,
+                           "match its name: the file was renamed",
                            walk->place->log, reader->name, (unsigned long long)entry->zxid);
+        return advise(walk, "restore its original name, or " SALVAGE);
     }
     if (is_duplicate(walk, entry, first)) return 0;
     if (!in_order(walk, entry->zxid, first)) {
@@ -192,11 +207,12 @@ static int take_entry(struct walk *walk, const struct zkl_log_reader *reader,
     int status = walk->sink->replay(walk->sink->context, entry->payload, &skipped);
     if (status == ZKL_E_NOMEM) return read_failed(walk, reader, -ENOMEM);
     if (status != ZKL_OK) {
-        return zkl_damaged(walk->report, entry->zxid, entry->zxid,
+        zkl_damaged(walk->report, entry->zxid, entry->zxid,
                            "%s/%s: the entry at offset %lld (zxid 0x%llx) is "
-                           "readable but inconsistent: %s; " WAY_OUT,
+                           "readable but inconsistent: %s",
                            walk->place->log, reader->name, (long long)entry->offset,
                            (unsigned long long)entry->zxid, walk->sink->why(walk->sink->context));
+        return advise(walk, SALVAGE);
     }
     walk->last = entry->zxid;
     note_size(walk->recovery, entry->payload);
@@ -218,12 +234,13 @@ static int damaged_entry(struct walk *walk, const struct zkl_log_reader *reader,
                          const struct zkl_entry *beyond, const char *why)
 {
     int64_t from = walk->last + 1, to = lost_to(walk, beyond);
-    return zkl_damaged(walk->report, from, to,
+    zkl_damaged(walk->report, from, to,
                        "%s/%s is corrupt: the entry at offset %lld %s, and "
                        "a crash cannot have caused this (%s); at least "
-                       "zxids 0x%llx to 0x%llx are in or after that entry; " WAY_OUT,
+                       "zxids 0x%llx to 0x%llx are in or after that entry",
                        walk->place->log, reader->name, (long long)reader->at, reader->wrong, why,
                        (unsigned long long)from, (unsigned long long)to);
+    return advise(walk, SALVAGE);
 }
 
 /* Returns whether a running server has completed the entry at which `reader` stopped. */
@@ -335,12 +352,11 @@ static int read_mark(struct walk *walk)
     if (status != -EBADMSG) {
         return zkl_failed(walk->report, status, "cannot read %s/zklua.mark", walk->place->log);
     }
-    return zkl_damaged(walk->report, 0, 0,
+    zkl_damaged(walk->report, 0, 0,
                        "%s/zklua.mark is corrupt, so the last acknowledged "
-                       "zxid is unknown; if you are sure that the transaction "
-                       "logs are complete, remove the file to use them as "
-                       "they are",
+                       "zxid is unknown",
                        walk->place->log);
+    return advise(walk, "if you are sure that the transaction logs are complete, remove the file to use them as they are");
 }
 
 /* Whether all is there that somebody was told of. */
@@ -350,21 +366,22 @@ static int compare_with_promises(struct walk *walk)
     if (recovery->marked && walk->last < recovery->mark.zxid && walk->last < walk->until) {
         char log[ZKL_NAME_SIZE_MAX];
         zkl_log_name(log, recovery->mark.log);
-        return zkl_damaged(walk->report, walk->last + 1, recovery->mark.zxid,
+        zkl_damaged(walk->report, walk->last + 1, recovery->mark.zxid,
                            "%s: zxids 0x%llx to 0x%llx were acknowledged (%s reached offset %lld) "
-                           "but are missing, as in a copy made while the server was running; "
-                           "restore the missing transaction log, or " WAY_OUT,
+                           "but are missing, as after a file was deleted or truncated, or in a copy made while the server was running",
                            walk->place->log, (unsigned long long)walk->last + 1,
                            (unsigned long long)recovery->mark.zxid, log,
                            (long long)recovery->mark.offset);
+        return advise(walk, "restore the missing transaction log, or " SALVAGE);
     }
     if (walk->last < walk->floor) {
-        return zkl_damaged(walk->report, walk->last + 1, walk->floor,
-                           "%s/%s is corrupt, and without it zxids 0x%llx to "
+        zkl_damaged(walk->report, walk->last + 1, walk->floor,
+                           "%s/%s %s, and without it zxids 0x%llx to "
                            "0x%llx are lost, because the transaction logs end "
-                           "earlier; restore an intact copy of it, or " WAY_OUT,
-                           walk->place->data, walk->floor_name, (unsigned long long)walk->last + 1,
+                           "earlier",
+                           walk->place->data, walk->floor_name, walk->lacks_snappy ? "cannot be read" : "is corrupt", (unsigned long long)walk->last + 1,
                            (unsigned long long)walk->floor);
+        return advise(walk, "restore an intact copy of it, or " SALVAGE);
     }
     return 0;
 }

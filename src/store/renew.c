@@ -59,9 +59,8 @@ int zkl_store_not_renewed(const struct zkl_store *store, int64_t zxid, int statu
                           struct zkl_store_report *report)
 {
     return zkl_failed(report, status,
-                      "cannot write to %s the leader's snapshot at zxid 0x%llx; free space or "
-                      "replace the disk, then restart",
-                      store->place.data, (unsigned long long)zxid);
+                      "cannot write to %s the leader's snapshot at zxid 0x%llx; %s, then restart",
+                      store->place.data, (unsigned long long)zxid, zkl_write_remedy(status));
 }
 
 int zkl_store_renew(struct zkl_store *store, bool keeps, struct zkl_store_report *report)

@@ -39,6 +39,18 @@ void zkl_headline(struct zkl_store_report *report, const char *format, ...)
     va_end(arguments);
 }
 
+void zkl_extend_headline(struct zkl_store_report *report, const char *format, ...)
+{
+    char below[sizeof report->text];
+    size_t size = strcspn(report->text, "\n");
+    snprintf(below, sizeof below, "%s", report->text + size + (report->text[size] != 0));
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(report->text + size, sizeof report->text - size, format, arguments);
+    va_end(arguments);
+    if (below[0] != 0) zkl_warn(report, "%s", below);
+}
+
 int zkl_damaged(struct zkl_store_report *report, int64_t zxid_first, int64_t zxid_last,
                 const char *format, ...)
 {

@@ -295,13 +295,16 @@ static void report_loss(struct salvage *salvage)
 {
     struct zkl_store_report *report = salvage->report;
     if (salvage->corrupt_after >= salvage->seen) salvage->seen = salvage->corrupt_after + 1;
+    bool incomplete = lacks_beginning(salvage);
+    if (salvage->seen > salvage->last || incomplete || report->left_out > 0) {
+        zkl_warn_of_salvaged_member(salvage->place, report);
+    }
     if (salvage->seen > salvage->last) {
         report->zxid_first = salvage->last + 1;
         report->zxid_last = salvage->seen;
         zkl_headline(report, "lost: zxids 0x%llx to 0x%llx",
                      (unsigned long long)report->zxid_first, (unsigned long long)salvage->seen);
     }
-    bool incomplete = lacks_beginning(salvage);
     if (incomplete) {
         report->zxid_first = 1;
         if (report->zxid_last == 0) report->zxid_last = salvage->first - 1;

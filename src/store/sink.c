@@ -75,11 +75,14 @@ static int judge(const struct zkl_store_options *options, struct zkl_server *ser
 {
     if (!zkl_server_in_doubt(server)) return 0;
     int64_t zxid = zkl_server_zxid(server);
-    return zkl_damaged(report, zxid, zxid,
-                       "%s is readable but inconsistent: %s; keep a copy and "
-                       "run zklua server --salvage DIR OUT to recover the "
-                       "nodes as they are",
-                       options->data_directory, zkl_server_why(server));
+    struct zkl_place place;
+    int status = zkl_place_init(&place, options, report);
+    if (status != 0) return status;
+    zkl_damaged(report, zxid, zxid, "%s is readable but inconsistent: %s", options->data_directory,
+                zkl_server_why(server));
+    return zkl_advise(&place, report, "; ",
+                      "keep a copy and run zklua server --salvage DIR OUT to recover the nodes as "
+                      "they are");
 }
 
 struct zkl_store *zkl_store_open(const struct zkl_store_options *options,

@@ -8,6 +8,9 @@ const uint8_t zkl_snappy_header[ZKL_SNAPPY_HEADER_SIZE] = {
     0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0, 0, 0, 0, 1, 0, 0, 0, 1,
 };
 
+const char zkl_snappy_unavailable[] = "needs " ZKL_SNAPPY_LIBRARY ", which is not installed or "
+                                      "cannot be loaded (Debian: libsnappy1v5)";
+
 bool zkl_snappy_load(struct zkl_snappy *snappy)
 {
     void *library = dlopen(ZKL_SNAPPY_LIBRARY, RTLD_NOW | RTLD_LOCAL);

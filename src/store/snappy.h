@@ -23,6 +23,8 @@ extern const uint8_t zkl_snappy_header[ZKL_SNAPPY_HEADER_SIZE];
 
 /* Returns false if the library is not installed. It stays loaded until the process exits. */
 bool zkl_snappy_load(struct zkl_snappy *snappy);
+/* What is wrong with a Snappy snapshot if that fails. */
+extern const char zkl_snappy_unavailable[];
 bool zkl_snappy_is_header(const uint8_t header[ZKL_SNAPPY_HEADER_SIZE]);
 /* Returns the size of a block's content, or 0 if it is invalid or too large. */
 size_t zkl_snappy_size(const struct zkl_snappy *snappy, struct zkl_slice block);

@@ -400,10 +400,12 @@ struct zkl_snapshot_reader *zkl_snapshot_open(const struct zkl_place *place,
     stream->snappy = found->kind == ZKL_FILE_SNAPSHOT_SNAPPY;
     zkl_buffer_init(&stream->block, &place->allocator);
     zkl_buffer_init(&stream->content, &place->allocator);
+    /* The library first: if it fails for lack of descriptors, so does the file, with that error. */
+    bool lacks_library = stream->snappy && !zkl_snappy_load(&stream->library);
     stream->file = files->open(files->context, place->data, found->name, ZKL_OPEN_READ);
     *status = stream->file < 0 ? stream->file : 0;
-    if (*status == 0 && stream->snappy && !zkl_snappy_load(&stream->library)) {
-        *wrong = "needs " ZKL_SNAPPY_LIBRARY ", which is not installed (Debian: libsnappy1v5)";
+    if (*status == 0 && lacks_library) {
+        *wrong = zkl_snappy_unavailable;
         *status = -EBADMSG;
     }
     if (*status == 0 && found->kind == ZKL_FILE_SNAPSHOT_GZIP) {

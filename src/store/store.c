@@ -106,6 +106,9 @@ static int recover(struct zkl_store *store, const struct zkl_store_options *opti
     }
     if (status == 0) status = zkl_recover_repair(&store->place, &recovery, report);
     if (status == 0) status = zkl_halves_join(&store->place, options->seed, report);
+    if (status == 0 && recovery.fresh && options->is_member) {
+        status = zkl_epoch_forget(&store->place, report);
+    }
     if (status == 0 && recovery.fresh) status = zkl_genesis_make(&store->place, report);
     if (status != 0) return status;
     report->fresh = recovery.fresh;
@@ -385,10 +388,9 @@ static int refuse_batch(const struct zkl_store *store, const struct batch *batch
 {
     return zkl_failed(report, store->failure,
                       "%s/log.%llx: write failed after offset %lld, from zxid 0x%llx onward; no "
-                      "acknowledged write depends on it; free space or replace the disk, then "
-                      "restart",
+                      "acknowledged write depends on it; %s, then restart",
                       store->place.log, (unsigned long long)store->log.first_zxid,
-                      (long long)store->log.position, (unsigned long long)batch->first_zxid);
+                      (long long)store->log.position, (unsigned long long)batch->first_zxid, zkl_write_remedy(store->failure));
 }
 
 int zkl_store_flush(struct zkl_store *store, int64_t *zxid, struct zkl_store_report *report)

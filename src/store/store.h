@@ -14,6 +14,15 @@ struct zkl_store;
 
 enum zkl_compression { ZKL_COMPRESSION_NONE, ZKL_COMPRESSION_GZIP, ZKL_COMPRESSION_SNAPPY };
 
+/* What other servers can do for this one if its data is corrupt. It selects the advice in a report. */
+enum zkl_store_role {
+    ZKL_ROLE_STANDALONE,
+    ZKL_ROLE_UNKNOWN,      /* there is no zoo.cfg to go by */
+    ZKL_ROLE_SOLE_VOTER,   /* a quorum by itself, so it may have the only copy of a write */
+    ZKL_ROLE_NEEDED_VOTER, /* not a quorum by itself, but the others have none without it */
+    ZKL_ROLE_MEMBER        /* the others can elect a leader without it */
+};
+
 struct zkl_store_options {
     struct zkl_allocator allocator;  /* used by both threads at once */
     const struct zkl_files *files;
@@ -34,7 +43,8 @@ struct zkl_store_options {
     bool omits_digest;            /* digest.enabled=false, with which Apache 3.9 rejects a snapshot
                                      that has a digest */
     enum zkl_compression compression; /* of snapshots, except those that a leader sends */
-    bool is_member;               /* check, dry run: an ensemble member is to start from it */
+    bool is_member;               /* an ensemble member is to start from it */
+    enum zkl_store_role role;
     uint64_t seed;                /* spreads the moments of snapshots */
     const char *owner;            /* "host pid", for the lock file */
     /* salvage: is told, in words, each transaction that can be read and is not in OUT. */
@@ -46,7 +56,7 @@ struct zkl_store_options {
 
 /* What is wrong, where, and what to do: for a person. */
 struct zkl_store_report {
-    char text[1024];
+    char text[2048];
     int64_t zxid_first, zxid_last; /* of what is lost or in doubt, 0: none */
     bool damaged;                  /* the content is at fault, not the environment */
     bool fresh;                    /* open, dry run: there was nothing */

@@ -155,12 +155,14 @@ static int recover_until(struct zkl_store *store, int64_t until, const struct zk
     }
     if (status != 0) return status;
     if (recovery->snapshot_zxid < 0) {
-        return zkl_damaged(report, 0, 0, "%s no longer has a readable snapshot", store->place.data);
+        zkl_damaged(report, 0, 0, "%s no longer has a readable snapshot", store->place.data);
+        return zkl_advise(&store->place, report, "; ", "restore one");
     }
     if (sink->in_doubt == NULL || !sink->in_doubt(sink->context)) return 0;
-    return zkl_damaged(report, recovery->zxid, recovery->zxid,
+    zkl_damaged(report, recovery->zxid, recovery->zxid,
                        "%s is readable but inconsistent: %s", store->place.data,
                        sink->why(sink->context));
+    return zkl_advise(&store->place, report, "; ", "run zklua server --salvage DIR OUT");
 }
 
 int zkl_store_reload_sink(struct zkl_store *store, const struct zkl_sink *sink,

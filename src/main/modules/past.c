@@ -9,7 +9,7 @@
  * A dry run of a server's start is read in the same way; without `replay` it reads no snapshot or log.
  *
  *     past.read(server, { data = DIR, log = DIR, dry_run = true, replay = B, trust_empty = B,
- *                         is_member = B, survey = BYTES })
+ *                         is_member = B, config_name = FILE, survey = BYTES })
  *     reading:finish() -> as above, with the code "CORRUPT" if a start would fail
  *
  * With `survey`, the facts are those of survey.h for that size limit.
@@ -29,6 +29,7 @@
 #include "lua/binding.h"
 #include "main/modules/survey.h"
 #include "main/server/auth_record.h"
+#include "main/server/recovery_role.h"
 #include "store/past.h"
 
 #define CLASS "zklua.past.Reading"
@@ -42,6 +43,7 @@ struct reading {
     atomic_llong bytes;
     atomic_bool done, unwanted;
     bool dry_run, replay, trust_empty, is_member;
+    enum zkl_store_role role;
     int64_t survey;
     struct zkl_past_moment moment;
     struct zkl_past past;
@@ -78,6 +80,7 @@ static void run(void *context)
         .log_directory = reading->log,
         .trust_empty_snapshot = reading->trust_empty,
         .is_member = reading->is_member,
+        .role = reading->role,
     };
     if (reading->dry_run) {
         struct zkl_server *server = reading->replay ? reading->server : NULL;
@@ -116,6 +119,16 @@ static bool take_flag(lua_State *L, const char *name)
     return flag;
 }
 
+static enum zkl_store_role take_role(lua_State *L, const struct reading *reading)
+{
+    lua_getfield(L, 2, "config_name");
+    const char *name = lua_tostring(L, -1);
+    enum zkl_store_role role = name != NULL ? ZKL_ROLE_STANDALONE : ZKL_ROLE_UNKNOWN;
+    if (reading->is_member) role = zkl_recovery_role_read(name != NULL ? name : "", reading->data);
+    lua_pop(L, 1);
+    return role;
+}
+
 /* The server is kept by the reading, and collected behind it: finalizers run in the opposite order
  * of what was made. */
 static int past_read(lua_State *L)
@@ -134,6 +147,7 @@ static int past_read(lua_State *L)
     reading->replay = take_flag(L, "replay");
     reading->trust_empty = take_flag(L, "trust_empty");
     reading->is_member = take_flag(L, "is_member");
+    reading->role = take_role(L, reading);
     reading->survey = take_number(L, "survey");
     reading->files = zkl_posix_files;
     reading->files.read = read_counted;

@@ -18,6 +18,7 @@
 #include "main/server/directory.h"
 #include "main/server/errors.h"
 #include "main/server/plan_cfg.h"
+#include "main/server/recovery_role.h"
 #include "wire/properties.h"
 
 /* --- which ---------------------------------------------------------------------------------- */
@@ -113,6 +114,9 @@ static int read_config(struct zkl_directory *directory, const char *name)
     }
     directory->options.is_member = directory->server_count >
                                    (directory->standalone_disabled ? 0 : 1);
+    directory->options.role = directory->options.is_member
+                                  ? zkl_recovery_role_read(name, directory->data)
+                                  : ZKL_ROLE_STANDALONE;
     if (directory->data[0] != '\0') return ZKL_EXIT_OK;
     zkl_complain("%s: dataDir is not set", name);
     return ZKL_EXIT_USAGE;
@@ -137,6 +141,7 @@ int zkl_directory_find(struct zkl_directory *directory, const char *name)
         .allocator = zkl_machine_allocator,
         .files = &zkl_posix_files,
         .data_directory = directory->data,
+        .role = ZKL_ROLE_UNKNOWN,
         .snapshots_kept = 3,
         .snapshot_bytes_max = -1,
         .log_bytes_max = -1,

@@ -18,6 +18,7 @@
 #include "main/server/admission.h"
 #include "main/server/auth_demands.h"
 #include "main/server/errors.h"
+#include "main/server/recovery_role.h"
 #include "tls/digest.h"
 #include "uv/common/log.h"
 
@@ -198,6 +199,8 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
             .omits_digest = !cfg->writes_digest,
             .compression = cfg->compression,
             .trust_empty_snapshot = cfg->trust_empty_snapshot,
+            .is_member = is_member,
+            .role = is_member ? zkl_recovery_role(&ensemble) : ZKL_ROLE_STANDALONE,
             .seed = zkl_machine_seed(),
             .owner = owner,
         },
