@@ -173,12 +173,13 @@ static void set_members(lua_State *L, const struct zkl_zoo_cfg *cfg)
 }
 
 /* Also of a configuration that was refused, so that one run reports all problems. */
-static void set_config(lua_State *L, const struct zkl_zoo_cfg *cfg)
+static void set_config(lua_State *L, const struct zkl_zoo_cfg *cfg, const char *name)
 {
     const struct zkl_tls_options tls = zkl_cfg_tls_options(cfg);
     char unused[ZKL_DIGEST_MESSAGE_SIZE];
     size_t hash_size = zkl_digest_size(cfg->schemes.algorithm, unused);
     lua_newtable(L);
+    set_text(L, "name", name);
     set_text(L, "data", cfg->data_directory);
     set_text(L, "log", cfg->log_directory[0] != '\0' ? cfg->log_directory : cfg->data_directory);
     set_flag(L, "is_member", zkl_zoo_cfg_is_member(cfg));
@@ -344,7 +345,7 @@ static int installation_read(lua_State *L)
     if (status == ZKL_EXIT_OK) status = zkl_plan_run(&reading->plan, dry_start, L);
     set_flag(L, "starts", status == ZKL_EXIT_OK);
     set_differences(L, &reading->plan.cfg);
-    if (reading->plan.cfg.data_directory[0] != '\0') set_config(L, &reading->plan.cfg);
+    if (reading->plan.cfg.data_directory[0] != '\0') set_config(L, &reading->plan.cfg, name);
     return 1;
 }
 

@@ -101,6 +101,7 @@ local function dry_run(sh, place, directory)
   local server, message, code = load_directory(sh, {
     data = place.data, log = place.log, dry_run = true, replay = reason == nil,
     trust_empty = zoo_cfg.switch(config, "snapshot.trust.empty"), is_member = directory.is_member,
+    config_name = directory.config_name,
   }, config)
   if not server and code ~= "CORRUPT" and code ~= "FILE" then
     return nil, message, code

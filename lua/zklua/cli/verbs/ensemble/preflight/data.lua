@@ -175,7 +175,7 @@ local function load(sh, config, verifies_digests)
     local server, survey
     server, message, code, survey = load_directory(sh, {
       data = config.data, log = config.log, dry_run = true, replay = true, survey = config.request_size_max,
-      trust_empty = config.trust_empty_snapshot, is_member = config.is_member,
+      trust_empty = config.trust_empty_snapshot, is_member = config.is_member, config_name = config.name,
     }, { ["digest.enabled"] = tostring(verifies_digests) })
     if server then
       return survey

@@ -17,6 +17,7 @@ local EXPIRY_NOTICE = 14 * 86400 -- seconds
 ---@field difference string|nil  how its effect differs from that in Apache ZooKeeper (cfg_differences.c)
 
 ---@class zklua.preflight.Config
+---@field name string  of the zoo.cfg
 ---@field data string
 ---@field log string
 ---@field is_member boolean
