@@ -24,7 +24,7 @@ enum { DEPTH_MAX = 3 }; /* zklua.replaced/version-2/log.1 */
 static const char *const OWN_NAMES[] = {
     VERSION,           "zklua.secret", "zklua.replaced",       "zklua.truncated",
     "myid",            "initialize",   "zookeeper_server.pid", "zookeeper_audit.log",
-    "zookeeper_audit.log.[0-9]",
+    "zookeeper_audit.log.[0-9]", "zookeeper.log",
 };
 
 struct walk {
