@@ -54,7 +54,9 @@ static void *hook(void *context, void *block, size_t old_size, size_t new_size)
             return NULL;
         }
     }
-    if (new_size > ZKL_BLOCK_LARGE && zkl_account_scarce(blocks->account, new_size)) return NULL;
+    if (new_size > ZKL_BLOCK_LARGE && zkl_account_scarce(blocks->account, new_size)) {
+        return zkl_account_refuse(blocks->account);
+    }
     return zkl_reallocate(&blocks->account->hook, block, old_size, new_size);
 }
 

@@ -27,17 +27,44 @@ enum { CHILDREN_CACHE_DIVISOR = 64 };
 static void *count(void *context, void *block, size_t old_size, size_t new_size)
 {
     struct zkl_account *account = context;
-    if (new_size > old_size && zkl_account_full(account, new_size - old_size)) return NULL;
+    if (new_size > old_size && zkl_account_full(account, new_size - old_size)) {
+        return zkl_account_refuse(account);
+    }
     void *moved = account->outer.allocate(account->outer.context, block, old_size, new_size);
-    if (new_size > 0 && moved == NULL) return NULL;
+    if (new_size > 0 && moved == NULL) {
+        *account->refusal = NULL;
+        return NULL;
+    }
     account->bytes += new_size;
     account->bytes -= old_size;
     return moved;
 }
 
-void zkl_account_init(struct zkl_account *account, const struct zkl_allocator *outer)
+void zkl_account_init(struct zkl_account *account, const struct zkl_allocator *outer,
+                      const char **refusal, const char *when_full)
 {
-    *account = (struct zkl_account) { .hook = { count, account }, .outer = *outer };
+    *account = (struct zkl_account) {
+        .hook = { count, account }, .outer = *outer, .refusal = refusal, .when_full = when_full
+    };
+}
+
+void *zkl_account_refuse(const struct zkl_account *account)
+{
+    *account->refusal = account->when_full;
+    return NULL;
+}
+
+const char *zkl_memory_take_refusal(struct zkl_server *server)
+{
+    const char *refusal = server->refusal;
+    server->refusal = NULL;
+    return refusal;
+}
+
+const char *zkl_server_shortage(struct zkl_server *server)
+{
+    const char *refusal = zkl_memory_take_refusal(server);
+    return refusal != NULL ? refusal : "out of memory";
 }
 
 /* The cache is in no account, so that a listing never causes another request to be refused. */
@@ -110,6 +137,7 @@ bool zkl_memory_no_multi(struct zkl_server *server, size_t count)
 
 void zkl_memory_no_watch(struct zkl_server *server)
 {
+    if (zkl_memory_take_refusal(server) == NULL) return; /* the limit was not reached */
     tell_full(server, &server->watches_full_ms, "watches");
 }
 

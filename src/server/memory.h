@@ -13,8 +13,13 @@ struct zkl_account {
     struct zkl_allocator outer;
     uint64_t bytes;
     uint64_t bytes_max;         /* 0: none */
+    const char **refusal;       /* the server's: see zkl_server_shortage */
+    const char *when_full;      /* what the limit puts there */
 };
-void zkl_account_init(struct zkl_account *account, const struct zkl_allocator *outer);
+void zkl_account_init(struct zkl_account *account, const struct zkl_allocator *outer,
+                      const char **refusal, const char *when_full);
+/* Records that the limit is the reason for a failure. Returns NULL. */
+void *zkl_account_refuse(const struct zkl_account *account);
 static inline bool zkl_account_full(const struct zkl_account *account, size_t size)
 {
     uint64_t most = account->bytes_max;
@@ -55,6 +60,8 @@ bool zkl_memory_full(struct zkl_server *server, size_t size);
 bool zkl_memory_no_multi(struct zkl_server *server, size_t count);
 /* One watch more was refused, for its account or because there is no memory at all. */
 void zkl_memory_no_watch(struct zkl_server *server);
+/* Returns the limit behind the last failure to get memory, once, or NULL if it was the allocator. */
+const char *zkl_memory_take_refusal(struct zkl_server *server);
 /* In use: without what is kept for later. */
 uint64_t zkl_memory_bytes(const struct zkl_server *server);
 

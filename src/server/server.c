@@ -140,10 +140,13 @@ struct zkl_server *zkl_server_new(const struct zkl_server_options *options)
     struct zkl_server *server = zkl_allocate(&options->allocator, sizeof *server);
     if (server == NULL) return NULL;
     memset(server, 0, sizeof *server);
-    zkl_account_init(&server->data_account, &options->allocator);
-    zkl_account_init(&server->sessions_account, &options->allocator);
-    zkl_account_init(&server->watches_account, &options->allocator);
-    zkl_account_init(&server->connections_account, &options->allocator);
+    zkl_account_init(&server->data_account, &options->allocator, &server->refusal, NULL);
+    zkl_account_init(&server->sessions_account, &options->allocator, &server->refusal,
+                     "sessions have used up their share of memoryLimitInMb");
+    zkl_account_init(&server->watches_account, &options->allocator, &server->refusal,
+                     "watches have used up their share of memoryLimitInMb");
+    zkl_account_init(&server->connections_account, &options->allocator, &server->refusal,
+                     "connections have used up their share of memoryLimitInMb");
     server->allocator = server->data_account.hook;
     server->data_account.bytes = sizeof *server;
     server->options = *options;

@@ -90,6 +90,7 @@ struct zkl_logins {
 struct zkl_server {
     struct zkl_allocator allocator; /* data_account's hook: for all that has no other account */
     struct zkl_account data_account, sessions_account, watches_account, connections_account;
+    const char *refusal; /* the limit behind the last ZKL_E_NOMEM; NULL: the allocator failed */
     uint64_t waiting_bytes_max;
     /* When that is told again, not before. */
     int64_t nodes_full_ms, watches_full_ms, writes_full_ms, ahead_ms;

@@ -287,7 +287,7 @@ static void revalidate(struct zkl_following *following, struct zkl_slice data,
     }
     int64_t id = following->channel->id;
     if (zkl_server_log_move(member->server, id, session_id, member->clock) != ZKL_OK) {
-        zkl_channel_end(following->channel, ZKL_MEMBER_LOST, "out of memory");
+        zkl_channel_end(following->channel, ZKL_MEMBER_LOST, zkl_server_shortage(member->server));
         return;
     }
     bool valid = zkl_server_revalidate(member->server, zkl_learner_number(id), session_id,
@@ -334,7 +334,7 @@ static void request(struct zkl_following *following, const struct zkl_packet *pa
                                       &forward, member->clock);
     if (status == ZKL_OK && forward.op == ZKL_OP_RECONFIG) zkl_following_asks_reconfig(following);
     if (status == ZKL_E_NOMEM)
-        zkl_channel_end(following->channel, ZKL_MEMBER_LOST, "out of memory");
+        zkl_channel_end(following->channel, ZKL_MEMBER_LOST, zkl_server_shortage(member->server));
     if (status == ZKL_E_CORRUPT) refuse(following, "protocol error: invalid forwarded request");
 }
 

@@ -97,9 +97,9 @@ static bool learn(struct zkl_member *member, const struct zkl_packet *packet)
         return false;
     }
     struct zkl_slice list = zkl_payload_list(packet->data);
-    if (list.size > 0 &&
-        (zkl_config_version(list) == 0 || !zkl_lists_hear_proposed(member, list))) {
-        zkl_member_refuse(member, "its member list is invalid or too large");
+    bool has_version = list.size > 0 && zkl_config_version(list) != 0;
+    if (list.size > 0 && (!has_version || !zkl_lists_hear_proposed(member, list))) {
+        zkl_member_refuse(member, has_version ? zkl_lists_fault(member) : ZKL_LIST_IS_INVALID);
         return false;
     }
     int status = learn_transaction(member, packet, &skipped);

@@ -251,7 +251,7 @@ static size_t receive(struct zkl_member *member, const uint8_t *bytes, size_t si
         zkl_member_refuse(member, zkl_server_why(member->server));
     } else if (whole && member->options.reconfig_enabled &&
                !zkl_lists_hear_proposed(member, zkl_server_member_list(member->server))) {
-        zkl_member_leave(member, "out of memory");
+        zkl_member_refuse(member, zkl_lists_fault(member));
     } else if (whole) {
         member->learner->phase = ZKL_SYNCING;
         member->learner->has_snapshot = true;
@@ -283,7 +283,7 @@ static void on_new_leader(struct zkl_member *member, const struct zkl_packet *pa
     } else if (fault != NULL) {
         zkl_member_refuse(member, fault);
     } else if (!zkl_lists_hear_leader(member, packet->data, epoch)) {
-        zkl_member_refuse(member, "its member list is invalid or too large");
+        zkl_member_refuse(member, zkl_lists_fault(member));
     } else {
         ask_disk(member, ZKL_JOB_EPOCHS, held); /* behind all that was learned */
     }

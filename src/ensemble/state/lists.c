@@ -93,6 +93,11 @@ static struct zkl_config *parse(struct zkl_member *member, struct zkl_slice text
     return list;
 }
 
+const char *zkl_lists_fault(const struct zkl_member *member)
+{
+    return member->lists.incomplete ? "out of memory" : ZKL_LIST_IS_INVALID;
+}
+
 bool zkl_lists_hear_committed(struct zkl_member *member, struct zkl_slice text)
 {
     if (zkl_config_version(text) <= zkl_lists_committed(member)->version) return true;

@@ -89,4 +89,8 @@ bool zkl_lists_forbid_voting(const struct zkl_member *member);
 /* What the operator has to correct, if anything, and the list that it is about. */
 struct zkl_slice zkl_lists_explain(const struct zkl_member *member, struct zkl_words *words);
 
+#define ZKL_LIST_IS_INVALID "its member list is invalid or too large"
+/* Returns why the last list from another server was not accepted. */
+const char *zkl_lists_fault(const struct zkl_member *member);
+
 #endif

@@ -205,6 +205,8 @@ int zkl_server_replay(struct zkl_server *server, struct zkl_slice payload, bool 
 /* The log does not have those up to `zxid`, and goes on behind: in doubt until a digest agrees. */
 void zkl_server_replay_without(struct zkl_server *server, int64_t zxid);
 const char *zkl_server_why(const struct zkl_server *server);
+/* Returns the reason for the last ZKL_E_NOMEM, once: the limit that was reached, or "out of memory". */
+const char *zkl_server_shortage(struct zkl_server *server);
 
 /* From here on clients are served. Ephemeral nodes without a session go, by the first transactions
  * that next_txn gives; sessions live from `clock` on. */

@@ -122,8 +122,9 @@ static int lacks_memory(struct zkl_server *server, const struct zkl_peer *peer,
 {
     drop_address(server, address);
     server->tally.refused++;
+    const char *refusal = zkl_memory_take_refusal(server);
     zkl_news(server, ZKL_NEWS_NOMEM, NULL, 0, (int64_t)server->connection_count,
-             "out of memory for a new connection")
+             refusal != NULL ? refusal : "out of memory for a new connection")
         ->peer = *peer;
     return ZKL_E_NOMEM;
 }
@@ -140,11 +141,10 @@ int zkl_server_accept(struct zkl_server *server, const struct zkl_peer *peer,
     if (status != ZKL_OK) return status;
     const struct zkl_account *account = &server->connections_account;
     const struct zkl_allocator *allocator = &account->hook;
-    struct zkl_connection *connection = NULL;
     /* Those that there are need buffers. */
-    if (!zkl_account_scarce(account, sizeof *connection)) {
-        connection = zkl_allocate(allocator, sizeof *connection);
-    }
+    struct zkl_connection *connection = zkl_account_scarce(account, sizeof *connection)
+                                            ? zkl_account_refuse(account)
+                                            : zkl_allocate(allocator, sizeof *connection);
     if (connection == NULL) return lacks_memory(server, peer, address);
     init_connection(connection, server, peer);
     if (!zkl_identities_init(&connection->identities, allocator, &server->tree.key, peer)) {
@@ -399,6 +399,8 @@ void zkl_connection_refuse(struct zkl_connection *connection, int64_t number, co
 
 void zkl_connection_starve(struct zkl_connection *connection, const char *detail)
 {
+    const char *refusal = zkl_memory_take_refusal(connection->server);
+    if (refusal != NULL) detail = refusal;
     connection->server->tally.cut_off++;
     zkl_news(connection->server, ZKL_NEWS_NOMEM, connection, connection->session_id, 0, detail);
     zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);

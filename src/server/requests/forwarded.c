@@ -79,7 +79,10 @@ int zkl_server_forwarded(struct zkl_server *server, int64_t learner,
 {
     ZKL_ASSERT(learner > 0 && server->role == ZKL_LEADER && server->serving);
     server->clock = clock;
-    if (zkl_prep_bytes(&server->prep) > WAITING_BYTES_MAX) return ZKL_E_NOMEM;
+    if (zkl_prep_bytes(&server->prep) > WAITING_BYTES_MAX) {
+        server->refusal = "more than 512 MiB of writes are waiting to be committed";
+        return ZKL_E_NOMEM;
+    }
     if (forward->op == ZKL_OP_CREATE_SESSION) return create_session(server, learner, forward);
     bool closes = forward->op == ZKL_OP_CLOSE_SESSION;
     if (!zkl_server_is_forwardable(forward->op)) {

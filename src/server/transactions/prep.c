@@ -60,7 +60,10 @@ void zkl_prep_free(struct zkl_server *server)
 static bool begin(struct zkl_preparing *p, struct zkl_server *server, const struct zkl_asker *asker,
                   int32_t op, size_t size)
 {
-    if (zkl_prep_is_spent(&server->prep)) return false;
+    if (zkl_prep_is_spent(&server->prep)) {
+        server->refusal = "the zxids of this epoch are used up";
+        return false;
+    }
     uint8_t *payload;
     size_t capacity;
     struct zkl_proposal *proposal = zkl_spares_take(&server->prep.spares, &server->allocator,

@@ -77,6 +77,7 @@ static int32_t judge(struct zkl_preparing *p, const struct zkl_request *request,
     int32_t number = parent->record.stat.cversion;
     if (zkl_is_sequential(request->flags)) txn->path = complete(server, request->path, number);
     if (zkl_path_check(txn->path, false) != NULL) return ZKL_CODE_BADARGUMENTS;
+    if (zkl_path_name(txn->path).size > ZKL_NODE_NAME_MAX) return ZKL_CODE_BADARGUMENTS;
     if (zkl_usage_refuses(txn->path, request->data)) return ZKL_CODE_BADARGUMENTS;
     node = places->node = zkl_prepare_take(p, txn->path);
     if (node == NULL) return ZKL_PREPARE_NOMEM;

@@ -67,7 +67,7 @@ struct zkl_node {
     char name[];               /* last component, without a terminator */
 };
 
-#define ZKL_NODE_NAME_MAX ((1 << 24) - 1) /* more is out of memory */
+#define ZKL_NODE_NAME_MAX ((1 << 24) - 1) /* a create with more gets BADARGUMENTS */
 #define ZKL_GENERATIONS 32
 
 /* All ephemerals of one session; gone with the last. */

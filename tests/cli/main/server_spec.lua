@@ -651,7 +651,7 @@ while True:
         link:handshake()
         link:write(frames.i32(1000000) .. ("x"):rep(900000))
       end
-      server:logs("disconnected 127.0.0.1:%d+: out of memory for its request")
+      server:logs("disconnected 127.0.0.1:%d+: connections have used up their share of memoryLimitInMb")
       goes_on(server)
     end)
 
