@@ -19,6 +19,7 @@
 #include "uv/admin/status_socket.h"
 #include "uv/clients/owners.h"
 #include "uv/common/log.h"
+#include "uv/common/resource_error.h"
 #include "uv/disk/durable.h"
 #include "uv/disk/group_access.h"
 #include "uv/disk/standby.h"
@@ -221,8 +222,8 @@ static bool recover(struct zkl_host *host)
         .purge_interval_ms = host->options->purge_interval_ms,
         .slow_sync_ms = host->options->slow_sync_ms,
     };
-    host->durable = zkl_durable_new(&host->loop, &durable);
-    return host->durable != NULL || complain("cannot start the disk I/O threads", "");
+    int status = zkl_durable_new(&host->loop, &durable, &host->durable);
+    return status == 0 || complain("cannot start the disk I/O threads", zkl_resource_error(status));
 }
 
 static void on_channel(void *user)
@@ -416,12 +417,14 @@ static bool start(struct zkl_host *host)
 int zkl_serve(const struct zkl_serve_options *options)
 {
     struct zkl_host *host = calloc(1, sizeof *host);
-    if (host == NULL || uv_loop_init(&host->loop) != 0) {
-        complain("out of memory", "");
+    size_t open_max = raise_descriptor_limit();
+    int status = host != NULL ? uv_loop_init(&host->loop) : UV_ENOMEM;
+    if (status != 0) {
+        complain("cannot create the event loop", zkl_resource_error(status));
         free(host);
         return 1;
     }
-    host->open_max = raise_descriptor_limit();
+    host->open_max = open_max;
     host->options = options;
     host->alarm_at_ms = host->accept_at_ms = host->idle_at_ms = ZKL_NEVER;
     zkl_list_init(&host->connections);
@@ -446,7 +449,7 @@ int zkl_serve(const struct zkl_serve_options *options)
     } else {
         uv_run(&host->loop, UV_RUN_DEFAULT);
     }
-    int status = uv_loop_close(&host->loop);
+    status = uv_loop_close(&host->loop);
     ZKL_ASSERT(status == 0); /* every handle was closed */
     zkl_handshakes_free(host->handshakes);
     zkl_handshakes_free(host->quorum_handshakes);

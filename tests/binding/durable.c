@@ -105,7 +105,7 @@ static void start(lua_State *L, struct durable_object *object)
         luaL_error(L, "%s", report.text);
     }
     object->member = options.member = new_member(object, options.held);
-    object->durable = zkl_durable_new(&object->loop, &options);
+    zkl_durable_new(&object->loop, &options, &object->durable);
 }
 
 /* open(directory) */

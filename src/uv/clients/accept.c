@@ -169,10 +169,10 @@ void zkl_host_accept(struct zkl_listener *listener, void *user)
 
 static bool complain_of_listener(const struct zkl_listener_error *error)
 {
-    zkl_log(ZKL_LOG_ERROR,
-            "cannot listen at %s; if another server uses this address, stop it, or else choose "
-            "another address with --listen or clientPort",
-            error->text);
+    zkl_log(ZKL_LOG_ERROR, "cannot listen at %s%s", error->text,
+            error->lacks_resources ? ""
+                                   : "; if another server uses this address, stop it, or else "
+                                     "choose another address with --listen or clientPort");
     return false;
 }
 

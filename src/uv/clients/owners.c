@@ -139,20 +139,21 @@ static struct zkl_process *find_living(struct zkl_owners *owners, pid_t pid)
     return NULL;
 }
 
-/* false: it cannot be. */
-static bool watch(struct zkl_process *owner, int pidfd)
+/* Returns 0, or libuv's error. */
+static int watch(struct zkl_process *owner, int pidfd)
 {
     struct zkl_owners *owners = owner->all;
-    if (!zkl_map_reserve(&owners->by_pid)) return false;
-    if (uv_poll_init(owners->loop, &owner->end.poll, pidfd) != 0) return false;
+    if (!zkl_map_reserve(&owners->by_pid)) return UV_ENOMEM;
+    int status = uv_poll_init(owners->loop, &owner->end.poll, pidfd);
+    if (status != 0) return status;
     owner->end.handle.data = owner;
     owner->is_watched = true;
     owners->watched++;
     owner->pidfd = pidfd;
     zkl_map_insert(&owners->by_pid, &owner->by_pid, hash_number((uint64_t)owner->pid));
-    int status = uv_poll_start(&owner->end.poll, UV_READABLE, on_end);
+    status = uv_poll_start(&owner->end.poll, UV_READABLE, on_end);
     ZKL_ASSERT(status == 0); /* it fails for handles that are being closed alone */
-    return true;
+    return 0;
 }
 
 static struct zkl_process *unwatched(pid_t pid, const char *why)
@@ -170,16 +171,18 @@ static struct zkl_process *make(struct zkl_owners *owners, pid_t pid)
     int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
     if (pidfd < 0 && errno != ESRCH) return unwatched(pid, strerror(errno));
     struct zkl_process *owner = zkl_allocate(&owners->allocator, sizeof *owner);
+    int status = UV_ENOMEM;
     if (owner != NULL) {
         *owner = (struct zkl_process) { .all = owners, .pid = pid, .pidfd = -1 };
         owner->has_ended = pidfd < 0;
         zkl_list_init(&owner->sessions);
         zkl_list_init(&owner->ended);
-        if (owner->has_ended || watch(owner, pidfd)) return owner;
+        status = owner->has_ended ? 0 : watch(owner, pidfd);
+        if (status == 0) return owner;
         zkl_release(&owners->allocator, owner, sizeof *owner);
     }
     if (pidfd >= 0) close(pidfd);
-    return unwatched(pid, "out of memory");
+    return unwatched(pid, uv_strerror(status));
 }
 
 struct zkl_process *zkl_owners_enter(struct zkl_owners *owners, pid_t pid)

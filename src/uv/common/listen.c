@@ -14,6 +14,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "uv/common/resource_error.h"
+
 enum {
     HOST_MAX = 255,
     GONE_MAX = 64 /* clients in a row that went before they were accepted */
@@ -55,6 +57,18 @@ static int fail(struct zkl_listener_error *error, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(error->text, sizeof error->text, format, arguments);
     va_end(arguments);
+    error->lacks_resources = false;
+    return -1;
+}
+
+/* `status` is libuv's error. */
+static int fail_at(struct zkl_listener_error *error, const char *prefix, const char *address,
+                   int status)
+{
+    bool lacks_resources = status == UV_EMFILE || status == UV_ENFILE || status == UV_ENOMEM;
+    const char *why = lacks_resources ? zkl_resource_error(status) : uv_strerror(status);
+    fail(error, "%s%s: %s", prefix, address, status == UV_ENOBUFS ? "too many addresses" : why);
+    error->lacks_resources = lacks_resources;
     return -1;
 }
 
@@ -275,13 +289,14 @@ static int bind_host(struct zkl_listeners *all, const char *text, const struct a
     char port[8];
     snprintf(port, sizeof port, "%d", address->port);
     int status = getaddrinfo(address->host, port, &hints, &found);
+    if (status == EAI_SYSTEM) return fail_at(error, "", text, last_error());
     if (status != 0) return fail(error, "%s: %s", text, gai_strerror(status));
     int uv_status = 0;
     for (struct addrinfo *i = found; i != NULL && uv_status == 0; i = i->ai_next) {
         uv_status = bind_tcp(all, i->ai_addr, i->ai_addrlen);
     }
     freeaddrinfo(found);
-    return uv_status == 0 ? 0 : fail(error, "%s: %s", text, uv_strerror(uv_status));
+    return uv_status == 0 ? 0 : fail_at(error, "", text, uv_status);
 }
 
 /* Whether a server has this Unix socket; -1 with errno set: it cannot be known. A socket file that
@@ -337,9 +352,8 @@ static int bind_one(struct zkl_listeners *all, const char *text, struct zkl_list
         return -1;
     for (size_t i = first; i < all->count; i++) all->each[i].is_secure = address.is_secure;
     if (status == 0) return 0;
-    return fail(error, "%s%s: %s", text[0] == ':' ? "*" : "",
-                text, /* a zoo.cfg names a port alone */
-                status == UV_ENOBUFS ? "too many addresses" : uv_strerror(status));
+    /* A zoo.cfg names a port alone. */
+    return fail_at(error, text[0] == ':' ? "*" : "", text, status);
 }
 
 struct zkl_listeners *zkl_listeners_bind(uv_loop_t *loop, const char *const *addresses,

@@ -20,6 +20,7 @@ struct zkl_listeners;
 
 struct zkl_listener_error {
     char text[512];
+    bool lacks_resources; /* descriptors or memory: another address would not help */
 };
 
 /* Binds all, listens at none: a port in use is told before anything else is begun. NULL: the

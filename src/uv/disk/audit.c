@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "uv/common/log.h"
+#include "uv/common/resource_error.h"
 #include "uv/common/worker.h"
 #include "uv/disk/audit_file.h"
 #include "uv/disk/job_timer.h"
@@ -129,11 +130,17 @@ static void on_closed(uv_handle_t *handle)
     free(auditor);
 }
 
+static struct zkl_auditor *cannot_start(int status)
+{
+    zkl_log(ZKL_LOG_ERROR, "cannot start the audit log's thread: %s", zkl_resource_error(status));
+    return NULL;
+}
+
 struct zkl_auditor *zkl_auditor_new(uv_loop_t *loop, const char *file, int64_t bytes_max,
                                     const char *user, int64_t slow_ms)
 {
     struct zkl_auditor *auditor = calloc(1, sizeof *auditor);
-    if (auditor == NULL) return NULL;
+    if (auditor == NULL) return cannot_start(UV_ENOMEM);
     auditor->user = user;
     auditor->timer.slow_ms = slow_ms;
     auditor->done.data = auditor;
@@ -142,15 +149,17 @@ struct zkl_auditor *zkl_auditor_new(uv_loop_t *loop, const char *file, int64_t b
         free(auditor);
         return NULL;
     }
-    if (uv_async_init(loop, &auditor->done, on_done) != 0) {
+    int status = uv_async_init(loop, &auditor->done, on_done);
+    if (status != 0) {
         zkl_audit_file_close(&auditor->file);
         free(auditor);
-        return NULL;
+        return cannot_start(status);
     }
-    if (zkl_worker_start(&auditor->worker, &auditor->done) == 0) return auditor;
+    status = zkl_worker_start(&auditor->worker, &auditor->done);
+    if (status == 0) return auditor;
     zkl_audit_file_close(&auditor->file);
     uv_close((uv_handle_t *)&auditor->done, on_closed);
-    return NULL;
+    return cannot_start(status);
 }
 
 void zkl_auditor_end(struct zkl_auditor *auditor, struct zkl_server *server, struct zkl_clock clock)

@@ -147,14 +147,25 @@ static bool take_result(struct zkl_durable *durable)
     return !durable->on_loop_thread;
 }
 
-static bool fail(struct zkl_durable *durable, int status, const char *text)
+static bool fail_at(struct zkl_durable *durable, const char *what, int status, const char *text)
 {
     if (text[0] == '\0') text = uv_strerror(status);
-    zkl_log_report(ZKL_LOG_ERROR, "cannot write the transaction log: ", text);
+    zkl_log_report(ZKL_LOG_ERROR, what, text);
     durable->failed = true;
     /* The marker can fail while the logger has the server, which has no connections then. */
     if (!has_server(&durable->job)) zkl_server_log_failed(durable->options.server);
     return false;
+}
+
+static bool fail(struct zkl_durable *durable, int status, const char *text)
+{
+    return fail_at(durable, "cannot write the transaction log: ", status, text);
+}
+
+/* For a member's other files, and for the reading of its data. */
+static bool fail_job(struct zkl_durable *durable, int status, const char *text)
+{
+    return fail_at(durable, "cannot continue with this data directory: ", status, text);
 }
 
 static bool settle_flush(struct zkl_durable *durable, struct zkl_clock clock)
@@ -214,7 +225,7 @@ static bool settle_job(struct zkl_durable *durable, struct zkl_clock clock)
     const struct disk_job *done = &durable->job;
     const struct zkl_job job = done->job;
     bool refused = job.kind == ZKL_JOB_TRUNCATE && done->status == UV_ENOENT;
-    if (done->status != 0 && !refused) return fail(durable, done->status, done->report.text);
+    if (done->status != 0 && !refused) return fail_job(durable, done->status, done->report.text);
     if (job.kind == ZKL_JOB_TRUNCATE && !refused && done->report.left_out > 0) {
         log_discarded(done);
     } else {
@@ -237,7 +248,7 @@ static bool settle_job(struct zkl_durable *durable, struct zkl_clock clock)
 static bool settle_mismatches(struct zkl_durable *durable)
 {
     const struct mismatches_job *job = &durable->mismatches;
-    if (job->status != 0) return fail(durable, job->status, job->report.text);
+    if (job->status != 0) return fail_job(durable, job->status, job->report.text);
     durable->mismatches_saved = job->mismatches.changes;
     return true;
 }
@@ -504,36 +515,46 @@ static void on_closed(uv_handle_t *handle)
     free(handle->data);
 }
 
-static bool start_threads(struct zkl_durable *durable)
+static int start_threads(struct zkl_durable *durable)
 {
     uv_async_t *done = &durable->done;
-    bool logs = zkl_worker_start(&durable->logger, done) == 0;
-    bool marks = logs && zkl_marker_start(&durable->marker, durable->options.store, done) == 0;
-    bool measures = marks && zkl_worker_start(&durable->usage.worker, done) == 0;
-    if (measures && zkl_tidier_start(&durable->tidier, &durable->options, done) == 0) return true;
+    int status = zkl_worker_start(&durable->logger, done);
+    if (status != 0) return status;
+    status = zkl_marker_start(&durable->marker, durable->options.store, done);
+    bool marks = status == 0;
+    if (marks) status = zkl_worker_start(&durable->usage.worker, done);
+    bool measures = status == 0;
+    if (measures) status = zkl_tidier_start(&durable->tidier, &durable->options, done);
+    if (status == 0) return 0;
     if (measures) zkl_worker_stop(&durable->usage.worker);
     if (marks) zkl_worker_stop(&durable->marker.worker);
-    if (logs) zkl_worker_stop(&durable->logger);
-    return false;
+    zkl_worker_stop(&durable->logger);
+    return status;
 }
 
-struct zkl_durable *zkl_durable_new(uv_loop_t *loop, const struct zkl_durable_options *options)
+int zkl_durable_new(uv_loop_t *loop, const struct zkl_durable_options *options,
+                    struct zkl_durable **result)
 {
     struct zkl_durable *durable = calloc(1, sizeof *durable);
-    if (durable == NULL) return NULL;
+    if (durable == NULL) return UV_ENOMEM;
     durable->options = *options;
     durable->held = options->held;
     durable->timer.delays_writes = options->member == NULL;
     durable->timer.slow_ms = options->slow_sync_ms;
     durable->marker.timer.slow_ms = durable->usage.timer.slow_ms = options->slow_sync_ms;
     durable->done.data = durable;
-    if (uv_async_init(loop, &durable->done, on_done) != 0) {
+    int status = uv_async_init(loop, &durable->done, on_done);
+    if (status != 0) {
         free(durable);
-        return NULL;
+        return status;
     }
-    if (start_threads(durable)) return durable;
-    uv_close((uv_handle_t *)&durable->done, on_closed);
-    return NULL;
+    status = start_threads(durable);
+    if (status == 0) {
+        *result = durable;
+    } else {
+        uv_close((uv_handle_t *)&durable->done, on_closed);
+    }
+    return status;
 }
 
 void zkl_durable_free(struct zkl_durable *durable)

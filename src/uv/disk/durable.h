@@ -46,8 +46,9 @@ struct zkl_durable_options {
 
 struct zkl_durable;
 
-/* NULL: no memory, or no threads. */
-struct zkl_durable *zkl_durable_new(uv_loop_t *loop, const struct zkl_durable_options *options);
+/* Returns 0 and sets *result, or returns libuv's error. */
+int zkl_durable_new(uv_loop_t *loop, const struct zkl_durable_options *options,
+                    struct zkl_durable **result);
 
 /* What the disk has done since: tells the core. false: the log cannot be written any more, the
  * log lines say why, and the core knows. */
