@@ -87,6 +87,15 @@ void zkl_member_side_job_stalls(struct zkl_member *member, bool stalls)
     member->disk.has_stalled_side_job = stalls;
 }
 
+void zkl_member_disk_paused(struct zkl_member *member, int64_t pause_ms)
+{
+    struct zkl_disk_watch *watch = &member->disk;
+    watch->older.since_ms += pause_ms;
+    watch->newer.since_ms += pause_ms;
+    watch->job_since_ms += pause_ms;
+    watch->answered_ms += pause_ms;
+}
+
 bool zkl_member_disk_is_slow(const struct zkl_member *member)
 {
     const struct zkl_disk_watch *watch = &member->disk;

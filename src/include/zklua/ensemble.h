@@ -211,6 +211,8 @@ bool zkl_member_data_is_suspect(const struct zkl_member *member);
 bool zkl_member_disk_is_slow(const struct zkl_member *member);
 /* A side job is one that the member has not asked for, such as a snapshot. */
 void zkl_member_side_job_stalls(struct zkl_member *member, bool stalls);
+/* The whole process was paused for this long, which does not count against the pending jobs. */
+void zkl_member_disk_paused(struct zkl_member *member, int64_t pause_ms);
 
 /* --- time, and what can be asked ----------------------------------------------------------- */
 

@@ -172,7 +172,9 @@ static bool settle_flush(struct zkl_durable *durable, struct zkl_clock clock)
 {
     const struct flush_job *job = &durable->flush;
     if (job->status != 0) return fail(durable, job->status, job->report.text);
-    zkl_server_measured(durable->options.server, ZKL_MEASURED_SYNC_MS, job->took_ms);
+    int64_t took_ms = job->took_ms;
+    if (durable->timer.was_paused) took_ms = zkl_earlier(took_ms, clock.now_ms - durable->timer.since_ms);
+    zkl_server_measured(durable->options.server, ZKL_MEASURED_SYNC_MS, took_ms);
     durable->held.zxid = job->zxid;
     if (durable->options.member == NULL) {
         zkl_server_committed(durable->options.server, job->zxid, clock);
@@ -426,8 +428,19 @@ static int64_t timers_deadline(const struct zkl_durable *durable)
                                    zkl_job_timer_deadline(&durable->usage.timer)));
 }
 
+/* The member times its jobs too, which run on the logger or the tidier. */
+static void report_pause(struct zkl_durable *durable, int64_t now_ms)
+{
+    int64_t pause_ms = zkl_job_timer_pause(&durable->timer, now_ms);
+    if (pause_ms == 0) pause_ms = zkl_job_timer_pause(&durable->tidier.timer, now_ms);
+    if (pause_ms > 0 && durable->options.member != NULL && !durable->failed) {
+        zkl_member_disk_paused(durable->options.member, pause_ms);
+    }
+}
+
 bool zkl_durable_settle(struct zkl_durable *durable, struct zkl_clock clock)
 {
+    report_pause(durable, clock.now_ms);
     tell_of_room(durable, clock);
     zkl_tidier_settle(&durable->tidier, clock);
     zkl_usage_settle(&durable->usage, clock.now_ms);

@@ -24,11 +24,27 @@ static const char *const NAMES[ZKL_TIMED_COUNT] = {
 void zkl_job_timer_begin(struct zkl_job_timer *timer, enum zkl_timed_job job, int64_t now_ms)
 {
     timer->job = job;
-    timer->since_ms = now_ms;
+    timer->since_ms = timer->checked_ms = now_ms;
+    timer->was_paused = false;
+}
+
+int64_t zkl_job_timer_pause(const struct zkl_job_timer *timer, int64_t now_ms)
+{
+    int64_t gap_ms = now_ms - timer->checked_ms;
+    return timer->job != ZKL_TIMED_NONE && gap_ms > ZKL_JOB_PAUSE_MS ? gap_ms : 0;
+}
+
+static void discount_pause(struct zkl_job_timer *timer, int64_t now_ms)
+{
+    int64_t pause_ms = zkl_job_timer_pause(timer, now_ms);
+    timer->since_ms += pause_ms;
+    timer->checked_ms = now_ms;
+    if (pause_ms > 0) timer->was_paused = true;
 }
 
 void zkl_job_timer_end(struct zkl_job_timer *timer, int64_t now_ms)
 {
+    discount_pause(timer, now_ms);
     enum zkl_timed_job job = timer->job;
     int64_t took_ms = now_ms - timer->since_ms;
     timer->job = ZKL_TIMED_NONE;
@@ -40,7 +56,7 @@ void zkl_job_timer_end(struct zkl_job_timer *timer, int64_t now_ms)
             timer->delays_writes ? ", which delays all writes" : "");
 }
 
-int64_t zkl_job_timer_deadline(const struct zkl_job_timer *timer)
+static int64_t stall_deadline(const struct zkl_job_timer *timer)
 {
     if (timer->job == ZKL_TIMED_NONE) return ZKL_NEVER;
     int64_t stalled_ms = timer->since_ms + ZKL_JOB_STALLED_MS;
@@ -48,9 +64,16 @@ int64_t zkl_job_timer_deadline(const struct zkl_job_timer *timer)
     return stalled_ms > quiet_ms ? stalled_ms : quiet_ms;
 }
 
+int64_t zkl_job_timer_deadline(const struct zkl_job_timer *timer)
+{
+    if (timer->job == ZKL_TIMED_NONE) return ZKL_NEVER;
+    return zkl_earlier(stall_deadline(timer), timer->checked_ms + ZKL_JOB_CHECK_MS);
+}
+
 void zkl_job_timer_check(struct zkl_job_timer *timer, int64_t now_ms)
 {
-    if (now_ms < zkl_job_timer_deadline(timer)) return;
+    discount_pause(timer, now_ms);
+    if (now_ms < stall_deadline(timer)) return;
     timer->stalled_quiet_ms[timer->job] = now_ms + ZKL_JOB_STALLED_AGAIN_MS;
     zkl_log(ZKL_LOG_WARNING, "a disk operation has been pending for %lld s (%s)%s",
             (long long)(now_ms - timer->since_ms) / 1000, NAMES[timer->job],
@@ -59,6 +82,6 @@ void zkl_job_timer_check(struct zkl_job_timer *timer, int64_t now_ms)
 
 int64_t zkl_job_timer_stalled(const struct zkl_job_timer *timer, int64_t now_ms)
 {
-    int64_t pending_ms = now_ms - timer->since_ms;
+    int64_t pending_ms = now_ms - timer->since_ms - zkl_job_timer_pause(timer, now_ms);
     return timer->job != ZKL_TIMED_NONE && pending_ms >= ZKL_JOB_STALLED_MS ? pending_ms : 0;
 }
