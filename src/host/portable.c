@@ -194,6 +194,12 @@ void *zkl_open_library(enum zkl_library library)
     return opened;
 }
 
+const char *zkl_library_error(void)
+{
+    const char *error = dlerror();
+    return error != NULL ? error : "its initialization failed";
+}
+
 bool zkl_openssl_is_shadowed(void *library)
 {
 #ifdef __APPLE__ /* Mach-O binds each symbol to the library that it was linked with */

@@ -32,8 +32,10 @@ bool zkl_start_thread(void *(*run)(void *), void *argument);
 
 enum zkl_library { ZKL_LIBRARY_OPENSSL, ZKL_LIBRARY_GSASL, ZKL_LIBRARY_GSSAPI };
 
-/* Returns a handle for dlsym, or NULL if the library is not installed. */
+/* Returns a handle for dlsym, or NULL if the library cannot be loaded. */
 void *zkl_open_library(enum zkl_library library);
+/* Returns why that or dlsym has just failed in this thread. */
+const char *zkl_library_error(void);
 
 /* Whether OpenSSL, opened by zkl_open_library, would call into a different OpenSSL that the host
  * program has loaded. */

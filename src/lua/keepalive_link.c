@@ -212,8 +212,9 @@ static void finish_dial(struct zkl_keepalive_link *link, int64_t now_ms)
     if (access->tls == NULL) return;
     char message[ZKL_TLS_MESSAGE_SIZE];
     (void)zkl_tls_context_refresh(access->tls, message); /* or the files that were loaded before */
-    link->tls = zkl_tls_new(access->tls, access->server_name ? access->server_name : link->host);
-    if (link->tls == NULL) fail(link, "out of memory", now_ms);
+    const char *peer = access->server_name ? access->server_name : link->host;
+    link->tls = zkl_tls_new(access->tls, peer);
+    if (link->tls == NULL) fail(link, zkl_tls_new_error(peer), now_ms);
 }
 
 /* --- bytes -------------------------------------------------------------------- */

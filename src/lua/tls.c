@@ -103,7 +103,7 @@ static int context_connection(lua_State *L)
     luaL_getmetatable(L, class);
     lua_setmetatable(L, -2);
     self->tls = zkl_tls_new(context, peer);
-    if (self->tls == NULL) return luaL_error(L, "out of memory");
+    if (self->tls == NULL) return luaL_error(L, "%s", zkl_tls_new_error(peer));
     if (earlier != NULL && earlier->tls != NULL) zkl_tls_resume(self->tls, earlier->tls);
     return 1;
 }

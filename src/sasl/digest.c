@@ -94,7 +94,7 @@ static bool load(char *message)
         gnu.gsasl_init(&library) != GSASL_OK) {
         snprintf(
             message, ZKL_SASL_MESSAGE_SIZE,
-            "DIGEST-MD5 needs GNU SASL 2, which is not installed (Debian: apt install libgsasl18)");
+            "DIGEST-MD5 needs GNU SASL 2, which is not installed or cannot be loaded (Debian: apt install libgsasl18): %s", zkl_library_error());
         library = NULL;
         return false;
     }
@@ -233,6 +233,7 @@ static enum zkl_sasl_state step(struct zkl_sasl *sasl, struct zkl_slice token)
               zkl_sasl_answer(sasl, output, size);
     gnu.gsasl_free(output);
     if (is_over || size > 0) forget_password(session);
+    if (!ok && size > ZKL_SASL_TOKEN_MAX) return zkl_sasl_say(sasl, "the token is too long");
     if (!ok) return zkl_sasl_say(sasl, "out of memory");
     if (status == GSASL_NEEDS_MORE) return ZKL_SASL_MORE;
     if (status != GSASL_OK) return explain(sasl, status);

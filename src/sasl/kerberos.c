@@ -54,8 +54,7 @@ static bool load(char *message)
                                   &gss);
     if (!loaded) {
         snprintf(message, ZKL_SASL_MESSAGE_SIZE,
-                 "GSSAPI needs MIT Kerberos, which is not installed (Debian: apt install "
-                 "libgssapi-krb5-2)");
+                 "GSSAPI needs MIT Kerberos, which is not installed or cannot be loaded (Debian: apt install libgssapi-krb5-2): %s", zkl_library_error());
     }
     return loaded;
 }
@@ -174,9 +173,10 @@ static uint32_t prepare(struct kerberos *own, const struct zkl_sasl_options *opt
 static bool answer(struct zkl_sasl *sasl, struct zkl_gss_bytes *output)
 {
     uint32_t minor;
+    bool is_too_long = output->size > ZKL_SASL_TOKEN_MAX;
     bool ok = zkl_sasl_answer(sasl, output->base, output->size);
     gss.gss_release_buffer(&minor, output);
-    if (!ok) zkl_sasl_say(sasl, "token too long, or out of memory");
+    if (!ok) zkl_sasl_say(sasl, is_too_long ? "the Kerberos token is too long" : "out of memory");
     return ok;
 }
 

@@ -148,6 +148,12 @@ struct zkl_tls *zkl_tls_new(struct zkl_tls_context *context, const char *peer)
     return tls;
 }
 
+const char *zkl_tls_new_error(const char *peer)
+{
+    bool is_empty = peer != NULL && strcspn(peer, "%") == 0;
+    return is_empty ? "cannot start TLS: the host name to verify is empty" : "out of memory";
+}
+
 void zkl_tls_free(struct zkl_tls *tls)
 {
     if (tls == NULL) return;

@@ -150,8 +150,15 @@ static SSL_CTX *build(const struct zkl_tls_options *options, char *message)
 {
     SSL_CTX *current = openssl.SSL_CTX_new(options->is_server ? openssl.TLS_server_method()
                                                               : openssl.TLS_client_method());
-    snprintf(message, ZKL_TLS_MESSAGE_SIZE, "out of memory");
-    if (current == NULL) return NULL;
+    if (current == NULL) {
+        const char *reason = openssl.ERR_reason_error_string(openssl.ERR_peek_last_error());
+        snprintf(message, ZKL_TLS_MESSAGE_SIZE,
+                 "OpenSSL cannot create a context: %s; check its configuration (openssl.cnf, "
+                 "OPENSSL_CONF)",
+                 reason != NULL ? reason : "no reason given");
+        openssl.ERR_clear_error();
+        return NULL;
+    }
     openssl.SSL_CTX_set_options(current, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
     openssl.SSL_CTX_ctrl(current, SSL_CTRL_MODE,
                          SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |

@@ -79,6 +79,8 @@ bool zkl_tls_context_refresh(struct zkl_tls_context *context, char *message);
 /* A connection. `peer` is the name or address that the other side's certificate has to be for; a client sends it
  * as well (SNI). NULL: any will do. Out of memory, or an empty name: NULL. */
 struct zkl_tls *zkl_tls_new(struct zkl_tls_context *context, const char *peer);
+/* Returns why that has failed for `peer`. */
+const char *zkl_tls_new_error(const char *peer);
 void zkl_tls_free(struct zkl_tls *tls);
 
 /* Shortens the handshake by what an earlier connection to the same server has learnt, if its

@@ -11,6 +11,7 @@
 
 #include "base/list.h"
 #include "uv/common/log.h"
+#include "uv/common/resource_error.h"
 #include "uv/common/worker.h"
 
 enum {
@@ -209,7 +210,7 @@ struct zkl_handshakes *zkl_handshakes_new(const struct zkl_handshakes_options *o
     } else {
         free_all(all);
     }
-    zkl_log(ZKL_LOG_ERROR, "cannot start the TLS thread: %s", uv_strerror(status));
+    zkl_log(ZKL_LOG_ERROR, "cannot start the TLS thread: %s", zkl_resource_error(status));
     return NULL;
 }
 

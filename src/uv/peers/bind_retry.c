@@ -116,6 +116,10 @@ bool zkl_bind_retry_begin(struct zkl_host *host, struct zkl_bind_callbacks callb
 {
     struct zkl_listener_error error;
     if (zkl_members_open(host->members, &error)) return true;
+    if (error.lacks_resources) {
+        zkl_log(ZKL_LOG_ERROR, "cannot listen for members at %s", error.text);
+        return false;
+    }
     if (!may_retry(host, 1, error.text)) return false;
     struct zkl_bind_retry *retry = calloc(1, sizeof *retry);
     if (retry == NULL) {

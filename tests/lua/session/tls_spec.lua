@@ -243,7 +243,9 @@ describe("through TLS", function()
     end
     local result = run("tls:localhost:1")
     assert.equal(3, result.code)
-    assert.matches("TLS needs OpenSSL 3, which is not installed (Debian: apt install libssl3)", result.stderr, 1, true)
+    assert.matches("TLS needs OpenSSL 3, which is not installed or cannot be loaded (Debian: apt install libssl3): ",
+      result.stderr, 1, true)
+    assert.matches(made.directory .. "/libssl.so.3", result.stderr, 1, true)
     assert.equal("zookeeper\n", run("memory:").stdout)
   end)
 
