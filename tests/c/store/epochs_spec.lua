@@ -93,7 +93,7 @@ describe("the epochs of a member", function()
         assert.is_nil(held, text)
         assert.is_true(report.damaged)
         assert.is_truthy(report.text:find("d/version-2/" .. name
-          .. " does not contain a valid epoch number; make sure that the other servers have a quorum", 1, true),
+          .. " does not contain a valid epoch number; remove acceptedEpoch and currentEpoch", 1, true),
           report.text)
         opened:close()
         assert.are.equal(text, disk:read(DIRECTORY, name))

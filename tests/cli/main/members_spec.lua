@@ -217,9 +217,9 @@ describe("a member of an ensemble #once", function()
     local three = program.start({ "sh", "-c", "trap '' XFSZ; ulimit -f 1000; exec \"$0\" server \"$1\"", ZKLUA,
       configure(3, 3) })
     running[#running + 1] = three
-    three:says("error cannot write the transaction log: cannot write to /%S+/3/version%-2 the leader's snapshot "
-      .. "at zxid 0x%x+; "
-      .. "free space or replace the disk, then restart: File too large\n", "stderr")
+    three:says("error cannot continue with this data directory: cannot write to /%S+/3/version%-2 the leader's "
+      .. "snapshot at zxid 0x%x+; "
+      .. "raise the limit on the size of files %(ulimit %-f%), then restart: File too large\n", "stderr")
     assert.truthy(two)
   end)
 

@@ -236,6 +236,13 @@ describe("through TLS", function()
     end)
   end)
 
+  it("gives OpenSSL's reason if its configuration has no ciphers", function()
+    made:write("null.cnf", "openssl_conf = init\n[init]\nproviders = all\n[all]\nnull = null\n[null]\nactivate = 1\n")
+    local result = program.run({ program.zklua(), "-s", "tls:localhost:1", "ls", "/" },
+      { env = { OPENSSL_CONF = made:file("null.cnf") } })
+    assert.matches("OpenSSL cannot create a context: [^;]+; check its configuration", result.stderr)
+  end)
+
   it("says what to install where there is no OpenSSL, and the rest works", function()
     made:write("libssl.so.3", "")
     local function run(server)
