@@ -92,9 +92,10 @@ static bool load(char *message)
     if (library != NULL) return true;
     if (!zkl_library_load(ZKL_LIBRARY_GSASL, symbols, sizeof(symbols) / sizeof(symbols[0]), &gnu) ||
         gnu.gsasl_init(&library) != GSASL_OK) {
-        snprintf(
-            message, ZKL_SASL_MESSAGE_SIZE,
-            "DIGEST-MD5 needs GNU SASL 2, which is not installed or cannot be loaded (Debian: apt install libgsasl18): %s", zkl_library_error());
+        snprintf(message, ZKL_SASL_MESSAGE_SIZE,
+                 "DIGEST-MD5 needs GNU SASL 2, which is not installed or cannot be loaded (Debian: "
+                 "apt install libgsasl18): %s",
+                 zkl_library_error());
         library = NULL;
         return false;
     }

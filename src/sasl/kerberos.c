@@ -54,7 +54,9 @@ static bool load(char *message)
                                   &gss);
     if (!loaded) {
         snprintf(message, ZKL_SASL_MESSAGE_SIZE,
-                 "GSSAPI needs MIT Kerberos, which is not installed or cannot be loaded (Debian: apt install libgssapi-krb5-2): %s", zkl_library_error());
+                 "GSSAPI needs MIT Kerberos, which is not installed or cannot be loaded (Debian: "
+                 "apt install libgssapi-krb5-2): %s",
+                 zkl_library_error());
     }
     return loaded;
 }

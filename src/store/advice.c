@@ -23,7 +23,8 @@ static void advise_fetch(const struct zkl_place *place, struct zkl_store_report 
         report,
         "can fetch the data again: 1. check that the other members have a leader (zklua status); "
         "2. with this server stopped, move all files out of %s%s%s; 3. start it, so that it "
-        "resynchronizes from the leader. If the others cannot elect a leader, keep the files, which "
+        "resynchronizes from the leader. If the others cannot elect a leader, keep the files, "
+        "which "
         "may have the only copy of acknowledged writes, and see \"Recover an ensemble member\" in "
         "the manual",
         place->data, place->apart ? " and " : "", place->apart ? place->log : "");
@@ -34,7 +35,8 @@ static void advise_copy(const struct zkl_place *place, struct zkl_store_report *
 {
     zkl_extend_headline(
         report,
-        "the other voters have every acknowledged write, but no quorum without this member: 1. stop "
+        "the other voters have every acknowledged write, but no quorum without this member: 1. "
+        "stop "
         "all members; 2. move all files out of %s%s%s; 3. copy in their place those of the other "
         "voter with the highest zxid (zklua server --check ZOO.CFG); 4. start all members",
         place->data, place->apart ? " and " : "", place->apart ? place->log : "");
@@ -75,16 +77,23 @@ void zkl_warn_of_salvaged_member(const struct zkl_place *place, struct zkl_store
 const char *zkl_write_remedy(int status)
 {
     switch (-status) {
-    case EMFILE: return "raise the limit on open files (ulimit -n)";
-    case ENFILE: return "raise the system's limit on open files (fs.file-max)";
-    case ENOMEM: return "give the server more memory";
+    case EMFILE:
+        return "raise the limit on open files (ulimit -n)";
+    case ENFILE:
+        return "raise the system's limit on open files (fs.file-max)";
+    case ENOMEM:
+        return "give the server more memory";
     case EACCES:
-    case EPERM: return "check the directory's permissions and file system";
-    case EFBIG: return "raise the limit on the size of files (ulimit -f)";
+    case EPERM:
+        return "check the directory's permissions and file system";
+    case EFBIG:
+        return "raise the limit on the size of files (ulimit -f)";
     case ENOSPC:
     case EDQUOT:
     case EROFS:
-    case EIO: return "free space or replace the disk";
-    default: return "correct this error";
+    case EIO:
+        return "free space or replace the disk";
+    default:
+        return "correct this error";
     }
 }

@@ -61,7 +61,8 @@ int zkl_epoch_forget(const struct zkl_place *place, struct zkl_store_report *rep
         return zkl_failed(report, status, "cannot remove %s/" ZKL_CURRENT_EPOCH, place->data);
     }
     zkl_warn(report,
-             "%s has no snapshot or transaction log, but " ZKL_CURRENT_EPOCH " was %lld; this member "
+             "%s has no snapshot or transaction log, but " ZKL_CURRENT_EPOCH
+             " was %lld; this member "
              "starts as an empty one",
              place->data, (long long)epoch);
     return 0;

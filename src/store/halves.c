@@ -81,7 +81,8 @@ static int no_logs(const struct zkl_place *place, const struct note *note,
              " to start from the newest snapshot alone",
              place->data);
     zkl_damaged(report, 0, 0, "the transaction logs of %s are not in %s", place->data, place->log);
-    return advise(place, report, "; check that the disk is mounted (if the logs are permanently lost, ", alone);
+    return advise(place, report,
+                  "; check that the disk is mounted (if the logs are permanently lost, ", alone);
 }
 
 /* A beginning that nobody has written to yet has lost nothing. */
@@ -90,10 +91,14 @@ static int no_snapshots(const struct zkl_place *place, const struct note *note,
 {
     if (count(zkl_list_snapshots, place) > 0 || count(zkl_list_logs, place) == 0) return 0;
     char alone[ZKL_DIRECTORY_SIZE_MAX + 128];
-    snprintf(alone, sizeof alone, "remove %s/" DATA_NOTE " to recover from the logs alone", place->log);
-    zkl_damaged(report, 0, 0, "the snapshots for the transaction logs in %s are not in %s (they were in %s)",
+    snprintf(alone, sizeof alone, "remove %s/" DATA_NOTE " to recover from the logs alone",
+             place->log);
+    zkl_damaged(report, 0, 0,
+                "the snapshots for the transaction logs in %s are not in %s (they were in %s)",
                 place->log, place->data, note->other);
-    return advise(place, report, "; check that the disk is mounted (if the snapshots are permanently lost, ", alone);
+    return advise(place, report,
+                  "; check that the disk is mounted (if the snapshots are permanently lost, ",
+                  alone);
 }
 
 static int no_notes(const struct zkl_place *place, struct zkl_store_report *report)
@@ -102,9 +107,11 @@ static int no_notes(const struct zkl_place *place, struct zkl_store_report *repo
     int status = zkl_listing_read(&logs, place, place->log);
     if (status == 0) zkl_listing_free(&logs);
     if (status != -ENOENT || count(zkl_list_snapshots, place) == 0) return 0;
-    zkl_damaged(report, 0, 0, "%s has snapshots, but the transaction log directory %s does not exist",
+    zkl_damaged(report, 0, 0,
+                "%s has snapshots, but the transaction log directory %s does not exist",
                 place->data, place->log);
-    return advise(place, report, "; check that the disk is mounted (if there are no logs, ", "create that directory");
+    return advise(place, report, "; check that the disk is mounted (if there are no logs, ",
+                  "create that directory");
 }
 
 static int stop_at_first(void *user, const char *name)
@@ -156,11 +163,10 @@ int zkl_halves_check(const struct zkl_place *place, struct zkl_store_report *rep
     if (!logs.found) return place->apart ? no_notes(place, report) : 0;
     if (strcmp(logs.number, data.number) == 0) return 0;
     zkl_damaged(report, 0, 0,
-                       "the transaction logs in %s do not belong to %s: they were "
-                       "started while the original logs were missing, or are from "
-                       "another server; restore the matching logs (their " DATA_NOTE
-                       " begins with %s)",
-                       place->log, place->data, logs.number);
+                "the transaction logs in %s do not belong to %s: they were "
+                "started while the original logs were missing, or are from "
+                "another server; restore the matching logs (their " DATA_NOTE " begins with %s)",
+                place->log, place->data, logs.number);
     if (place->role <= ZKL_ROLE_SOLE_VOTER) return -EBADMSG;
     return advise(place, report, " (if they are permanently lost, ", "");
 }

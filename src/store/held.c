@@ -54,8 +54,7 @@ int zkl_store_epochs(struct zkl_store *store, const struct zkl_held *held,
         return store->failure = zkl_initialize_remove(&store->place, report);
     }
     if (status == 0) return 0;
-    return zkl_failed(report, status,
-                      "cannot write the epoch files in %s; %s, then restart",
+    return zkl_failed(report, status, "cannot write the epoch files in %s; %s, then restart",
                       store->place.data, zkl_write_remedy(status));
 }
 
@@ -119,11 +118,11 @@ int zkl_epochs_read(const struct zkl_place *place, struct zkl_held *files,
     if (status != 0) return status;
     if (accepted != ZKL_NO_EPOCH && accepted < current) {
         zkl_damaged(report, 0, 0,
-                           "%s: " ZKL_ACCEPTED_EPOCH " is %lld and " ZKL_CURRENT_EPOCH
-                           " %lld, but the current epoch cannot be later than "
-                           "the accepted epoch: one of the files is from "
-                           "another time or server",
-                           place->data, (long long)accepted, (long long)current);
+                    "%s: " ZKL_ACCEPTED_EPOCH " is %lld and " ZKL_CURRENT_EPOCH
+                    " %lld, but the current epoch cannot be later than "
+                    "the accepted epoch: one of the files is from "
+                    "another time or server",
+                    place->data, (long long)accepted, (long long)current);
         return zkl_advise(place, report, "; ", REMOVE_EPOCHS);
     }
     files->accepted_epoch = accepted;
@@ -161,9 +160,8 @@ int zkl_store_write_file(struct zkl_store *store, const char *directory, const c
     while (zkl_is_full(status) && zkl_store_make_room(store, &store->log_purger));
     store->failure = status;
     if (status == 0) return 0;
-    return zkl_failed(report, status,
-                      "cannot write %s/%s; %s, then restart", directory,
-                      name, zkl_write_remedy(status));
+    return zkl_failed(report, status, "cannot write %s/%s; %s, then restart", directory, name,
+                      zkl_write_remedy(status));
 }
 
 static int write_mismatches(const struct zkl_place *place, const void *mismatches)

@@ -41,7 +41,8 @@ static int open_with_mode(const char *path, int flags, mode_t mode)
 {
     int file;
     if ((flags & O_ACCMODE) == O_RDONLY) flags |= O_NONBLOCK;
-    do file = open(path, flags | O_CLOEXEC, mode); while (file < 0 && errno == EINTR);
+    do file = open(path, flags | O_CLOEXEC, mode);
+    while (file < 0 && errno == EINTR);
     return file < 0 ? failure() : file;
 }
 

@@ -50,9 +50,8 @@ static int refused_snapshot(struct walk *walk, const char *name, int status)
     if (status != -EPROTO) {
         return zkl_failed(walk->report, status, "cannot read %s/%s", walk->place->data, name);
     }
-    zkl_damaged(walk->report, 1, walk->snapshot,
-                       "%s/%s is readable but inconsistent: %s", walk->place->data, name,
-                       walk->sink->why(walk->sink->context));
+    zkl_damaged(walk->report, 1, walk->snapshot, "%s/%s is readable but inconsistent: %s",
+                walk->place->data, name, walk->sink->why(walk->sink->context));
     return advise(walk, SALVAGE);
 }
 
@@ -111,10 +110,10 @@ static int begin_without(struct walk *walk)
                    zkl_zxid_follows(0, first);
     if (first != 1 && !trusted) {
         zkl_damaged(walk->report, 1, first - 1,
-                           "%s has no readable snapshot, and the oldest "
-                           "transaction log, %s, begins at zxid 0x%llx: "
-                           "earlier transactions are missing",
-                           walk->place->data, walk->logs.items[0].name, (unsigned long long)first);
+                    "%s has no readable snapshot, and the oldest "
+                    "transaction log, %s, begins at zxid 0x%llx: "
+                    "earlier transactions are missing",
+                    walk->place->data, walk->logs.items[0].name, (unsigned long long)first);
         return advise(walk, "restore a snapshot, or " SALVAGE);
     }
     zkl_warn(walk->report,
@@ -136,20 +135,20 @@ static int gap(struct walk *walk, const char *name, int64_t offset, int64_t next
 {
     if (next <= walk->last) {
         zkl_damaged(walk->report, next, next,
-                           "%s/%s has zxid 0x%llx at offset %lld, but the "
-                           "preceding data already reaches 0x%llx: two servers "
-                           "have written to this directory",
-                           walk->place->log, name, (unsigned long long)next, (long long)offset,
-                           (unsigned long long)walk->last);
+                    "%s/%s has zxid 0x%llx at offset %lld, but the "
+                    "preceding data already reaches 0x%llx: two servers "
+                    "have written to this directory",
+                    walk->place->log, name, (unsigned long long)next, (long long)offset,
+                    (unsigned long long)walk->last);
         return advise(walk, SALVAGE);
     }
     zkl_damaged(walk->report, walk->last + 1, next - 1,
-                       "%s/%s continues with zxid 0x%llx at offset %lld, "
-                       "but the preceding data ends at 0x%llx: zxids "
-                       "0x%llx to 0x%llx are missing",
-                       walk->place->log, name, (unsigned long long)next, (long long)offset,
-                       (unsigned long long)walk->last, (unsigned long long)walk->last + 1,
-                       (unsigned long long)next - 1);
+                "%s/%s continues with zxid 0x%llx at offset %lld, "
+                "but the preceding data ends at 0x%llx: zxids "
+                "0x%llx to 0x%llx are missing",
+                walk->place->log, name, (unsigned long long)next, (long long)offset,
+                (unsigned long long)walk->last, (unsigned long long)walk->last + 1,
+                (unsigned long long)next - 1);
     return advise(walk, "restore the transaction log that contains them, or " SALVAGE);
 }
 
@@ -192,9 +191,9 @@ static int take_entry(struct walk *walk, const struct zkl_log_reader *reader,
 {
     if (first && entry->zxid != reader->first_zxid) {
         zkl_damaged(walk->report, reader->first_zxid, entry->zxid,
-                           "%s/%s begins with zxid 0x%llx, which does not "
-                           "match its name: the file was renamed",
-                           walk->place->log, reader->name, (unsigned long long)entry->zxid);
+                    "%s/%s begins with zxid 0x%llx, which does not "
+                    "match its name: the file was renamed",
+                    walk->place->log, reader->name, (unsigned long long)entry->zxid);
         return advise(walk, "restore its original name, or " SALVAGE);
     }
     if (is_duplicate(walk, entry, first)) return 0;
@@ -208,10 +207,10 @@ static int take_entry(struct walk *walk, const struct zkl_log_reader *reader,
     if (status == ZKL_E_NOMEM) return read_failed(walk, reader, -ENOMEM);
     if (status != ZKL_OK) {
         zkl_damaged(walk->report, entry->zxid, entry->zxid,
-                           "%s/%s: the entry at offset %lld (zxid 0x%llx) is "
-                           "readable but inconsistent: %s",
-                           walk->place->log, reader->name, (long long)entry->offset,
-                           (unsigned long long)entry->zxid, walk->sink->why(walk->sink->context));
+                    "%s/%s: the entry at offset %lld (zxid 0x%llx) is "
+                    "readable but inconsistent: %s",
+                    walk->place->log, reader->name, (long long)entry->offset,
+                    (unsigned long long)entry->zxid, walk->sink->why(walk->sink->context));
         return advise(walk, SALVAGE);
     }
     walk->last = entry->zxid;
@@ -235,11 +234,11 @@ static int damaged_entry(struct walk *walk, const struct zkl_log_reader *reader,
 {
     int64_t from = walk->last + 1, to = lost_to(walk, beyond);
     zkl_damaged(walk->report, from, to,
-                       "%s/%s is corrupt: the entry at offset %lld %s, and "
-                       "a crash cannot have caused this (%s); at least "
-                       "zxids 0x%llx to 0x%llx are in or after that entry",
-                       walk->place->log, reader->name, (long long)reader->at, reader->wrong, why,
-                       (unsigned long long)from, (unsigned long long)to);
+                "%s/%s is corrupt: the entry at offset %lld %s, and "
+                "a crash cannot have caused this (%s); at least "
+                "zxids 0x%llx to 0x%llx are in or after that entry",
+                walk->place->log, reader->name, (long long)reader->at, reader->wrong, why,
+                (unsigned long long)from, (unsigned long long)to);
     return advise(walk, SALVAGE);
 }
 
@@ -353,10 +352,11 @@ static int read_mark(struct walk *walk)
         return zkl_failed(walk->report, status, "cannot read %s/zklua.mark", walk->place->log);
     }
     zkl_damaged(walk->report, 0, 0,
-                       "%s/zklua.mark is corrupt, so the last acknowledged "
-                       "zxid is unknown",
-                       walk->place->log);
-    return advise(walk, "if you are sure that the transaction logs are complete, remove the file to use them as they are");
+                "%s/zklua.mark is corrupt, so the last acknowledged "
+                "zxid is unknown",
+                walk->place->log);
+    return advise(walk, "if you are sure that the transaction logs are complete, remove the file "
+                        "to use them as they are");
 }
 
 /* Whether all is there that somebody was told of. */
@@ -367,20 +367,21 @@ static int compare_with_promises(struct walk *walk)
         char log[ZKL_NAME_SIZE_MAX];
         zkl_log_name(log, recovery->mark.log);
         zkl_damaged(walk->report, walk->last + 1, recovery->mark.zxid,
-                           "%s: zxids 0x%llx to 0x%llx were acknowledged (%s reached offset %lld) "
-                           "but are missing, as after a file was deleted or truncated, or in a copy made while the server was running",
-                           walk->place->log, (unsigned long long)walk->last + 1,
-                           (unsigned long long)recovery->mark.zxid, log,
-                           (long long)recovery->mark.offset);
+                    "%s: zxids 0x%llx to 0x%llx were acknowledged (%s reached offset %lld) "
+                    "but are missing, as after a file was deleted or truncated, or in a copy made "
+                    "while the server was running",
+                    walk->place->log, (unsigned long long)walk->last + 1,
+                    (unsigned long long)recovery->mark.zxid, log, (long long)recovery->mark.offset);
         return advise(walk, "restore the missing transaction log, or " SALVAGE);
     }
     if (walk->last < walk->floor) {
         zkl_damaged(walk->report, walk->last + 1, walk->floor,
-                           "%s/%s %s, and without it zxids 0x%llx to "
-                           "0x%llx are lost, because the transaction logs end "
-                           "earlier",
-                           walk->place->data, walk->floor_name, walk->lacks_snappy ? "cannot be read" : "is corrupt", (unsigned long long)walk->last + 1,
-                           (unsigned long long)walk->floor);
+                    "%s/%s %s, and without it zxids 0x%llx to "
+                    "0x%llx are lost, because the transaction logs end "
+                    "earlier",
+                    walk->place->data, walk->floor_name,
+                    walk->lacks_snappy ? "cannot be read" : "is corrupt",
+                    (unsigned long long)walk->last + 1, (unsigned long long)walk->floor);
         return advise(walk, "restore an intact copy of it, or " SALVAGE);
     }
     return 0;

@@ -390,7 +390,8 @@ static int refuse_batch(const struct zkl_store *store, const struct batch *batch
                       "%s/log.%llx: write failed after offset %lld, from zxid 0x%llx onward; no "
                       "acknowledged write depends on it; %s, then restart",
                       store->place.log, (unsigned long long)store->log.first_zxid,
-                      (long long)store->log.position, (unsigned long long)batch->first_zxid, zkl_write_remedy(store->failure));
+                      (long long)store->log.position, (unsigned long long)batch->first_zxid,
+                      zkl_write_remedy(store->failure));
 }
 
 int zkl_store_flush(struct zkl_store *store, int64_t *zxid, struct zkl_store_report *report)

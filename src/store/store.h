@@ -43,7 +43,7 @@ struct zkl_store_options {
     bool omits_digest;            /* digest.enabled=false, with which Apache 3.9 rejects a snapshot
                                      that has a digest */
     enum zkl_compression compression; /* of snapshots, except those that a leader sends */
-    bool is_member;               /* an ensemble member is to start from it */
+    bool is_member;                   /* an ensemble member is to start from it */
     enum zkl_store_role role;
     uint64_t seed;                /* spreads the moments of snapshots */
     const char *owner;            /* "host pid", for the lock file */

@@ -159,9 +159,8 @@ static int recover_until(struct zkl_store *store, int64_t until, const struct zk
         return zkl_advise(&store->place, report, "; ", "restore one");
     }
     if (sink->in_doubt == NULL || !sink->in_doubt(sink->context)) return 0;
-    zkl_damaged(report, recovery->zxid, recovery->zxid,
-                       "%s is readable but inconsistent: %s", store->place.data,
-                       sink->why(sink->context));
+    zkl_damaged(report, recovery->zxid, recovery->zxid, "%s is readable but inconsistent: %s",
+                store->place.data, sink->why(sink->context));
     return zkl_advise(&store->place, report, "; ", "run zklua server --salvage DIR OUT");
 }
 

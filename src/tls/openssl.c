@@ -25,7 +25,8 @@ bool zkl_openssl_load(char *message, size_t size)
     void *library = zkl_open_library(ZKL_LIBRARY_OPENSSL);
     if (library == NULL) {
         snprintf(message, size,
-                 "TLS needs OpenSSL 3, which is not installed or cannot be loaded (Debian: apt install libssl3): %s",
+                 "TLS needs OpenSSL 3, which is not installed or cannot be loaded (Debian: apt "
+                 "install libssl3): %s",
                  zkl_library_error());
         return false;
     }

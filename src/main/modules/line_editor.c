@@ -149,7 +149,10 @@ static int editor_load(lua_State *L)
     void *library = dlopen(library_name, RTLD_NOW | RTLD_LOCAL);
     if (library == NULL) {
         lua_pushnil(L);
-        lua_pushfstring(L, "GNU readline is not installed or cannot be loaded (Debian: apt install libreadline8): %s", dlerror());
+        lua_pushfstring(L,
+                        "GNU readline is not installed or cannot be loaded (Debian: apt install "
+                        "libreadline8): %s",
+                        dlerror());
         return 2;
     }
     for (size_t i = 0; i < sizeof(symbols) / sizeof(symbols[0]); i++) {

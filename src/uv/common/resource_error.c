@@ -11,8 +11,11 @@ const char *zkl_resource_error(int status)
     case UV_EAGAIN: /* pthread_create has this one error for all of these causes */
         return "the system refused a new thread; check the limits on processes (ulimit -u, a "
                "container's pids limit, systemd's TasksMax) and on address space (ulimit -v)";
-    case UV_EMFILE: return "too many open files; raise ulimit -n";
-    case UV_ENFILE: return "too many open files on this host; raise fs.file-max";
-    default: return uv_strerror(status);
+    case UV_EMFILE:
+        return "too many open files; raise ulimit -n";
+    case UV_ENFILE:
+        return "too many open files on this host; raise fs.file-max";
+    default:
+        return uv_strerror(status);
     }
 }

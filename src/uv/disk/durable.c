@@ -173,7 +173,8 @@ static bool settle_flush(struct zkl_durable *durable, struct zkl_clock clock)
     const struct flush_job *job = &durable->flush;
     if (job->status != 0) return fail(durable, job->status, job->report.text);
     int64_t took_ms = job->took_ms;
-    if (durable->timer.was_paused) took_ms = zkl_earlier(took_ms, clock.now_ms - durable->timer.since_ms);
+    if (durable->timer.was_paused)
+        took_ms = zkl_earlier(took_ms, clock.now_ms - durable->timer.since_ms);
     zkl_server_measured(durable->options.server, ZKL_MEASURED_SYNC_MS, took_ms);
     durable->held.zxid = job->zxid;
     if (durable->options.member == NULL) {

@@ -22,9 +22,16 @@ enum { DEPTH_MAX = 3 }; /* zklua.replaced/version-2/log.1 */
 
 /* The server's names in a dataDir. Everything in such a subdirectory is the server's too. */
 static const char *const OWN_NAMES[] = {
-    VERSION,           "zklua.secret", "zklua.replaced",       "zklua.truncated",
-    "myid",            "initialize",   "zookeeper_server.pid", "zookeeper_audit.log",
-    "zookeeper_audit.log.[0-9]", "zookeeper.log",
+    VERSION,
+    "zklua.secret",
+    "zklua.replaced",
+    "zklua.truncated",
+    "myid",
+    "initialize",
+    "zookeeper_server.pid",
+    "zookeeper_audit.log",
+    "zookeeper_audit.log.[0-9]",
+    "zookeeper.log",
 };
 
 struct walk {
