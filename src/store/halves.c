@@ -150,8 +150,8 @@ int zkl_halves_check(const struct zkl_place *place, struct zkl_store_report *rep
     if (status != 0) return status;
     read_note(place, place->data, LOGS_NOTE, &logs);
     read_note(place, place->log, DATA_NOTE, &data);
-    /* A note that cannot be read must not pass for a missing disk. Without either note, a later step
-     * reports what is wrong with the directory. */
+    /* A note that cannot be read must not pass for a missing disk. Without either note, a later
+     * step reports what is wrong with the directory. */
     if (logs.error != 0 && (logs.found || data.found)) {
         return zkl_failed(report, logs.error, "cannot read %s/" LOGS_NOTE, place->data);
     }

@@ -147,8 +147,11 @@ static bool may_begin(const struct zkl_host *host)
         snprintf(why, sizeof why,
                  "%s does not exist, and the disk that /etc/fstab lists for %s "
                  "is not mounted; mount it, or create %s/version-2 to start "
-                 "without that disk",
-                 directories[i], point, directories[i]);
+                 "without that disk%s",
+                 directories[i], point, directories[i],
+                 options->role > ZKL_ROLE_SOLE_VOTER
+                     ? ", but only while the other members have a leader"
+                     : "");
         return complain_of_directory(host, why);
     }
     return true;

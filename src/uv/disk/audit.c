@@ -63,7 +63,9 @@ static void tell(struct zkl_auditor *auditor, struct zkl_clock clock)
     auditor->tell_ms = clock.now_ms + TOLD_EVERY_MS;
     zkl_log(ZKL_LOG_WARNING, "dropped %llu lines of the audit log %s: %s",
             (unsigned long long)file->lost, file->name,
-            file->failure != 0 ? strerror(file->failure) : "the disk is too slow");
+            file->failure != 0
+                ? strerror(file->failure)
+                : "they did not fit into the queue; check whether that disk is slow");
 }
 
 /* Whether there is anything to write, which is the thread's from now on. */

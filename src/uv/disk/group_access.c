@@ -24,6 +24,7 @@ enum { DEPTH_MAX = 3 }; /* zklua.replaced/version-2/log.1 */
 static const char *const OWN_NAMES[] = {
     VERSION,
     "zklua.secret",
+    "zklua.auth",
     "zklua.replaced",
     "zklua.truncated",
     "myid",

@@ -200,7 +200,7 @@ describe("the watermark", function()
     assert.are.equal(9, report.last)
     assert.is_truthy(report.text:find("zxids 0x7 to 0x9 were acknowledged (log.7 reached", 1,
       true), report.text)
-    assert.is_truthy(report.text:find("as in a copy made while the server was running; restore ", 1, true), report.text)
+    assert.is_truthy(report.text:find("or in a copy made while the server was running; restore ", 1, true), report.text)
   end)
 
   it("that finds no room is made later, and its failure stops the log", function()

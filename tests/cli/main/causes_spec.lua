@@ -64,7 +64,7 @@ describe("the cause in the server's log #once", function()
       assert.matches("cannot create the event loop: too many open files; raise ulimit -n", table.concat(logs), 1, true)
       for _, log in ipairs(logs) do
         assert.matches("[Tt]oo many open files", log)
-        for _, wrong in ipairs({ "memory", "another server uses", "is mounted", "replace the disk", "names this host" }) do
+        for _, wrong in ipairs({ "memory", "another server", "is mounted", "replace the disk", "names this host" }) do
           assert.not_matches(wrong, log)
         end
       end
@@ -75,8 +75,8 @@ describe("the cause in the server's log #once", function()
     local user = 100000 + uv.os_getpid() -- the limit counts all threads of a user
     configure("audit.enable=true")
     assert.equal(0, program.run({ "chown", "-R", ("%d"):format(user), dir }).code)
-    local logs = failures(1, ('exec setpriv --reuid=%d --regid=%d --clear-groups prlimit --nproc=%%d "$0" server zoo.cfg')
-      :format(user, user))
+    local as_user = ("setpriv --reuid=%d --regid=%d --clear-groups"):format(user, user)
+    local logs = failures(1, "exec " .. as_user .. ' prlimit --nproc=%d "$0" server zoo.cfg')
     for _, log in ipairs(logs) do
       assert.matches("the system refused a new thread; check the limits on processes (ulimit -u", log, 1, true)
     end
@@ -93,18 +93,26 @@ describe("the cause in the server's log #once", function()
     assert.matches("cannot read %S+/zklua.data: Permission denied\n$", result.stderr)
   end)
 
-  it("is the share of memoryLimitInMb for one connection too many", function()
-    running = zkserver.serve({ ZKLUA, "server", configure("memoryLimitInMb=1\nmaxClientCnxns=0") })
-    local links = {}
-    for i = 1, 12 do
-      links[i] = talk.open(running.port)
-      pcall(links[i].handshake, links[i])
-      links[i]:write("\0\15\0\0" .. ("x"):rep(900000))
-    end
-    running:logs("connections have used up their share of memoryLimitInMb")
-    for _, link in ipairs(links) do
-      link:close()
-    end
+  it("is the library that a snapshot needs, not corruption", function()
+    zkserver.serve({ ZKLUA, "server", configure("") }):stop()
+    file.write(dir .. "/data/version-2/snapshot.20.snappy", "\130SNAPPY\0")
+    file.write(dir .. "/libsnappy.so.1", "")
+    local result = program.run({ ZKLUA, "server", dir .. "/zoo.cfg" }, { env = { LD_LIBRARY_PATH = dir } })
+    assert.matches("snapshot.20.snappy cannot be read, [^\n]*; install libsnappy.so.1", result.stderr)
+    assert.not_matches("salvage", result.stderr)
+  end)
+
+  it("is the share of memoryLimitInMb for one session too many", function()
+    running = zkserver.serve({ ZKLUA, "server", configure("memoryLimitInMb=1\nmaxClientCnxns=0\ntickTime=60000") })
+    -- The log drops lines about clients above a rate, so this continues until the line is there.
+    assert(apache.wait_for(60, function()
+      for _ = 1, 50 do
+        local link = talk.open(running.port)
+        pcall(link.handshake, link)
+        link:close()
+      end
+      return running.process.stderr:find("sessions have used up their share of memoryLimitInMb", 1, true)
+    end))
     assert.not_matches("out of memory", running:stop().stderr)
   end)
 

@@ -116,7 +116,8 @@ describe("dataFileMode #once", function()
     configure("audit.enable=true\ndataFileMode=0640")
     serve("077", SERVER)
     -- The manual's steps. As it says, the copy is repeated if the server removes a file meanwhile.
-    local report = output([[cd out; for try in 1 2 3 4 5; do rm -rf copy; cp -a ../home/data/. copy && ok=1 && break; done
+    local report = output([[cd out
+      for try in 1 2 3 4 5; do rm -rf copy; cp -a ../home/data/. copy && ok=1 && break; done
       test "$ok"; "$0" server --salvage copy backup || [ $? -eq 3 ]; "$0" server --check backup]], BACKUP)
     assert.matches(" 28 nodes, %d+ sessions, digest 0x%x+\n$", report)
     assert.matches("Permission denied", sh("ls home/data", STRANGER).stderr)

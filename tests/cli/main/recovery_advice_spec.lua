@@ -19,6 +19,7 @@ local DAMAGES = {
   { "a corrupt log", "for name in log.*; do printf XXXX | dd of=$name bs=1 seek=40 conv=notrunc 2>/dev/null; done" },
   { "a truncated log", "truncate -s 50 log.*" },
   { "a renamed log", "mv log.*001 log.100000002" },
+  { "writes of a standalone server", "echo 1 >zklua.alone", alone = "remove zklua.alone", needs_role = true },
   { "a corrupt zklua.mark", "echo x >zklua.mark", alone = "remove the file" },
   { "a corrupt epoch file", "echo x >currentEpoch", alone = "remove acceptedEpoch and currentEpoch" },
   { "contradictory epoch files", "echo 99 >currentEpoch", alone = "remove acceptedEpoch and currentEpoch" },
@@ -73,7 +74,7 @@ describe("the advice for corrupt data #once", function()
     servers:close()
   end)
 
-  it("tells a member to fetch the data, at a start, in --check and in doctor", function()
+  it("tells a member to fetch the data, at a start, in --check, doctor and preflight", function()
     begin(ALL, "datadir.autocreate=false\ndb.autocreate=false")
     sh("cp -a 1/version-2 intact")
     for _, damage in ipairs(DAMAGES) do
@@ -85,8 +86,11 @@ describe("the advice for corrupt data #once", function()
         assert.equal(servers.directory .. "/1/version-2", text:match(FETCH), text)
         assert.not_matches("salvage", text)
       end
-      assert.matches("an ensemble member can fetch .* Only for a standalone server or a sole voter: ",
-        refusal("--check", servers.directory .. "/1"))
+      assert.matches(FETCH, program.run({ ZKLUA, "--json", "preflight", config(1) }).stdout)
+      if not damage.needs_role then
+        assert.matches("an ensemble member can fetch .* Only for a standalone server or a sole voter: ",
+          refusal("--check", servers.directory .. "/1"))
+      end
       servers:leader({ 2, 3 })
       move_files_out(said:match(FETCH))
       restart_and_read(1)
@@ -134,7 +138,9 @@ describe("the advice for corrupt data #once", function()
       for _, damage in ipairs(DAMAGES) do
         sh("rm -r 1/version-2; cp -a intact 1/version-2; cd 1/version-2; " .. damage[2])
         local ignores = name == "standalone" and damage[1]:find("epoch") -- a start does not read these files
-        for _, said in ipairs({ refusal("--check", config(1)), not ignores and refusal(config(1)) or nil }) do
+        local refuses = name ~= "standalone" or not damage.needs_role
+        local reports = refuses and { refusal("--check", config(1)), not ignores and refusal(config(1)) or nil } or {}
+        for _, said in ipairs(reports) do
           assert.matches(damage.alone or "--salvage", said, 1, true)
           assert.not_matches("move all files", said)
           assert.equal(name ~= "standalone", said:find("a quorum by itself") ~= nil, name .. ": " .. said)
