@@ -135,8 +135,8 @@ print('username="bob",realm="zk-sasl-md5",nonce="%s",cnonce="c",nc=00000001,qop=
       local result = program.run({ program.zklua(), "-s", "127.0.0.1:1", "-e",
         ("print(select(2, require('zklua.core').sasl({ mechanism = %q, user = 'bob', password = 'x' })))")
           :format(name == "user" and "DIGEST-MD5" or "GSSAPI") }, { env = { LD_LIBRARY_PATH = directory } })
-      assert.matches(name == "user" and "^DIGEST%-MD5 needs GNU SASL 2, .*%(Debian: apt install libgsasl18%)\n$"
-        or "^GSSAPI needs MIT Kerberos, .*%(Debian: apt install libgssapi%-krb5%-2%)\n$", result.stdout, result.stderr)
+      assert.matches(name == "user" and "^DIGEST%-MD5 needs GNU SASL 2, .*%(Debian: apt install libgsasl18%): [^\n]+\n$"
+        or "^GSSAPI needs MIT Kerberos, .*%(Debian: apt install libgssapi%-krb5%-2%): [^\n]+\n$", result.stdout, result.stderr)
     end
     os.execute("rm -r " .. directory)
   end)
