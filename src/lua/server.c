@@ -357,6 +357,7 @@ static int method_event(lua_State *L)
         [ZKL_NEWS_LOGIN] = "login",
         [ZKL_NEWS_TTL] = "ttl",
         [ZKL_NEWS_TTL_353] = "ttl353",
+        [ZKL_NEWS_MULTI_READ] = "multiread",
     };
     struct zkl_hosted *hosted = zkl_check_server(L);
     struct zkl_server_event event;

@@ -73,6 +73,9 @@ static void fill_in_defaults(struct zkl_server_options *options)
     default_i32(&options->reap_per_minute, REAP_PER_MINUTE);
     default_i32(&options->slow_request_ms, SLOW_REQUEST_MS);
     if (options->frame_size_max == 0) options->frame_size_max = ZKL_REQUEST_SIZE_MAX_DEFAULT;
+    if (options->multi_read_max < options->frame_size_max)
+        options->multi_read_max = options->frame_size_max;
+    if (options->multi_read_max < ZKL_OUTPUT_STOP) options->multi_read_max = ZKL_OUTPUT_STOP;
     if (options->frame_size_max > ZKL_REQUEST_SIZE_LIMIT) {
         options->frame_size_max = ZKL_REQUEST_SIZE_LIMIT;
     }

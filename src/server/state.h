@@ -93,7 +93,7 @@ struct zkl_server {
     const char *refusal; /* the limit behind the last ZKL_E_NOMEM; NULL: the allocator failed */
     uint64_t waiting_bytes_max;
     /* When that is told again, not before. */
-    int64_t nodes_full_ms, watches_full_ms, writes_full_ms, ahead_ms;
+    int64_t nodes_full_ms, watches_full_ms, writes_full_ms, ahead_ms, multi_read_ms;
     struct zkl_server_options options; /* defaults filled in; slices are ours */
     struct zkl_clock clock;         /* of the current call */
     enum zkl_role role;             /* while `serving` */

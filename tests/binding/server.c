@@ -454,10 +454,10 @@ static int server_count(lua_State *L)
 /* The oldest piece of news, taken off: { kind, session, number, detail, port }; nil */
 static int server_event(lua_State *L)
 {
-    static const char *const KINDS[] = { "none",    "new",   "moved", "closed",   "expired",
-                                         "refused", "ahead", "limit", "protocol", "slow",
-                                         "nomem",   "stall", "full",  "late",     "digest",
-                                         "login",   "ttl",   "ttl353" };
+    static const char *const KINDS[] = { "none",    "new",   "moved",  "closed",   "expired",
+                                         "refused", "ahead", "limit",  "protocol", "slow",
+                                         "nomem",   "stall", "full",   "late",     "digest",
+                                         "login",   "ttl",   "ttl353", "multiread" };
     struct zkl_server *server = to_object(L)->server;
     struct zkl_server_event event;
     zkl_server_peek_event(server, &event);
@@ -468,6 +468,7 @@ static int server_event(lua_State *L)
     lua_setfield(L, -2, "kind");
     zkl_testing_set_i64(L, "session", event.session_id);
     zkl_testing_set_number(L, "number", (double)event.number);
+    zkl_testing_set_number(L, "limit", (double)event.limit);
     zkl_testing_set_number(L, "port", event.peer.port);
     if (event.detail != NULL) {
         lua_pushstring(L, event.detail);

@@ -150,8 +150,8 @@ function M.attach(Client)
   end
 
   --- The same for what need not be of one moment: where the answer is too long for one, or the names are, by
-  --- several requests, one after the other in the order of the list. zklua's server gives 4 MiB at most, and who
-  --- asks for many nodes does not know how long they are.
+  --- several requests, one after the other in the order of the list. zklua's server limits a reply to
+  --- jute.maxbuffer or 4 MiB, whichever is more, and the caller does not know the sizes of the nodes.
   ---@param options { deadline: number }
   ---@param per_node boolean|nil  a node over `reply_max` is a result with the code TOOLARGE, and does not fail the call
   function Client:read_parts(list, options, per_node)

@@ -74,6 +74,9 @@ struct zkl_server_options {
     bool sessions_keep;             /* sessions end only when they are closed, or by
                                        zkl_server_expire: `memory:` */
     size_t frame_size_max;          /* ZKL_REQUEST_SIZE_MAX_DEFAULT: jute.maxbuffer */
+    size_t multi_read_max;          /* of a reply with several nodes: jute.maxbuffer, even above
+                                       ZKL_REQUEST_SIZE_LIMIT. Raised to frame_size_max and to
+                                       ZKL_OUTPUT_STOP */
     size_t txn_extra_size;          /* frame_size_max, which is also its limit: by how much a
                                        transaction may be larger; jute.maxbuffer.extrasize */
     size_t memory_max;              /* 0: none. Of all that the server takes; kinds of things
@@ -568,16 +571,19 @@ enum zkl_news {
                                   At most once a minute, and until the next the text stays */
     ZKL_NEWS_DIGEST,           /* behind the leader's transaction `number` the tree is not what the
                                   leader's was; told again once it has been */
-    ZKL_NEWS_LOGIN,  /* refused, and `detail` says why; so are `number` more since the last that
+    ZKL_NEWS_LOGIN,     /* refused, and `detail` says why; so are `number` more since the last that
                                   was told. At most one a second; the text stays until the next */
-    ZKL_NEWS_TTL,    /* the tree has TTL nodes, and `ttl_nodes` is off; once */
-    ZKL_NEWS_TTL_353 /* it has TTL nodes of Apache 3.5.3, and `ttl_353` is off; once */
+    ZKL_NEWS_TTL,       /* the tree has TTL nodes, and `ttl_nodes` is off; once */
+    ZKL_NEWS_TTL_353,   /* it has TTL nodes of Apache 3.5.3, and `ttl_353` is off; once */
+    ZKL_NEWS_MULTI_READ /* rejected: its reply of `number` bytes exceeds `limit`; at most once a
+                           minute */
 };
 struct zkl_server_event {
     enum zkl_news kind;
     int64_t session_id;   /* 0: none */
     struct zkl_peer peer;
     int64_t number;       /* timeout_ms; zxid; bytes; FULL: memory_max */
+    int64_t limit;        /* MULTI_READ: bytes */
     const char *detail;   /* NULL: none. Static text, except of LATE and LOGIN */
 };
 /* The oldest; kind NONE: none. At most ZKL_NEWS_MAX wait, then the oldest are dropped. */

@@ -201,10 +201,9 @@ static void serve_count(const struct zkl_read *read)
 
 enum { PART_HEADER_SIZE = 9 };
 
-static size_t part_size(const struct zkl_read *read, const struct zkl_request *part)
+/* `node` is NULL if the part is answered with an error. */
+static size_t part_size(const struct zkl_request *part, const struct zkl_node *node)
 {
-    int32_t code;
-    const struct zkl_node *node = find_readable(read, part->path, ZKL_READ, &code);
     if (node == NULL) return PART_HEADER_SIZE + 4;
     return PART_HEADER_SIZE + (part->op == ZKL_OP_GET_DATA ? data_record_size(node)
                                                            : children_record_size(node));
@@ -236,28 +235,43 @@ static void write_part(const struct zkl_read *read, struct zkl_writer *writer,
     }
 }
 
-/* A frame can ask for a large node forty thousand times: what would be longer than output may
- * become before single reads have to wait is refused, before anything is put together. */
+static void reject_multi(const struct zkl_read *read, uint64_t size)
+{
+    struct zkl_server *server = read->server;
+    zkl_read_code(read, ZKL_CODE_MARSHALLINGERROR);
+    if (server->clock.now_ms < server->multi_read_ms) return;
+    server->multi_read_ms = server->clock.now_ms + ZKL_TOLD_EVERY_MS;
+    struct zkl_server_event *event = zkl_news(server, ZKL_NEWS_MULTI_READ, read->connection,
+                                              read->connection->session_id, (int64_t)size, NULL);
+    event->limit = (int64_t)server->options.multi_read_max;
+}
+
+/* One request can name a large node forty thousand times, so the reply is measured before it is
+ * built. A reply with a single node has no limit, like that of getData or getChildren. */
 static void serve_multi(const struct zkl_read *read)
 {
     const struct zkl_vector end = { NULL, 0, 0 };
     struct zkl_vector parts = read->request->operations;
     struct zkl_request part;
-    size_t size = PART_HEADER_SIZE;
+    uint64_t size = PART_HEADER_SIZE;
+    size_t node_count = 0;
     while (zkl_multi_next_operation(&parts, &part)) {
         if (part.path.base == NULL) {
             zkl_read_code(read, ZKL_CODE_MARSHALLINGERROR);
             return;
         }
-        size += part_size(read, &part);
-        if (size > ZKL_OUTPUT_STOP) {
-            zkl_read_code(read, ZKL_CODE_MARSHALLINGERROR);
-            return;
-        }
+        int32_t code;
+        const struct zkl_node *node = find_readable(read, part.path, ZKL_READ, &code);
+        if (node != NULL) node_count++;
+        size += part_size(&part, node);
+    }
+    if (node_count > 1 && size > read->server->options.multi_read_max) {
+        reject_multi(read, size);
+        return;
     }
     struct zkl_reply_header header = zkl_read_header(read);
     struct zkl_writer writer;
-    if (!zkl_reply_begin(read->connection, &writer, &header, size)) return;
+    if (!zkl_reply_begin(read->connection, &writer, &header, (size_t)size)) return;
     parts = read->request->operations;
     while (zkl_multi_next_operation(&parts, &part)) write_part(read, &writer, &part);
     zkl_write_multi(&writer, &end);

@@ -102,6 +102,13 @@ static void tell(const struct zkl_host *host, const struct zkl_server_event *eve
                 "minute, and the four-letter command slow lists others",
                 detail, number, session);
         break;
+    case ZKL_NEWS_MULTI_READ:
+        zkl_log(ZKL_LOG_WARNING,
+                "rejected a multiRead from %s (session 0x%llx): its reply of %lld bytes exceeds "
+                "the limit of %lld; raise jute.maxbuffer to at least the reply's size, or read "
+                "fewer nodes at once; at most one rejection is logged per minute",
+                peer, session, number, (long long)event->limit);
+        break;
     case ZKL_NEWS_TTL:
         zkl_log(ZKL_LOG_WARNING,
                 "the data has TTL nodes, but extendedTypesEnabled is not set: this server keeps "

@@ -326,7 +326,7 @@ known.unsent = {
     "To Apache it is a path, or fails the multi as a whole; we refuse it." },
   { "paths and tokens that are null or not UTF-8 in sync, setWatches and sasl",
     "Java gives other bytes back than it read, or closes the connection." },
-  { "a multiRead with an answer of more than 4 MiB", "We refuse it: -5." },
+  { "a multiRead of several nodes with an answer above 4 MiB and jute.maxbuffer", "We refuse it: -5." },
   { "lists of ACLs of more entries than we keep", "Ours have a limit: -114." },
   { "a handshake longer than 1 KiB", "We close such a connection." },
   { "a request behind closeSession, other than to see that it changes nothing",
