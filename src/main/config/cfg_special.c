@@ -9,6 +9,7 @@ void zkl_cfg_request_size(struct zkl_cfg_reader *reader, const char *key, const 
 {
     int64_t size;
     if (!zkl_cfg_read_number(reader, reader->row, value, &size)) return;
+    reader->cfg->multi_read_max = (int32_t)size;
     if (size > ZKL_REQUEST_SIZE_LIMIT) {
         size = ZKL_REQUEST_SIZE_LIMIT;
         zkl_cfg_say(reader, ZKL_CFG_NOTE,

@@ -124,6 +124,7 @@ struct zkl_zoo_cfg {
     bool ttl_353, logs_session_paths, logs_multi_create2, writes_digest;
     enum zkl_compression compression; /* of snapshots */
     int32_t data_file_mode;           /* 0600 or 0640 */
+    int32_t multi_read_max; /* jute.maxbuffer, even above ZKL_REQUEST_SIZE_LIMIT; 0: not set */
     int32_t txn_extra_size; /* jute.maxbuffer.extrasize; 0: not set */
     bool local_sessions, upgrades_local_sessions;
     bool ttl_nodes, enforce_quota, skip_acl, reconfig_enabled;

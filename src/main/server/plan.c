@@ -146,6 +146,7 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
             .session_timeout_max_ms = cfg->session_timeout_max_ms > 0 ? cfg->session_timeout_max_ms
                                                                       : 0,
             .frame_size_max = (size_t)cfg->request_size_max,
+            .multi_read_max = (size_t)cfg->multi_read_max,
             .memory_max = (size_t)cfg->memory_mib_max * 1024 * 1024,
             .connection_max = (uint32_t)cfg->connections,
             .connection_per_address_max = (uint32_t)cfg->connections_per_address,
