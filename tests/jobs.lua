@@ -66,6 +66,7 @@ local FILES = {
   { "c/ensemble", "disk", "apache apache-3.8" },
   { "c/ensemble", "apache", "apache apache-3.8 sanitize", "apache utilities" },
   { "c/ensemble", "read_only", "system sanitize", "utilities" },
+  { "c/ensemble", "large", "system", "utilities" },
   { "c/ensemble", "load", "system threads", "sasl utilities" },
   { "c/host", "*", "system", "sasl" },
   { "c/host", "invisible", "core sanitize" },

@@ -33,11 +33,15 @@ static bool roomy(size_t capacity, size_t needed)
     return needed <= capacity - capacity / 4;
 }
 
+enum { LARGE_SIZE = 2 * 1024 * 1024 };
+
 /* Room in a block of its own; the old one stays while it is held. */
 static bool move_to_new_block(struct zkl_buffer *buffer, size_t needed)
 {
     size_t capacity = buffer->capacity < ZKL_BUFFER_CAPACITY_MIN ? ZKL_BUFFER_CAPACITY_MIN
                                                                  : buffer->capacity;
+    /* Doubling up to one large piece could take 8/3 of its size out of a memory limit. */
+    if (needed > LARGE_SIZE && needed / 2 > capacity) capacity = needed + needed / 3 + 1;
     while (!roomy(capacity, needed)) {
         if (capacity > SIZE_MAX / 2) return false;
         capacity *= 2;

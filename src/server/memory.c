@@ -7,7 +7,8 @@
  *                           multi that would take half of it alone is refused by -125
  *     sessions       1/16   who opens one more is cut off
  *     watches        1/16   one more is refused by -125
- *     connections    2/16   and their buffers: who needs more is cut off; at least 8 MiB
+ *     connections    2/16   and their buffers: who needs more is cut off; at least 8 MiB,
+ *                           and enough for one request or reply of jute.maxbuffer
  *
  * An account that is full refuses as an allocator does that has nothing left, which everything
  * here bears. The one of data never does: its limit is judged where a write can still be refused,
@@ -19,6 +20,9 @@
 enum { SHARES = 16, DATA = 11, WAITING = 1, SESSIONS = 1, WATCHES = 1, CONNECTIONS = 2 };
 enum { CHILDREN_CACHE_DIVISOR = 64 };
 #define CONNECTIONS_BYTES_MIN (8 * 1024 * 1024)
+/* An input buffer doubles up to 8/3 of its frame, and its previous block exists meanwhile. Large
+ * blocks get three quarters of the account: 8/3 * 3/2 * 4/3, rounded up. */
+enum { CONNECTIONS_FRAMES_MIN = 6 };
 /* Requests that wait for the disk, all connections together: above it (or less, with a limit of
  * memory) connections with some are not read. Their number has a limit too:
  * options.outstanding_max. */
@@ -88,6 +92,8 @@ void zkl_memory_limit(struct zkl_server *server)
     uint64_t waiting = share * WAITING / 2;
     if (waiting < server->waiting_bytes_max) server->waiting_bytes_max = waiting;
     if (connections < CONNECTIONS_BYTES_MIN) connections = CONNECTIONS_BYTES_MIN;
+    uint64_t for_frame = CONNECTIONS_FRAMES_MIN * (uint64_t)server->options.frame_size_max;
+    if (connections < for_frame) connections = for_frame;
     server->sessions_account.bytes_max = share * SESSIONS;
     server->watches_account.bytes_max = share * WATCHES;
     server->connections_account.bytes_max = connections;

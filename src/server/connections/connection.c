@@ -279,13 +279,16 @@ static bool may_burst(struct zkl_connection *connection, size_t size)
 }
 
 /* Judged by what waits already: one answer may be as large as it is, for its client asked for
- * it while there was room. */
+ * it while there was room. Such an answer does not count against what is queued behind it. */
 uint8_t *zkl_connection_room(struct zkl_connection *connection, size_t size)
 {
     if (connection->phase == ZKL_CONNECTION_ENDING) return NULL;
     size_t waiting = zkl_connection_waiting(connection);
-    if (waiting <= ZKL_OUTPUT_STOP) connection->read_ms = connection->server->clock.now_ms;
-    if (waiting > ZKL_OUTPUT_CLOSE && !may_burst(connection, size)) {
+    if (waiting <= ZKL_OUTPUT_STOP) {
+        connection->read_ms = connection->server->clock.now_ms;
+        connection->large_reply = size > ZKL_OUTPUT_STOP ? size : 0;
+    }
+    if (waiting > ZKL_OUTPUT_CLOSE + connection->large_reply && !may_burst(connection, size)) {
         connection->server->tally.cut_off++;
         zkl_news(connection->server, ZKL_NEWS_SLOW, connection, connection->session_id,
                  (int64_t)waiting, "the client does not read its replies");

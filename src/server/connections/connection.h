@@ -110,6 +110,7 @@ struct zkl_connection {
     struct zkl_buffer shown;       /* output that the driver is writing */
     struct zkl_buffer output;      /* output behind it */
     int64_t read_ms;               /* when no more than ZKL_OUTPUT_STOP waited, last */
+    size_t large_reply;            /* size of a reply above ZKL_OUTPUT_STOP that began then, or 0 */
     size_t burst;                  /* its part of server->burst */
     /* for `cons` */
     uint64_t received, sent;

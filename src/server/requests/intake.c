@@ -389,8 +389,20 @@ void zkl_connection_login(struct zkl_connection *connection, const struct zkl_lo
     go_on_again(connection);
 }
 
+/* A connection is not read while its output is backed up, so its pings are not seen. A client that
+ * keeps taking a large reply is alive, however long the transfer lasts. */
+static void renew_reader(struct zkl_connection *connection)
+{
+    struct zkl_server *server = connection->server;
+    struct zkl_server_session *session = connection->session;
+    if (connection->phase != ZKL_CONNECTION_OPEN || connection->held) return;
+    if (session == NULL || session->closing) return;
+    zkl_sessions_touch(zkl_client_sessions(server), session, server->clock.now_ms);
+}
+
 void zkl_connection_sent(struct zkl_connection *connection, size_t size)
 {
+    if (size > 0 && zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP) renew_reader(connection);
     zkl_connection_wrote(connection, size);
     if (connection->phase != ZKL_CONNECTION_ENDING) {
         zkl_order_resume(connection);
