@@ -508,6 +508,7 @@ function client:metrics() end
 ---@field sessions_keep boolean|nil  sessions end only when they are closed, or by `expire`
 ---@field ttl_nodes boolean|nil
 ---@field container_interval number|nil  seconds between two checks for empty containers; default 60
+---@field four_letter_commands boolean|nil  enables all of them; default: only srvr and wait
 ---@field large_requests boolean|nil  accepts requests of up to 32 MiB instead of 1 MiB
 ---@field log boolean|nil  pass transactions to the driver; see next_txn
 ---@field id integer|nil  the high byte of session IDs; default 1

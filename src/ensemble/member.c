@@ -52,6 +52,7 @@ struct zkl_member *zkl_member_new(const struct zkl_member_options *options,
     member->state = ZKL_SETTLING;
     member->leader_id = member->joined = member->refused = member->successor = ZKL_NO_SERVER;
     member->read_only.begin_ms = ZKL_NEVER;
+    member->timing.unavailable_ms = clock.now_ms;
     fill_in_defaults(&member->options);
     zkl_list_init(&member->channels);
     zkl_list_init(&member->changed);
@@ -91,6 +92,7 @@ void zkl_member_free(struct zkl_member *member)
 
 static void enter(struct zkl_member *member, enum zkl_member_state state, int64_t leader)
 {
+    zkl_timing_enter(member, state);
     member->state = state;
     member->leader_id = leader;
     member->lacks_quorum = state == ZKL_LEADING;
@@ -321,6 +323,7 @@ void zkl_member_done(struct zkl_member *member, enum zkl_job_kind kind, struct z
         return;
     }
     if (member->leader != NULL) zkl_leader_holds(member, held.zxid);
+    if (kind == ZKL_JOB_APPEND) zkl_timing_durable(member, held.zxid);
     member->held = held;
     if (kind != ZKL_JOB_APPEND) {
         ZKL_ASSERT(member->working == kind);
@@ -367,6 +370,7 @@ static void tick_leader(struct zkl_member *member)
     if (outcome == ZKL_LEADER_HEARS_TOO_FEW) zkl_election_reconnect(member);
     /* Somebody better came just when it was decided, and nobody will follow us. */
     if (zkl_leader_gathers(member) && zkl_election_outvoted(member)) {
+        if (!member->ending.due) zkl_quorum_count(member->server, ZKL_COUNT_OUTVOTED);
         zkl_member_leave(member, "stopped leading: the other servers vote for another leader");
     }
     if (zkl_disk_watch_holds_up_leader(member) && zkl_leader_is_replaceable(member)) {

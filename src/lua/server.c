@@ -148,6 +148,7 @@ int zkl_new_server(lua_State *L)
         .server_id = (uint8_t)number_option(L, "id", ZKL_MEMBERS_MAX),
         .history_max = (size_t)number_option(L, "history", ZKL_EXACT_MAX),
         .reconfig_enabled = flag_option(L, "reconfig_enabled"),
+        .commands = zkl_text(flag_option(L, "four_letter_commands") ? "*" : ""),
         .skip_acl = past || flag_option(L, "skip_acl"),
         /* what was a day ago must not grow old */
         .reap_interval_ms = past ? INT32_MAX : zkl_milliseconds_option(L, 1, "container_interval"),

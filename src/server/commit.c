@@ -150,6 +150,7 @@ static void commit(struct zkl_server *server, struct zkl_proposal *proposal)
     ZKL_ASSERT(proposal->shown);
     if (server->forwards.count > 0) zkl_forward_claim(server, proposal);
     zkl_moves_note(server, proposal);
+    zkl_quorum_note_commit(server, &proposal->header);
     if (closes) part(server, proposal, &parting);
     zkl_apply(server, proposal);
     if (proposal->turn != 0) server->turn = proposal->turn;

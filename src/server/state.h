@@ -9,7 +9,9 @@
 #include "server/history.h"
 #include "server/hold.h"
 #include "server/memory.h"
+#include "server/quorum_stats.h"
 #include "server/rates.h"
+#include "server/sample_window.h"
 #include "server/sessions.h"
 #include "server/slow.h"
 #include "server/spread.h"
@@ -52,7 +54,12 @@ struct zkl_tally {
     struct zkl_timings {
         struct zkl_latency latency;
         struct zkl_spread spread;
-    } reads, updates, measured[ZKL_MEASURED_COUNT];
+    } reads, updates, measured[ZKL_MEASURED_COUNT], txn_latencies[ZKL_TXN_LATENCIES];
+    uint64_t quorum_counts[ZKL_QUORUM_COUNTERS];
+    struct zkl_rare_samples {
+        struct zkl_latency totals;
+        struct zkl_sample_window recent;
+    } quorum_summaries[ZKL_QUORUM_SUMMARIES];
     struct zkl_sizes answers, proposals; /* proposals: a leader's */
 };
 

@@ -41,7 +41,6 @@ struct zkl_host {
     struct zkl_bind_retry *bind_retry;   /* while a member waits for its own address */
     int64_t why_at_ms;           /* role.c: not earlier it is told why there is no leader */
     uint32_t why_hash;           /* and was this */
-    int64_t looking_ms;          /* since then it looks for a leader */
     uint32_t outdated_hash;      /* role.c: of the last warning about the member list; 0: none */
     int64_t outdated_at_ms;      /* when that is repeated */
     char outdated[768];          /* report.c: that warning, for srvr */

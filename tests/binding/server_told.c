@@ -4,6 +4,7 @@
 #include "binding/objects.h"
 #include "binding/records.h"
 #include "binding/server_testing.h"
+#include "server/quorum_stats.h"
 
 /* report{ open_descriptors=, open_descriptors_max=, data_bytes=, log_bytes=, snapshot_zxid=, snapshot_s=,
  * quorum_size=, leader= } */
@@ -31,6 +32,15 @@ static int server_measured(lua_State *L)
     zkl_server_measured(zkl_testing_to_server(L, NULL),
                         (enum zkl_measured)luaL_checkoption(L, 2, NULL, NAMES),
                         zkl_testing_to_i64(L, 3));
+    return 0;
+}
+
+/* leader_unavailable(ms) */
+static int server_leader_unavailable(lua_State *L)
+{
+    struct zkl_clock clock;
+    struct zkl_server *server = zkl_testing_to_server(L, &clock);
+    zkl_quorum_sample(server, ZKL_LEADER_UNAVAILABLE_MS, zkl_testing_to_i64(L, 2), clock.now_ms);
     return 0;
 }
 
@@ -63,9 +73,7 @@ static int server_metrics(lua_State *L)
 }
 
 const luaL_Reg zkl_testing_told_methods[] = {
-    { "command", server_command },
-    { "measured", server_measured },
-    { "metrics", server_metrics },
-    { "report", server_report },
-    { NULL, NULL },
+    { "command", server_command },   { "leader_unavailable", server_leader_unavailable },
+    { "measured", server_measured }, { "metrics", server_metrics },
+    { "report", server_report },     { NULL, NULL },
 };

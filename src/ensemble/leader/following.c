@@ -225,6 +225,7 @@ static void acknowledge(struct zkl_following *following, int64_t zxid)
         if (following->stage != ZKL_ASKED) return;
         following->acked = following->proposed;
         zkl_following_enter(following, ZKL_HOLDS);
+        zkl_following_sample_syncs(following);
         zkl_following_advance(following);
     } else if (zxid > following->proposed) {
         refuse(following, "protocol error: it acknowledged a transaction that was not sent to it");
@@ -266,6 +267,8 @@ static void revalidate(struct zkl_following *following, struct zkl_slice data,
         return;
     }
     int64_t session_id = zkl_load_i64(data.base);
+    if (session_id != ZKL_SESSION_OF_PROBE && session_id != ZKL_SESSION_OF_NOBODY)
+        zkl_quorum_count(member->server, ZKL_COUNT_REVALIDATIONS);
     if (relayed != NULL) {
         relayed->observer = following;
         relayed->forward = (struct zkl_forward) { .kind = ZKL_FORWARD_REVALIDATE,
@@ -325,6 +328,7 @@ static void request(struct zkl_following *following, const struct zkl_packet *pa
     }
     if (forward.op == ZKL_OP_SYNC) {
         zkl_server_renew(member->server, forward.session_id, member->clock);
+        zkl_quorum_note_sync(member->server);
         zkl_following_reply(following,
                             (struct zkl_answer) { .zxid = zkl_server_last_zxid(member->server),
                                                   .round = ++member->master->round });

@@ -154,6 +154,7 @@ static void advance(struct zkl_member *member)
     if (leader->phase == ZKL_OPENING && leader->committed > zkl_epoch_start(leader->epoch)) {
         enter(member, ZKL_SERVING);
         member->failed_terms = 0;
+        zkl_timing_serve(member);
         zkl_member_tell(member, ZKL_MEMBER_SERVES, member->options.id, leader->epoch, NULL);
     }
 }
@@ -163,6 +164,7 @@ static void advance(struct zkl_member *member)
 void zkl_leader_logged(struct zkl_member *member, int64_t zxid)
 {
     member->leader->logged = zxid;
+    zkl_quorum_count(member->server, ZKL_COUNT_PROPOSALS);
     if (!member->leader->announced) announce(member->leader);
 }
 
@@ -411,6 +413,8 @@ void zkl_leader_count(const struct zkl_member *member, struct zkl_member_status 
             status->synced_observers++;
         } else {
             status->synced_followers++;
+            if (!zkl_config_votes(member->config, following->channel->id))
+                status->synced_non_voting_followers++;
         }
     }
 }

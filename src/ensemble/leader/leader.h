@@ -54,6 +54,7 @@ struct zkl_following {
     uint64_t sent;               /* by its channel, then */
     int64_t number;              /* identifies it at a relay, from LIVE on */
     bool observer;               /* hears of what is committed, and no more */
+    bool by_snapshot;            /* it is synchronized with SNAP */
     bool promised;               /* to follow no earlier leader */
     int64_t epoch;               /* that it has accepted */
     int64_t zxid;                /* that it came with */
@@ -191,6 +192,8 @@ int64_t zkl_following_commit_limit(const struct zkl_following *following);
 
 /* DIFF or TRUNC, or it waits for the tree: by what it came with. */
 void zkl_leader_sync(struct zkl_following *following);
+/* Samples how many learners are being synchronized in the same way as this one. */
+void zkl_following_sample_syncs(const struct zkl_following *following);
 /* The next part of the tree, to all who wait for it; each turn. */
 void zkl_leader_send_tree(struct zkl_member *member);
 /* Those who join need all behind the place where they are, however long they take. */

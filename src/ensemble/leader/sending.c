@@ -202,6 +202,19 @@ static bool is_known(const struct zkl_member *member, int64_t zxid)
     return (zxid & UINT32_MAX) != 0 || next.zxid >> 32 == zxid >> 32;
 }
 
+void zkl_following_sample_syncs(const struct zkl_following *following)
+{
+    const struct zkl_member *member = following->channel->member;
+    int64_t count = 0;
+    for (struct zkl_following *other = NULL; (other = zkl_next_of(member->master, other));) {
+        bool is_syncing = other->stage >= ZKL_GETS_TREE && other->stage <= ZKL_ASKED;
+        if (is_syncing && other->by_snapshot == following->by_snapshot) count++;
+    }
+    zkl_quorum_sample(member->server,
+                      following->by_snapshot ? ZKL_SNAPS_IN_FLIGHT : ZKL_DIFFS_IN_FLIGHT, count,
+                      member->clock.now_ms);
+}
+
 static void go_on_from(struct zkl_following *following, enum zkl_packet_type type, int64_t zxid)
 {
     struct zkl_channel *channel = following->channel;
@@ -209,6 +222,8 @@ static void go_on_from(struct zkl_following *following, enum zkl_packet_type typ
     int64_t end = cut ? zxid : channel->member->master->committed;
     following->proposed = following->committed = zxid;
     zkl_following_enter(following, ZKL_CATCHES_UP);
+    zkl_quorum_count(channel->member->server, ZKL_COUNT_DIFFS);
+    zkl_following_sample_syncs(following);
     zkl_channel_say(following->channel, type, end, ZKL_NO_DATA);
     zkl_member_tell(channel->member, ZKL_MEMBER_SYNC, channel->id, end, cut ? "TRUNC" : "DIFF");
 }
@@ -265,6 +280,9 @@ static void begin_tree(struct zkl_member *member)
     for (struct zkl_following *following = NULL; (following = zkl_next_of(leader, following));) {
         if (following->stage != ZKL_WITHOUT_TREE) continue;
         zkl_following_enter(following, ZKL_GETS_TREE);
+        following->by_snapshot = true;
+        zkl_quorum_count(member->server, ZKL_COUNT_SNAPS);
+        zkl_following_sample_syncs(following);
         following->proposed = following->committed = zxid;
         zkl_channel_say(following->channel, ZKL_PACKET_SNAP, name, ZKL_NO_DATA);
         zkl_member_tell(member, ZKL_MEMBER_SYNC, following->channel->id, name, "SNAP");

@@ -187,8 +187,21 @@ static void on_ping(struct zkl_member *member, int64_t zxid)
     zkl_learner_tell_touched(member, zxid);
 }
 
+/* As in Apache ZooKeeper, the packets of a synchronization and the commit of a reconfig do not count. */
+static void count_received(struct zkl_member *member, const struct zkl_packet *packet)
+{
+    if (member->learner->phase != ZKL_SERVING) return;
+    if (packet->type == ZKL_PACKET_PROPOSAL) {
+        zkl_quorum_count(member->server, ZKL_COUNT_PROPOSALS_RECEIVED);
+        zkl_timing_transaction(member, ZKL_UNTIL_PROPOSAL, packet->data);
+    } else if (packet->type == ZKL_PACKET_COMMIT || packet->type == ZKL_PACKET_INFORM) {
+        zkl_quorum_count(member->server, ZKL_COUNT_COMMITS_RECEIVED);
+    }
+}
+
 void zkl_learner_hear(struct zkl_member *member, const struct zkl_packet *packet)
 {
+    count_received(member, packet);
     switch (packet->type) {
     case ZKL_PACKET_PROPOSAL:
         zkl_member_way(member, "PROPOSAL", member->leader_id, packet->zxid);

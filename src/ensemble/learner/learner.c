@@ -160,6 +160,7 @@ static void say_epoch(struct zkl_member *member, int64_t epoch)
     uint8_t data[4];
     zkl_store_i32(data, learner->empty ? -1 : (int32_t)epoch);
     learner->phase = ZKL_ASKING;
+    learner->sync_begun_ms = member->clock.now_ms;
     zkl_channel_say(member->learner->channel, ZKL_PACKET_ACK_EPOCH,
                     learner->empty ? -1 : member->held.zxid,
                     (struct zkl_slice) { data, sizeof data });
@@ -310,6 +311,9 @@ static void on_up_to_date(struct zkl_member *member)
     zkl_channel_say(member->learner->channel, ZKL_PACKET_ACK, zkl_epoch_start(learner->epoch),
                     ZKL_NO_DATA);
     zkl_member_settled(member);
+    zkl_quorum_sample(member->server,
+                      member->observer ? ZKL_OBSERVER_SYNC_MS : ZKL_FOLLOWER_SYNC_MS,
+                      member->clock.now_ms - learner->sync_begun_ms, member->clock.now_ms);
     int64_t committed = zkl_epoch_start(learner->epoch);
     if (learner->synced_to > committed) committed = learner->synced_to;
     if (member->committed_to > committed) committed = member->committed_to;
@@ -317,6 +321,7 @@ static void on_up_to_date(struct zkl_member *member)
     if (learner->leaves) return;
     zkl_election_settled(member, learner->epoch);
     zkl_member_serve(member, member->observer ? ZKL_OBSERVER : ZKL_FOLLOWER, learner->epoch);
+    zkl_timing_serve(member);
     zkl_member_tell(member, ZKL_MEMBER_SERVES, member->leader_id, learner->epoch, NULL);
     if (member->observer || member->options.observer_master_port == 0) return;
     if (!zkl_relay_begin(learner->channel, learner->epoch))

@@ -20,6 +20,7 @@ struct zkl_learner {
     struct zkl_channel *channel; /* NULL: not connected */
     enum zkl_learner_phase phase;
     int64_t begun_ms;
+    int64_t sync_begun_ms;       /* when ACKEPOCH was sent */
     int tries;                   /* dials, so far */
     int64_t retry_ms;            /* ZKL_NEVER: none is to be made */
     int64_t give_up_ms;          /* of dialling */

@@ -13,6 +13,7 @@
 #include "ensemble/state/identity.h"
 #include "ensemble/state/lists.h"
 #include "ensemble/state/read_only.h"
+#include "ensemble/state/timing.h"
 #include "zklua/ensemble.h"
 
 struct zkl_channel {
@@ -96,6 +97,7 @@ struct zkl_member {
     bool served;                   /* in this role; only then does committed_to imply a quorum */
     int64_t last_committed;        /* committed_to at the end of the last role that served */
 
+    struct zkl_timing timing;
     struct zkl_pause_watch pause;
     struct zkl_read_only read_only;
     struct zkl_election *election; /* always */

@@ -241,6 +241,7 @@ struct zkl_member_status {
     int64_t epoch;
     struct zkl_held held;
     uint32_t learners, synced_followers, synced_observers; /* of a leader */
+    uint32_t synced_non_voting_followers; /* those of synced_followers that the active list lacks */
     bool owes_snapshot;    /* a learner is waiting for its SNAP to begin */
     bool read_only;        /* it is LOOKING, and serves read-only clients */
     bool serves_observers; /* a follower does, and counts them as a leader does */

@@ -348,7 +348,8 @@ struct zkl_report {
     uint32_t quorum_size;   /* voters; 0: it stands alone */
     const char *peer_state; /* "following - broadcast"; static */
     bool serves_observers;  /* a follower, at observerMasterPort: synced_observers counts them */
-    uint32_t learners, synced_followers, synced_observers, pending_syncs; /* a leader's */
+    uint32_t learners, synced_followers, synced_observers; /* a leader's */
+    uint32_t synced_non_voting_followers;                  /* among synced_followers */
     int64_t leader;                                                       /* 0: there is none */
     struct zkl_slice leader_host;                                         /* stays */
     struct zkl_slice waits; /* why it does not serve, a sentence; stays until the next report */

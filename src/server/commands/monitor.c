@@ -143,9 +143,9 @@ static void print_quorum(struct zkl_text *text, zkl_print_fact *print)
     const struct row of_leader[] = {
         { "learners", report->learners },
         { "synced_followers", report->synced_followers },
-        { "synced_non_voting_followers", 0 },
+        { "synced_non_voting_followers", report->synced_non_voting_followers },
         { "synced_observers", report->synced_observers },
-        { "pending_syncs", report->pending_syncs },
+        { "pending_syncs", (int64_t)server->prep.sync_count },
         { "leader_uptime", server->clock.now_ms - server->started_ms },
         { "last_proposal_size", server->tally.proposals.last },
         { "min_proposal_size", server->tally.proposals.min },
@@ -190,6 +190,7 @@ void zkl_text_facts(struct zkl_text *text, zkl_print_fact *print)
         print_summary(text, print, MEASURED[i], &tally->measured[i].latency,
                       &tally->measured[i].spread);
     }
+    zkl_text_quorum_facts(text, print);
 }
 
 int64_t zkl_fact_quantile(const struct zkl_fact *fact, uint64_t of_thousand)

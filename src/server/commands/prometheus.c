@@ -20,6 +20,19 @@ static void put_sample(struct zkl_text *text, const char *name, const char *behi
     zkl_text_put(text, "\n");
 }
 
+static void put_recent_median(struct zkl_text *text, const struct zkl_fact *fact)
+{
+    int64_t median;
+    zkl_text_put(text, fact->name);
+    zkl_text_put(text, "{quantile=\"0.5\"} ");
+    if (zkl_sample_window_median(fact->recent, text->server->clock.now_ms, &median)) {
+        zkl_text_i64(text, median);
+    } else {
+        zkl_text_put(text, "NaN");
+    }
+    zkl_text_put(text, "\n");
+}
+
 static void put_summary(struct zkl_text *text, const struct zkl_fact *fact)
 {
     static const struct {
@@ -33,6 +46,7 @@ static void put_summary(struct zkl_text *text, const struct zkl_fact *fact)
         put_sample(text, fact->name, QUANTILES[i].label,
                    zkl_fact_quantile(fact, QUANTILES[i].of_thousand));
     }
+    if (fact->recent != NULL) put_recent_median(text, fact);
     put_sample(text, fact->name, "_sum ", fact->numbers->sum_ms);
     put_sample(text, fact->name, "_count ", (int64_t)fact->numbers->count);
 }

@@ -62,10 +62,13 @@ struct zkl_fact {
     struct zkl_slice words;            /* TEXT */
     const struct zkl_latency *numbers; /* AVERAGE, SUMMARY */
     const struct zkl_spread *spread;   /* SUMMARY; NULL: not known */
+    const struct zkl_sample_window
+        *recent; /* SUMMARY without `spread`, for Prometheus; may be NULL */
 };
 /* Prints each of them by `print`: mntr's lines, JSON, what Prometheus reads. */
 typedef void zkl_print_fact(struct zkl_text *text, const struct zkl_fact *fact);
 void zkl_text_facts(struct zkl_text *text, zkl_print_fact *print);
+void zkl_text_quorum_facts(struct zkl_text *text, zkl_print_fact *print); /* quorum_metrics.c */
 /* So many of a thousand were no more than this. */
 int64_t zkl_fact_quantile(const struct zkl_fact *fact, uint64_t of_thousand);
 void zkl_tally_reset(struct zkl_tally *tally);

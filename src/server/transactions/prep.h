@@ -37,6 +37,7 @@ struct zkl_proposal {
     uint64_t digest;             /* of the tree after it */
     bool shown;                  /* next_txn has given it */
     bool learned;                /* judged elsewhere: it has `logged` instead of `digest` */
+    bool delays_sync;            /* a learner's sync request waits for its commit */
     struct zkl_txn_digest logged;
 
     int32_t op;                  /* of the request: enum zkl_op; createSession, closeSession too */
@@ -82,6 +83,7 @@ struct zkl_prep {
     size_t creates_ahead; /* reserved and not applied */
     size_t sessions_ahead;
     size_t reconfig_count; /* among the proposals */
+    size_t sync_count;     /* of the proposals with `delays_sync` */
     struct zkl_reconfig_judge reconfig_judge;
     struct zkl_local_sessions local_sessions;
     struct zkl_proposal *unshown; /* next_txn's next; NULL: all were shown */

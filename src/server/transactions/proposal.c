@@ -98,6 +98,7 @@ static void take_off(struct zkl_server *server, struct zkl_proposal *proposal)
 {
     struct zkl_prep *prep = &server->prep;
     zkl_list_remove(&proposal->link);
+    if (proposal->delays_sync) prep->sync_count--;
     zkl_proposal_leave(proposal);
     prep->count--;
     if (proposal->header.type == ZKL_OP_RECONFIG) prep->reconfig_count--;

@@ -124,6 +124,7 @@ static void report_quorum(struct zkl_host *host, struct zkl_report *report)
     report->serves_observers = status.serves_observers;
     report->learners = status.learners;
     report->synced_followers = status.synced_followers;
+    report->synced_non_voting_followers = status.synced_non_voting_followers;
     report->synced_observers = status.synced_observers;
 }
 

@@ -148,24 +148,12 @@ static void tell_why(struct zkl_host *host, int64_t now_ms)
     zkl_log(ZKL_LOG_WARNING, "no leader yet: %.*s", (int)size, why);
 }
 
-static void time_election(struct zkl_host *host, const struct zkl_member_event *event,
-                          int64_t now_ms)
-{
-    if (event->kind != ZKL_MEMBER_STATE || event->state == ZKL_SETTLING) return;
-    if (event->state == ZKL_LOOKING) {
-        host->looking_ms = now_ms;
-    } else if (zkl_host_has_server(host)) {
-        zkl_server_measured(host->server, ZKL_MEASURED_ELECTION_MS, now_ms - host->looking_ms);
-    }
-}
-
 void zkl_host_tell_role(struct zkl_host *host, int64_t now_ms)
 {
     struct zkl_member_event event;
     for (zkl_member_peek_event(host->member, &event); event.kind != ZKL_MEMBER_NONE;
          zkl_member_peek_event(host->member, &event)) {
         tell(host, &event);
-        time_election(host, &event, now_ms);
         zkl_member_pop_event(host->member);
     }
     tell_outdated(host, now_ms);

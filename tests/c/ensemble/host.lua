@@ -30,7 +30,7 @@ function host:start()
   local id, enabled = self.options.id or 2, self.options.reconfig_enabled
   self.server = self.core.server({
     id = id, log = true, tick_time = 2, reconfig_enabled = enabled, skip_acl = enabled, history = enabled and 65536,
-    ignores_digests = self.options.ignores_digests, secret = ("s"):rep(20),
+    ignores_digests = self.options.ignores_digests, secret = ("s"):rep(20), four_letter_commands = true,
   })
   self:recover()
   self.member = self.server:member({

@@ -32,7 +32,8 @@ function led.new(options)
   self.core = simulate({ seed = 1, hostname = "leader" })
   self.core.set_time(0, 1700000000)
   self.id = options.voters or 3
-  self.server = self.core.server({ log = true, id = self.id, history = options.history or 1000000, tick_time = 2 })
+  self.server = self.core.server({ log = true, id = self.id, history = options.history or 1000000, tick_time = 2,
+    four_letter_commands = true })
   local last = 0
   for _, zxid in ipairs(options.log or {}) do
     self.server:replay(led.txn(zxid))

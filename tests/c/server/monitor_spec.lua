@@ -34,7 +34,15 @@ describe("mntr", function()
   it("gives a key and a value per line, each once", function()
     new()
     local _, count = values()
-    assert.are.equal(113, count)
+    assert.are.equal(197, count)
+  end)
+
+  it("has the counters that Zabbix's template reads, also on a standalone server", function()
+    new()
+    local json = h.server:command("monitor")
+    for _, name in ipairs({ "commit_count", "diff_count", "snap_count", "looking_count", "revalidate_count" }) do
+      assert.matches('"' .. name .. '" : 0,', json, 1, true)
+    end
   end)
 
   it("tells what there is", function()

@@ -63,6 +63,25 @@ describe("the text for Prometheus", function()
     assert.are.equal(1, samples.election_time_count)
   end)
 
+  it("has the median of the last ten minutes for rare events, so that an alert on its changes fires", function()
+    local function median()
+      return h.server:metrics():match('\nleader_unavailable_time{quantile="0.5"} (%S+)\n')
+    end
+    assert.are.equal("NaN", median())
+    for _, ms in ipairs({ 900, 200, 300 }) do
+      h.server:leader_unavailable(ms)
+    end
+    h:set_time(h.now + 599999)
+    assert.are.equal("300", median())
+    h:set_time(h.now + 1)
+    assert.are.equal("NaN", median())
+    for ms = 1, 33 do -- one more than are kept
+      h.server:leader_unavailable(ms)
+    end
+    assert.are.equal("17", median())
+    assert.are.equal(36, read().leader_unavailable_time_count)
+  end)
+
   it("can be read by Prometheus, which objects to Apache's names alone #extra", function()
     for complaint in promtool.complaints(h.server:metrics()):gmatch("[^\n]+") do
       assert.truthy(complaint:find('counter metrics should have "_total" suffix', 1, true)
