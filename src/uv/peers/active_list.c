@@ -10,6 +10,7 @@
 #include "ensemble/membership/config.h"
 #include "uv/common/log.h"
 #include "uv/host.h"
+#include "uv/peers/member_hosts.h"
 
 enum {
     CLIENT = 2, /* after enum zkl_port */
@@ -131,22 +132,11 @@ static void rebind(struct zkl_active_list *list, int64_t now_ms)
 
 /* --- quorum TLS ---------------------------------------------------------------------------------- */
 
-static size_t add_hosts(struct zkl_slice text, struct zkl_slice *hosts)
-{
-    struct zkl_config_view view;
-    if (text.size == 0 || zkl_config_read(text, &view) != ZKL_OK) return 0;
-    for (size_t i = 0; i < view.config.count; i++) hosts[i] = view.config.servers[i].host;
-    return view.config.count;
-}
-
-/* A proposed list needs a quorum too, so its servers must be able to connect. */
 static void allow_hosts(const struct zkl_host *host)
 {
     struct zkl_slice hosts[ZKL_HANDSHAKES_HOSTS_MAX];
     if (host->quorum_handshakes == NULL) return;
-    size_t count = add_hosts(zkl_member_list(host->member), hosts);
-    count += add_hosts(zkl_member_proposed_list(host->member), hosts + count);
-    zkl_handshakes_allow(host->quorum_handshakes, hosts, count);
+    zkl_handshakes_allow(host->quorum_handshakes, hosts, zkl_member_hosts(host->member, hosts));
 }
 
 /* An operator may have edited the lines, and expect that to count. */
