@@ -17,6 +17,7 @@ struct zkl_tls {
     SSL *ssl;
     enum zkl_tls_state state;
     bool is_server, heard;
+    bool resolves_names, needs_address_check;
     struct zkl_slice input; /* the caller's */
     uint8_t *output;
     size_t room, used, sent;
@@ -128,6 +129,7 @@ struct zkl_tls *zkl_tls_new(struct zkl_tls_context *context, const char *peer)
     tls->is_server = zkl_tls_context_is_server(context);
     tls->host_flags = zkl_tls_context_host_flags(context);
     tls->hosts = tls->is_server ? zkl_tls_context_hosts(context) : NULL;
+    tls->resolves_names = zkl_tls_context_options(context)->resolves_names;
     tls->ssl = openssl.SSL_new(zkl_tls_context_current(context));
     BIO *bio = tls->ssl != NULL ? new_socket(tls) : NULL;
     if (bio == NULL || openssl.SSL_set_ex_data(tls->ssl, 0, tls) != 1) {
@@ -311,17 +313,38 @@ const char *zkl_tls_peer(const struct zkl_tls *tls)
     return tls->peer != NULL ? tls->peer : "an allowed host";
 }
 
-bool zkl_tls_may_connect(const struct zkl_tls *tls, X509 *certificate)
+enum zkl_tls_match zkl_tls_match_peer(struct zkl_tls *tls, X509 *certificate, bool is_mismatch)
 {
-    if (tls->hosts == NULL) return true;
-    for (const char *const *host = tls->hosts; *host != NULL; host++) {
-        size_t size = strlen(*host);
-        if (size > 1 && (*host)[size - 1] == '.') size--; /* spelt in full */
-        if (openssl.X509_check_ip_asc(certificate, *host, 0) == 1 ||
-            openssl.X509_check_host(certificate, *host, size, tls->host_flags, NULL) == 1)
-            return true;
-    }
-    return false;
+    const char *const peer[] = { tls->peer, NULL };
+    if (is_mismatch && !tls->resolves_names) return ZKL_TLS_NO_MATCH;
+    if (!is_mismatch && tls->hosts == NULL) return ZKL_TLS_MATCH;
+    enum zkl_tls_match match = zkl_tls_match_hosts(certificate, is_mismatch ? peer : tls->hosts,
+                                                   tls->host_flags, !is_mismatch);
+    if (match != ZKL_TLS_MATCH_UNKNOWN) return match;
+    tls->needs_address_check = tls->resolves_names;
+    return tls->resolves_names ? match : ZKL_TLS_NO_MATCH;
+}
+
+bool zkl_tls_needs_address_check(const struct zkl_tls *tls)
+{
+    return tls->needs_address_check;
+}
+
+void zkl_tls_describe_mismatch(const struct zkl_tls *tls, char *message)
+{
+    X509 *certificate = openssl.SSL_get1_peer_certificate(tls->ssl);
+    ZKL_ASSERT(certificate != NULL);
+    zkl_tls_explain_hosts(certificate, zkl_tls_peer(tls), false, message);
+    openssl.X509_free(certificate);
+}
+
+bool zkl_tls_is_for_address(const struct zkl_tls *tls, struct zkl_slice address)
+{
+    X509 *certificate = openssl.SSL_get1_peer_certificate(tls->ssl);
+    bool matches = certificate != NULL &&
+                   zkl_tls_match_address(certificate, address, tls->host_flags);
+    openssl.X509_free(certificate);
+    return matches;
 }
 
 char *zkl_tls_reason(struct zkl_tls *tls)

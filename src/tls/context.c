@@ -280,6 +280,11 @@ const char *const *zkl_tls_context_hosts(const struct zkl_tls_context *context)
     return context->options.hosts;
 }
 
+const struct zkl_tls_options *zkl_tls_context_options(const struct zkl_tls_context *context)
+{
+    return &context->options;
+}
+
 int64_t zkl_tls_expiry(const X509 *certificate)
 {
     struct tm when;

@@ -8,11 +8,13 @@
  *   identity.c    chooses the certificate and key to present
  *   context.c     what many connections share
  *   connection.c  one of them
+ *   hosts.c       compares a certificate with host names and addresses
  *   refusals.c    sentences about what is wrong with the other side
  *   subject.c     names of certificates */
 #ifndef ZKLUA_TLS_INTERNAL_H
 #define ZKLUA_TLS_INTERNAL_H
 
+#include "tls/hosts.h"
 #include "tls/openssl.h"
 #include "zklua/tls.h"
 
@@ -23,6 +25,7 @@ bool zkl_tls_context_checks(const struct zkl_tls_context *context);
 /* What OpenSSL is told about names in certificates. */
 unsigned zkl_tls_context_host_flags(const struct zkl_tls_context *context);
 const char *const *zkl_tls_context_hosts(const struct zkl_tls_context *context);
+const struct zkl_tls_options *zkl_tls_context_options(const struct zkl_tls_context *context);
 /* In seconds since 1970; 0: there is no certificate, or nobody can tell. */
 int64_t zkl_tls_expiry(const X509 *certificate);
 
@@ -30,13 +33,17 @@ int64_t zkl_tls_expiry(const X509 *certificate);
 bool zkl_tls_prepare(void);
 /* The name that a certificate has to be for, and room for why it is refused. */
 const char *zkl_tls_peer(const struct zkl_tls *tls);
-/* Whether this client's certificate is for a host from which clients come. */
-bool zkl_tls_may_connect(const struct zkl_tls *tls, X509 *certificate);
+/* Compares the peer's certificate with the expected hosts, and records if an address check is needed.
+ * `is_mismatch`: OpenSSL has found that it is not for the name given to zkl_tls_new. */
+enum zkl_tls_match zkl_tls_match_peer(struct zkl_tls *tls, X509 *certificate, bool is_mismatch);
 char *zkl_tls_reason(struct zkl_tls *tls);
 void zkl_tls_set_cause(struct zkl_tls *tls, const char *cause);
 
 /* refusals.c. OpenSSL calls the first for each certificate of the other side's. */
 int zkl_tls_on_verify(int is_right, X509_STORE_CTX *checking);
+/* Writes that the certificate is not valid for `expected`. */
+void zkl_tls_explain_hosts(const X509 *certificate, const char *expected, bool is_address,
+                           char *message);
 /* What the errors of this thread say. */
 void zkl_tls_explain(bool is_server, char *message);
 

@@ -57,7 +57,8 @@
     X(EVP_PKEY_free) X(X509_free) X(X509_CRL_free) \
     X(X509_STORE_add_cert) X(X509_STORE_add_crl) X(X509_STORE_set_flags) \
     X(X509_STORE_CTX_get_ex_data) X(X509_STORE_CTX_get_error) X(X509_STORE_CTX_set_error) X(X509_STORE_CTX_get_current_cert) \
-    X(X509_STORE_CTX_get_error_depth) X(X509_check_host) X(X509_check_ip_asc) \
+    X(X509_STORE_CTX_get_error_depth) X(X509_check_host) X(a2i_IPADDRESS) X(ASN1_OCTET_STRING_free) \
+    X(X509_NAME_get_text_by_NID) X(X509_get_ext_by_NID) \
     X(X509_verify_cert_error_string) X(X509_VERIFY_PARAM_set1_host) X(X509_VERIFY_PARAM_set1_ip_asc) \
     X(X509_VERIFY_PARAM_set_hostflags) \
     X(X509_get_subject_name) X(X509_get_issuer_name) X(X509_get0_notBefore) X(X509_get0_notAfter) \

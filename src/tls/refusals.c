@@ -71,10 +71,27 @@ static void write_hosts(const X509 *certificate, char text[NAMES_SIZE])
 
 /* ---- Certificates. */
 
+void zkl_tls_explain_hosts(const X509 *certificate, const char *expected, bool is_address,
+                           char *message)
+{
+    char name[NAMES_SIZE], hosts[NAMES_SIZE];
+    write_hosts(certificate, hosts);
+    if (hosts[0] != '\0') {
+        snprintf(message, ZKL_TLS_MESSAGE_SIZE, "certificate is valid for %s, not for %s%s", hosts,
+                 is_address ? "the address " : "", expected);
+        return;
+    }
+    write_name(openssl.X509_get_subject_name(certificate), name);
+    snprintf(message, ZKL_TLS_MESSAGE_SIZE,
+             "certificate has no host names (%s), so it is not valid for %s: it needs a "
+             "subjectAltName",
+             name, expected);
+}
+
 static void explain_certificate(const struct zkl_tls *tls, bool is_server, int error,
                                 const X509 *certificate, char *message)
 {
-    char name[NAMES_SIZE] = "", issuer[NAMES_SIZE] = "", hosts[NAMES_SIZE], when[32];
+    char name[NAMES_SIZE] = "", issuer[NAMES_SIZE] = "", when[32];
     const size_t size = ZKL_TLS_MESSAGE_SIZE;
     if (certificate != NULL) {
         write_name(openssl.X509_get_subject_name(certificate), name);
@@ -83,17 +100,8 @@ static void explain_certificate(const struct zkl_tls *tls, bool is_server, int e
     switch (error) {
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
-        write_hosts(certificate, hosts);
-        if (hosts[0] != '\0') {
-            snprintf(message, size, "certificate is valid for %s, not for %s%s", hosts,
-                     error == X509_V_ERR_IP_ADDRESS_MISMATCH ? "the address " : "",
-                     zkl_tls_peer(tls));
-        } else {
-            snprintf(message, size,
-                     "certificate has no host names (%s), so it is not valid for %s: it needs a "
-                     "subjectAltName",
-                     name, zkl_tls_peer(tls));
-        }
+        zkl_tls_explain_hosts(certificate, zkl_tls_peer(tls),
+                              error == X509_V_ERR_IP_ADDRESS_MISMATCH, message);
         break;
     case X509_V_ERR_CERT_HAS_EXPIRED:
         write_time(openssl.X509_get0_notAfter(certificate), when);
@@ -166,17 +174,20 @@ int zkl_tls_on_verify(int is_right, X509_STORE_CTX *checking)
     SSL *ssl = openssl.X509_STORE_CTX_get_ex_data(checking,
                                                   openssl.SSL_get_ex_data_X509_STORE_CTX_idx());
     struct zkl_tls *tls = openssl.SSL_get_ex_data(ssl, 0);
-    if (is_right) {
-        bool is_authority = openssl.X509_STORE_CTX_get_error_depth(checking) > 0;
-        if (is_authority ||
-            zkl_tls_may_connect(tls, openssl.X509_STORE_CTX_get_current_cert(checking)))
+    X509 *certificate = openssl.X509_STORE_CTX_get_current_cert(checking);
+    if (is_right && openssl.X509_STORE_CTX_get_error_depth(checking) > 0) return 1;
+    if (is_right || error == X509_V_ERR_HOSTNAME_MISMATCH ||
+        error == X509_V_ERR_IP_ADDRESS_MISMATCH) {
+        if (zkl_tls_match_peer(tls, certificate, !is_right) != ZKL_TLS_NO_MATCH) {
+            openssl.X509_STORE_CTX_set_error(checking, X509_V_OK);
             return 1;
-        error = X509_V_ERR_HOSTNAME_MISMATCH;
+        }
+        if (is_right) error = X509_V_ERR_HOSTNAME_MISMATCH;
         openssl.X509_STORE_CTX_set_error(checking, error);
     }
-    zkl_tls_set_cause(tls, cause_of(error, openssl.X509_STORE_CTX_get_current_cert(checking)));
-    explain_certificate(tls, openssl.SSL_is_server(ssl) == 1, error,
-                        openssl.X509_STORE_CTX_get_current_cert(checking), zkl_tls_reason(tls));
+    zkl_tls_set_cause(tls, cause_of(error, certificate));
+    explain_certificate(tls, openssl.SSL_is_server(ssl) == 1, error, certificate,
+                        zkl_tls_reason(tls));
     return 0;
 }
 

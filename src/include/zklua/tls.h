@@ -63,6 +63,8 @@ struct zkl_tls_options {
     /* A client's certificate has to be for one of them. Not copied, and NULL is behind the last; NULL: for
      * anybody. */
     const char *const *hosts;
+    /* The caller resolves the expected names: see zkl_tls_needs_address_check. */
+    bool resolves_names;
 };
 
 struct zkl_tls_context; /* options and certificates, for many connections */
@@ -100,6 +102,15 @@ const char *zkl_tls_error(const struct zkl_tls *tls);
 /* The kind of that failure, for programs: "untrusted", "self_signed", "expired", "wrong_host",
  * "no_host" or "certificate_required". NULL for any other failure. */
 const char *zkl_tls_cause(const struct zkl_tls *tls);
+
+/* With `resolves_names`, a handshake also succeeds if the peer's trusted certificate has IP addresses
+ * but none of the expected names. The caller must then drop the connection unless one of those names
+ * resolves to an address for which zkl_tls_is_for_address holds. */
+bool zkl_tls_needs_address_check(const struct zkl_tls *tls);
+/* If that check is needed: "certificate is valid for A, not for B", in ZKL_TLS_MESSAGE_SIZE bytes. */
+void zkl_tls_describe_mismatch(const struct zkl_tls *tls, char *message);
+/* `address` has 4 or 16 bytes. */
+bool zkl_tls_is_for_address(const struct zkl_tls *tls, struct zkl_slice address);
 
 /* What the driver has read. Not before read has given 0 for the last of it. */
 void zkl_tls_feed(struct zkl_tls *tls, struct zkl_slice records);

@@ -263,6 +263,7 @@ struct zkl_quorum_tls zkl_cfg_quorum_tls_options(const struct zkl_zoo_cfg *cfg, 
     for (size_t i = 0; i < cfg->server_count; i++) hosts[i] = cfg->servers[i].host;
     hosts[cfg->server_count] = NULL;
     quorum.options.takes_common_name = true;
+    quorum.options.resolves_names = true;
     if (tls->checks_names && tls->checks_callers) quorum.options.hosts = hosts;
     return quorum;
 }

@@ -427,6 +427,12 @@ const char *zkl_secure_error(const struct zkl_secure *secure)
     return secure->tls != NULL ? zkl_tls_error(secure->tls) : "out of memory";
 }
 
+const struct zkl_tls *zkl_secure_tls(const struct zkl_secure *secure)
+{
+    ZKL_ASSERT(secure->phase == OVER);
+    return secure->tls;
+}
+
 size_t zkl_secure_subject(const struct zkl_secure *secure, char *text, size_t size)
 {
     return zkl_tls_subject(secure->tls, text, size);

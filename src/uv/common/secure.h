@@ -68,6 +68,8 @@ bool zkl_secure_ask(struct zkl_secure *secure, struct zkl_slice records);
 /* HANDSHAKE also while the thread has it. */
 enum zkl_tls_state zkl_secure_state(const struct zkl_secure *secure);
 const char *zkl_secure_error(const struct zkl_secure *secure);
+/* Once the handshake is over: the connection, for questions about the peer's certificate. */
+const struct zkl_tls *zkl_secure_tls(const struct zkl_secure *secure);
 size_t zkl_secure_subject(const struct zkl_secure *secure, char *text, size_t size);
 
 /* Once the handshake is over: as zkl_tls_feed, zkl_tls_read, zkl_tls_write and zkl_tls_end. */

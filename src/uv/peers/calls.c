@@ -147,7 +147,9 @@ void zkl_lines_expire(struct zkl_lines *all)
     for (struct zkl_list *link = all->list.next; link != &all->list; link = next) {
         struct zkl_line *line = ZKL_LIST_ELEMENT(link, struct zkl_line, link);
         next = link->next;
-        if (now_ms >= line->give_up_ms) {
+        if (now_ms >= line->give_up_ms && line->address_check != NULL) {
+            zkl_line_reject_address(line);
+        } else if (now_ms >= line->give_up_ms) {
             zkl_line_fail(line, "does not answer");
         } else if (now_ms >= line->other_ms && line->login != NULL) {
             zkl_line_admit(line);

@@ -47,6 +47,8 @@ void zkl_line_close(struct zkl_line *line)
     zkl_list_remove(&line->link);
     if (line->lookup != NULL) zkl_lookup_abandon(line->lookup);
     line->lookup = NULL;
+    zkl_address_check_free(line->address_check);
+    line->address_check = NULL;
     if (line->has_socket && !uv_is_closing((uv_handle_t *)&line->socket)) {
         uv_close((uv_handle_t *)&line->socket, on_closed);
     } else if (!line->has_socket) {

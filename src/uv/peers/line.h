@@ -12,6 +12,7 @@
 #include <uv.h>
 
 #include "base/list.h"
+#include "uv/peers/address_check.h"
 #include "uv/peers/lookup.h"
 #include "uv/peers/member_login.h"
 #include "uv/peers/members.h"
@@ -29,6 +30,7 @@ struct zkl_line {
     struct zkl_channel *channel; /* NULL: not connected yet, or over */
     struct zkl_secure *secure;   /* NULL: without TLS, or not connected yet */
     struct zkl_member_login *login; /* NULL: no SASL authentication is in progress */
+    struct zkl_address_check *address_check; /* NULL: none is in progress */
     enum zkl_port port;
     uint8_t origin;              /* a hash of its address */
     uint64_t dial;               /* its number; 0: accepted, or it was told how that went */

@@ -9,6 +9,7 @@
 #include "uv/peers/line_log.h"
 #include "uv/peers/line_login.h"
 #include "uv/peers/line_output.h"
+#include "uv/peers/member_hosts.h"
 
 #define HANDSHAKE 22 /* a record of TLS begins with it, and nothing that members say */
 
@@ -114,6 +115,46 @@ static void take_records(struct zkl_line *line, struct zkl_slice records)
     }
 }
 
+static void accept_peer(struct zkl_line *line)
+{
+    zkl_line_begin(line);
+    if (zkl_line_is_open(line)) take_plain(line);
+}
+
+void zkl_line_reject_address(struct zkl_line *line)
+{
+    char why[2 * ZKL_TLS_MESSAGE_SIZE];
+    zkl_address_check_explain(line->address_check, why, sizeof why);
+    refuse(line, why);
+}
+
+static void on_address_checked(void *user, bool matches)
+{
+    struct zkl_line *line = user;
+    if (!matches) {
+        zkl_line_reject_address(line);
+        return;
+    }
+    zkl_address_check_free(line->address_check);
+    line->address_check = NULL;
+    accept_peer(line);
+    line->all->options.wake(line->all->options.user);
+}
+
+/* The socket is not read meanwhile. The address that was dialed proves nothing: the peer may have
+ * announced it itself. */
+static void check_address(struct zkl_line *line)
+{
+    struct zkl_slice hosts[ZKL_HANDSHAKES_HOSTS_MAX] = { zkl_text(line->host) };
+    size_t count = line->dial != 0 ? 1 : zkl_member_hosts(line->all->options.member, hosts);
+    line->address_check = zkl_address_check_begin(line->all->loop, zkl_secure_tls(line->secure),
+                                                  hosts, count, on_address_checked, line);
+    if (line->address_check != NULL) return;
+    zkl_line_tell(line, "cannot resolve host names to check the peer's certificate: out of memory "
+                        "or threads");
+    zkl_line_fail(line, "cannot be called");
+}
+
 void zkl_line_shook_hands(void *user)
 {
     struct zkl_line *line = user;
@@ -128,9 +169,10 @@ void zkl_line_shook_hands(void *user)
     if (state == ZKL_TLS_HANDSHAKE) {
         take_part(line);
         zkl_line_set_reading(line, true);
+    } else if (zkl_tls_needs_address_check(zkl_secure_tls(line->secure))) {
+        check_address(line);
     } else {
-        zkl_line_begin(line);
-        if (zkl_line_is_open(line)) take_plain(line);
+        accept_peer(line);
     }
 }
 

@@ -9,6 +9,8 @@
 void zkl_line_on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer);
 /* The line is connected, and its TLS handshake is done: authenticates it if need be, then joins. */
 void zkl_line_begin(struct zkl_line *line);
+/* Logs why the address check in progress has not matched, and closes the line. */
+void zkl_line_reject_address(struct zkl_line *line);
 /* For secure.h: a step of a line's handshake is done; there are too many. */
 void zkl_line_shook_hands(void *line);
 void zkl_line_crowded(void *line);
