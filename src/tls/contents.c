@@ -71,6 +71,7 @@ void zkl_tls_certificates_free(OPENSSL_STACK *list)
 
 void zkl_tls_file_drop(struct zkl_tls_file *file)
 {
+    openssl.OPENSSL_sk_free(file->marked);
     zkl_tls_certificates_free(file->certificates);
     openssl.OPENSSL_sk_pop_free(file->revocations, free_revocation);
     for (size_t i = 0; i < file->identity_count; i++) {

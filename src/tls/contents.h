@@ -20,6 +20,9 @@ struct zkl_tls_identity {
 struct zkl_tls_file {
     OPENSSL_STACK *certificates; /* X509: those that are trusted if this is a trust store */
     OPENSSL_STACK *revocations;  /* X509_CRL; only PEM has them */
+    /* Of a PKCS#12 trust store: those of `certificates` that keytool marked as trusted; else NULL. */
+    OPENSSL_STACK *marked;
+    bool is_pem;
     struct zkl_tls_identity identities[ZKL_TLS_KEYS_MAX];
     size_t identity_count;
     size_t key_count; /* includes the keys that were not decrypted */

@@ -100,6 +100,7 @@ static bool read_pem_key(struct zkl_tls_reading *reading, struct zkl_slice bytes
 static bool read_pem(struct zkl_tls_reading *reading, struct zkl_slice bytes)
 {
     struct zkl_tls_file *file = reading->file;
+    file->is_pem = true;
     void *one, *password = (void *)(uintptr_t)reading->passwords[0];
     BIO *text = openssl.BIO_new_mem_buf(bytes.base, (int)bytes.size);
     while ((one = openssl.PEM_read_bio_X509(text, NULL, NULL, password)) != NULL) {

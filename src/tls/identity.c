@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "tls/files.h"
+#include "tls/internal.h"
 
 static X509 *certificate_of(const struct zkl_tls_identity *identity)
 {
@@ -53,6 +54,24 @@ static void use_alternatives(SSL_CTX *context, const struct zkl_tls_file *file,
     openssl.SSL_CTX_ctrl(context, SSL_CTRL_SELECT_CURRENT_CERT, 0, certificate_of(chosen));
 }
 
+static void explain_rejection(const char *file, X509 *certificate, char *message)
+{
+    unsigned long error = openssl.ERR_peek_last_error();
+    int reason = ERR_GET_REASON(error);
+    int used = snprintf(message, ZKL_TLS_MESSAGE_SIZE, "%s: OpenSSL rejected this certificate (%s)",
+                        file, openssl.ERR_reason_error_string(error));
+    if (used >= ZKL_TLS_MESSAGE_SIZE ||
+        (reason != SSL_R_EE_KEY_TOO_SMALL && reason != SSL_R_CA_MD_TOO_WEAK))
+        return;
+    char why[ZKL_TLS_MESSAGE_SIZE];
+    zkl_tls_explain_flaw(certificate,
+                         reason == SSL_R_EE_KEY_TOO_SMALL ? X509_V_ERR_EE_KEY_TOO_SMALL
+                                                          : X509_V_ERR_CA_MD_TOO_WEAK,
+                         0, false, why);
+    snprintf(message + used, (size_t)(ZKL_TLS_MESSAGE_SIZE - used), ": the %.300s; reissue it",
+             why);
+}
+
 static bool use_pair(SSL_CTX *context, const OPENSSL_STACK *chain, EVP_PKEY *key,
                      const struct zkl_tls_options *options, char *message)
 {
@@ -64,8 +83,7 @@ static bool use_pair(SSL_CTX *context, const OPENSSL_STACK *chain, EVP_PKEY *key
     } else if (key == NULL) {
         snprintf(message, ZKL_TLS_MESSAGE_SIZE, "%s: no private key found in this file", key_file);
     } else if (openssl.SSL_CTX_use_certificate(context, openssl.OPENSSL_sk_value(chain, 0)) != 1) {
-        snprintf(message, ZKL_TLS_MESSAGE_SIZE, "%s: OpenSSL rejected this certificate (%s)",
-                 options->cert, openssl.ERR_reason_error_string(openssl.ERR_peek_last_error()));
+        explain_rejection(options->cert, openssl.OPENSSL_sk_value(chain, 0), message);
     } else if (openssl.SSL_CTX_use_PrivateKey(context, key) != 1 ||
                openssl.SSL_CTX_check_private_key(context) != 1) {
         snprintf(message, ZKL_TLS_MESSAGE_SIZE,

@@ -10,6 +10,7 @@
  *   connection.c  one of them
  *   hosts.c       compares a certificate with host names and addresses
  *   refusals.c    sentences about what is wrong with the other side
+ *   review*.c     differences from Apache ZooKeeper, whose rules are in java_trust.c
  *   subject.c     names of certificates */
 #ifndef ZKLUA_TLS_INTERNAL_H
 #define ZKLUA_TLS_INTERNAL_H
@@ -41,6 +42,13 @@ void zkl_tls_set_cause(struct zkl_tls *tls, const char *cause);
 
 /* refusals.c. OpenSSL calls the first for each certificate of the other side's. */
 int zkl_tls_on_verify(int is_right, X509_STORE_CTX *checking);
+/* Writes why a certificate fails with this X509_V_ERR_*. `purpose` is an X509_PURPOSE_SSL_*. */
+void zkl_tls_explain_flaw(X509 *certificate, int error, int purpose, bool is_ca, char *message);
+/* Whether the extendedKeyUsage, if there is one, names that purpose. */
+bool zkl_tls_has_extended_usage(X509 *certificate, int purpose);
+/* A subject or issuer for a message: printable, and cut off if it is long. */
+enum { ZKL_TLS_NAMES_SIZE = 160 };
+void zkl_tls_write_name(X509_NAME *name, char text[ZKL_TLS_NAMES_SIZE]);
 /* Writes that the certificate is not valid for `expected`. */
 void zkl_tls_explain_hosts(const X509 *certificate, const char *expected, bool is_address,
                            char *message);

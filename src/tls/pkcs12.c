@@ -184,20 +184,26 @@ static bool is_marked(const struct store *store, int index, const ASN1_OBJECT *m
     return openssl.X509at_get_attr_by_OBJ(openssl.PKCS12_SAFEBAG_get0_attrs(bag), mark, -1) >= 0;
 }
 
-/* If Java has marked some certificates as trusted, drops the others. */
-static bool keep_trusted(const struct store *store)
+/* Lists the certificates that Java has marked as trusted. If there are some in a file with the older
+ * ciphers, drops the others. */
+static bool read_marks(const struct store *store)
 {
-    OPENSSL_STACK *all = store->reading->file->certificates;
+    struct zkl_tls_file *file = store->reading->file;
+    OPENSSL_STACK *all = file->certificates;
     ASN1_OBJECT *mark = openssl.OBJ_txt2obj("2.16.840.1.113894.746875.1.1", 1);
-    if (mark == NULL) return zkl_tls_fail(store->reading, "out of memory");
+    file->marked = openssl.OPENSSL_sk_new_null();
+    bool ok = mark != NULL && file->marked != NULL;
     int count = openssl.OPENSSL_sk_num(all);
-    bool has_marks = false;
-    for (int i = 0; i < count; i++) has_marks = has_marks || is_marked(store, i, mark);
-    for (int i = count - 1; has_marks && i >= 0; i--) {
+    for (int i = 0; ok && i < count; i++) {
+        ok = !is_marked(store, i, mark) ||
+             openssl.OPENSSL_sk_push(file->marked, openssl.OPENSSL_sk_value(all, i)) > 0;
+    }
+    bool drops = ok && store->reading->used_legacy && openssl.OPENSSL_sk_num(file->marked) > 0;
+    for (int i = count - 1; drops && i >= 0; i--) {
         if (!is_marked(store, i, mark)) openssl.X509_free(openssl.OPENSSL_sk_delete(all, i));
     }
     openssl.ASN1_OBJECT_free(mark);
-    return true;
+    return ok || zkl_tls_fail(store->reading, "out of memory");
 }
 
 static bool read_contents(struct store *store, const PKCS12 *file)
@@ -209,7 +215,7 @@ static bool read_contents(struct store *store, const PKCS12 *file)
         ok = read_safe(store, openssl.OPENSSL_sk_value(safes, i));
     }
     openssl.ASN1_item_free((ASN1_VALUE *)safes, openssl.PKCS12_AUTHSAFES_it());
-    if (!reading->wants_keys) return ok && (!reading->used_legacy || keep_trusted(store));
+    if (!reading->wants_keys) return ok && read_marks(store);
     size_t count = reading->file->key_count;
     for (size_t i = 0; ok && i < count; i++) ok = read_key(store, store->keys[i]);
     if (ok && count > 0 && reading->file->identity_count == 0) {

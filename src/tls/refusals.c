@@ -6,8 +6,6 @@
 
 #include "tls/internal.h"
 
-enum { NAMES_SIZE = 160 }; /* of what a certificate is for: enough to see that it is another's */
-
 /* ---- Parts of sentences. */
 
 /* A peer that nobody knows yet chose these bytes, and they may end on a terminal. */
@@ -20,12 +18,12 @@ static void add(char *text, size_t size, const char *bytes, size_t count)
     text[used] = '\0';
 }
 
-static void write_name(X509_NAME *name, char text[NAMES_SIZE])
+void zkl_tls_write_name(X509_NAME *name, char text[ZKL_TLS_NAMES_SIZE])
 {
     char whole[1024];
     const char *shown = zkl_tls_write_subject(name, whole, sizeof(whole)) > 0 ? whole : "no name";
     text[0] = '\0';
-    add(text, NAMES_SIZE, shown, strlen(shown));
+    add(text, ZKL_TLS_NAMES_SIZE, shown, strlen(shown));
 }
 
 static void write_time(const ASN1_TIME *time, char text[32])
@@ -38,7 +36,7 @@ static void write_time(const ASN1_TIME *time, char text[32])
 }
 
 /* The hosts and addresses that a certificate is for. */
-static void write_hosts(const X509 *certificate, char text[NAMES_SIZE])
+static void write_hosts(const X509 *certificate, char text[ZKL_TLS_NAMES_SIZE])
 {
     GENERAL_NAMES *names = openssl.X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
     const OPENSSL_STACK *list = (const OPENSSL_STACK *)names;
@@ -59,11 +57,11 @@ static void write_hosts(const X509 *certificate, char text[NAMES_SIZE])
                          bytes[2 * word] << 8 | bytes[2 * word + 1]);
             }
         }
-        if (text[0] != '\0') add(text, NAMES_SIZE, ", ", 2);
+        if (text[0] != '\0') add(text, ZKL_TLS_NAMES_SIZE, ", ", 2);
         if (address[0] != '\0') {
-            add(text, NAMES_SIZE, address, strlen(address));
+            add(text, ZKL_TLS_NAMES_SIZE, address, strlen(address));
         } else {
-            add(text, NAMES_SIZE, (const char *)bytes, size);
+            add(text, ZKL_TLS_NAMES_SIZE, (const char *)bytes, size);
         }
     }
     openssl.GENERAL_NAMES_free(names);
@@ -74,43 +72,71 @@ static void write_hosts(const X509 *certificate, char text[NAMES_SIZE])
 void zkl_tls_explain_hosts(const X509 *certificate, const char *expected, bool is_address,
                            char *message)
 {
-    char name[NAMES_SIZE], hosts[NAMES_SIZE];
+    char name[ZKL_TLS_NAMES_SIZE], hosts[ZKL_TLS_NAMES_SIZE];
     write_hosts(certificate, hosts);
     if (hosts[0] != '\0') {
         snprintf(message, ZKL_TLS_MESSAGE_SIZE, "certificate is valid for %s, not for %s%s", hosts,
                  is_address ? "the address " : "", expected);
         return;
     }
-    write_name(openssl.X509_get_subject_name(certificate), name);
+    zkl_tls_write_name(openssl.X509_get_subject_name(certificate), name);
     snprintf(message, ZKL_TLS_MESSAGE_SIZE,
              "certificate has no host names (%s), so it is not valid for %s: it needs a "
              "subjectAltName",
              name, expected);
 }
 
-static void explain_certificate(const struct zkl_tls *tls, bool is_server, int error,
-                                const X509 *certificate, char *message)
+bool zkl_tls_has_extended_usage(X509 *certificate, int purpose)
 {
-    char name[NAMES_SIZE] = "", issuer[NAMES_SIZE] = "", when[32];
+    uint32_t usage = purpose == X509_PURPOSE_SSL_CLIENT ? XKU_SSL_CLIENT : XKU_SSL_SERVER | XKU_SGC;
+    return (openssl.X509_get_extended_key_usage(certificate) & usage) != 0;
+}
+
+/* The extension because of which OpenSSL rejects the certificate for this purpose. */
+static const char *restricting_extension(X509 *certificate, int purpose, bool is_ca)
+{
+    uint32_t usage = KU_DIGITAL_SIGNATURE | KU_KEY_AGREEMENT;
+    if (purpose == X509_PURPOSE_SSL_SERVER) usage |= KU_KEY_ENCIPHERMENT;
+    if (is_ca) usage = KU_KEY_CERT_SIGN;
+    if (!zkl_tls_has_extended_usage(certificate, purpose)) return "extendedKeyUsage";
+    return (openssl.X509_get_key_usage(certificate) & usage) == 0 ? "keyUsage" : "nsCertType";
+}
+
+static const char *why_no_ca(X509 *certificate)
+{
+    if ((openssl.X509_get_key_usage(certificate) & KU_KEY_CERT_SIGN) == 0)
+        return "its keyUsage lacks keyCertSign";
+    if (openssl.X509_get_extension_flags(certificate) & EXFLAG_V1)
+        return "it is of version 1, and so lacks basicConstraints=CA:true";
+    return "it lacks basicConstraints=CA:true";
+}
+
+static const char *signature_digest(X509 *certificate)
+{
+    int digest = NID_undef;
+    openssl.X509_get_signature_info(certificate, &digest, NULL, NULL, NULL);
+    if (digest == NID_undef) return "an unknown algorithm";
+    return digest == NID_sha1 ? "SHA-1" : openssl.OBJ_nid2sn(digest);
+}
+
+void zkl_tls_explain_flaw(X509 *certificate, int error, int purpose, bool is_ca, char *message)
+{
+    const char *kind = is_ca ? "CA certificate" : "certificate";
+    char name[ZKL_TLS_NAMES_SIZE] = "", issuer[ZKL_TLS_NAMES_SIZE] = "", when[32];
     const size_t size = ZKL_TLS_MESSAGE_SIZE;
     if (certificate != NULL) {
-        write_name(openssl.X509_get_subject_name(certificate), name);
-        write_name(openssl.X509_get_issuer_name(certificate), issuer);
+        zkl_tls_write_name(openssl.X509_get_subject_name(certificate), name);
+        zkl_tls_write_name(openssl.X509_get_issuer_name(certificate), issuer);
     }
     switch (error) {
-    case X509_V_ERR_HOSTNAME_MISMATCH:
-    case X509_V_ERR_IP_ADDRESS_MISMATCH:
-        zkl_tls_explain_hosts(certificate, zkl_tls_peer(tls),
-                              error == X509_V_ERR_IP_ADDRESS_MISMATCH, message);
-        break;
     case X509_V_ERR_CERT_HAS_EXPIRED:
         write_time(openssl.X509_get0_notAfter(certificate), when);
-        snprintf(message, size, "certificate expired on %s (%s)", when, name);
+        snprintf(message, size, "%s expired on %s (%s)", kind, when, name);
         break;
     case X509_V_ERR_CERT_NOT_YET_VALID:
         write_time(openssl.X509_get0_notBefore(certificate), when);
-        snprintf(message, size, "certificate is not valid until %s (%s); check the system clock",
-                 when, name);
+        snprintf(message, size, "%s is not valid until %s (%s); check the system clock", kind, when,
+                 name);
         break;
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
         snprintf(message, size, "untrusted self-signed certificate (%s)", name);
@@ -131,19 +157,34 @@ static void explain_certificate(const struct zkl_tls *tls, bool is_server, int e
                  issuer);
         break;
     case X509_V_ERR_INVALID_PURPOSE:
+        snprintf(message, size, "%s is not valid for %s authentication (%s): check its %s", kind,
+                 purpose == X509_PURPOSE_SSL_CLIENT ? "client" : "server", name,
+                 restricting_extension(certificate, purpose, is_ca));
+        break;
+    case X509_V_ERR_INVALID_CA:
+        snprintf(message, size, "certificate is not valid as a CA (%s): %s", name,
+                 why_no_ca(certificate));
+        break;
+    case X509_V_ERR_EE_KEY_TOO_SMALL:
+    case X509_V_ERR_CA_KEY_TOO_SMALL:
         snprintf(message, size,
-                 "certificate is not valid for %s authentication (%s): check its extendedKeyUsage",
-                 is_server ? "client" : "server", name);
+                 "%s has a key of %d bits, which is too weak for OpenSSL's security level (%s)",
+                 kind, openssl.EVP_PKEY_get_bits(openssl.X509_get0_pubkey(certificate)), name);
+        break;
+    case X509_V_ERR_CA_MD_TOO_WEAK:
+        snprintf(message, size,
+                 "%s is signed with %s, which is too weak for OpenSSL's security level (%s)", kind,
+                 signature_digest(certificate), name);
         break;
     default:
-        snprintf(message, size, "certificate verification failed (%s): %s", name,
+        snprintf(message, size, "%s verification failed (%s): %s", kind, name,
                  openssl.X509_verify_cert_error_string(error));
     }
 }
 
 static const char *cause_of(int error, const X509 *certificate)
 {
-    char hosts[NAMES_SIZE];
+    char hosts[ZKL_TLS_NAMES_SIZE];
     switch (error) {
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
@@ -175,7 +216,8 @@ int zkl_tls_on_verify(int is_right, X509_STORE_CTX *checking)
                                                   openssl.SSL_get_ex_data_X509_STORE_CTX_idx());
     struct zkl_tls *tls = openssl.SSL_get_ex_data(ssl, 0);
     X509 *certificate = openssl.X509_STORE_CTX_get_current_cert(checking);
-    if (is_right && openssl.X509_STORE_CTX_get_error_depth(checking) > 0) return 1;
+    bool is_ca = openssl.X509_STORE_CTX_get_error_depth(checking) > 0;
+    if (is_right && is_ca) return 1;
     if (is_right || error == X509_V_ERR_HOSTNAME_MISMATCH ||
         error == X509_V_ERR_IP_ADDRESS_MISMATCH) {
         if (zkl_tls_match_peer(tls, certificate, !is_right) != ZKL_TLS_NO_MATCH) {
@@ -184,10 +226,14 @@ int zkl_tls_on_verify(int is_right, X509_STORE_CTX *checking)
         }
         if (is_right) error = X509_V_ERR_HOSTNAME_MISMATCH;
         openssl.X509_STORE_CTX_set_error(checking, error);
+        zkl_tls_explain_hosts(certificate, zkl_tls_peer(tls),
+                              error == X509_V_ERR_IP_ADDRESS_MISMATCH, zkl_tls_reason(tls));
+    } else {
+        int purpose = openssl.SSL_is_server(ssl) == 1 ? X509_PURPOSE_SSL_CLIENT
+                                                      : X509_PURPOSE_SSL_SERVER;
+        zkl_tls_explain_flaw(certificate, error, purpose, is_ca, zkl_tls_reason(tls));
     }
     zkl_tls_set_cause(tls, cause_of(error, certificate));
-    explain_certificate(tls, openssl.SSL_is_server(ssl) == 1, error, certificate,
-                        zkl_tls_reason(tls));
     return 0;
 }
 
@@ -236,6 +282,9 @@ void zkl_tls_explain(bool is_server, char *message)
         text = told(reason - SSL_AD_REASON_OFFSET);
     } else if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
         text = "client certificate required but not presented";
+    } else if (reason == SSL_R_CA_KEY_TOO_SMALL || reason == SSL_R_CA_MD_TOO_WEAK) {
+        text = "cannot present our own certificate: one of its issuers in the trust store has a "
+               "key or signature that is too weak for OpenSSL's security level";
     } else if (reason == SSL_R_NO_SHARED_CIPHER) {
         text = "no cipher in common with the peer";
     } else if (reason == SSL_R_UNSUPPORTED_PROTOCOL || reason == SSL_R_VERSION_TOO_LOW) {

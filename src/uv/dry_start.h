@@ -11,11 +11,25 @@ struct zkl_credential {
     const char *problem;   /* why a start fails; NULL: it does not */
     const char *handshake; /* quorum TLS: why this member rejects its own certificate; or NULL */
     bool is_untrusted;     /* the reason is its trust store, which may list only the others */
+    bool is_wrong_host;    /* the reason is the host that the certificate is for */
+    const char *unusable_ciphers; /* configured cipher suites that are never selected; or NULL */
     int64_t expires;       /* seconds since 1970; 0: no certificate */
 };
 
-typedef void zkl_credential_fn(void *user, const struct zkl_credential *credential);
+/* A finding about the certificates of a TLS port, as `preflight` prints it. */
+struct zkl_certificate_finding {
+    const char *check;   /* "client-certificates", "quorum-certificates" or "https-certificates" */
+    const char *outcome; /* "info", "warning", "differs" or "unsafe" */
+    const char *what, *advice;
+};
 
-void zkl_dry_start(const struct zkl_serve_options *options, zkl_credential_fn *report, void *user);
+struct zkl_dry_start_report {
+    void (*credential)(void *user, const struct zkl_credential *credential);
+    void (*finding)(void *user, const struct zkl_certificate_finding *finding);
+    void *user;
+};
+
+void zkl_dry_start(const struct zkl_serve_options *options,
+                   const struct zkl_dry_start_report *report);
 
 #endif
