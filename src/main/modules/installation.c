@@ -136,8 +136,21 @@ static void on_credential(void *user, const struct zkl_credential *credential)
     set_text(L, "problem", credential->problem);
     set_text(L, "handshake", credential->handshake);
     set_flag(L, "is_untrusted", credential->is_untrusted);
+    set_flag(L, "is_wrong_host", credential->is_wrong_host);
+    set_text(L, "unusable_ciphers", credential->unusable_ciphers);
     if (credential->expires != 0) set_integer(L, "expires", credential->expires);
     append(L, "credentials");
+}
+
+static void on_certificate(void *user, const struct zkl_certificate_finding *finding)
+{
+    lua_State *L = user;
+    lua_newtable(L);
+    set_text(L, "check", finding->check);
+    set_text(L, "outcome", finding->outcome);
+    set_text(L, "what", finding->what);
+    set_text(L, "advice", finding->advice);
+    append(L, "certificates");
 }
 
 /* What the four-letter command `conf` of Apache ZooKeeper prints for this configuration. */
@@ -290,7 +303,7 @@ static void set_sources(lua_State *L, const struct zkl_installation *installatio
 
 static int dry_start(const struct zkl_serve_options *options, void *user)
 {
-    zkl_dry_start(options, on_credential, user);
+    zkl_dry_start(options, &(struct zkl_dry_start_report) { on_credential, on_certificate, user });
     return 0;
 }
 
@@ -323,7 +336,7 @@ static int installation_properties(lua_State *L)
 static int installation_read(lua_State *L)
 {
     static const char *const lists[] = { "sourced", "options", "settings", "credentials",
-                                         "jmx_variables" };
+                                         "jmx_variables", "certificates" };
     struct reading *reading = begin_reading(L);
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         lua_newtable(L);

@@ -1,5 +1,6 @@
 --- Reports what the server's own configuration reader makes of an installation (src/main/modules/installation.c).
 local sorted_keys = require "zklua.base.sorted_keys"
+local tls = require "zklua.cli.verbs.ensemble.preflight.tls"
 local when = require "zklua.cli.display.when"
 
 local M = {}
@@ -14,7 +15,7 @@ local EXPIRY_NOTICE = 14 * 86400 -- seconds
 ---@field line integer       0: a JVM flag
 ---@field outcome "applied"|"ignored"|"differs"|"refused"
 ---@field why string
----@field difference string|nil  how its effect differs from that in Apache ZooKeeper (cfg_differences.c)
+---@field difference string|nil  how its effect differs from that in Apache ZooKeeper (cfg_differences.c, tls.lua)
 
 ---@class zklua.preflight.Config
 ---@field name string  of the zoo.cfg
@@ -51,6 +52,8 @@ local EXPIRY_NOTICE = 14 * 86400 -- seconds
 ---@field problem string|nil    why the server would not start
 ---@field handshake string|nil  why a member would reject this member's certificate
 ---@field is_untrusted boolean|nil
+---@field is_wrong_host boolean|nil
+---@field unusable_ciphers string|nil
 ---@field expires integer|nil
 
 ---@class zklua.preflight.Installation
@@ -63,6 +66,7 @@ local EXPIRY_NOTICE = 14 * 86400 -- seconds
 ---@field jmx_variables string[]  the names of those that are set
 ---@field settings zklua.preflight.Setting[]
 ---@field credentials zklua.preflight.Credential[]
+---@field certificates zklua.preflight.Finding[]
 ---@field config zklua.preflight.Config|nil  nil: it names no dataDir
 ---@field starts boolean     the server accepts the configuration
 
@@ -85,8 +89,9 @@ local function check_credential(report, credential)
   elseif credential.handshake then
     report:add(credential.is_untrusted and "warning" or "unsafe", check,
       "a zklua member with these settings would reject this member: " .. credential.handshake,
-      "each certificate must be valid, be trusted by the other members, and name the host of its server.N entry; "
-        .. "zklua does not use reverse DNS")
+      credential.is_wrong_host and "issue the certificate for the host of this member's server.N entry or for an "
+        .. "address of that host, or write a name from the certificate in that entry"
+        or "each certificate must be valid for clients and servers, and be trusted by the other members")
   elseif expires and expires < os.time() + EXPIRY_NOTICE then
     report:add("warning", check, ("the certificate in %s is valid until %s"):format(credential.file,
       when.exact(expires * 1000)), "renew it")
@@ -162,6 +167,10 @@ end
 ---@param installation zklua.preflight.Installation
 ---@param running zklua.preflight.Installation|nil  the same with the flags of the running JVM
 function M.check(report, installation, running)
+  tls.mark_differences(installation)
+  if running then
+    tls.mark_differences(running)
+  end
   local lines = running_lines(running)
   for _, name in ipairs(installation.sourced) do
     report:add("ok", "environment", "read " .. name)
@@ -183,6 +192,9 @@ function M.check(report, installation, running)
   end
   for _, credential in ipairs(installation.credentials) do
     check_credential(report, credential)
+  end
+  for _, finding in ipairs(installation.certificates) do
+    report:insert(finding)
   end
   if installation.warning then
     report:add("warning", "environment", installation.warning)
