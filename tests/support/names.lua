@@ -2,6 +2,7 @@
 ---
 --- "localhost." is known everywhere. "gone..." prints "resolving NAME" to standard error and is never answered.
 --- "both" has an unreachable IPv6 address in front of its IPv4 one.
+--- A name that ends in ".test" has the addresses in the file of that name in $TEST_NAMES, or none.
 local write = require("support.file").write
 
 local SOURCE = [[
@@ -9,6 +10,7 @@ local SOURCE = [[
 #include <dlfcn.h>
 #include <netdb.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **found)
@@ -19,6 +21,16 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
     if (host != NULL && strncmp(host, "gone", 4) == 0) {
         dprintf(2, "resolving %s\n", host);
         for (;;) pause();
+    }
+    if (host != NULL && strlen(host) > 5 && strcmp(host + strlen(host) - 5, ".test") == 0) {
+        char text[4096];
+        snprintf(text, sizeof text, "%s/%s", getenv("TEST_NAMES"), host);
+        FILE *file = fopen(text, "r");
+        if (file == NULL) return EAI_NONAME;
+        struct addrinfo **next = found;
+        while (fscanf(file, "%100s", text) == 1 && real(text, port, hints, next) == 0) next = &(*next)->ai_next;
+        fclose(file);
+        return next != found ? 0 : EAI_NONAME;
     }
     if (host == NULL || strcmp(host, "both") != 0) return real(host, port, hints, found);
     int status = real("ff0e::1", port, hints, found);
