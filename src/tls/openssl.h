@@ -16,7 +16,8 @@
 #define ZKL_OPENSSL(X)                                                                                            \
     /* connections */                                                                                             \
     X(SSL_new)                                                                                                    \
-    X(SSL_free) X(SSL_set_bio) X(SSL_set_accept_state) X(SSL_set_connect_state) X(SSL_set_ex_data)                \
+    X(SSL_free)                                                                                                   \
+    X(SSL_set_bio) X(SSL_set_accept_state) X(SSL_set_connect_state) X(SSL_set_ex_data)                            \
         X(SSL_get_ex_data) X(SSL_get_ex_data_X509_STORE_CTX_idx) X(SSL_do_handshake) X(SSL_read)                  \
             X(SSL_write) X(SSL_shutdown) X(SSL_set_shutdown) X(SSL_get_error) X(SSL_get0_param)                   \
                 X(SSL_ctrl) X(SSL_get1_session) X(SSL_set_session) X(SSL_get_SSL_CTX)                             \

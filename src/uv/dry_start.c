@@ -149,7 +149,7 @@ static void check_port_tls(const char *use, const char *check, const struct zkl_
                     "client certificates that are in no store could not be checked. Unlike Java, "
                     "OpenSSL by default rejects a chain with a SHA-1 signature, an RSA key below "
                     "2048 bits or an extendedKeyUsage without clientAuth, and enforces the path "
-                    "length and name constraints of a trusted CA",
+                    "length and name constraints of a CA in the trust store",
                     "check each with: openssl verify -auth_level 2 -purpose sslclient "
                     "-partial_chain -CAfile CA.pem -untrusted CLIENT.pem CLIENT.pem");
     }
