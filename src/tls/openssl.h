@@ -17,15 +17,15 @@
     /* connections */                                                                                             \
     X(SSL_new)                                                                                                    \
     X(SSL_free)                                                                                                   \
-    X(SSL_set_bio) X(SSL_set_accept_state) X(SSL_set_connect_state) X(SSL_set_ex_data)                            \
-        X(SSL_get_ex_data) X(SSL_get_ex_data_X509_STORE_CTX_idx) X(SSL_do_handshake) X(SSL_read)                  \
-            X(SSL_write) X(SSL_shutdown) X(SSL_set_shutdown) X(SSL_get_error) X(SSL_get0_param)                   \
-                X(SSL_ctrl) X(SSL_get1_session) X(SSL_set_session) X(SSL_get_SSL_CTX)                             \
-                    X(SSL_is_server) X(SSL_session_reused) X(SSL_get_version)                                     \
-                        X(SSL_get_current_cipher) X(SSL_CIPHER_get_name) X(OPENSSL_cipher_name)                   \
-                            X(SSL_get1_peer_certificate) X(SSL_get_verify_result)                                 \
-                                X(SSL_SESSION_free) X(SSL_SESSION_get0_peer)                                      \
-                                    X(SSL_SESSION_is_resumable) /* contexts */                                    \
+    X(SSL_set_bio)                                                                                                \
+    X(SSL_set_accept_state) X(SSL_set_connect_state) X(SSL_set_ex_data) X(SSL_get_ex_data)                        \
+        X(SSL_get_ex_data_X509_STORE_CTX_idx) X(SSL_do_handshake) X(SSL_read) X(SSL_write)                        \
+            X(SSL_shutdown) X(SSL_set_shutdown) X(SSL_get_error) X(SSL_get0_param) X(SSL_ctrl)                    \
+                X(SSL_get1_session) X(SSL_set_session) X(SSL_get_SSL_CTX) X(SSL_is_server)                        \
+                    X(SSL_session_reused) X(SSL_get_version) X(SSL_get_current_cipher)                            \
+                        X(SSL_CIPHER_get_name) X(OPENSSL_cipher_name) X(SSL_get1_peer_certificate)                \
+                            X(SSL_get_verify_result) X(SSL_SESSION_free) X(SSL_SESSION_get0_peer)                 \
+                                X(SSL_SESSION_is_resumable) /* contexts */                                        \
         X(OPENSSL_init_ssl) X(TLS_client_method) X(TLS_server_method) X(SSL_CTX_new)                              \
             X(SSL_CTX_free) X(SSL_CTX_ctrl) X(SSL_CTX_set_options) X(SSL_CTX_set_verify)                          \
                 X(SSL_CTX_set_cipher_list) X(SSL_CTX_set_ciphersuites) X(SSL_CTX_use_certificate)                 \

@@ -150,8 +150,8 @@ static void check_port_tls(const char *use, const char *check, const struct zkl_
                     "OpenSSL by default rejects a chain with a SHA-1 signature, an RSA key below "
                     "2048 bits or an extendedKeyUsage without clientAuth, and enforces the path "
                     "length and name constraints of a CA in the trust store",
-                    "check each with: openssl verify -auth_level 2 -purpose sslclient "
-                    "-partial_chain -CAfile CA.pem -untrusted CLIENT.pem CLIENT.pem");
+                    "check each chain with `openssl verify -auth_level 2 -purpose sslclient`, or "
+                    "connect with it to a zklua test server");
     }
     zkl_tls_context_free(context);
     report->credential(report->user, &credential);
