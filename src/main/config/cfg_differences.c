@@ -123,11 +123,6 @@ static bool has_two_client_ports(const struct zkl_zoo_cfg *cfg)
     return cfg->client_port >= 0 && cfg->tls.port >= 0;
 }
 
-static bool lacks_connection_factory(const struct zkl_zoo_cfg *cfg)
-{
-    return zkl_zoo_cfg_source(cfg, "serverCnxnFactory") == ZKL_KEY_UNSET;
-}
-
 static bool listens_on_all_addresses(const struct zkl_zoo_cfg *cfg)
 {
     return (cfg->client_port >= 0 && cfg->client_address[0] == '\0') ||
@@ -228,9 +223,6 @@ static const struct difference differences[] = {
       "zklua closes a connection without a session after 10000 ms", .number = 10000 },
     { "clientTcpKeepAlive", IS_TRUE, NULL,
       .effect = "zklua sends no TCP keepalives; only the session timeout ends a dead connection" },
-    { "client.portUnification", IS_TRUE, lacks_connection_factory,
-      .effect = "zklua accepts TLS on clientPort; Apache ZooKeeper does that only with Netty as "
-      "serverCnxnFactory" },
     { "request_throttle_max_requests", ABOVE, NULL, not_throttled, .number = 0 },
     { "connection_throttle_tokens", ABOVE, NULL, not_throttled, .number = 0 },
     { "throttled_op_wait_time", ABOVE, NULL, not_throttled, .number = 0 },

@@ -22,7 +22,7 @@ M.APPLIED = [[
   quorum.auth.learner.saslLoginContext=A quorum.auth.server.saslLoginContext=A quorum.auth.kerberos.servicePrincipal=a/b
   sasl.serverconfig=A security.auth_to_local=DEFAULT enforce.auth.enabled=true enforce.auth.schemes=ip
   sessionRequireClientSASLAuth=true SASLAuthenticationProvider.superPassword=a X509AuthenticationProvider.superUser=CN=a
-  secureClientPort=2281 secureClientPortAddress=127.0.0.1 sslQuorum=true
+  secureClientPort=2281 secureClientPortAddress=127.0.0.1 client.portUnification=false sslQuorum=true
   portUnification=true netty.server.outstandingHandshake.limit=10 ssl.authProvider=x509
   admin.serverAddress=127.0.0.1 admin.serverPort=1 admin.snapshot.enabled=false
   metricsProvider.httpHost=127.0.0.1 metricsProvider.httpPort=1 metricsProvider.exportJvmInfo=false
@@ -88,8 +88,6 @@ M.DIFFERS = {
   { "globalOutstandingLimit=5000", with = VOTER, same = "1000", unless = OBSERVER },
   { "nio.sessionlessCnxnTimeout=30000", same = "10000" },
   { "clientTcpKeepAlive=true", same = "false" },
-  { "client.portUnification=true", with = "ssl.keyStore.location=/key", same = "false",
-    unless = "ssl.keyStore.location=/key serverCnxnFactory=" .. APACHE .. "server.NettyServerCnxnFactory" },
   { "request_throttle_max_requests=100", same = "0" },
   { "-Dzookeeper.connection_throttle_tokens=0x10", same = "many" },
   { "throttled_op_wait_time=100", same = "0" },
