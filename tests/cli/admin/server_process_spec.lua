@@ -38,6 +38,8 @@ describe("the flags of a running JVM #once", function()
     assert(os.execute(("cd '%s' && mkdir -p data/version-2 && mkfifo fifo"):format(dir)))
     files.write(dir .. "/zoo.cfg", ("dataDir=%s/data\nclientPort=0\n"):format(dir))
     files.write(dir .. "/flags", RIGHT .. "\n")
+    files.write(dir .. "/nested", WRONG .. " -XX:VMOptionsFile=flags\n")
+    files.write(dir .. "/continued", "-XX:VMOptionsFile=/dev/null " .. RIGHT .. "\n")
     files.write(dir .. "/unknown", "--option-of-a-newer-java " .. RIGHT .. "\n")
   end)
 
@@ -53,6 +55,8 @@ describe("the flags of a running JVM #once", function()
     { "are found in a process that is named after the main class", title = MAIN, flags = { RIGHT } },
     { "include an @file", flags = { WRONG, "@flags" } },
     { "include a VMOptionsFile", flags = { WRONG, "-XX:VMOptionsFile=flags" } },
+    { "include a VMOptionsFile in an @file", flags = { "@nested" } },
+    { "include the rest of an @file after a VMOptionsFile", flags = { WRONG, "@continued" } },
     { "include an empty file", flags = { RIGHT, "@/dev/null" } },
     { "include JAVA_TOOL_OPTIONS", env = { JAVA_TOOL_OPTIONS = RIGHT } },
     { "prefer JDK_JAVA_OPTIONS to that", env = { JAVA_TOOL_OPTIONS = WRONG, JDK_JAVA_OPTIONS = RIGHT } },
