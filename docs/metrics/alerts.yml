@@ -9,7 +9,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: No ZooKeeper server is serving requests.
-          description: "Run `zklua status` to see the state of each server. Without a quorum, writes are unavailable."
+          description: "Run `zklua status` to see the state of each server. Without a quorum, reads and writes are unavailable."
       - alert: ZooKeeperServerDown
         expr: up{job="zookeeper"} == 0
         for: 1m

@@ -60,7 +60,7 @@ tests:
           - exp_labels: { severity: critical, job: zookeeper }
             exp_annotations:
               summary: No ZooKeeper server is serving requests.
-              description: "Run `zklua status` to see the state of each server. Without a quorum, writes are unavailable."
+              description: "Run `zklua status` to see the state of each server. Without a quorum, reads and writes are unavailable."
       - { eval_time: 5m, alertname: ZooKeeperSessionLost }
       - eval_time: 8m
         alertname: ZooKeeperSessionLost
