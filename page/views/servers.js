@@ -27,11 +27,13 @@ function shorten(servers) {
 }
 
 function headline({ records, problem }) {
-  const serving = records.filter((one) => !one.problem);
-  const requests = serving.reduce((sum, one) => sum + (one.requests || 0), 0);
-  const unheard = records.filter((one) => UNHEARD.has(one.mode)).length;
-  return [`${serving.length} of ${many(records.length, "server", "servers")} serving, `,
+  const distinct = records.filter((one) => !one.alias_of), members = distinct.filter((one) => one.member !== false);
+  const serving = members.filter((one) => !one.problem);
+  const requests = distinct.reduce((sum, one) => sum + (one.requests || 0), 0);
+  const unheard = members.filter((one) => UNHEARD.has(one.mode)).length;
+  return [`${serving.length} of ${many(members.length, "server", "servers")} serving, `,
     unheard > 0 && `${unheard} unreachable from this host, `, `${count(requests)} requests/s`,
+    records.map((one) => one.remark && ` · ${one.remark}`),
     problem && h("strong", { class: "problem" }, " · ", prose(problem.replace(/^[A-Z]+: /, "")))];
 }
 
@@ -48,7 +50,7 @@ function line(mark) {
       write(mode, one.mode);
       element.classList.toggle("leads", one.mode === "leader");
       element.classList.toggle("bad", one.conflict != null || one.digest_mismatches != null
-        || (one.problem != null && !UNHEARD.has(one.mode)));
+        || (one.problem != null && one.member !== false && !UNHEARD.has(one.mode)));
       fill(element, name, mode, one.problem ? problem : numbers, up, version);
       write(problem, one.reason);
       numbers.forEach((cell, i) => { cell.textContent = COLUMNS[i][2](one); });
@@ -64,7 +66,7 @@ function line(mark) {
 export default {
   show(root, place, page) {
     const says = h("p"), advice = h("p", { class: "note" }), body = h("tbody"), hour = h("div", { class: "plots" });
-    const heads = [["server"], ["mode"], ...COLUMNS, ["uptime", "time since the server started"], ["version"]];
+    const heads = [["server"], ["mode"], ...COLUMNS, ["uptime", "time since the server started; on Apache ZooKeeper, since it last joined a quorum"], ["version"]];
     let leader, pointed = null, drawn, timer, is_over = false, names = String;
 
     function mark(server) {

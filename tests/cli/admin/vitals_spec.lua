@@ -93,9 +93,10 @@ describe("the vitals of servers", function()
       { { srvr("standalone") } },
       { { srvr("follower") } }, -- of a leader that is not asked
       { { srvr("follower"), down } },
-      { { NOT_SERVING, down }, "NOMAJORITY", "no quorum: only 1 of the 2 servers queried is running" },
+      { { NOT_SERVING, down }, "NOMAJORITY", "only 1 of the 2 servers queried is running, so reads and writes are" },
       { { NOT_SERVING, NOT_SERVING, down }, "NOMAJORITY", "no leader: 2 of the 3 servers queried are running" },
-      { { srvr("read-only"), down }, "NOMAJORITY", "1 of the 2 servers queried is running" },
+      { { srvr("read-only"), down }, "NOMAJORITY", "so writes are unavailable, and 1 server serves reads only" },
+      { { NOT_SERVING }, "NOMAJORITY", "so reads and writes are unavailable" },
       { { down, "nobody.invalid:1" }, "NOTCONNECTED", "connection refused, and 1 more" },
       { { "HTTP/1.1 400 Bad Request" }, "NOTCONNECTED", "is not ZooKeeper" },
       { { "srvr is not executed because it is not in the whitelist.\n", down }, "NOAUTH" },

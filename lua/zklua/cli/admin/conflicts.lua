@@ -39,6 +39,17 @@ local function is_one_server(before, other, after)
     and (before.zxid or 0) <= (other.zxid or 0) and (other.zxid or 0) <= (after.zxid or 0)
 end
 
+--- Whether two endpoints lead to one server; nil if one of them did not answer.
+---@param runtime table
+---@param one table  as vitals.lua has examined it
+---@param other table
+---@param seconds number  for each answer
+---@return boolean|nil
+function M.is_same_server(runtime, one, other, seconds)
+  local before, between, after = probe(runtime, one, other, seconds)
+  return before and is_one_server(before, between, after)
+end
+
 -- Before 3.5 a server has fewer nodes of its own, and so may other products.
 local function counts_alike(srvr)
   return srvr.nodes and srvr.version and not reports.is_before_3_5(srvr.version)

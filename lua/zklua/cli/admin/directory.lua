@@ -104,6 +104,15 @@ local function line_of(sh, data)
   return table.concat(line, " ")
 end
 
+local function has_logs(name)
+  local entries, found = uv.fs_scandir(name .. "/version-2"), false
+  local entry = entries and uv.fs_scandir_next(entries)
+  while entry do -- to the end: luv frees the list there
+    found, entry = found or entry:find("^log%.%x+$") ~= nil, uv.fs_scandir_next(entries)
+  end
+  return found
+end
+
 local function asked(sh, endpoint)
   local text, message, code = words.ask(sh.runtime, endpoint, "conf", SECONDS)
   if not text then
@@ -123,7 +132,7 @@ end
 ---@return table<string, string>|nil
 function M.process_of(runtime, endpoint)
   for _, config in ipairs(zoo_cfg.running()) do
-    if config.clientPort == endpoint:match(":(%d+)$") then
+    if zoo_cfg.client_port(config) == endpoint:match(":(%d+)$") then
       return is_here(runtime, endpoint) and config or nil
     end
   end
@@ -139,6 +148,10 @@ local function find_asked(sh, endpoints)
       local config = not found and here and M.process_of(sh.runtime, endpoint)
       found = found or config and named_in(config, endpoint) or nil
       if found and here then
+        -- Some releases of Apache ZooKeeper report the two directories under each other's name.
+        if not config and has_logs(found.data) and not has_logs(found.log) then
+          found.data, found.log = found.log, found.data
+        end
         return found
       elseif found then
         elsewhere = ("the data directory of %s is %s on that host; run this there: %s"):format(endpoint, found.data,

@@ -56,7 +56,7 @@ function Load:look()
   self.clients.asked = {}
   local serving, ours = {}, nil
   for _, record in ipairs(look.records) do
-    if not record.problem then
+    if not (record.problem or record.alias_of) then
       serving[#serving + 1] = record.server
       self.clients.versions[record.server] = record.version
       ours = ours or record.zklua and record.server

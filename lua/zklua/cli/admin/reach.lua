@@ -1,5 +1,6 @@
 --- Decides whether a member that does not answer is really down. Its address may be a guess, or one that only the
 --- servers can reach, while the leader knows how many members are connected to it.
+local connect_string = require "zklua.session.connect_string"
 local member_lists = require "zklua.cli.admin.member_list"
 
 local SILENT = { down = true, hangs = true }
@@ -31,19 +32,25 @@ local function check_guesses(seen, endpoints)
 end
 
 -- Returns how many members are not connected to the leader and how many connected ones did not answer us; nothing
--- if no single leader tells.
-local function ask_leader(seen)
-  local leader, answered = nil, 0
+-- if no single leader tells. The leader's count includes followers that are not members.
+local function ask_leader(seen, members)
+  local leader, answered, outsiders = nil, 0, 0
   for _, one in ipairs(seen) do
-    local mode = one.srvr and one.srvr.mode
+    local mode = not one.record.alias_of and one.srvr and one.srvr.mode
     if mode == "leader" and leader then
       return
+    elseif LEARNERS[mode] and one.record.member == false then
+      outsiders = outsiders + 1
+    elseif LEARNERS[mode] then
+      answered = answered + 1
     end
-    leader, answered = mode == "leader" and one or leader, answered + (LEARNERS[mode] and 1 or 0)
+    leader = mode == "leader" and one or leader
   end
   local learners = leader and (leader.mntr.learners or leader.mntr.followers)
-  if learners and leader.members and leader.members[1] then
-    return #leader.members - 1 - learners, learners - answered
+  members = leader and leader.members or members
+  if learners and members and members[1] then
+    learners = learners - math.max(outsiders, leader.mntr.synced_non_voting_followers or 0)
+    return #members - 1 - learners, learners - answered
   end
 end
 
@@ -70,7 +77,7 @@ end
 function M.review(seen, endpoints)
   local guessed, listed = endpoints.guessed or {}, endpoints.listed or {}
   local is_confirmed = endpoints.guessed and check_guesses(seen, endpoints)
-  local missing, hidden = ask_leader(seen)
+  local missing, hidden = ask_leader(seen, endpoints.members)
   local is_all_up = missing and missing <= 0 and hidden > 0
   local may_be_up = missing and hidden > 0 or is_leader_elsewhere(seen)
   local connected = is_all_up and "The leader reports that all members are connected. " or ""
@@ -78,14 +85,14 @@ function M.review(seen, endpoints)
     local server, mode = one.record.server, one.record.mode
     if SILENT[mode] and guessed[server] and not one.has_answered
       and (may_be_up or not missing and not is_confirmed) then
-      rename(one, "unknown", ("this port is a guess, because server.%s has no client port. %s%s"):format(
-        guessed[server], connected, NAME_THEM))
+      rename(one, "unknown", ("this port is a guess, because server.%s has no %s port. %s%s"):format(
+        guessed[server], connect_string.is_secure(server) and "TLS" or "client", connected, NAME_THEM))
       one.is_full = nil -- it may be another program that closed the connection
-    elseif mode == "down" and is_all_up then
+    elseif (mode == "down" or mode == "hangs" and listed[server] and not one.has_answered) and is_all_up then
       rename(one, "unreachable", "the leader reports that all members are connected")
     elseif one.is_full and may_be_up then
       rename(one, "unknown", "it may be serving: the other servers are connected to a member that did not respond")
-    elseif mode == "down" and listed[server] and not one.has_answered and may_be_up then
+    elseif SILENT[mode] and listed[server] and not one.has_answered and may_be_up then
       rename(one, "unknown",
         "some members are serving but are unreachable from this host. List their addresses with -s")
     end

@@ -2,13 +2,12 @@
 --- is needed where a server may be asked `conf`: who has no majority grants none, and that is when one asks.
 local connect_string = require "zklua.session.connect_string"
 local each = require "zklua.task.each"
-local member_lists = require "zklua.cli.admin.member_list"
 local reports = require "zklua.cli.admin.reports"
+local rosters = require "zklua.cli.admin.roster"
 local words = require "zklua.cli.admin.words"
 
 local M = {}
 
-local SERVERS_MAX = 255 -- more than an ensemble has
 local LOOK = 1 -- seconds for finding out who else there is; see also read_config
 
 ---@class zklua.admin.Answer
@@ -19,6 +18,7 @@ local LOOK = 1 -- seconds for finding out who else there is; see also read_confi
 
 --- A list of endpoints. Its fields are inherited, so that it stays a plain list to iterate and to encode.
 ---@class zklua.admin.Endpoints: string[]
+---@field roster zklua.admin.Roster|nil  keeps the list current: see vitals.look
 ---@field members table[]|nil  the ensemble's members, as member_list.lua reads it
 ---@field listed table<string, string>|nil   endpoint -> server ID, where the list names the client port
 ---@field guessed table<string, string>|nil  the same where it does not, and the port is that of another member
@@ -47,68 +47,76 @@ local function read_config(sh)
   return text
 end
 
+-- The same in a session that is closed again and logs nothing, so that it does not show in the result of a command.
+local function read_config_briefly(sh, endpoint)
+  local client
+  local _, text = sh.runtime:timeout(1 + LOOK, function()
+    client = sh:another_client({ servers = endpoint, log = function() end })
+    return client and client:config() or nil
+  end)
+  if client then
+    client:close()
+  end
+  return text
+end
+
 local function has_login(sh)
   local auth = sh:identities() or sh.runtime.connect_defaults.auth
   return auth ~= nil and auth[1] ~= nil
 end
 
--- What the servers say of themselves: the list, the IDs of those that were asked, and the port of one.
+-- Returns what the named servers report about themselves, and whether one of them refuses `conf`.
 local function look(sh, given)
   local answers, message, code = M.ask(sh.runtime, given, "conf", LOOK)
   if not answers then
     return nil, message, code
   end
-  local found, is_refused = { ids = {} }, false
-  for _, answer in ipairs(answers) do
-    local conf = answer.text and reports.conf(answer.text) or {}
-    found.ids[tostring(conf.serverId)] = true
-    found.port = found.port or (tonumber(conf.clientPort) or 0) > 0 and conf.clientPort or nil
-    found.text = found.text or answer.text and answer.text:match("\n(server%.%d+=.*)")
-    is_refused = is_refused or answer.code == "NOAUTH" or answer.code == "NOANSWER"
+  local seen, is_refused = {}, false
+  for i, answer in ipairs(answers) do
+    seen[i] = { record = { server = answer.endpoint } }
+    if answer.text then
+      rosters.note_conf(seen[i], answer.text)
+    elseif answer.code == "NOAUTH" or answer.code == "NOANSWER" then
+      seen[i].refuses_conf, is_refused = true, true
+    end
   end
-  -- Who names several servers mostly names all, and is spared a session; but by one the superuser may ask all words.
-  found.text = found.text or is_refused and (not given[2] or has_login(sh)) and read_config(sh) or ""
-  return found
-end
-
--- Where clients reach a member. A list without ports of clients is that of a zoo.cfg with clientPort, which
--- mostly is the same on all machines.
-local function place_of(member, port)
-  local place = member.client or port and member.host and ("%s:%d"):format(member.host, port)
-  return place and connect_string.is_in_network(place) and place or nil
+  each(sh.runtime, seen, function(one)
+    local srvr = one.refuses_conf and reports.srvr(words.ask(sh.runtime, one.record.server, "srvr", LOOK) or "")
+    one.srvr = srvr and srvr.mode and srvr or nil
+  end)
+  return seen, is_refused
 end
 
 --- The endpoints of all servers: those that the client was given, for they are reached from here, and those that
 --- the ensemble lists beside them. Nil, message, CODE where nothing names a server.
+---
+--- If the servers refuse `conf`, a session reads the member list. With `session` = "sparing" that happens only if one
+--- server is named or the user has credentials.
 ---@param sh zklua.Shell
+---@param session "sparing"|"never"|nil
 ---@return zklua.admin.Endpoints|nil, string|nil, string|nil
-function M.find(sh)
+function M.find(sh, session)
   local given, message, code = sh:endpoints()
-  -- What an ensemble lists are its ports without TLS.
-  if not given or connect_string.kind(given[1]) ~= "tcp" or connect_string.is_secure(given[1]) then
+  if not given or connect_string.kind(given[1]) ~= "tcp" then
     return given, message, code
   end
-  local found
-  found, message, code = look(sh, given)
-  if not found then
-    return nil, message, code
+  local seen, is_refused
+  seen, is_refused, code = look(sh, given)
+  if not seen then
+    return nil, is_refused, code
   end
-  local list, known = {}, {}
-  for i, endpoint in ipairs(given) do
-    list[i] = endpoint
-    known[endpoint], known[endpoint:match("^(.*):%d+$")] = true, true
+  local roster, is_wanted = rosters.new(sh.runtime, given), not given[2] or has_login(sh)
+  if is_wanted and session ~= "never" then
+    roster.read_config = function() return read_config(sh) end
+  elseif not session then
+    roster.read_config = function(endpoint) return read_config_briefly(sh, endpoint) end
   end
-  local members = member_lists.parse(found.text)
-  local origins = { members = members, listed = {}, guessed = {} }
-  for _, member in ipairs(#members > #given and members or {}) do
-    local place = place_of(member, found.port)
-    if place and #list < SERVERS_MAX and not found.ids[member.id] and not known[place]
-      and (member.client or not known[member.host]) then
-      list[#list + 1], known[place] = place, true
-      origins[member.client and "listed" or "guessed"][place] = member.id
-    end
+  roster:learn(seen)
+  -- Over a session, the superuser may also ask the other four-letter commands.
+  if is_refused and is_wanted and roster.read_config and not roster.members[1] and roster.read_at == 0 then
+    roster:read()
   end
-  return setmetatable(list, { __index = origins })
+  return roster:endpoints(seen)
 end
 
 return M

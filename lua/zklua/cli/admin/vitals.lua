@@ -3,10 +3,11 @@
 local answers = require "zklua.cli.admin.answers"
 local conflicts = require "zklua.cli.admin.conflicts"
 local each = require "zklua.task.each"
-local member_lists = require "zklua.cli.admin.member_list"
+local membership = require "zklua.cli.admin.membership"
 local reach = require "zklua.cli.admin.reach"
 local reports = require "zklua.cli.admin.reports"
 local reword_reasons = require "zklua.cli.admin.reword_reasons"
+local rosters = require "zklua.cli.admin.roster"
 local words = require "zklua.cli.admin.words"
 
 local M = {}
@@ -15,16 +16,24 @@ local M = {}
 M.PATIENCE = 2
 local HUNG = 1 -- and the same of one that has hung before, for the others' sake
 
+local ROUNDS = 3 -- of queries in one look: a discovered member can report a newer list with further members
+
 local EPOCH = 0x100000000 -- zxids of an epoch
 
 -- Modes of a server that has a majority behind it, or needs none.
 local SERVING = { leader = true, follower = true, observer = true, standalone = true }
 
+-- Modes of a server that has no clients.
+local IDLE = { down = true, ["no leader"] = true, [membership.OUTSIDE] = true }
+
 ---@class zklua.admin.Vitals
 ---@field server string            its endpoint
 ---@field mode string              "leader", "follower", "observer", "standalone", "read-only"; of one that serves
 ---  nobody "no leader", "hangs" or "down"; of one that refuses `srvr` "silent"; of one that does not answer here
----  "unreachable" if it is known to serve, and "unknown" if it may (see reach.lua)
+---  "unreachable" if it is known to serve, and "unknown" if it may (see reach.lua); "not a member" of a named
+---  address outside the member list, unless its server follows the leader
+---@field member false|nil         the address is outside the member list: see membership.lua
+---@field alias_of string|nil      an earlier endpoint that leads to the same server
 ---@field problem string|nil       why it is none of the first four
 ---@field conflict string|nil      how it contradicts the other servers, although it serves: see conflicts.lua
 ---@field warning string|nil       why it does not vote although it serves, and what to do
@@ -72,33 +81,40 @@ local function read_mntr(runtime, seen, before)
   end
 end
 
--- Asks for the server's ID and its list of members, again only when its role or its epoch has changed.
-local function read_conf(runtime, seen, before)
-  seen.term = ("%s %d"):format(seen.srvr.mode, math.floor((seen.srvr.zxid or 0) / EPOCH))
+-- Asks for the server's ID and its list of members. A reconfig changes neither role nor epoch, so the leader is asked
+-- every time, and so are the others while no leader answers.
+local function read_conf(runtime, seen, before, has_leader)
+  local mode = seen.srvr.mode
+  seen.term = ("%s %d"):format(mode, math.floor((seen.srvr.zxid or 0) / EPOCH))
   if before and before.term == seen.term then
-    seen.id, seen.members = before.id, before.members
-    return
+    seen.id, seen.members, seen.list_version = before.id, before.members, before.list_version
+    seen.ports, seen.refuses_conf = before.ports, before.refuses_conf
+    if seen.refuses_conf or mode == "standalone" or has_leader and mode ~= "leader" then
+      return
+    end
   end
-  local text = words.ask(runtime, seen.record.server, "conf", M.PATIENCE)
+  local text, _, code = words.ask(runtime, seen.record.server, "conf", M.PATIENCE)
+  seen.refuses_conf = code == "NOAUTH"
   if text then
-    local id = reports.conf(text).serverId
-    seen.id, seen.members, seen.questions = id and ("%.0f"):format(id), member_lists.parse(text), seen.questions + 1
+    rosters.note_conf(seen, text)
+    seen.questions = seen.questions + 1
   end
 end
 
 -- What a server says, with the time when it was asked; `before` is the same of the last look.
-local function examine(runtime, endpoint, before, has_others)
-  local asked, patience = runtime:now(), before and before.record.mode == "hangs" and HUNG or M.PATIENCE
+local function examine(runtime, endpoint, before, has_others, has_leader)
+  local asked, patience = runtime:now(), before and before.is_hung and HUNG or M.PATIENCE
   local text, message, code, is_running = words.ask(runtime, endpoint, "srvr", patience)
   local seen = { at = runtime:now(), mntr = {}, questions = 1, has_answered = before and before.has_answered }
   seen.record = { server = endpoint, problem = message }
   if code == "TIMEOUT" then
-    seen.record.mode = "hangs"
+    seen.record.mode, seen.is_hung = "hangs", true
     seen.record.problem = ("TIMEOUT: %s: no response within %d s"):format(endpoint, patience)
   elseif code == "NOAUTH" then
     seen.record.mode = "silent"
   elseif not text and code ~= "NOANSWER" then
     seen.record.mode, seen.is_leaderless = is_running and "no leader" or "down", is_running
+    seen.id = is_running and before and before.id or nil -- it does not answer `conf` now
   elseif not reports.srvr(text or "").mode then
     seen.record.mode, seen.is_full = "down", not text
     seen.record.problem = ("NOTCONNECTED: %s: %s, or it requires TLS"):format(endpoint, seen.is_full
@@ -112,10 +128,40 @@ local function examine(runtime, endpoint, before, has_others)
   seen.record.ping_ms = rounded((seen.at - asked) * 1000)
   seen.has_answered = true
   read_mntr(runtime, seen, before)
-  if has_others then
-    read_conf(runtime, seen, before)
+  if has_others or seen.srvr.mode ~= "standalone" then
+    read_conf(runtime, seen, before, has_leader)
   end
   return seen
+end
+
+-- Examines the servers, and then the members that their newest list adds. Returns the observations and their
+-- endpoints; or nil, message, CODE.
+local function survey(runtime, endpoints, before)
+  local by_server, has_leader, seen = {}, false, {}
+  for _, one in pairs(before) do
+    has_leader = has_leader or one.record.mode == "leader" and one.members ~= nil
+  end
+  for round = 1, ROUNDS do
+    local message, code
+    seen, message, code = each(runtime, endpoints, function(endpoint)
+      return by_server[endpoint] or examine(runtime, endpoint, before[endpoint], endpoints[2] ~= nil, has_leader)
+    end)
+    if not seen then
+      return nil, message, code
+    elseif not endpoints.roster or round == ROUNDS then
+      break
+    end
+    for i, one in ipairs(seen) do
+      by_server[endpoints[i]] = one
+    end
+    local previous = table.concat(endpoints, ",")
+    endpoints.roster:learn(seen)
+    endpoints = endpoints.roster:endpoints(seen)
+    if table.concat(endpoints, ",") == previous then
+      break
+    end
+  end
+  return seen, endpoints
 end
 
 -- The mean of what came to a summary of `mntr` between two looks; nil: nothing did.
@@ -142,7 +188,7 @@ local function fill(seen, before, others)
   record.since = mntr.uptime and math.floor(os.time() - mntr.uptime / 1000)
   record.digest_mismatches = M.unrepaired_mismatches(mntr)
   if not SERVING[record.mode] then
-    record.problem = "no quorum: serving reads only"
+    record.problem = "not connected to a quorum: serving reads only"
   end
   if before and before.srvr then
     local count = (srvr.received or 0) - (before.srvr.received or 0)
@@ -189,10 +235,11 @@ local function is_complete(seen)
   for _, one in ipairs(seen) do
     local record = one.record
     if one.srvr and SERVING[one.srvr.mode] then
-      serving, has_head = serving + 1, has_head or one.srvr.mode == "leader" or one.srvr.mode == "standalone"
+      serving = serving + (record.alias_of and 0 or 1)
+      has_head = has_head or one.srvr.mode == "leader" or one.srvr.mode == "standalone"
       local learners = one.srvr.mode == "leader" and (one.mntr.learners or one.mntr.followers)
       all = learners and learners + 1 or one.srvr.mode == "standalone" and 1 or all
-    elseif not doubt and (one.is_full or record.mode ~= "down" and record.mode ~= "no leader") then
+    elseif not doubt and (one.is_full or not IDLE[record.mode]) then
       doubt = ("%s: %s"):format(record.server, M.reason(record))
     end
   end
@@ -205,7 +252,11 @@ local function is_complete(seen)
 end
 
 ---@class zklua.admin.Look
----@field records zklua.admin.Vitals[]  in the order of the endpoints
+---@field records zklua.admin.Vitals[]  the named servers in their order, then the other members
+---@field seen zklua.admin.Observation[]  the same, with their answers
+---@field endpoints zklua.admin.Endpoints  by the newest member list; the next look begins with these
+---@field by_server table<string, zklua.admin.Observation>  for each of them
+---@field unasked integer      members whose client address is not known
 ---@field is_complete boolean  there are no others that serve
 ---@field unseen string|nil    why there may be servers that serve clients and were not heard
 ---@field failure string|nil   why a server's `mntr` is missing, although it was not refused
@@ -219,19 +270,22 @@ end
 ---@param asked table<string, integer>|nil  endpoint -> what else we have asked of it since: no requests of clients
 ---@return zklua.admin.Look|nil, string|nil, string|nil
 function M.look(runtime, endpoints, before, asked)
-  local seen, message, code = each(runtime, endpoints, function(endpoint, i)
-    return examine(runtime, endpoint, before and before.seen[i], endpoints[2] ~= nil)
-  end)
-  if not seen then
-    return nil, message, code
+  local earlier = before and before.by_server or {}
+  local all, current, code = survey(runtime, before and before.endpoints or endpoints, earlier)
+  if not all then
+    return nil, current, code
   end
-  reach.review(seen, endpoints)
+  local seen, unasked = membership.review(all, current, M.PATIENCE)
+  reach.review(seen, current)
   conflicts.mark(runtime, seen, M.PATIENCE)
   compare(runtime, seen)
-  local look = { records = {}, seen = seen, refused = {} }
+  local look = { records = {}, seen = seen, endpoints = current, by_server = {}, unasked = unasked, refused = {} }
+  for _, one in ipairs(all) do
+    look.by_server[one.record.server] = one
+  end
   for i, one in ipairs(seen) do
     if one.srvr then
-      fill(one, before and before.seen[i], asked and asked[endpoints[i]] or 0)
+      fill(one, earlier[one.record.server], asked and asked[one.record.server] or 0)
     end
     look.records[i], look.failure = one.record, look.failure or one.srvr and one.failure
     look.refused.mntr = look.refused.mntr or one.refused or nil
@@ -271,26 +325,37 @@ local function inconsistency(records)
     all[2] and (" (and %d more)"):format(#all - 1) or "")
 end
 
+--- Describes what clients lose on servers without a leader.
+---@param read_only integer  how many of them are in read-only mode
+---@return string
+function M.outage(read_only)
+  return read_only == 0 and "reads and writes are unavailable"
+    or ("writes are unavailable, and %d server%s reads only to clients that allow read-only mode"):format(read_only,
+      read_only == 1 and " serves" or "s serve")
+end
+
 --- Whether clients are served: true; or nil, message, CODE. NOTCONNECTED: nobody is reached. NOMAJORITY: some
 --- run, but there is no leader that they follow. NOAUTH: they do not tell. INCONSISTENT: they serve, but
 --- not one tree.
----@param records zklua.admin.Vitals[]
+---@param all zklua.admin.Vitals[]
 ---@param sh zklua.Shell|nil  of the command that exits with the verdict; with ZKLUA_API=0.3, INCONSISTENT is a warning
-function M.verdict(records, sh)
+function M.verdict(all, sh)
+  local records = membership.counted(all)
   local down, hanging = count(records, "down"), count(records, "hangs")
-  local unknown, inconsistent = count(records, "unknown"), inconsistency(records)
+  local unknown, inconsistent = count(records, "unknown"), inconsistency(all)
   if inconsistent and sh and sh.is_0_3 then
     sh:note(inconsistent, true)
   elseif inconsistent then
     return nil, inconsistent, "INCONSISTENT"
   end
+  local learners = count(all, "follower") + count(all, "observer")
   if count(records, "leader") + count(records, "standalone") > 0 then
     return true
-  elseif down + hanging + unknown == #records then
-    local first = records[1].problem:gsub("^%u+: ", "")
+  elseif learners == 0 and down + hanging + unknown == #records then
+    local first = (records[1] or all[1]).problem:gsub("^%u+: ", "")
     return nil, ("NOTCONNECTED: cannot reach any server: %s%s"):format(first,
       #records > 1 and (", and %d more"):format(#records - 1) or ""), "NOTCONNECTED"
-  elseif count(records, "follower") + count(records, "observer") > 0 then
+  elseif learners > 0 then
     if hanging == 0 then
       return true -- the leader is one that cannot be asked from here
     end
@@ -306,10 +371,10 @@ function M.verdict(records, sh)
   -- Servers without a leader do not report their groups.
   local groups = running < #records and "; with group.N entries, a majority may not be a quorum" or ""
   return nil, (running * 2 > #records
-    and "NOMAJORITY: no leader: %d of the %s running; a leader election is in progress, or the members cannot reach "
-    .. "each other" .. groups
-    or "NOMAJORITY: no quorum: only %d of the %s running, so writes are unavailable; start the others")
-    :format(running, queried), "NOMAJORITY"
+    and "NOMAJORITY: no leader: %d of the %s running without a leader, so %s; if this persists, run `zklua doctor`"
+    .. groups
+    or "NOMAJORITY: no quorum: only %d of the %s running, so %s; start the others")
+    :format(running, queried, M.outage(count(records, "read-only"))), "NOMAJORITY"
 end
 
 return M

@@ -2,6 +2,7 @@
 local columns = require "zklua.cli.display.columns"
 local core = require "zklua.core"
 local durations = require "zklua.cli.display.duration"
+local membership = require "zklua.cli.admin.membership"
 local vitals = require "zklua.cli.admin.vitals"
 local when = require "zklua.cli.display.when"
 
@@ -57,13 +58,16 @@ function M.headline(records, screen)
   if not ok then
     return screen:paint("problem", (message:gsub("^%u+: ", "")))
   end
-  local serving, requests, unheard = 0, 0, 0
+  local serving, requests, unheard, members = 0, 0, 0, membership.counted(records)
   for _, record in ipairs(records) do
-    serving, requests = serving + (record.problem and 0 or 1), requests + (record.requests or 0)
+    requests = requests + (not record.alias_of and record.requests or 0)
+  end
+  for _, record in ipairs(members) do
+    serving = serving + (record.problem and 0 or 1)
     unheard = unheard + (UNHEARD[record.mode] and 1 or 0)
   end
-  return ("%d of %d server%s%s, %s requests/s   "):format(serving, #records,
-    records[2] and "s serving" or " serving", unheard > 0 and (", %d unreachable from this host"):format(unheard) or "",
+  return ("%d of %d server%s%s, %s requests/s   "):format(serving, #members,
+    members[2] and "s serving" or " serving", unheard > 0 and (", %d unreachable from this host"):format(unheard) or "",
     when.count(math.floor(requests + 0.5)))
     .. screen:paint("quiet", os.date("%H:%M:%S"))
 end
@@ -88,7 +92,8 @@ end
 
 local function row_of(record, name, has_version, screen)
   if record.problem then
-    return { name, screen:paint(UNHEARD[record.mode] and "quiet" or "problem", record.mode), vitals.reason(record) }
+    local is_harmless = UNHEARD[record.mode] or record.member == false
+    return { name, screen:paint(is_harmless and "quiet" or "problem", record.mode), vitals.reason(record) }
   end
   local row = { name, record.mode == "leader" and screen:paint("strong", record.mode) or record.mode }
   for _, field in ipairs(FIELDS) do
@@ -131,6 +136,8 @@ function M.text(records, screen)
       lines[#lines + 1] = screen:paint("problem", fault)
     end
     lines[#lines + 1] = record.warning and screen:paint("problem", record.server .. ": " .. record.warning)
+    local remark = membership.remark(record)
+    lines[#lines + 1] = remark and screen:paint("quiet", remark)
   end
   return table.concat(lines, "\n")
 end

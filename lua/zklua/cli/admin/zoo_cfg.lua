@@ -1,5 +1,6 @@
 --- What a zoo.cfg says, and where those of the servers on this machine are: some process was given its name. So they
 --- are found where a server refuses `conf`, as Apache's do unless told otherwise, and they say what `conf` does not.
+local connect_string = require "zklua.session.connect_string"
 local core = require "zklua.core"
 local server_process = require "zklua.cli.admin.server_process"
 local small_file = require "zklua.cli.admin.small_file"
@@ -123,6 +124,37 @@ function M.running()
     pid = uv.fs_scandir_next(entries)
   end
   return list
+end
+
+--- Returns the configuration of the running server that has this dataDir or dataLogDir, or nil.
+---@param directory string
+---@return table<string, string>|nil
+function M.running_on(directory)
+  local path = uv.fs_realpath(directory) or directory
+  for _, config in ipairs(M.running()) do
+    if uv.fs_realpath(config.dataDir) == path or config.dataLogDir and uv.fs_realpath(config.dataLogDir) == path then
+      return config
+    end
+  end
+end
+
+--- Returns the plaintext client port of a server: clientPort, or that of its own server.N entry.
+---@param config table<string, string>
+---@return string|nil
+function M.client_port(config)
+  local id = not config.clientPort and (small_file(config.dataDir .. "/myid") or ""):match("%d+")
+  local line = id and config["server." .. id]
+  return config.clientPort or line and core.split_member_line(line).client_port:match("^%d+$") or nil
+end
+
+--- Returns where this host reaches the server of a configuration, if it has clientPort.
+---@param config table<string, string>
+---@return string|nil
+function M.client_endpoint(config)
+  local host = config.clientPortAddress or "0.0.0.0"
+  host = host:find("^[%[:]*0?[0.:%]]*$") and "127.0.0.1" or host:find("^[^[].*:") and "[" .. host .. "]" or host
+  local endpoint = (config.clientPort or ""):find("^%d+$") and host .. ":" .. config.clientPort
+  return endpoint and connect_string.is_in_network(endpoint) and endpoint or nil
 end
 
 return M

@@ -1,5 +1,5 @@
 --- How the servers were in the last hour, for plots: a sample every SECONDS, also while nobody looks. It costs each
---- server two four-letter words a sample, and here 360 small tables, whatever happens.
+--- server two or three four-letter words a sample, and here 360 small tables, whatever happens.
 ---
 --- A sample has its place by the clock, so that a machine that slept leaves a gap and moves nothing.
 local json = require "zklua.cli.display.json"
@@ -8,7 +8,6 @@ local vitals = require "zklua.cli.admin.vitals"
 
 local SECONDS = 10 -- from one sample to the next
 local COUNT = 360 -- samples
-local AGAIN = 6 -- samples, after which it is asked anew which servers there are
 
 local FIELDS = { "requests", "read_ms", "write_ms", "ping_ms", "connections", "behind" }
 
@@ -20,7 +19,7 @@ local M = {}
 ---@param page zklua.Page
 function M.new(page)
   return setmetatable({
-    page = page, samples = {}, taken = 0,
+    page = page, samples = {},
     last = 0, -- the number of the last sample, counted since 1970
     endpoints = nil, look = nil, -- of that one
   }, Series)
@@ -34,13 +33,10 @@ end
 ---@return true|nil, string|nil, string|nil
 function Series:take()
   local message, code, look
-  if self.taken % AGAIN == 0 then
-    local endpoints
-    endpoints, message, code = servers.find(self.page.sh)
-    if not endpoints then
+  if not self.endpoints then
+    self.endpoints, message, code = servers.find(self.page.sh)
+    if not self.endpoints then
       return nil, message, code
-    elseif table.concat(endpoints, ",") ~= table.concat(self.endpoints or {}, ",") then
-      self.endpoints, self.look = endpoints, nil
     end
   end
   look, message, code = vitals.look(self.page.runtime, self.endpoints, self.look)
@@ -56,7 +52,7 @@ function Series:take()
     sample[record.server] = values
   end
   self.samples[number % COUNT + 1] = { number = number, of = sample }
-  self.look, self.last, self.taken = look, number, self.taken + 1
+  self.look, self.last = look, number
   return true
 end
 

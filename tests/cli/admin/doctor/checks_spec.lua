@@ -38,7 +38,7 @@ local function server(changes)
       outstanding_requests = 0, open_file_descriptor_count = 70, max_file_descriptor_count = 4096, watch_count = 900,
       num_alive_connections = 10, uptime = 10 * 3600000, connection_revalidate_count = 3,
       cnt_fsynctime = 1000, sum_fsynctime = 2000, cnt_readlatency = 100, sum_readlatency = 100,
-      connection_rejected = 5,
+      connection_rejected = 5, digest_mismatches_count = 0,
     },
     cons = { { address = "10.0.0.7" } },
     later = {},
@@ -81,7 +81,10 @@ describe("the checks of a server", function()
     { "soon returns", { mntr = { connection_revalidate_count = 5000 }, later = {
       connection_revalidate_count = 5002 } } },
     { "note returns", { mntr = { connection_revalidate_count = 5000 } } },
-    { "soon elections", { mntr = { looking_count = 14 } } },
+    { "soon elections", { version = false, mntr = { looking_count = 14 } } },
+    -- Apache ZooKeeper restarts its uptime after each election, but not its counters.
+    { "soon elections", { mntr = { looking_count = 14, uptime = 60000 } } },
+    { "note elections", { mntr = { looking_count = 14 } } },
     { "soon watches", { mntr = { watch_count = 5000000 } } },
     { "soon clock", { clock = -90 } },
   }) do
@@ -149,7 +152,7 @@ describe("the checks of an ensemble", function()
     end },
     { { "note answer" }, function(list)
       dies(list, 3)
-      list[2].later.learners = 2
+      list[3].is_connected = true
     end },
     { { "now answer" }, function(list)
       list[1] = { where = "zk1:2181", refused = {}, problem = "closes connections immediately", fault = "full" }
@@ -477,6 +480,7 @@ describe("the checks of a directory", function()
     { { "soon myid" }, function(one) one.of_ensemble = true end },
     { { "soon myid" }, function(one)
       one.myid, one.config = "7\n", { ["autopurge.purgeInterval"] = "1", ["server.2"] = "b:1:2" }
+      one.is_member = true
     end },
     { { "now swapped" }, function(one)
       one.log = { snapshots = one.data.snapshots, logs = {} }
@@ -494,6 +498,147 @@ describe("the checks of a directory", function()
     assert.same({ "ext4", "/" }, { files.mount_of("/var/library", mounts) })
     assert.same({ "xfs", "/var/my disk" }, { files.mount_of("/var/my disk/data", mounts) })
   end)
+end)
+
+describe("a finding that depends on a setting, version or role", function()
+  -- Returns "SEVERITY: WHAT -> ADVICE" for each finding of one check; "not run" if the check lacks its facts.
+  local function said(checks, name, subject)
+    local report, lines = reports.new(), {}
+    report:look({ check_named(checks, name) }, subject)
+    for i, finding in ipairs(report:findings()) do
+      lines[i] = ("%s: %s -> %s"):format(finding.severity, finding.what, finding.advice)
+    end
+    return select(2, report:rest())[1] and "not run" or table.concat(lines, "\n")
+  end
+
+  local function cases(checks, subject_of, list)
+    for _, case in ipairs(list) do
+      it(case[1] .. ": " .. case[2], function()
+        assert.matches(case[3], said(checks, case[1], subject_of(case[4], case[5])))
+      end)
+    end
+  end
+
+  local function leaderless(list, problem)
+    for _, one in ipairs(list) do
+      one.mode, one.fault, one.problem = nil, "no leader", "is running but not serving: " .. problem
+    end
+  end
+
+  cases(ensemble_checks, ensemble, {
+    { "majority", "nothing serves", "^now: no quorum: reads and writes are unavailable", function(list)
+      leaderless(list, "it has no leader")
+    end },
+    { "majority", "one server is read-only", "writes are unavailable, and 1 server serves reads only", function(list)
+      leaderless(list, "it has no leader")
+      list[1].mode, list[1].fault = "read-only", nil
+    end },
+    { "majority", "srvr is refused", "^not run$", function(list)
+      list[1].mode, list[2].mode, list[3].mode = "silent", "silent", "silent"
+    end },
+    { "answer", "all voters are reachable", "%-> all voters are connected on their election ports", function(list)
+      leaderless(list, "LOOKING for a leader: 3 of 3 answer")
+    end },
+    { "answer", "a read-only server beside a leader", "^now: serves reads only", function(list)
+      list[1].mode = "read-only"
+    end },
+    { "answer", "an observer is down", "%-> start the server", function(list)
+      dies(list, 3)
+      list[3].member, list[2].mntr.synced_followers = { observer = true }, 1
+    end },
+    { "answer", "one of five is down, and two were not queried", "%-> start the server", function(list)
+      dies(list, 3)
+      list[2].mntr.synced_followers = 3
+    end, { "zk1", "zk2", "zk3", "zk4", "zk5" } },
+    { "followers", "a removed server still follows", "^now: only 1 of 2 followers", function(list)
+      list[2].mntr.synced_non_voting_followers = 1
+    end },
+    { "damage", "no server has digests", "^not run$", function(list)
+      for _, one in ipairs(list) do
+        one.mntr.digest_mismatches_count = nil
+      end
+    end },
+    { "damage", "the mismatch is the leader's", "differs from the transaction log", function(list)
+      list[2].mntr.digest_mismatches_count = 1
+    end },
+    { "lists", "the first server missed a reconfig", "^soon: [^\n]* of zk2:2181: 1=zk1 2=zk2 %-> [^\n]*leader$",
+      function(list)
+        list[1].members[3], list[2].list_version, list[3].list_version = nil, 7, 7
+      end },
+    { "machines", "the hosts are wildcards", "^$", nil, { "0.0.0.0", "0.0.0.0", "zk3" } },
+  })
+
+  cases(server_checks, server, {
+    { "sync", "an observer", "this observer may lag", { mode = "observer", mntr = { sum_fsynctime = 80000 } } },
+    { "sync", "dataLogDir is set", "%-> check what else",
+      { conf = { dataDir = "/a", dataLogDir = "/b" }, mntr = { sum_fsynctime = 80000 } } },
+    { "latency", "no JVM", "%-> check the CPU load",
+      { version = false, later = { cnt_readlatency = 130, sum_readlatency = 5200 } } },
+    { "returns", "Apache after an election", "^$",
+      { mntr = { connection_revalidate_count = 500, looking_count = 2, uptime = 60000 } } },
+    { "connections", "no limit", "^$", { conf = { maxClientCnxns = 0 } } },
+  })
+
+  local function tree_with(fields, node)
+    local one = nodes.new(fields.packet)
+    one:add(node or { path = "/" })
+    one.enforces_quotas = fields.enforces_quotas
+    one.quotas = { { path = "/app", limits = { countHardLimit = 5 }, used = { count = 5 } } }
+    return one
+  end
+
+  cases(node_checks, tree_with, {
+    { "size", "a larger limit", "^$", { packet = 8e6 }, { path = "/a", data_length = 2e6 } },
+    { "size", "a smaller limit", "^soon: .*over 100.0 KB", { packet = 1e5 }, { path = "/a", data_length = 9e4 } },
+    { "size", "an unknown limit", "^soon: .*unless jute.maxbuffer", {}, { path = "/a", data_length = 9e5 } },
+    { "size", "a node above the default", "^note: .*has been raised", {}, { path = "/a", data_length = 2e6 } },
+    { "quotas", "enforced", "^now: .*: writes are rejected %->", { enforces_quotas = true } },
+    { "quotas", "not enforced", "^soon: uses 5 of 5 nodes of its quota %->", { enforces_quotas = false } },
+    { "quotas", "enforcement unknown", "rejected if the servers have enforceQuota=true", {} },
+  })
+
+  local function only_logs(fields)
+    return function(one)
+      one.data.snapshots, one.data.logs[1].zxid = {}, 0x200000001
+      for name, value in pairs(fields) do
+        one[name] = value
+      end
+    end
+  end
+  local TRUST = { ["snapshot.trust.empty"] = "True" }
+
+  cases(directory_checks, directory, {
+    { "snapshots", "a 3.4 member", "^note: has no snapshot yet", only_logs({ version = "3.4.13" }) },
+    { "snapshots", "an unknown version", "^soon: .*normal for ZooKeeper 3.4", only_logs({}) },
+    { "snapshots", "snapshot.trust.empty", "^note: .*keep that setting", only_logs({ config = TRUST }) },
+    { "snapshots", "a 3.9 member", "^now: .*fetches the data from the leader",
+      only_logs({ version = "3.9.3", of_ensemble = true }) },
+    { "settings", "snapshot.trust.empty is still needed", "^$", only_logs({ config = TRUST }) },
+    { "settings", "a stopped server", "^soon: zoo.cfg sets snapshot.trust", function(one) one.config = TRUST end },
+    { "settings", "forceSync on zklua", "^note: .*ignores", function(one)
+      one.config, one.running, one.runs_zklua = { forceSync = "no" }, true, true
+    end },
+    { "settings", "forceSync on Apache", "^soon: the server runs with .*power failure %->", function(one)
+      one.config, one.running = { forceSync = "no", runs_java = "true" }, true
+    end },
+    { "purge", "a negative interval", "autopurge is off", function(one)
+      one.config = { ["autopurge.purgeInterval"] = "-1" }
+    end },
+    { "purge", "an unknown interval", "may not be purged", nil, 40 },
+    { "purge", "the logs fill another disk", "^now: .*will be full", function(one)
+      one.config, one.disks[2] = {}, { kind = "ext4", point = "/logs", free = 30e6 }
+    end },
+    { "space", "dataLogDir needs no room for a snapshot", "^$", function(one)
+      one.data.snapshots[3].size, one.disks[2] = 5e9, { kind = "ext4", point = "/logs", free = 1e9 }
+    end },
+    { "logs", "no start reads the file", "^soon: log.101 is empty; it is older", function(one)
+      one.data.logs[1].wrong = "is empty"
+    end },
+    { "epoch", "a former member is standalone", "^note: .*as an ensemble member", function(one)
+      one.config, one.epoch, one.data.logs[3].zxid = {}, 1, 0x200000001
+    end },
+    { "myid", "a former member is standalone", "^$", function(one) one.config, one.of_ensemble = {}, true end },
+  })
 end)
 
 describe("the known losses of Apache ZooKeeper", function()

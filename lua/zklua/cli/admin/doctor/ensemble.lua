@@ -12,6 +12,9 @@ local core = require "zklua.core"
 ---@field silent integer    servers that do not even answer
 ---@field first zklua.admin.Patient|nil  the first that serves
 ---@field is_led boolean    there is a leader, be it one that was not asked, or nobody can say
+---@field knows_leader true|nil  the answers show whether there is a leader
+---@field has_digests true|nil  a server reports its number of digest mismatches
+---@field uncounted zklua.admin.Vitals[]|nil  named addresses outside the member list, and second addresses
 ---@field tells true|nil     a server answers `conf`
 ---@field leader zklua.admin.Patient|nil
 
@@ -19,10 +22,11 @@ local core = require "zklua.core"
 local LED = { leader = true, follower = true, observer = true, silent = true }
 
 ---@param servers zklua.admin.Patient[]
----@param members table[]|nil  of /zookeeper/config, for servers that do not tell
+---@param members table[]|nil  the current member list; default: that of the last server that reports one
 ---@return zklua.admin.Ensemble
 return function(servers, members)
   local self = { servers = servers, together = true, serving = 0, silent = 0 }
+  local reported, is_in_doubt, has_leader
   for _, server in ipairs(servers) do
     local mode = server.mode
     if mode then
@@ -37,8 +41,13 @@ return function(servers, members)
     end
     self.is_led = self.is_led or LED[mode] or server.fault == "full"
     self.tells = self.tells or server.conf ~= nil or nil
-    members = server.members or members
+    self.has_digests = self.has_digests or (server.mntr or {}).digest_mismatches_count ~= nil or nil
+    reported = server.members and server.members[1] and server.members or reported
+    is_in_doubt = is_in_doubt or mode == "silent" or server.fault == "full"
+    has_leader = has_leader or LED[mode] and mode ~= "silent"
   end
+  self.knows_leader = has_leader or not is_in_doubt or nil
+  members = members and members[1] and members or reported
   if self.together and members and members[2] then
     self.members = members
   end

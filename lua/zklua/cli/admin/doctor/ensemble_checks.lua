@@ -3,6 +3,7 @@
 local core = require "zklua.core"
 local maxbuffer = require "zklua.cli.admin.doctor.maxbuffer"
 local member_lists = require "zklua.cli.admin.member_list"
+local members = require "zklua.session.members"
 local versions = require "zklua.cli.admin.doctor.versions"
 local vitals = require "zklua.cli.admin.vitals"
 local when = require "zklua.cli.display.when"
@@ -26,7 +27,7 @@ end
 -- The same question as `is_on_edge`, for groups and weights, where it depends on which server fails.
 local function has_essential_voter(ensemble)
   local ids = serving_voters(ensemble, function() return true end)
-  for id in pairs(ids or {}) do
+  for id in pairs(#ensemble.servers >= #ensemble.members and ids or {}) do
     ids[id] = false
     if not core.is_quorum(ensemble.members, ids) then
       return true
@@ -36,22 +37,36 @@ local function has_essential_voter(ensemble)
   return false
 end
 
+local function is_observer(server)
+  return server.mode == "observer" or server.member ~= nil and server.member.observer
+end
+
+-- The number of voters, or of servers that may be voters, that were seen not to follow the leader.
+local function count_absent(ensemble)
+  local number = 0
+  for _, server in ipairs(ensemble.servers) do
+    local is_absent = server.fault and not server.is_connected or server.mode == "read-only"
+    number = number + (is_absent and not is_observer(server) and 1 or 0)
+  end
+  return number
+end
+
+-- The number of voters that follow the leader, as it reports; nil if it does not.
+local function count_in_sync(ensemble)
+  local mntr, outsiders = ensemble.leader.mntr or {}, 0
+  for _, record in ipairs(ensemble.uncounted or {}) do
+    outsiders = outsiders + (record.mode == "follower" and not record.alias_of and 1 or 0)
+  end
+  return mntr.synced_followers and mntr.synced_followers - math.max(outsiders, mntr.synced_non_voting_followers or 0)
+end
+
 -- Whether one more failure loses the quorum. The leader knows who follows it, but not at once who has ceased to.
 local function is_on_edge(ensemble)
   if not ensemble.majority then
     return has_essential_voter(ensemble)
   end
-  local leader = ensemble.leader
-  local in_sync = leader and leader.mntr and leader.mntr.synced_followers or math.huge
-  return math.min(in_sync + 1, ensemble.serving, ensemble.voters) <= ensemble.majority
-end
-
--- Whether the leader has everybody with it: who cannot be reached from here is not down then. Of one that hangs the
--- leader may not know yet.
-local function has_all(ensemble)
-  local leader = ensemble.leader
-  local learners = leader and (leader.later or leader.mntr or {}).learners
-  return learners ~= nil and ensemble.members and learners >= #ensemble.members - 1
+  local in_sync = count_in_sync(ensemble) or math.huge
+  return math.min(in_sync + 1, ensemble.voters - count_absent(ensemble)) <= ensemble.majority
 end
 
 local function vote_of(member)
@@ -92,7 +107,7 @@ end
 -- Whether a quorum of voters has the nodes that the leader has; itself among them.
 local function has_agreeing_quorum(ensemble)
   local ids, number = serving_voters(ensemble, function(server)
-    return server.mntr and not vitals.unrepaired_mismatches(server.mntr)
+    return server.mntr and server.mntr.digest_mismatches_count and not vitals.unrepaired_mismatches(server.mntr)
   end)
   if ensemble.majority then
     return number >= ensemble.majority
@@ -114,6 +129,7 @@ local function cure(ensemble)
     .. "resynchronize from the others"
 end
 
+local PORTS = "the quorum and election ports of their server.N entries"
 local HUNG_DISK = "its disk has not answered for"
 
 -- What a server that is not serving reports, and the advice for it, if a disk or a digest mismatch is the cause.
@@ -136,31 +152,36 @@ end
 local function no_quorum_advice(ensemble)
   if ensemble.silent > 0 then
     return "start the servers that are down"
+  elseif ensemble.members and #ensemble.servers < #ensemble.members then
+    return "check the other members too: list all of them with -s"
   elseif count_own_causes(ensemble) > 0 then
     return "a hung disk or a digest mismatch blocks the election: follow the advice for each server"
   end
   return "a leader election may be in progress; if this persists, check the server logs, the free disk space, and "
-    .. "that the servers can reach each other on ports 2888 and 3888"
+    .. "that the servers can reach each other on " .. PORTS
 end
 
-local function waiting_advice(ensemble, state)
+local function waiting_advice(ensemble, state, problem)
+  local reachable, voters = problem:match("(%d+) of (%d+)")
   if state ~= "LOOKING" then
     return "check the server's log, whether its disk is full or slow, and that it can reach the other servers on "
-      .. "ports 2888 and 3888"
+      .. PORTS
   elseif not ensemble.is_led and count_own_causes(ensemble) > 0 then
     return "first fix the servers that report a hung disk or a digest mismatch"
+  elseif reachable and reachable == voters then
+    return "all voters are connected on their election ports, so an election may be in progress. If this persists, "
+      .. "read the server logs, check that the quorum ports are open, and compare the server.N entries in every zoo.cfg"
   end
-  return "start the servers that refuse connections; open ports 2888 and 3888 to the unreachable ones; use "
+  return "start the servers that refuse connections; open " .. PORTS .. " to the unreachable ones; use "
     .. "the same server.N entries in every zoo.cfg"
 end
 
 return {
   {
-    name = "majority", fine = "the ensemble has a quorum", needs = { "together" },
+    name = "majority", fine = "the ensemble has a quorum", needs = { "together", "knows_leader" },
     look = function(ensemble, tell)
       if not ensemble.is_led then
-        tell("now", ensemble.serving == 0 and "no quorum: reads and writes are unavailable"
-          or "no quorum: writes are unavailable", no_quorum_advice(ensemble))
+        tell("now", "no quorum: " .. vitals.outage(ensemble.serving), no_quorum_advice(ensemble))
       end
     end,
   },
@@ -186,24 +207,29 @@ return {
           tell("now", outdated, (correction:gsub("; %d+ of %d+ .*", "")), server.where)
         elseif server.fault == "down" and server.expires then
           tell("now", "cannot connect from this host: " .. server.problem,
-            "the server is running; check its certificate: openssl "
-            .. "x509 -noout -dates -ext subjectAltName -in FILE", server.where)
-        elseif server.fault == "down" and has_all(ensemble) then
+            "the server is running; check --ca, the client certificate if it requires one, and its certificate: "
+            .. "openssl x509 -noout -dates -ext subjectAltName -in FILE", server.where)
+        elseif server.is_connected then
           tell("note", "unreachable from this host: " .. server.problem,
-            "the server is connected to the leader; check for a firewall, or a host name that only the servers can "
-            .. "resolve", server.where)
+            "check for a firewall, a host name that only the servers can resolve, or an address that no longer leads "
+            .. "to a member", server.where)
         elseif server.fault == "down" or server.fault == "hangs" then
-          local is_last = ensemble.members and ensemble.leader and is_on_edge(ensemble)
+          local is_last = ensemble.members and ensemble.leader and not is_observer(server) and is_on_edge(ensemble)
           tell("now", "not responding: " .. server.problem, (not is_last and ""
             or ("one more failure %s lose the quorum: "):format(ensemble.majority and "will" or "can"))
-            .. (server.fault == "down" and "start the server, and check the end of its log for why it stopped"
-              or "check that the host is up and reachable; if the process is running, it is hung: `kill -9` it and "
-              .. "restart it"),
+            .. (server.fault == "down" and "start the server, and check the end of its log for why it stopped; if it "
+              .. "is running, check the address and any firewall"
+              or "check that the host is up and reachable; if the server does not respond on its own host either, it "
+              .. "is hung: `kill -9` it and restart it"),
             server.where)
         elseif server.fault == "full" then
-          tell("now", "closes connections immediately: its per-host or total connection limit is reached",
+          tell("now", "closes connections immediately: it has reached a connection limit, requires TLS, or is a proxy "
+            .. "that cannot reach its server",
             "find the clients with `ss -tnp`, or raise maxClientCnxns in zoo.cfg (`ulimit -n` if the server log "
             .. "reports that limit)",
+            server.where)
+        elseif server.mode == "read-only" and ensemble.is_led then
+          tell("now", "serves reads only: it is not connected to the leader", waiting_advice(ensemble, nil, ""),
             server.where)
         elseif server.fault then
           local state = server.problem:match(": ([LFO]%u+ING) ") -- of one of ours; others say no more than that
@@ -213,7 +239,7 @@ return {
           elseif cause then
             tell("now", cause, remedy, server.where)
           elseif state or ensemble.serving > 0 then
-            tell("now", server.problem, waiting_advice(ensemble, state), server.where)
+            tell("now", server.problem, waiting_advice(ensemble, state, server.problem), server.where)
           end
         end
       end
@@ -222,31 +248,30 @@ return {
   {
     name = "followers", fine = "all followers are in sync", needs = { "members", "leader" },
     look = function(ensemble, tell)
-      local leader, silent = ensemble.leader, 0
       for _, server in ipairs(ensemble.servers) do
-        silent = silent + (server.fault and 1 or 0)
         if (server.behind or 0) > 0 then
           tell("now", ("replication lag: %s transactions behind the leader"):format(when.count(server.behind)),
             "check for a slow disk or network link; clients of this server read stale data", server.where)
         end
       end
-      local in_sync = leader.mntr and leader.mntr.synced_followers
-      if in_sync and ensemble.voters - 1 - in_sync > silent then
+      local in_sync = count_in_sync(ensemble)
+      if in_sync and ensemble.voters - 1 - in_sync > count_absent(ensemble) then
         tell("now", ("only %.0f of %d followers are in sync with the leader"):format(in_sync, ensemble.voters - 1),
-          "compare the server.N entries in every zoo.cfg, and check the server logs", leader.where)
+          "check that all members are running, read their logs, and compare the server.N entries in every zoo.cfg",
+          ensemble.leader.where)
       end
     end,
   },
   {
-    name = "damage", fine = "no server reports corrupt data",
+    name = "damage", fine = "no server reports corrupt data", needs = { "has_digests" },
     look = function(ensemble, tell)
       for _, server in ipairs(ensemble.servers) do
         local mntr = server.mntr or {}
         local wrong = vitals.unrepaired_mismatches(mntr)
         if wrong then
           tell("now", ("data differs from %s: %s digest mismatches since startup"):format(
-            ensemble.together and "the leader's" or "the transaction log", when.count(mntr.digest_mismatches_count)),
-            cure(ensemble), server.where)
+            ensemble.together and server.mode ~= "leader" and "the leader's" or "the transaction log",
+            when.count(mntr.digest_mismatches_count)), cure(ensemble), server.where)
         elseif mntr.digest_mismatches_repaired_count then
           tell("note", "a digest mismatch was repaired: the leader's snapshot replaced this server's data",
             "check the server's log for the cause, and for where the old data is preserved", server.where)
@@ -275,11 +300,11 @@ return {
         ids[member.host][member.id] = true
       end
       for host, number in pairs(votes) do
-        if core.is_quorum(ensemble.members, ids[host]) then
+        if not members.WILDCARDS[host] and core.is_quorum(ensemble.members, ids[host]) then
           local most = number == ensemble.voters and "all" or ("%d of"):format(number)
-          tell(is_loopback(host) and "note" or "soon",
-            ("%s %d voters run on %s: if that host fails, the quorum is lost")
-            :format(most, ensemble.voters, host), "run each server on a separate host")
+          tell(is_loopback(host) and "note" or "soon", ("%s on %s: if that host fails, the quorum is lost"):format(
+            ensemble.voters == 1 and "the only voter runs" or ("%s %d voters run"):format(most, ensemble.voters), host),
+            "run each server on a separate host")
         end
       end
     end,
@@ -302,21 +327,26 @@ return {
   {
     name = "lists", fine = "all servers have the same member list", needs = { "members", "tells" },
     look = function(ensemble, tell)
-      local first
+      local first -- the server with the newest list
+      for _, server in ipairs(ensemble.servers) do
+        if list_of(server) and (not first or (server.list_version or 0) > (first.list_version or 0)) then
+          first = server
+        end
+      end
       for _, server in ipairs(ensemble.servers) do
         local list = list_of(server)
-        if first and list and not has_same_voters(first, server) then
+        if list and not has_same_voters(first, server) then
           tell("soon", ("member list differs from that of %s: %s"):format(first.where, list),
-            "use the same server.N entries in every zoo.cfg, and restart the servers whose file you change",
+            (server.list_version or 0) < (first.list_version or 0)
+            and "this server has missed a reconfig: check that it has reconfigEnabled=true and reaches the leader"
+            or "use the same server.N entries in every zoo.cfg, and restart the servers whose file you change",
             server.where)
-        elseif list and not first then
-          first = server
         end
       end
     end,
   },
   {
-    name = "versions", fine = "all servers run the same version", needs = { "together" },
+    name = "versions", fine = "no two servers report different versions of Apache ZooKeeper", needs = { "together" },
     look = function(ensemble, tell)
       local first, other
       for _, server in ipairs(ensemble.servers) do
@@ -326,13 +356,13 @@ return {
       end
       if other then
         tell("soon", ("some servers run %s and some %s"):format(first, other),
-          "finish the rolling upgrade; upgrade the leader last")
+          "upgrade all servers to the same version, the leader last")
       end
     end,
   },
   maxbuffer.ensemble_check,
   {
-    name = "losses", fine = "the version has no known data-loss bug", needs = { "members" },
+    name = "losses", fine = "no server has one of the data-loss bugs that doctor looks for", needs = { "members" },
     look = function(ensemble, tell)
       for _, server in ipairs(ensemble.servers) do
         local version = server.version
@@ -345,12 +375,27 @@ return {
     end,
   },
   {
+    name = "members", fine = "every named address belongs to a member", needs = { "members", "uncounted" },
+    look = function(ensemble, tell)
+      for _, record in ipairs(ensemble.uncounted) do
+        if record.member == false then
+          tell("note", "not a member: " .. (record.problem or "it follows the leader without a vote"),
+            "if it was removed, take it out of the connect strings; `zklua config` prints the members", record.server)
+        elseif record.problem then
+          tell("soon", ("another address of %s: %s"):format(record.alias_of, vitals.raw_reason(record)),
+            "correct the connect string; write a TLS port as tls:HOST:PORT", record.server)
+        end
+      end
+    end,
+  },
+  {
     name = "found", fine = "all servers were checked", needs = { "members" },
     look = function(ensemble, tell)
       local missing = #ensemble.members - #ensemble.servers
       if missing > 0 then
-        tell("note", ("%d of %d servers were not checked: their client addresses are unknown"):format(missing,
-          #ensemble.members), "list all servers: zklua doctor zk1:2181,zk2:2181,zk3:2181")
+        tell("note", ("%d of %d servers were not checked: their client addresses are unknown, or unreachable "
+          .. "from this host"):format(missing, #ensemble.members),
+          "list all servers: zklua doctor zk1:2181,zk2:2181,zk3:2181")
       end
     end,
   },

@@ -2,6 +2,7 @@
 --- That costs the same for a large one as for a small one; `zklua server --check DIR` reads all of it.
 local limits = require "zklua.cli.admin.doctor.limits"
 local core = require "zklua.core"
+local reports = require "zklua.cli.admin.reports"
 local small_file = require "zklua.cli.admin.small_file"
 local texts = require "zklua.base.file"
 local uv = require "luv"
@@ -122,15 +123,6 @@ function M.mount_of(directory, table_text)
   return kind, best
 end
 
--- The zoo.cfg that a server of this directory runs with; nil: there is none, or it is not ours to see.
-local function config_of(directory)
-  for _, config in ipairs(zoo_cfg.running()) do
-    if uv.fs_realpath(config.dataDir) == directory then
-      return config
-    end
-  end
-end
-
 local function disk_of(directory)
   local space = uv.fs_statfs(directory)
   local kind, point = M.mount_of(directory, texts.read("/proc/self/mountinfo") or "")
@@ -162,6 +154,7 @@ end
 ---@field config table|false|nil  the zoo.cfg of the server that runs on it; false: there is none; nil: who knows
 ---@field config_name string|nil  the zoo.cfg that the user named
 ---@field running boolean  a server with a zoo.cfg runs on it
+---@field runs_zklua boolean  that server is zklua server
 ---@field of_ensemble boolean  a server of an ensemble has been at work there, or the zoo.cfg lists several
 ---@field is_member boolean  its zoo.cfg is that of an ensemble member
 ---@field aliased boolean  its zoo.cfg has two names for one directory
@@ -186,7 +179,7 @@ function M.read(data, log, named)
   if not of_log then
     return nil, problem
   end
-  local running = config_of(whole)
+  local running = zoo_cfg.running_on(whole)
   local config, members = running or named, 0
   for key in pairs(config or {}) do
     members = members + (key:find("^server%.%+?%d+$") and 1 or 0)
@@ -203,11 +196,31 @@ function M.read(data, log, named)
     where = whole, data = of_data, log = of_log, now = os.time(), uid = uv.fs_stat(place).uid,
     disks = { disk_of(place), log_place ~= place and disk_of(log_place) or nil },
     config = config, running = running ~= nil, myid = myid, myid_problem = myid_problem,
+    runs_zklua = running ~= nil and not running.runs_java and M.exists(place .. "/zklua.mark"),
     is_member = members > (zoo_cfg.switch(config, "standaloneEnabled") == false and 0 or 1),
     aliased = named ~= nil and has_alias(named),
     of_ensemble = members > 1 or M.exists(place .. "/currentEpoch"),
-    epoch = not M.exists(place .. "/currentEpoch.tmp") and tonumber(small_file(place .. "/currentEpoch") or "") or nil,
+    epoch = not (M.exists(place .. "/currentEpoch.tmp") or M.exists(place .. "/updatingEpoch"))
+      and tonumber(small_file(place .. "/currentEpoch") or "") or nil,
   }
+end
+
+--- Whether the oldest transaction log is intact and can be the first that was ever written. In an ensemble, zxids
+--- begin with the first transaction of an epoch.
+---@param directory zklua.admin.Files
+---@return boolean
+function M.has_first_log(directory)
+  local first = directory.log.logs[1]
+  return first ~= nil and not first.wrong and first.zxid % 2 ^ 32 == 1
+end
+
+--- Whether the directory is that of a running ZooKeeper 3.4 before its first snapshot, which it writes only after
+--- about snapCount transactions.
+---@param directory zklua.admin.Files
+---@return boolean
+function M.awaits_first_snapshot(directory)
+  return reports.is_before_3_5(directory.version or nil) and not directory.data.snapshots[1]
+    and M.has_first_log(directory)
 end
 
 return M

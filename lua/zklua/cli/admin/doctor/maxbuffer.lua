@@ -16,8 +16,10 @@ local function bytes(text)
     or limits.PACKET
 end
 
--- The limit of a running server, or nil if it is not revealed.
-local function limit_of(server)
+--- Returns the limit of a running server, or nil if it is not revealed.
+---@param server zklua.admin.Patient
+---@return number|nil
+function M.limit_of(server)
   local config = server.process
   if config and config.runs_java then
     return bytes(config.jvm_maxbuffer)
@@ -35,13 +37,13 @@ M.ensemble_check = {
   look = function(ensemble, tell)
     local largest, owner = 0, nil
     for _, server in ipairs(ensemble.servers) do
-      local limit = limit_of(server)
+      local limit = M.limit_of(server)
       if limit and limit > largest then
         largest, owner = limit, server.where
       end
     end
     for _, server in ipairs(owner and ensemble.servers or {}) do
-      local limit = limit_of(server)
+      local limit = M.limit_of(server)
       if limit and limit < largest then
         tell("soon", ("jute.maxbuffer is %.0f, but %.0f on %s: %s"):format(limit, largest, owner, EFFECT),
           SAME:format(largest), server.where)

@@ -88,15 +88,23 @@ return {
   counter_check("sequences", "sequences", "no sequence counter is close to overflow", describe_sequence),
   counter_check("wraparound", "versions", "no node version is close to overflow", describe_version),
   {
-    name = "size", fine = "no node is close to the 1 MB size limit",
+    name = "size", fine = "no node is close to the size limit",
     look = function(nodes, tell)
       table.sort(nodes.large, by("bytes"))
+      local severity, limit = "soon", (nodes.packet or limits.PACKET) == limits.PACKET and "1 MB"
+        or when.size(nodes.packet)
+      local effect = nodes.packet and ("writes over %s are rejected (jute.maxbuffer)"):format(limit)
+        or "writes over 1 MB are rejected unless jute.maxbuffer is raised"
+      if not nodes.packet and nodes.large[1] and nodes.large[1].bytes > limits.PACKET then
+        severity, effect = "note", "jute.maxbuffer has been raised, but the server does not report its value"
+      end
       local more = tell_some(nodes.large, tell, function(node)
-        return "soon", ("has %s of data; writes over 1 MB are rejected (jute.maxbuffer)"):format(when.size(node.bytes)),
+        return severity, ("has %s of data; %s"):format(when.size(node.bytes), effect),
           "store the data elsewhere and keep a reference in the node, or split it", node.path
       end)
       if more > 0 then
-        tell("soon", ("%s more nodes are close to 1 MB"):format(when.count(more)), "list them with `zklua du`")
+        tell(severity, ("%s more nodes are close to %s or larger"):format(when.count(more), limit),
+          "list them with `zklua du`")
       end
     end,
   },
@@ -113,9 +121,11 @@ return {
       table.sort(long, by("list"))
       tell_some(long, tell, function(parent)
         local fails = parent.list >= limits.PACKET
-        return fails and "now" or "soon", ("has %s children: %s of names%s"):format(when.count(parent.children),
-          when.size(parent.list), fails and ", over the 1 MB limit of Java clients"
-            or ", close to the 1 MB limit of Java clients"),
+        -- Clients usually get the value of the servers, but they do not report it.
+        local is_covered = parent.list < (nodes.packet or 0) * limits.PART_USED
+        return is_covered and "note" or fails and "now" or "soon", ("has %s children: %s of names, %s the 1 MB limit "
+          .. "of Java clients with the default jute.maxbuffer"):format(when.count(parent.children),
+          when.size(parent.list), fails and "over" or "close to"),
           "delete the children that are no longer needed; until then, raise jute.maxbuffer on the clients", parent.path
       end)
     end,
@@ -129,10 +139,11 @@ return {
           tell("note", "has a quota but does not exist", "remove the quota with `zklua delquota " .. quota.path .. "`",
             quota.path)
         elseif worst.part >= limits.PART_USED then
-          local full = worst.part >= 1
-          tell(full and worst.is_hard and "now" or "soon", ("uses %s of %s %s of its quota%s"):format(
+          local full, rejects = worst.part >= 1, worst.is_hard and nodes.enforces_quotas ~= false
+          tell(full and rejects and "now" or "soon", ("uses %s of %s %s of its quota%s%s"):format(
             when.count(worst.used), when.count(worst.limit), worst.name,
-            worst.is_hard and (full and ": writes are rejected" or "; at the limit, writes are rejected") or ""),
+            rejects and (full and ": writes are rejected" or "; at the limit, writes are rejected") or "",
+            rejects and not nodes.enforces_quotas and " if the servers have enforceQuota=true" or ""),
             "check the usage with `zklua du " .. quota.path .. "`, or raise the quota with `zklua setquota`",
             quota.path)
         end
@@ -154,8 +165,8 @@ return {
     look = function(nodes, tell)
       local seconds = (nodes.newest - nodes.now) / 1000
       if seconds >= limits.CLOCK then
-        tell("soon", ("a node's mtime is %s seconds in the future: the leader's clock is ahead, or this host's is "
-          .. "behind"):format(when.count(seconds)), "check chrony or ntpd on both hosts")
+        tell("soon", ("a node's mtime is %s seconds in the future: the leader's clock is or was ahead, or this host's "
+          .. "is behind"):format(when.count(seconds)), "check chrony or ntpd on both hosts")
       end
     end,
   },

@@ -17,9 +17,13 @@ local VERSIONS = { "version", "aversion" }
 ---@field sequences { path: string, used: number }[]|nil  nil: the server does not show its sequence counters
 ---@field quotas { path: string, limits: table, used: table, gone: boolean }[]|nil
 ---@field orphans { path: string, owner: string }[]|nil  ephemeral nodes without a session
+---@field packet number|nil   the server's jute.maxbuffer, if it is known
+---@field enforces_quotas boolean|nil  the server's enforceQuota, if it is known
 
-function M.new()
+---@param packet number|nil
+function M.new(packet)
   return setmetatable({
+    packet = packet,
     count = 0, large = {}, wide = {}, widest = {}, owners = {}, newest = 0, sequences = {}, versions = {},
   }, Nodes)
 end
@@ -29,7 +33,7 @@ function Nodes:add(node)
   self.count = self.count + 1
   local path, size, owner = node.path, node.data_length or 0, node.ephemeral_owner
   self.newest = math.max(self.newest, node.mtime or 0)
-  if size + #path >= limits.PACKET * limits.PART_USED then
+  if size + #path >= (self.packet or limits.PACKET) * limits.PART_USED then
     self.large[#self.large + 1] = { path = path, bytes = size }
   end
   if (node.children_count or 0) >= limits.CHILDREN then

@@ -33,6 +33,11 @@ local function reconnections(server)
   return math.max(0, returns - sessions * (server.mode == "standalone" and 1 or 2))
 end
 
+-- Whether `uptime` is shorter than the period of the counters. Apache ZooKeeper restarts it after every election.
+local function has_partial_uptime(server)
+  return server.version and (server.mntr.looking_count or 0) > 1
+end
+
 -- Who has most of something: his name and how much.
 local function greatest(numbers)
   local name, most = nil, 0
@@ -62,7 +67,7 @@ return {
       local ended = versions.ended(server.version)
       if ended then
         tell("note", ("%s no longer receives fixes: this release line reached end of life in %s"):format(server.version,
-          ended), "plan a rolling upgrade to the latest 3.9 release")
+          ended), "plan an upgrade to the latest 3.9 release")
       end
     end,
   },
@@ -72,8 +77,8 @@ return {
       local first = server.mntr.outstanding_requests or 0
       local waiting = math.min(first, (server.later or server.mntr).outstanding_requests or 0)
       if waiting >= limits.OUTSTANDING then
-        tell("now", ("%s outstanding requests; the server stops reading from clients at 1,000"):format(count(waiting)),
-          "find the busiest clients with `zklua top`, then check the disk's fsync latency")
+        tell("now", ("%s outstanding requests; the server throttles clients at globalOutstandingLimit (default 1,000)")
+          :format(count(waiting)), "find the busiest clients with `zklua top`, then check the disk's fsync latency")
       end
     end,
   },
@@ -86,7 +91,8 @@ return {
         if ms >= limits.LATENCY_MS then
           tell("now", ("high latency: %s currently take %.0f ms on average"):format(what, ms),
             what == "writes" and "check the fsync latency, and put the transaction log on a dedicated disk"
-              or "check the server log for long JVM garbage collection pauses, and check the CPU load")
+              or server.version and "check the server log for long JVM garbage collection pauses, and the CPU load"
+              or "check the CPU load, and find the busiest clients with `zklua top`")
         end
       end
     end,
@@ -97,9 +103,12 @@ return {
       local ms = average(server, "fsynctime", limits.FSYNCS)
       if ms and ms >= limits.FSYNC_MS then
         local effect = server.mode == "standalone" and "every write waits for it"
+          or server.mode == "observer" and "this observer may lag"
           or "writes wait for it whenever a quorum needs this server"
+        local is_apart = server.conf and server.conf.dataDir ~= server.conf.dataLogDir
         tell("soon", ("slow disk: an fsync of the transaction log takes %.0f ms, and %s"):format(ms, effect),
-          "put the transaction log on a dedicated disk (dataLogDir in zoo.cfg)")
+          is_apart and "check what else uses the disk of dataLogDir, or move it to a faster disk"
+          or "put the transaction log on a dedicated disk (dataLogDir in zoo.cfg)")
       end
     end,
   },
@@ -131,7 +140,7 @@ return {
       local number = grown(server, "connection_rejected")
       if number > 0 then
         tell("now", ("rejected %s connections in %.0f seconds"):format(count(number), server.seconds),
-          "a connection limit is reached: check maxClientCnxns and maxCnxns in zoo.cfg, and the server log")
+          "read the reason in the server log; check maxClientCnxns, maxCnxns and any connection throttling in zoo.cfg")
       end
     end,
   },
@@ -147,9 +156,14 @@ return {
       local address = by_address(server.cons, function(one)
         return one.since and now - one.since < limits.LATELY * 1000
       end)
-      local goes_on = address or grown(server, "connection_revalidate_count") > 0
-      tell(goes_on and "soon" or "note", ("clients %s often: %s reconnections in %s%s"):format(
-        goes_on and "reconnect" or "have reconnected", count(returns), durations.write(seconds),
+      local is_growing = grown(server, "connection_revalidate_count") > 0
+      if has_partial_uptime(server) and not is_growing then
+        return
+      end
+      local goes_on = address or is_growing
+      tell(goes_on and "soon" or "note", ("clients %s often: %s reconnections %s%s"):format(
+        goes_on and "reconnect" or "have reconnected", count(returns),
+        has_partial_uptime(server) and "since the process started" or "in " .. durations.write(seconds),
         address and ", recently from " .. address or ""),
         "check for pauses in those clients, a short session timeout, or a firewall that drops idle connections; "
           .. "with max_block, each long blocking call counts twice")
@@ -159,9 +173,14 @@ return {
     name = "elections", fine = "leader elections are rare", needs = { "mntr" }, counters = true,
     look = function(server, tell)
       local number, days = server.mntr.looking_count or 0, (server.mntr.uptime or 0) / 86400000
-      if number / math.max(days, 1) > limits.ELECTIONS_A_DAY then
-        tell("soon", ("%s leader elections in %s"):format(count(number), durations.write(days * 86400)),
-          "check the server log for broken connections between servers, or pauses longer than syncLimit")
+      local advice = "check the server log for broken connections between servers, or pauses longer than syncLimit"
+      if number / math.max(days, 1) <= limits.ELECTIONS_A_DAY then
+        return
+      elseif not has_partial_uptime(server) then
+        tell("soon", ("%s leader elections in %s"):format(count(number), durations.write(days * 86400)), advice)
+      elseif days < 1 then
+        tell(days * 86400 < limits.LATELY and "soon" or "note", ("%s leader elections since the process started, the "
+          .. "last one %s ago"):format(count(number), durations.write(days * 86400)), advice)
       end
     end,
   },
@@ -171,7 +190,8 @@ return {
       local number = server.mntr.watch_count or 0
       if number >= limits.WATCHES then
         tell("soon", ("%s watches use about %s of memory"):format(count(number), when.size(number * 100)),
-          "find their clients with `zklua top`; use one recursive watch (addWatch -m) instead of a watch per node")
+          "find their clients with `zklua top`" .. (server.lacks_counters and ""
+          or "; use one recursive watch (addWatch -m) instead of a watch per node"))
       end
     end,
   },

@@ -7,8 +7,8 @@ local certificates = require "zklua.cli.admin.certificates"
 local each = require "zklua.task.each"
 local ensemble_of = require "zklua.cli.admin.doctor.ensemble"
 local limits = require "zklua.cli.admin.doctor.limits"
-local member_lists = require "zklua.cli.admin.member_list"
 local reports = require "zklua.cli.admin.reports"
+local rosters = require "zklua.cli.admin.roster"
 local vitals = require "zklua.cli.admin.vitals"
 local words = require "zklua.cli.admin.words"
 
@@ -19,6 +19,8 @@ local M = {}
 ---@field problem string|nil  why it does not serve
 ---@field fault "down"|"hangs"|"no leader"|"full"|nil  the same in a word: not reached; takes connections and says
 ---  nothing; runs without a leader; lets no more connections in, from here at least
+---@field is_connected true|nil  it is "down" from here, but the leader reports that all members are connected
+---@field member table|nil    its entry in the current member list, if that is known
 ---@field refused string[]    words that its zoo.cfg does not let in
 ---@field failure string|nil  why a word that it allows was not answered in full
 ---@field conflict string|nil how it contradicts the other servers: see admin/conflicts.lua
@@ -33,6 +35,7 @@ local M = {}
 ---@field seconds number      between the two
 ---@field conf table|nil       see reports.lua
 ---@field members table[]|nil  what `conf` says of its ensemble, see admin/member_list.lua
+---@field list_version number|nil  of `members`
 ---@field process table<string, string>|nil  its zoo.cfg and flags, if it runs on this host: see admin/zoo_cfg.lua
 ---@field cons table[]|nil
 ---@field expires number|false|nil  when its certificate does, seconds since 1970; false: it speaks no TLS.
@@ -51,7 +54,7 @@ local function ask(runtime, patient, word)
 end
 
 local function admit(runtime, record, seen)
-  local patient = { where = record.server, refused = {} }
+  local patient = { where = record.server, refused = {}, member = seen.member }
   if seen.is_full then
     patient.problem, patient.fault = "closes connections immediately", "full"
     return patient
@@ -63,7 +66,8 @@ local function admit(runtime, record, seen)
     return patient
   elseif not seen.srvr then
     patient.problem = vitals.raw_reason(record)
-    patient.fault = record.mode == "unreachable" and "down" or record.mode
+    patient.is_connected = record.mode == "unreachable" or nil
+    patient.fault = patient.is_connected and "down" or record.mode
     return patient
   end
   patient.mode, patient.alive = record.mode, seen.srvr.connections or 0
@@ -77,7 +81,8 @@ local function admit(runtime, record, seen)
   end
   local text = ask(runtime, patient, "conf")
   if text then
-    patient.conf, patient.members = reports.conf(text), member_lists.parse_with_groups(text)
+    local reported = rosters.note_conf({ record = record }, text)
+    patient.conf, patient.members, patient.list_version = reports.conf(text), reported.members, reported.list_version
   end
   return patient
 end
@@ -88,8 +93,9 @@ local function wants_connections(patient)
   return patient.alive <= limits.CONNECTIONS_LISTED or most > 0 and patient.alive >= most * limits.PART_USED
 end
 
-local function look_again(runtime, patient, record, seen)
-  if patient.mode then
+local function look_again(runtime, patient, seen)
+  if patient.mode and seen then
+    local record = seen.record
     patient.behind, patient.later = record.behind, patient.mntr and next(seen.mntr) and seen.mntr
     patient.conflict, patient.failure = patient.conflict or record.conflict, patient.failure or seen.failure
     local text = wants_connections(patient) and ask(runtime, patient, "cons")
@@ -109,22 +115,27 @@ end
 --- Looks at servers. `meanwhile(patients)` runs between the two looks; whatever time it leaves is waited for.
 ---@param endpoints string[]  as connect_string.parse writes them
 ---@param meanwhile fun(patients: zklua.admin.Patient[])|nil
----@return zklua.admin.Patient[]|nil, string|nil, string|nil
+---@return zklua.admin.Patient[]|nil patients  one for each member
+---@return zklua.admin.Look|string|nil  the first look, or a message
+---@return string|nil code
 function M.visit(runtime, endpoints, meanwhile)
   local first, message, code = vitals.look(runtime, endpoints)
   if not first then
     return nil, message, code
   end
-  local began, patients = runtime:now(), nil
-  patients, message, code = each(runtime, endpoints, function(_, i)
-    local patient = admit(runtime, first.records[i], first.seen[i])
+  local began, patients, counted = runtime:now(), nil, {}
+  for _, seen in ipairs(first.seen) do
+    counted[#counted + 1] = seen.record.member ~= false and not seen.record.alias_of and seen or nil
+  end
+  patients, message, code = each(runtime, counted, function(seen)
+    local patient = admit(runtime, seen.record, seen)
     patient.expires = certificates.of_server(runtime, patient.where, patient.conf)
     return patient
   end)
   if not patients then
     return nil, message, code
   elseif not ensemble_of(patients).first then
-    return without_unknown(patients) -- nobody serves, and whoever asks should not wait
+    return without_unknown(patients), first -- nobody serves, and whoever asks should not wait
   elseif meanwhile then
     meanwhile(without_unknown(patients))
   end
@@ -135,11 +146,11 @@ function M.visit(runtime, endpoints, meanwhile)
     return nil, message, code
   end
   local seconds, ok = runtime:now() - began, nil
-  ok, message, code = each(runtime, endpoints, function(_, i)
-    patients[i].seconds = seconds
-    look_again(runtime, patients[i], second.records[i], second.seen[i])
+  ok, message, code = each(runtime, patients, function(patient)
+    patient.seconds = seconds
+    look_again(runtime, patient, second.by_server[patient.where])
   end)
-  return ok and without_unknown(patients), message, code
+  return ok and without_unknown(patients), ok and first or message, code
 end
 
 return M

@@ -30,8 +30,11 @@ client ports, the port of a named server is tried. A server that does not answer
 the leader reports that all members are connected, `unknown` if its address may be wrong or it may
 be serving at its connection limit, and otherwise `down`.
 
+A named address outside the newest member list is `not a member`, and has "member": false with --json.
+A second address of a server has the key `alias_of`. Neither counts for or against the quorum.
+
 Set `4lw.commands.whitelist=srvr,mntr,conf` in zoo.cfg to enable all of this. Detecting digest
-mismatches requires `mntr`, and discovering other members requires `conf`.]],
+mismatches requires `mntr`. Without `conf`, a session reads the member list, which needs a quorum.]],
 
   run = function(sh, args)
     local endpoints, message, code = servers.find(sh)
@@ -66,10 +69,9 @@ mismatches requires `mntr`, and discovering other members requires `conf`.]],
     if advice then
       sh:note(advice)
     end
-    local unasked = #(endpoints.members or {}) - #endpoints
-    if unasked > 0 then
+    if look.unasked > 0 then
       sh:note(("%d of %d members were not queried because their client ports are unknown: list them with -s"):format(
-        unasked, #endpoints.members))
+        look.unasked, #look.endpoints.members))
     end
     if look.failure then
       sh:note("digest mismatches were not checked: " .. look.failure:gsub("^%u+: ", ""))

@@ -100,8 +100,8 @@ local function dry_run(sh, place, directory)
   local config = place.config or directory.config
   local server, message, code = load_directory(sh, {
     data = place.data, log = place.log, dry_run = true, replay = reason == nil,
-    trust_empty = zoo_cfg.switch(config, "snapshot.trust.empty"), is_member = directory.is_member,
-    config_name = directory.config_name,
+    trust_empty = zoo_cfg.switch(config, "snapshot.trust.empty") or files.awaits_first_snapshot(directory),
+    is_member = directory.is_member, config_name = directory.config_name,
   }, config)
   if not server and code ~= "CORRUPT" and code ~= "FILE" then
     return nil, message, code
@@ -123,12 +123,15 @@ end
 ---@param sh zklua.Shell
 ---@param place zklua.admin.Directory
 ---@param try_start boolean|nil
+---@param version string|false|nil  of the Apache ZooKeeper that runs on it
 ---@return zklua.admin.Files|nil, string|nil, string|nil
-return function(sh, place, try_start)
+return function(sh, place, try_start, version)
   local directory, message, code = read(sh, place)
   if not directory then
     return nil, message, code
-  elseif not try_start then
+  end
+  directory.version = version
+  if not try_start then
     directory.start = false
     return directory
   end

@@ -2,12 +2,14 @@
 local answers = require "zklua.cli.admin.answers"
 local denials = require "zklua.cli.trees.denied"
 local limits = require "zklua.cli.admin.doctor.limits"
+local maxbuffer = require "zklua.cli.admin.doctor.maxbuffer"
 local nodes = require "zklua.cli.admin.doctor.nodes"
 local progress = require "zklua.cli.display.progress"
 local quotas = require "zklua.cli.shell.quotas"
 local reports = require "zklua.cli.admin.reports"
 local walks = require "zklua.cli.trees.walk"
 local words = require "zklua.cli.admin.words"
+local zoo_cfg = require "zklua.cli.admin.zoo_cfg"
 
 local M = {}
 
@@ -47,6 +49,7 @@ local function find_orphans(client, server, owners)
   for _, id in ipairs(reports.dump(text).sessions) do
     known[id] = true
   end
+  client:sync("/") -- a session leaves the list before the transaction that deletes its nodes is applied
   for owner, path in pairs(owners) do
     local stat = not known[owner] and client:exists(path)
     if stat and stat.ephemeral_owner == owner then
@@ -62,8 +65,11 @@ end
 ---@param server table|nil  the one that knows all sessions: the leader, or one on its own
 ---@return zklua.admin.Nodes|nil, string|nil, string|nil
 function M.nodes(sh, client, server)
-  local found, meter = nodes.new(), progress.new(sh, "nodes checked")
+  local found, meter = nodes.new(server and maxbuffer.limit_of(server)), progress.new(sh, "nodes checked")
   found.denied = denials.new()
+  if server and server.process then
+    found.enforces_quotas = zoo_cfg.switch(server.process, "enforceQuota") or false
+  end
   if client.connection.server.keeper then -- see base/sequence.lua
     found.sequences = nil
   end

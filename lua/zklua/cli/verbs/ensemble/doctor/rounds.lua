@@ -8,12 +8,16 @@ local directory_checks = require "zklua.cli.admin.doctor.directory_checks"
 local ensemble_checks = require "zklua.cli.admin.doctor.ensemble_checks"
 local ensemble_of = require "zklua.cli.admin.doctor.ensemble"
 local inspect_directory = require "zklua.cli.verbs.ensemble.doctor.inspect_directory"
+local limits = require "zklua.cli.admin.doctor.limits"
 local look_through = require "zklua.cli.verbs.ensemble.doctor.look_through"
 local member_lists = require "zklua.cli.admin.member_list"
+local membership = require "zklua.cli.admin.membership"
 local node_checks = require "zklua.cli.admin.doctor.node_checks"
+local reports = require "zklua.cli.admin.reports"
 local server_checks = require "zklua.cli.admin.doctor.server_checks"
 local servers = require "zklua.cli.admin.servers"
 local ward = require "zklua.cli.admin.doctor.ward"
+local words = require "zklua.cli.admin.words"
 local zoo_cfg = require "zklua.cli.admin.zoo_cfg"
 
 local M = {}
@@ -67,6 +71,9 @@ local function unreachable(ensemble)
     return nil
   end
   local first = ensemble.servers[1]
+  if not first then
+    return "NOTCONNECTED: no member of the ensemble responds at its listed address; list the members with -s"
+  end
   return ("NOTCONNECTED: %s: %s%s"):format(table.concat(names, ", "), first.problem, first.expires and ""
     or "; to check for a full disk, run `zklua doctor DIR` on the server's host, where DIR is its dataDir")
 end
@@ -82,9 +89,8 @@ end
 -- A directory as directories.find gives it: true, or nil, message, CODE. If the user named it, a start is tried, and
 -- its server is asked for its certificate, which it has not shown yet.
 local function look_at_files(sh, report, place, is_named, version)
-  local directory, message, code = inspect_directory(sh, place, is_named and not report.skipped.start)
+  local directory, message, code = inspect_directory(sh, place, is_named and not report.skipped.start, version)
   if directory then
-    directory.version = version
     directory.expires = is_named == true and certificates.of_directory(sh.runtime, directory)
     report:look(directory_checks, directory)
   end
@@ -106,7 +112,7 @@ end
 local function look_at_served(sh, report, ports, known)
   local found = false
   for _, config in ipairs(zoo_cfg.running()) do
-    local patient = ports[config.clientPort or ""]
+    local patient = ports[zoo_cfg.client_port(config) or false]
     if patient and not known[config.dataDir] then
       local place = { data = config.dataDir, log = config.dataLogDir or config.dataDir }
       found = look_at_files(sh, report, place, nil, patient.version) or found
@@ -134,6 +140,19 @@ local function look_at_disks(sh, report, patients)
   return elsewhere
 end
 
+-- Completes a directory that is the dataDir or dataLogDir of a running server from that server's zoo.cfg. Returns the
+-- version of that server if it is Apache ZooKeeper and answers.
+local function complete_from_process(sh, place)
+  local config = zoo_cfg.running_on(place.data)
+  if not config then
+    return nil
+  elseif not place.config and config.dataLogDir then
+    place.data, place.log = config.dataDir, config.dataLogDir
+  end
+  local endpoint = config.runs_java and zoo_cfg.client_endpoint(config)
+  return endpoint and reports.srvr(words.ask(sh.runtime, endpoint, "srvr", limits.WINDOW) or "").version
+end
+
 --- Looks at a directory on this machine, or at that of a zoo.cfg: true, or nil, message, CODE.
 ---@param sh zklua.Shell
 ---@param report table  see zklua.cli.admin.doctor.report
@@ -143,7 +162,7 @@ function M.directory(sh, report, name)
   if not place then
     return nil, message, code
   end
-  return look_at_files(sh, report, place, true)
+  return look_at_files(sh, report, place, true, complete_from_process(sh, place))
 end
 
 --- Looks at servers, at their nodes, and at the disks of those on this machine: true, or nil, message, CODE. A
@@ -154,30 +173,37 @@ end
 ---@param is_quick boolean|nil  there is no session, and nodes are left out
 function M.servers(sh, report, named, is_quick)
   local there = shell_of(sh, named)
-  local endpoints, message, code = servers.find(there)
+  local endpoints, message, code = servers.find(there, is_quick and "sparing" or nil)
+  local client, problem, from, to, patients, members
+  if endpoints then
+    patients, message, code = ward.visit(sh.runtime, endpoints, function(seen)
+      local ensemble = ensemble_of(seen)
+      if ensemble.first and not is_quick and ensemble.together and not ensemble.is_led then
+        problem = "NOMAJORITY: a session needs a quorum"
+      elseif ensemble.first and not is_quick then
+        client, problem, from, to = connect(sh, ensemble)
+        members = client and member_lists.parse_with_groups(client:config() or "")
+      end
+    end)
+  end
   if there ~= sh and there._client then -- who refuses `conf` was asked in a session
     there._client:close()
   end
-  if not endpoints then
-    return nil, message, code
-  end
-  local client, problem, from, to, patients, members
-  patients, message, code = ward.visit(sh.runtime, endpoints, function(seen)
-    local ensemble = ensemble_of(seen)
-    if ensemble.first and not is_quick then
-      client, problem, from, to = connect(sh, ensemble)
-      members = client and member_lists.parse_with_groups(client:config() or "")
-    end
-  end)
-  local ensemble = patients and ensemble_of(patients, members)
-  message = ensemble and unreachable(ensemble) or message
-  if message then
+  if not patients then
     return nil, message, code or "NOTCONNECTED"
+  end
+  local look = message
+  local current = look.endpoints.members or {}
+  local ensemble = ensemble_of(patients, current[1] and current or members)
+  message = unreachable(ensemble)
+  if message then
+    return nil, message, "NOTCONNECTED"
   elseif client then
     leave_out_ours(patients, client, from, to)
   end
-  for _, patient in ipairs(ensemble.together and patients or {}) do
-    patient.process = directories.process_of(sh.runtime, patient.where)
+  ensemble.uncounted = current[1] and membership.uncounted(look.records)
+  for _, patient in ipairs(patients) do
+    patient.process = patient.where:find(":%d+$") and directories.process_of(sh.runtime, patient.where) or nil
   end
   report:look(ensemble_checks, ensemble)
   for _, patient in ipairs(patients) do
