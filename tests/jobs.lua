@@ -97,6 +97,7 @@ local FILES = {
   { "cli/admin", "preflight", "apache", "sasl" },
   { "cli/admin", "certificates", "system" },
   { "cli/admin", "preflight_tls", "apache" },
+  { "cli/admin", "replaced_member", "core apache" },
   { "cli/admin/doctor", "*", "core" },
   { "cli/console", "*", "core" },
   { "cli/console", "console", "system" },

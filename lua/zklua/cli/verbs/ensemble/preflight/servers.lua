@@ -1,5 +1,6 @@
 --- Asks the running servers for their versions and health, and compares their settings with the files.
 local member_lists = require "zklua.cli.admin.member_list"
+local membership = require "zklua.cli.admin.membership"
 local plural = require("zklua.cli.verbs.ensemble.preflight.report").plural
 local reports = require "zklua.cli.admin.reports"
 local servers = require "zklua.cli.admin.servers"
@@ -148,20 +149,39 @@ local function compare(report, answer, config, is_zklua)
   return is_own
 end
 
+--- Returns the records of the members, each once, and their endpoints. A member whose address may be wrong is left to
+--- check_voters.
+---@param report zklua.preflight.Report
+---@param records zklua.admin.Vitals[]
+---@return zklua.admin.Vitals[], string[]
+local function select_members(report, records)
+  local selected, endpoints = {}, {}
+  for _, record in ipairs(membership.uncounted(records)) do
+    report:add("info", "health", record.alias_of and "the same server as " .. record.alias_of or "not a member",
+      "take this address out of the connect strings", record.server)
+  end
+  for _, record in ipairs(membership.counted(records)) do
+    if record.mode ~= "unknown" then
+      selected[#selected + 1], endpoints[#endpoints + 1] = record, record.server
+    end
+  end
+  return selected, endpoints
+end
+
 --- Returns nil, message, CODE if the servers are not valid or the wait was interrupted.
 ---@param sh zklua.Shell
 ---@param report zklua.preflight.Report
 ---@param config zklua.preflight.Config
 ---@return true|nil, string|nil, string|nil
 function M.check(sh, report, config)
-  -- Not servers.find, which may open a session: that is a write to the transaction log.
-  local endpoints, message, code = sh:endpoints()
+  local endpoints, message, code = servers.find(sh, "never") -- a session is a write to the transaction log
   if not endpoints then
     return nil, message, code
   end
   local look, answers
   look, message, code = vitals.look(sh.runtime, endpoints)
   if look then
+    look.records, endpoints = select_members(report, look.records)
     answers, message, code = servers.ask(sh.runtime, endpoints, "conf")
   end
   if not (look and answers) then
