@@ -220,7 +220,8 @@ static bool add_file(struct zkl_jvm_flags *flags, const char *name, enum zkl_jvm
         if (words.has_open_quote)
             good = fail(flags, "%s: a quote is not closed", name);
         else if (syntax == ZKL_JVM_FILE && begins(word, OPTIONS_FILE))
-            good = zkl_jvm_flags_add_word(flags, word, name); /* the only nesting that Java allows */
+            good = zkl_jvm_flags_add_word(flags, word,
+                                          name); /* the only nesting that Java allows */
         else if (named_file(word) != NULL)
             good = fail(flags, "%s: a file of JVM options cannot name another", name);
         else
