@@ -18,7 +18,7 @@ local JOINED = { leader = true, follower = true, observer = true }
 ---@field id string|nil
 ---@field members table[]|nil
 ---@field list_version number|nil
----@field ports table<boolean, number>|nil  its client ports, by whether they use TLS
+---@field ports table<boolean, number|nil>|nil  its client ports, by whether they use TLS
 ---@field [string] any
 
 ---@class zklua.admin.Roster
@@ -52,7 +52,7 @@ end
 function M.note_conf(one, text)
   local conf = reports.conf(text)
   one.id = conf.serverId and ("%.0f"):format(conf.serverId) or nil
-  one.ports = { [false] = conf.clientPort, [true] = conf.secureClientPort }
+  one.ports = { [false] = tonumber(conf.clientPort), [true] = tonumber(conf.secureClientPort) }
   one.members = member_lists.parse_with_groups(text)
   one.list_version = tonumber("0x0" .. select(2, members.parse(text))) or 0
   return one

@@ -577,6 +577,7 @@ describe("a finding that depends on a setting, version or role", function()
     { "returns", "Apache after an election", "^$",
       { mntr = { connection_revalidate_count = 500, looking_count = 2, uptime = 60000 } } },
     { "connections", "no limit", "^$", { conf = { maxClientCnxns = 0 } } },
+    { "connections", "a Unix socket", "^$", { conf = { maxClientCnxns = 1 }, cons = { { address = "local" } } } },
   })
 
   local function tree_with(fields, node)

@@ -127,7 +127,9 @@ return {
     name = "connections", fine = "no client address is close to its connection limit", needs = { "conf", "cons" },
     look = function(server, tell)
       local most = server.conf.maxClientCnxns or 0
-      local address, number = by_address(server.cons, function() return true end)
+      local address, number = by_address(server.cons, function(one)
+        return one.address ~= "local" -- the limit does not apply to Unix sockets
+      end)
       if most > 0 and number >= most * limits.PART_USED then
         tell("now", ("%s uses %s of the %s connections allowed per address"):format(address, count(number),
           count(most)), "use one session per program, or raise maxClientCnxns in zoo.cfg")
