@@ -81,8 +81,8 @@ describe("the checks of a server", function()
     { "soon returns", { mntr = { connection_revalidate_count = 5000 }, later = {
       connection_revalidate_count = 5002 } } },
     { "note returns", { mntr = { connection_revalidate_count = 5000 } } },
-    { "soon elections", { version = false, mntr = { looking_count = 14 } } },
-    -- Apache ZooKeeper restarts its uptime after each election, but not its counters.
+    { "note elections", { version = false, mntr = { looking_count = 14 } } },
+    -- Both servers restart their uptime after each election, but not their counters.
     { "soon elections", { mntr = { looking_count = 14, uptime = 60000 } } },
     { "note elections", { mntr = { looking_count = 14 } } },
     { "soon watches", { mntr = { watch_count = 5000000 } } },

@@ -33,9 +33,9 @@ local function reconnections(server)
   return math.max(0, returns - sessions * (server.mode == "standalone" and 1 or 2))
 end
 
--- Whether `uptime` is shorter than the period of the counters. Apache ZooKeeper restarts it after every election.
+-- Whether `uptime` is shorter than the period of the counters. A member restarts it after every election.
 local function has_partial_uptime(server)
-  return server.version and (server.mntr.looking_count or 0) > 1
+  return (server.mntr.looking_count or 0) > 1
 end
 
 -- Who has most of something: his name and how much.
@@ -175,14 +175,10 @@ return {
     name = "elections", fine = "leader elections are rare", needs = { "mntr" }, counters = true,
     look = function(server, tell)
       local number, days = server.mntr.looking_count or 0, (server.mntr.uptime or 0) / 86400000
-      local advice = "check the server log for broken connections between servers, or pauses longer than syncLimit"
-      if number / math.max(days, 1) <= limits.ELECTIONS_A_DAY then
-        return
-      elseif not has_partial_uptime(server) then
-        tell("soon", ("%s leader elections in %s"):format(count(number), durations.write(days * 86400)), advice)
-      elseif days < 1 then
+      if number > limits.ELECTIONS_A_DAY and days < 1 then -- `uptime` is the time since the last election
         tell(days * 86400 < limits.LATELY and "soon" or "note", ("%s leader elections since the process started, the "
-          .. "last one %s ago"):format(count(number), durations.write(days * 86400)), advice)
+          .. "last one %s ago"):format(count(number), durations.write(days * 86400)),
+          "check the server log for broken connections between servers, or pauses longer than syncLimit")
       end
     end,
   },
