@@ -79,6 +79,11 @@ function core.sasl(options) end
 ---@param file string
 ---@return boolean, string|nil problem
 function core.is_private(file) end
+--- Reads a whole file, which may be a pipe: see src/host/input_file.h. It blocks the event loop.
+---@param file string
+---@param size_max integer  bytes; a larger file is an error
+---@return string|nil, string|nil reason
+function core.read_input(file, size_max) end
 --- The same as Lua's coroutine.isyieldable, which nginx removes.
 ---@return boolean
 function core.isyieldable() end

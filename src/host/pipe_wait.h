@@ -21,7 +21,7 @@ bool zkl_pipe_waits_are_limited(void);
 
 struct zkl_pipe_wait {
     const char *name;
-    bool is_limited; /* it ends after ZKL_PIPE_NOTICE_MS, without a notice */
+    bool is_limited;  /* it ends after ZKL_PIPE_NOTICE_MS, without a notice */
     int64_t began_us; /* 0 before the first step */
     bool has_noticed;
 };

@@ -284,6 +284,7 @@ static const luaL_Reg functions[] = {
     { "tls", zkl_tls_context },
     { "sasl", zkl_sasl_exchange },
     { "is_private", zkl_is_private },
+    { "read_input", zkl_read_input },
     { NULL, NULL },
 };
 

@@ -7,6 +7,7 @@
 #include <lauxlib.h>
 #include <lualib.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -145,9 +146,25 @@ static bool output_has_arrived(void)
     return false;
 }
 
+static void exit_by_signal(int number)
+{
+    _exit(128 + number);
+}
+
+/* The kernel drops a signal to process 1 that has no handler. A server sets its own handlers only after
+ * it has read its files, which can take any time if one is a pipe. */
+static void obey_signals_as_init(void)
+{
+    if (getpid() != 1) return;
+    signal(SIGTERM, exit_by_signal);
+    signal(SIGINT, exit_by_signal);
+}
+
 int main(int argc, char **argv)
 {
     bool is_server = argc > 1 && strcmp(argv[1], "server") == 0;
+    if (is_server || (argc > 0 && (zkl_is_entrypoint(argv[0]) || zkl_is_zk_server(argv[0]))))
+        obey_signals_as_init();
     if (argc > 0 && zkl_is_entrypoint(argv[0])) {
         if (!open_standard_files()) return complain("/dev/null", strerror(errno));
         return zkl_entrypoint_main(argc, argv);

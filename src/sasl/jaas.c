@@ -11,9 +11,9 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/saved_text.h"
+#include "host/input_file.h"
 #include "host/portable.h"
 #include "host/secret.h"
 #include "sasl/internal.h"
@@ -234,24 +234,16 @@ bool zkl_jaas_read_file(const char *file, const char *section, zkl_jaas_option *
 {
     char why[ZKL_SASL_MESSAGE_SIZE];
     if (!zkl_sasl_is_private(file, message)) return false;
-    FILE *stream = fopen(file, "rbe");
-    uint8_t *text = malloc(ZKL_JAAS_FILE_MAX + 1);
-    size_t size = 0;
-    bool ok = false;
-    if (stream != NULL && text != NULL) {
-        setvbuf(stream, NULL, _IONBF, 0); /* no second copy of a password */
-        size = fread(text, 1, ZKL_JAAS_FILE_MAX + 1, stream);
+    char *text;
+    size_t size;
+    int status = zkl_input_file_read(file, ZKL_JAAS_FILE_MAX, &text, &size);
+    bool ok = status == 0 && zkl_jaas_read((struct zkl_slice) { (const uint8_t *)text, size },
+                                           section, option, context, why);
+    if (status != 0) {
+        snprintf(why, sizeof(why), "%s",
+                 status == -EFBIG ? "too large for a JAAS file" : zkl_input_file_error(status));
     }
-    if (stream == NULL || ferror(stream)) {
-        snprintf(why, sizeof(why), "%s", strerror(errno));
-    } else if (text == NULL || size > ZKL_JAAS_FILE_MAX) {
-        snprintf(why, sizeof(why), text == NULL ? "out of memory" : "too large for a JAAS file");
-    } else {
-        ok = zkl_jaas_read((struct zkl_slice) { text, size }, section, option, context, why);
-    }
-    if (text != NULL) zkl_wipe(text, size);
-    free(text);
-    if (stream != NULL) fclose(stream);
+    zkl_input_file_free(text, size);
     if (!ok) snprintf(message, ZKL_SASL_MESSAGE_SIZE, "%.300s: %.200s", file, why);
     return ok;
 }

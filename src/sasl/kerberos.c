@@ -2,8 +2,11 @@
  * what follows, which is TLS's affair.
  *
  * GNU SASL has this mechanism as well, but keeps to itself why Kerberos has refused. */
+#define _POSIX_C_SOURCE 200809L
+
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "sasl/kerberos.h"
 
@@ -61,6 +64,14 @@ static bool load(char *message)
     return loaded;
 }
 
+/* Kerberos opens a keytab itself, and seeks in it. */
+static bool is_pipe(const char *keytab)
+{
+    struct stat about;
+    if (keytab != NULL && strncmp(keytab, "FILE:", 5) == 0) keytab += 5;
+    return keytab != NULL && stat(keytab, &about) == 0 && S_ISFIFO(about.st_mode);
+}
+
 static bool start(struct zkl_sasl *sasl)
 {
     const struct zkl_sasl_options *options = zkl_sasl_options(sasl);
@@ -71,6 +82,14 @@ static bool start(struct zkl_sasl *sasl)
     }
     if (options->keytab != NULL && !zkl_sasl_is_private(options->keytab, message)) {
         zkl_sasl_say(sasl, "%s", message);
+        return false;
+    }
+    const char *keytab = options->keytab;
+    if (keytab == NULL && options->is_server) keytab = getenv("KRB5_KTNAME");
+    if (is_pipe(keytab)) {
+        zkl_sasl_say(sasl,
+                     "the keytab %.300s is a pipe, which Kerberos cannot read: use a regular file",
+                     keytab);
         return false;
     }
     *zkl_sasl_own(sasl) = calloc(1, sizeof(struct kerberos));

@@ -15,9 +15,7 @@ char *zkl_setup_read_text(const char *name)
 {
     char *text;
     size_t size;
-    if (zkl_cfg_file_read(name, &text, &size) != 0) return NULL;
-    text[size] = '\0';
-    return text;
+    return zkl_cfg_file_read(name, &text, &size) == 0 ? text : NULL;
 }
 
 void zkl_setup_free_text(char *text)

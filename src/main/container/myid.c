@@ -21,7 +21,8 @@ bool zkl_setup_settle_myid(const char *data, int64_t id, bool has_default)
     if (stat(name, &about) != 0)
         return (id < 0 && !has_default) || zkl_setup_write_text(name, line, 0644);
     /* Docker leaves an empty file in a volume where a file was mounted. */
-    if (about.st_size == 0 && id >= 0) return zkl_setup_write_text(name, line, 0644);
+    if (S_ISREG(about.st_mode) && about.st_size == 0 && id >= 0)
+        return zkl_setup_write_text(name, line, 0644);
     char *text = zkl_setup_read_text(name);
     bool differs = id >= 0 && text != NULL &&
                    strtoll(text + strcspn(text, "0123456789"), NULL, 10) != id;

@@ -9,8 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "host/pipe_wait.h"
 #include "main/config/cfg_secrets.h"
 #include "main/launcher/zk_service.h"
 #include "main/server/errors.h"
@@ -193,15 +195,24 @@ static const struct command {
     { "print-cmd", print_command, false },
 };
 
+static bool is_regular(const char *name)
+{
+    struct stat about;
+    return stat(name, &about) == 0 && S_ISREG(about.st_mode);
+}
+
 static int run(const struct command *command, struct zkl_service *service,
                const struct zkl_installation_query *query)
 {
     struct zkl_installation *installation = &service->installation;
     int status = ZKL_EXIT_USAGE;
-    if (zkl_installation_find(installation, query))
+    if (zkl_installation_find(installation, query)) {
+        if (command->run == stop && is_regular(installation->cfg_name))
+            zkl_pipe_limit_waits(); /* it needs none of the files that zoo.cfg names */
         status = make_plan(service, command->starts);
-    else
+    } else {
         zkl_complain("%s", installation->error);
+    }
     if (status != ZKL_EXIT_OK) {
         if (command->starts && command->run != serve) {
             printf("Starting zookeeper ... FAILED TO START\n");

@@ -6,7 +6,7 @@ local invisible = require "zklua.cli.shell.invisible"
 
 local M = {}
 
-local SIZE_MAX = 1024 * 1024 -- bytes of a password file that are read
+local SIZE_MAX = 1024 * 1024 -- bytes of a password file
 
 --- The first line of a file that is neither blank nor a comment, as the server has them among its users. The file is
 --- not for everybody to read. Or nil, message, "USAGE".
@@ -17,15 +17,9 @@ function M.read_file(name)
   if not is_private then
     return nil, why, "USAGE"
   end
-  local file, problem = io.open(home(name), "rb")
-  if not file then
-    return nil, problem, "USAGE"
-  end
-  local text
-  text, problem = file:read(SIZE_MAX)
-  file:close()
-  if not problem then
-    text, problem = core.saved_text(text or "")
+  local text, problem = core.read_input(home(name), SIZE_MAX)
+  if text then
+    text, problem = core.saved_text(text)
   end
   if problem then
     return nil, ("%s: %s"):format(name, problem), "USAGE"

@@ -214,7 +214,6 @@ static bool add_file(struct zkl_jvm_flags *flags, const char *name, enum zkl_jvm
     const char *wrong = zkl_saved_text_begin(&rest);
     if (wrong == NULL && memchr(text, '\0', size) != NULL) wrong = "not a text file";
     bool good = wrong == NULL || fail(flags, "%s: %s", name, wrong);
-    text[size] = '\0';
     struct words words = { text + (size - rest.size), syntax, false };
     for (const char *word; good && (word = next_word(&words)) != NULL;) {
         if (words.has_open_quote)
