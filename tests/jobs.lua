@@ -113,6 +113,7 @@ local FILES = {
   { "cli/main", "kill", "core search" },
   { "cli/main", "playground", "core system" },
   { "cli/main", "auth_record zk_server_env", "core system", "sasl" },
+  { "cli/main", "pipes", "system", "sasl utilities" },
   { "cli/page", "*", "core" },
   { "cli/page", "held", "core apache" },
   { "cli/page", "start", "core system" },

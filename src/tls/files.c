@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "host/input_file.h"
 #include "host/invisible.h"
 #include "host/secret.h"
 #include "tls/pbe.h"
@@ -23,45 +24,6 @@ static const uint8_t der[] = { 0x30 }, jks[] = { 0xfe, 0xed, 0xfe, 0xed },
 static void say(char *message, const char *name, const char *what)
 {
     snprintf(message, ZKL_TLS_MESSAGE_SIZE, "%s: %s", name, what);
-}
-
-/* All of a file, which may hold a key: whoever frees it clears it. */
-static uint8_t *read_all(const char *name, size_t *size, bool *is_public, char *message)
-{
-    FILE *stream = fopen(name, "rbe");
-    uint8_t *bytes = NULL;
-    size_t room = 16 * 1024;
-    *size = 0;
-    if (stream == NULL) {
-        say(message, name, strerror(errno));
-        return NULL;
-    }
-    setvbuf(stream, NULL, _IONBF, 0); /* no second copy of a key */
-    struct stat about;
-    *is_public = fstat(fileno(stream), &about) == 0 && zkl_secret_is_public(name, &about);
-    for (;;) {
-        uint8_t *more = malloc(room);
-        if (more != NULL && bytes != NULL) memcpy(more, bytes, *size);
-        if (bytes != NULL) openssl.OPENSSL_cleanse(bytes, *size);
-        free(bytes);
-        bytes = more;
-        if (bytes == NULL) {
-            say(message, name, "out of memory");
-            break;
-        }
-        *size += fread(bytes + *size, 1, room - *size, stream);
-        if (*size < room) break;
-        room *= 2;
-        if (room > ZKL_TLS_FILE_SIZE_MAX) break;
-    }
-    if (bytes != NULL && (ferror(stream) || room > ZKL_TLS_FILE_SIZE_MAX)) {
-        say(message, name, ferror(stream) ? strerror(errno) : "too large for a certificate file");
-        openssl.OPENSSL_cleanse(bytes, *size);
-        free(bytes);
-        bytes = NULL;
-    }
-    fclose(stream);
-    return bytes;
 }
 
 /* OpenSSL's PEM reader has neither the older ciphers nor a limit, so PKCS#8 is decrypted here. */
@@ -224,9 +186,14 @@ bool zkl_tls_file_read(struct zkl_tls_file *file, enum zkl_tls_use use, const ch
                        const char *password, char *message)
 {
     size_t size;
-    bool is_public;
-    uint8_t *all = read_all(name, &size, &is_public, message);
-    if (all == NULL) return false;
+    char *text;
+    int status = zkl_input_file_read(name, ZKL_TLS_FILE_SIZE_MAX - 1, &text, &size);
+    if (status != 0) {
+        say(message, name,
+            status == -EFBIG ? "too large for a certificate file" : zkl_input_file_error(status));
+        return false;
+    }
+    uint8_t *all = (uint8_t *)text;
     struct zkl_slice bytes = { all, size };
     bool is_pem = !BEGINS_WITH(bytes, jks) && !BEGINS_WITH(bytes, jceks) &&
                   !BEGINS_WITH(bytes, der);
@@ -236,8 +203,9 @@ bool zkl_tls_file_read(struct zkl_tls_file *file, enum zkl_tls_use use, const ch
                 (zkl_tls_file_parse(file, use, bytes, name, password, message) ||
                  parse_with_tidy_password(file, use, bytes, name, password, message));
     if (!done && problem == NULL) name_invisible(password, message);
-    openssl.OPENSSL_cleanse(all, size);
-    free(all);
+    zkl_input_file_free(text, size);
+    struct stat about;
+    bool is_public = stat(name, &about) == 0 && zkl_secret_is_public(name, &about);
     if (!done || file->key_count == 0 || !is_public) return done;
     snprintf(message, ZKL_TLS_MESSAGE_SIZE, ZKL_SECRET_IS_PUBLIC, name, name);
     zkl_tls_file_drop(file);

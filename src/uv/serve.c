@@ -14,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "host/pipe_wait.h"
 #include "store/identity.h"
 #include "store/lists.h"
 #include "uv/admin/status_socket.h"
@@ -404,9 +405,14 @@ static bool start(struct zkl_host *host)
         !prepare_quorum_tls(host) || !prepare_logins(host)) {
         return false;
     }
+    const char *audit_file = host->options->audit_file;
+    int audit_pipe = audit_file != NULL ? zkl_pipe_await_reader(audit_file) : -1;
+    zkl_pipe_limit_waits();
     int status = watch_signals(host);
+    bool is_open = status == 0 && make_server(host) && open_audit(host);
+    if (audit_pipe >= 0) close(audit_pipe);
     if (status != 0) return complain("cannot install signal handlers", uv_strerror(status));
-    if (!make_server(host) || !open_audit(host)) return false;
+    if (!is_open) return false;
     bool works = zkl_host_listen(host);
     if (host->auditor != NULL) {
         zkl_auditor_note(host->auditor, zkl_host_clock(), "serverStart", works ? "success" : "failure");

@@ -5,7 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "host/portable.h"
+#include "host/input_file.h"
+#include "main/config/cfg_file.h"
 #include "main/config/cfg_reader.h"
 #include "main/config/client_address.h"
 #include "tls/saved_files.h"
@@ -76,7 +77,7 @@ void zkl_cfg_tls_client_auth(struct zkl_cfg_reader *reader, const char *key, con
     zkl_cfg_say(reader, ZKL_CFG_ERROR, "%s must be need, want or none, not '%s'", key, value);
 }
 
-enum { PASSWORD_FILE_MAX = 4 * ZKL_ZOO_CFG_LIST_MAX }; /* bytes that are read */
+enum { PASSWORD_FILE_MAX = 4 * ZKL_ZOO_CFG_LIST_MAX }; /* bytes that are used */
 
 static void read_password(struct zkl_cfg_reader *reader, const char *file, char *password)
 {
@@ -86,20 +87,18 @@ static void read_password(struct zkl_cfg_reader *reader, const char *file, char 
         zkl_cfg_say(reader, ZKL_CFG_ERROR, "%s", why);
         return;
     }
-    uint8_t bytes[PASSWORD_FILE_MAX];
-    struct zkl_slice text = { bytes, 0 };
-    FILE *stream = fopen(file, "rb");
-    if (stream != NULL) {
-        setvbuf(stream, NULL, _IONBF, 0); /* no copy of it is left */
-        text.size = fread(bytes, 1, sizeof bytes, stream);
-        fclose(stream);
-    }
-    const char *problem = text.size == 0 ? "the file is empty or unreadable"
-                                         : zkl_password_copy(text, password, ZKL_ZOO_CFG_LIST_MAX);
+    char *bytes;
+    size_t size;
+    int status = zkl_cfg_file_read(file, &bytes, &size);
+    struct zkl_slice text = { (const uint8_t *)bytes,
+                              size < PASSWORD_FILE_MAX ? size : PASSWORD_FILE_MAX };
+    const char *problem = status != 0 ? zkl_input_file_error(status)
+                          : size == 0 ? "the file is empty or unreadable"
+                                      : zkl_password_copy(text, password, ZKL_ZOO_CFG_LIST_MAX);
     if (problem != NULL) {
         zkl_cfg_say(reader, ZKL_CFG_ERROR, "cannot read a password from %s: %s", file, problem);
     }
-    zkl_wipe(bytes, sizeof bytes);
+    zkl_input_file_free(bytes, size);
 }
 
 static void read_passwords(struct zkl_cfg_reader *reader, struct zkl_cfg_tls_files *files)

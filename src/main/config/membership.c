@@ -1,13 +1,13 @@
 /* See membership.h. */
 #include "main/config/membership.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/saved_text.h"
+#include "main/config/cfg_file.h"
 #include "main/config/client_address.h"
 #include "main/machine.h"
 
@@ -39,14 +39,16 @@ static bool is_one_wide_digit(struct zkl_slice content)
 static const char *read_myid(const char *name, char text[MYID_MAX], bool *has_more,
                              const char **encoding)
 {
-    FILE *file = fopen(name, "r");
-    if (file == NULL) return strerror(errno);
-    struct zkl_slice content = { (const uint8_t *)text, fread(text, 1, MYID_MAX - 1, file) };
-    const char *problem = ferror(file) != 0 ? strerror(errno) : NULL;
-    fclose(file);
+    char *all;
+    size_t total;
+    int status = zkl_cfg_file_read(name, &all, &total);
+    if (status != 0) return strerror(-status);
+    struct zkl_slice content = { (const uint8_t *)text, total < MYID_MAX ? total : MYID_MAX - 1 };
+    memcpy(text, all, content.size);
+    free(all);
     text[content.size] = '\0';
     *encoding = zkl_saved_text_begin(&content);
-    if (problem == NULL && !is_one_wide_digit(content)) problem = *encoding;
+    const char *problem = is_one_wide_digit(content) ? NULL : *encoding;
     const char *line = (const char *)content.base;
     line += strspn(line, BLANKS);
     size_t size = strcspn(line, "\r\n");

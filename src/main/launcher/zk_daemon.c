@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "host/pipe_wait.h"
 #include "main/descriptors.h"
 #include "main/launcher/zk_service.h"
 #include "main/server/errors.h"
@@ -25,6 +27,7 @@ enum {
 
 /* The byte that a ready server sends to `start`: where its log is. */
 enum { LOG_AS_NAMED = '+', LOG_IN_DATA = 'd', LOG_NOWHERE = '-' };
+enum { AWAITS_PIPE = 'w' }; /* may precede it: `start` is to show what was logged so far */
 
 static int fail(const char *what, const char *why)
 {
@@ -52,14 +55,28 @@ static int open_log(const char *name)
     return zkl_service_open(name, O_WRONLY | O_APPEND);
 }
 
-/* Copies what was written to `from`, from its beginning on. */
-static void copy_text(int from, int to)
+/* Copies what was written to `from`, from the offset `at` on. Returns the offset of its end. */
+static off_t copy_text(int from, off_t at, int to)
 {
     char text[4096];
     ssize_t size;
-    for (off_t at = 0; (size = pread(from, text, sizeof text, at)) > 0; at += size) {
-        if (write(to, text, (size_t)size) != size) return;
-    }
+    while ((size = pread(from, text, sizeof text, at)) > 0 && write(to, text, (size_t)size) == size)
+        at += size;
+    return at;
+}
+
+static void on_pipe_notice(void)
+{
+    ssize_t written = write(STARTER, &(char) { AWAITS_PIPE }, 1);
+    (void)written;
+}
+
+/* A server must not keep waiting for a pipe after `start` was interrupted. */
+static int exit_without_starter(void)
+{
+    struct pollfd starter = { .fd = STARTER };
+    if (!zkl_pipe_waits_are_limited() && poll(&starter, 1, 0) == 1) _exit(ZKL_EXIT_FAILED);
+    return 0;
 }
 
 /* Directories and the log are created only now, so that a refused start leaves nothing behind. */
@@ -80,7 +97,7 @@ static void on_ready(void *user)
         place = log < 0 ? LOG_NOWHERE : LOG_IN_DATA;
     }
     if (log < 0) log = open("/dev/null", O_WRONLY | O_CLOEXEC);
-    copy_text(STDERR_FILENO, log);
+    copy_text(STDERR_FILENO, 0, log);
     dup2(log, STDERR_FILENO);
     close(log);
     zkl_log_limit(LOG_MAX);
@@ -103,6 +120,8 @@ static int serve_behind(struct zkl_service *service, int news, int starter)
     /* `stop` must find a server that is loading its data. A missing directory has none to load. */
     if (!zkl_service_take_pid_file(service) && zkl_service_process(service) != 0)
         return zkl_fail("another server has just taken %s", service->pid_name);
+    zkl_pipe_hooks = (struct zkl_pipe_hooks) { exit_without_starter, on_pipe_notice };
+    zkl_pipe_await_reader(service->log_name); /* stays open, as the log does */
     service->plan.local.on_ready = on_ready;
     service->plan.local.user = service;
     int status = zkl_plan_serve(&service->plan);
@@ -128,13 +147,15 @@ int zkl_service_start(struct zkl_service *service)
     if (child < 0) return fail("FAILED TO START", strerror(errno));
     if (child == 0) _exit(serve_behind(service, news, ends[1]));
     close(ends[1]);
+    off_t shown = 0;
     do {
         got = read(ends[0], &byte, 1);
-    } while (got < 0 && errno == EINTR);
+        if (got == 1 && byte == AWAITS_PIPE) shown = copy_text(news, shown, STDERR_FILENO);
+    } while (got < 0 ? errno == EINTR : got == 1 && byte == AWAITS_PIPE);
     puts(got == 1 ? "STARTED" : "FAILED TO START");
     fflush(stdout);
     if (got != 1) {
-        copy_text(news, STDERR_FILENO);
+        copy_text(news, shown, STDERR_FILENO);
         return ZKL_EXIT_FAILED;
     }
     if (byte == LOG_NOWHERE) {

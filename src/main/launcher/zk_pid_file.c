@@ -33,7 +33,7 @@ static long process_of(const char *pid_name)
 {
     char text[32] = "";
     struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
-    int file = open(pid_name, O_RDONLY | O_CLOEXEC);
+    int file = open(pid_name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (file < 0) return 0;
     bool is_locked = fcntl(file, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
     long written = read(file, text, sizeof text - 1) > 0 ? strtol(text, NULL, 10) : 0;

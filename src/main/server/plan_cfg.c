@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "main/config/cfg_file.h"
 #include "main/config/membership.h"
@@ -51,6 +52,17 @@ static char *listen_at(struct zkl_plan *plan, char *at, const char *prefix, cons
     return at + size + 1;
 }
 
+/* The Kerberos library opens this file itself, so a wait for it cannot be reported later. */
+static void note_kerberos_pipe(void)
+{
+    const char *name = getenv("KRB5_CONFIG");
+    struct stat about;
+    if (name == NULL || stat(name, &about) != 0 || !S_ISFIFO(about.st_mode)) return;
+    zkl_complain("note: %s is a pipe, and each Kerberos login waits for another process to write "
+                 "to it: use a regular file",
+                 name);
+}
+
 int zkl_server_plan_jvm(struct zkl_plan *plan, const char *name, struct zkl_jvm_properties jvm)
 {
     zkl_zoo_cfg_init(&plan->cfg);
@@ -80,6 +92,7 @@ int zkl_server_plan_jvm(struct zkl_plan *plan, const char *name, struct zkl_jvm_
     plan->cfg_name = name;
     const char *kerberos_file = plan->cfg.logins.kerberos_file;
     if (kerberos_file[0] != '\0') setenv("KRB5_CONFIG", kerberos_file, 1);
+    note_kerberos_pipe();
     const struct zkl_cfg_tls *tls = &plan->cfg.tls;
     plan->tls = zkl_cfg_tls_options(&plan->cfg);
     plan->listen_count = 0;
