@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "main/config/cfg_redact.h"
+
 void zkl_cfg_record(struct zkl_cfg_reader *reader, enum zkl_cfg_outcome outcome, const char *why)
 {
     const struct zkl_cfg_input *input = reader->input;
@@ -46,6 +48,8 @@ __attribute__((format(printf, 3, 0))) static void tell(struct zkl_cfg_reader *re
                     : at;
     if (is_excused) outcome = ZKL_CFG_IGNORED;
     vsnprintf(text + start, sizeof text - (size_t)start, format, values);
+    if (reader->value != NULL && zkl_cfg_redact(text + start, format, reader->value))
+        reader->setting->value = NULL;
     for (char *byte = text; *byte != '\0'; byte++) { /* an escape in a key can yield any byte */
         if (iscntrl((unsigned char)*byte) && *byte != '\t') *byte = '?';
     }

@@ -17,7 +17,10 @@ enum { SETTINGS_MAX = 10000 };
 static bool is_public(const struct zkl_cfg_entry *entry)
 {
     if (entry->source == ZKL_CFG_FROM_JVM && entry->no_effect != NULL) return false;
-    return entry->row != NULL && !zkl_cfg_may_be_secret(entry->key);
+    if (entry->row == NULL || zkl_cfg_may_be_secret(entry->key)) return false;
+    if (strstr(entry->key, "passwordPath") != NULL && zkl_cfg_is_misplaced_password(entry->value))
+        return false;
+    return !zkl_cfg_includes_password(entry->value);
 }
 
 static bool add(struct zkl_cfg_entries *entries, struct zkl_cfg_setting setting)
@@ -125,7 +128,16 @@ static void apply(struct zkl_cfg_reader *reader, const struct zkl_cfg_entry *ent
                                                                                : ZKL_KEY_IN_FILE;
     }
     size_t deferred_count = reader->deferred_count;
-    zkl_cfg_read_value(reader, entry->row, entry->key, entry->value);
+    /* Later messages would print it as a file or a host. Other kinds report it as malformed. */
+    bool is_text = entry->row->kind == ZKL_KEY_TEXT || entry->row->kind == ZKL_KEY_PATH;
+    if (is_text && !zkl_cfg_may_be_secret(entry->key) && zkl_cfg_includes_password(entry->value)) {
+        zkl_cfg_say(reader, ZKL_CFG_ERROR, "the value of %s " ZKL_CFG_INCLUDES_PASSWORD,
+                    entry->key);
+        return;
+    }
+    if (is_text && entry->setting.value != NULL) reader->value = NULL; /* any text is valid */
+    const char *key = entry->hides_name ? entry->setting.name : entry->key;
+    zkl_cfg_read_value(reader, entry->row, key, entry->value);
     if (reader->deferred_count == deferred_count) zkl_cfg_compare_source(reader, entry);
 }
 
@@ -179,7 +191,13 @@ static void begin_setting(struct zkl_cfg_reader *reader, struct zkl_cfg_setting 
 static void end_setting(struct zkl_cfg_reader *reader, bool is_decided)
 {
     const struct zkl_cfg_input *input = reader->input;
+    const char *value = reader->setting->value;
+    /* Only a value that was applied is known to be what its key expects. */
+    bool is_valid = reader->setting->outcome == ZKL_CFG_APPLIED || reader->value == NULL;
+    if (!is_valid && value != NULL && value[zkl_cfg_plain_size(value)] != '\0')
+        reader->setting->value = NULL;
     if (is_decided && input->report != NULL) input->report(input->user, reader->setting);
+    reader->value = NULL;
     reader->setting = NULL;
     reader->is_lenient = false;
     reader->line = 0;
@@ -187,17 +205,26 @@ static void end_setting(struct zkl_cfg_reader *reader, bool is_decided)
 }
 
 static void read_entry(struct zkl_cfg_reader *reader, const struct zkl_cfg_entries *entries,
-                       struct zkl_cfg_entry *entry)
+                       struct zkl_cfg_entry *entry, struct zkl_cfg_position *position)
 {
     size_t deferred_count = reader->deferred_count;
+    char shown[ZKL_CFG_SHOWN_NAME_SIZE];
+    const char *name = entry->setting.name;
+    if (entry->source == ZKL_CFG_FROM_JVM && !position->is_in_jvm)
+        *position = (struct zkl_cfg_position) { .is_in_jvm = true };
+    entry->setting.name = zkl_cfg_shown_name(position, name, entry->value, shown);
+    entry->hides_name = entry->setting.name == shown;
+    if (entry->hides_name) entry->setting.value = NULL;
     if (reader->file != NULL) entry->setting.origin = reader->file;
     if (entry->setting.line > 0 && zkl_cfg_is_password(entry->key)) {
         reader->cfg->secret_line = entry->setting.line;
     }
     entry->setting.possible_differences = zkl_cfg_possible_differences(entry);
     begin_setting(reader, &entry->setting, entry->source);
+    reader->value = entry->value;
     decide(reader, entries, entry);
     end_setting(reader, reader->deferred_count == deferred_count);
+    entry->setting.name = name;
 }
 
 void zkl_cfg_decide_deferred(struct zkl_cfg_reader *reader)
@@ -240,7 +267,9 @@ static bool read_entries(struct zkl_cfg_reader *reader, char *text, size_t size,
         return false;
     }
     reader->skips_members = reader->file == NULL && has_dynamic_file(&entries);
-    for (size_t i = 0; i < entries.count; i++) read_entry(reader, &entries, &entries.all[i]);
+    struct zkl_cfg_position position = { .is_in_jvm = false };
+    for (size_t i = 0; i < entries.count; i++)
+        read_entry(reader, &entries, &entries.all[i], &position);
     free(entries.all);
     reader->line = bad_line;
     if (bad_line > 0) zkl_cfg_say(reader, ZKL_CFG_ERROR, "%s", why);

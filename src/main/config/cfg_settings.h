@@ -13,6 +13,7 @@ struct zkl_cfg_entry {
     const struct zkl_cfg_key *row; /* NULL: the key is unknown */
     enum zkl_cfg_source source;
     bool has_prefix;
+    bool hides_name;                    /* setting.name is not the name as written */
     const char *no_effect;              /* why it does not count where it stands; NULL: it does */
     const struct zkl_cfg_entry *winner; /* another entry of this key, which counts instead */
     bool is_in_jvm;                     /* a JVM property gives the key this value */
@@ -46,6 +47,8 @@ bool zkl_cfg_says_off(const char *value);
 /* cfg_unknown.c: the size of `name` up to and including a character that only looks like a
  * separator, such as a full-width '='; 0: it has none. */
 size_t zkl_cfg_false_separator_end(const char *name);
+/* cfg_unknown.c: whether the key is one or two typing errors away from a known one. */
+bool zkl_cfg_is_near_miss(const char *key);
 /* cfg_unknown.c: reports an entry without a row. */
 void zkl_cfg_unknown(struct zkl_cfg_reader *reader, const struct zkl_cfg_entries *entries,
                      const struct zkl_cfg_entry *entry);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "main/config/cfg_redact.h"
 #include "main/config/cfg_settings.h"
 
 enum { NAME_SIZE = 80, FAR = NAME_SIZE }; /* a longer name is close to no key */
@@ -116,6 +117,13 @@ static void find_closest(const char *key, struct guess *guess)
     }
 }
 
+bool zkl_cfg_is_near_miss(const char *key)
+{
+    struct guess guess;
+    find_closest(key, &guess);
+    return guess.is_near_miss;
+}
+
 /* Whether the key would count, if it were spelled as guessed. */
 static bool would_count(const struct zkl_cfg_entry *entry, const struct guess *guess)
 {
@@ -221,6 +229,11 @@ void zkl_cfg_unknown(struct zkl_cfg_reader *reader, const struct zkl_cfg_entries
     if (in_jvm && !entry->has_prefix &&
         (guess.row == NULL || !guess.is_near_miss || !would_count(entry, &guess))) {
         zkl_cfg_record(reader, ZKL_CFG_IGNORED, "it is a setting of Java, not of ZooKeeper");
+    } else if (entry->hides_name && (guess.row == NULL || !is_fatal(entries, entry, &guess))) {
+        zkl_cfg_conclude(reader, ZKL_CFG_IGNORED,
+                         "unknown key '%s' is ignored; " ZKL_CFG_HIDDEN " may be a password: check "
+                         "for a missing '=', or a space or line break in a value",
+                         name);
     } else if (guess.row == NULL) {
         zkl_cfg_conclude(reader, ZKL_CFG_IGNORED, "unknown key '%s' is ignored", name);
     } else if (is_fatal(entries, entry, &guess)) {

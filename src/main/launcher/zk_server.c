@@ -14,6 +14,7 @@
 
 #include "host/pipe_wait.h"
 #include "main/config/cfg_secrets.h"
+#include "main/config/jvm/hidden_values.h"
 #include "main/launcher/zk_service.h"
 #include "main/server/errors.h"
 #include "main/server/plan_cfg.h"
@@ -132,6 +133,24 @@ static void put_quoted(const char *text)
     }
 }
 
+static void put_property(const struct zkl_jvm_property *property, struct zkl_cfg_position *position)
+{
+    char shown[ZKL_CFG_SHOWN_NAME_SIZE];
+    const char *name = zkl_cfg_shown_name(position, property->name, property->value, shown);
+    if (name == shown) {
+        zkl_complain("note: %s: -D%s is left out: it is not a setting, and may be a password",
+                     property->origin, name);
+        return;
+    }
+    bool is_public = zkl_jvm_is_value_public(property);
+    if (!is_public) zkl_complain("note: the value of -D%s is not shown", name);
+    fputs(" '-D", stdout);
+    put_quoted(name);
+    putchar('=');
+    put_quoted(is_public ? property->value : ZKL_CFG_HIDDEN);
+    putchar('\'');
+}
+
 static int print_command(struct zkl_service *service)
 {
     const struct zkl_installation *installation = &service->installation;
@@ -140,16 +159,9 @@ static int print_command(struct zkl_service *service)
     putchar('\'');
     put_quoted(program);
     fputs("' server", stdout);
-    for (size_t i = 0; i < installation->flags.count && installation->cfg_name[0] != '\0'; i++) {
-        const struct zkl_jvm_property *property = &installation->flags.properties[i];
-        bool is_secret = zkl_cfg_may_be_secret(property->name);
-        if (is_secret) zkl_complain("note: the value of -D%s is not shown", property->name);
-        fputs(" '-D", stdout);
-        put_quoted(property->name);
-        putchar('=');
-        put_quoted(is_secret ? "***" : property->value);
-        putchar('\'');
-    }
+    struct zkl_cfg_position position = { .is_in_jvm = true };
+    for (size_t i = 0; i < installation->flags.count && installation->cfg_name[0] != '\0'; i++)
+        put_property(&installation->flags.properties[i], &position);
     if (installation->cfg_name[0] != '\0') {
         fputs(" '", stdout);
         put_quoted(installation->cfg_name);

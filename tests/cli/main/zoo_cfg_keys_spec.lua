@@ -87,7 +87,7 @@ describe("the keys of zoo.cfg", function()
       ["hbase.zookeeper.property.dataDir"] = "dataDir", timeTick = "tickTime", dataDirLog = "dataLogDir",
       ["quorum.auth.learner.loginContext"] = "quorum.auth.learner.saslLoginContext",
     }
-    local text = "nonsense=secret\nline\\nbreak=1\n" .. ("long"):rep(300) .. "=1\n"
+    local text = "nonsense=secret\ninit\\nLimit=1\n" .. ("long"):rep(300) .. "=1\n"
     for name in pairs(suggestions) do
       text = text .. name .. "=1\n"
     end
@@ -96,7 +96,7 @@ describe("the keys of zoo.cfg", function()
       has(log, ("note: unknown key '%s' is ignored: did you mean '%s'?"):format(name, meant))
     end
     has(log, "zoo.cfg:4: note: unknown key 'nonsense' is ignored\n")
-    has(log, "'line?break'")
+    has(log, "'init?Limit'")
     assert.not_matches("secret", log)
   end)
 

@@ -1,5 +1,5 @@
 /* See jvm_flags.h. */
-#define _GNU_SOURCE /* explicit_bzero, O_PATH */
+#define _GNU_SOURCE /* asprintf, explicit_bzero, O_PATH */
 
 #include "main/config/jvm/jvm_flags.h"
 
@@ -15,6 +15,7 @@
 
 #include "base/saved_text.h"
 #include "main/config/cfg_file.h"
+#include "main/config/cfg_secrets.h"
 
 #define SPACE " \t\r\n\f"
 #define OPTIONS_FILE "-XX:VMOptionsFile="
@@ -58,12 +59,15 @@ static bool add_property(struct zkl_jvm_flags *flags, const char *text, const ch
     char *value = name + strcspn(name, "=");
     if (*value == '=') *value++ = '\0';
     flags->properties[flags->count++] = (struct zkl_jvm_property) { name, value, origin };
+    flags->follows_secret = zkl_cfg_may_be_secret(name);
     return true;
 }
 
 static bool add_option(struct zkl_jvm_flags *flags, const char *word, const char *origin)
 {
     size_t size = strcspn(word, begins(word, "-XX:") ? "=" : "=:");
+    size_t secret_end = zkl_cfg_secret_word_end(word);
+    if (secret_end > 0 && secret_end < size) size = secret_end;
     if (flags->options == NULL) flags->options = calloc(ZKL_JVM_FLAGS_MAX, sizeof *flags->options);
     const char *name = flags->options != NULL ? copy_with_origin(word, size, &origin) : NULL;
     if (name == NULL) return fail(flags, "out of memory");
@@ -81,6 +85,20 @@ static bool is_listed(const char *word, const char *list)
     return strstr(list, name) != NULL;
 }
 
+/* The name of the last property as it may be printed; "" unless it has this origin. */
+static const char *show_last_property(const struct zkl_jvm_flags *flags, const char *origin,
+                                      char shown[ZKL_CFG_SHOWN_NAME_SIZE])
+{
+    struct zkl_cfg_position position = { .is_in_jvm = true };
+    const char *name = "";
+    for (size_t i = 0; i < flags->count; i++) {
+        const struct zkl_jvm_property *property = &flags->properties[i];
+        name = zkl_cfg_shown_name(&position, property->name, property->value, shown);
+        if (strcmp(property->origin, origin) != 0) name = "";
+    }
+    return name;
+}
+
 /* Java refuses any other word too. Ignoring it would drop a mistyped -D. */
 static bool add_plain_word(struct zkl_jvm_flags *flags, const char *word, const char *origin)
 {
@@ -93,6 +111,8 @@ static bool add_plain_word(struct zkl_jvm_flags *flags, const char *word, const 
         " -enableassertions -disableassertions -enablesystemassertions -disablesystemassertions"
         " -agentlib -agentpath -javaagent -noverify -noclassgc --illegal-access --enable-preview"
         " --finalization --sun-misc-unsafe-memory-access --illegal-native-access ";
+    bool follows_secret = flags->follows_secret;
+    flags->follows_secret = false;
     bool is_agent = is_listed(word, " -javaagent -agentlib -agentpath ");
     if (flags->process_directory != NULL && !begins(word, "-D") && !is_agent) return true;
     if (flags->expects_argument) {
@@ -108,18 +128,17 @@ static bool add_plain_word(struct zkl_jvm_flags *flags, const char *word, const 
         is_listed(word, alone)) {
         return add_option(flags, word, origin);
     }
-    if (word[0] == '-' && strchr(word, '=') != NULL) {
-        return fail(flags, "%s: %.*s is not a JVM option; write a property as -Dname=value", origin,
-                    (int)strcspn(word, "="), word);
+    char shown[ZKL_CFG_SHOWN_NAME_SIZE];
+    if (word[0] == '-' && strchr(word, '=') != NULL && !follows_secret) {
+        return fail(flags, "%s: %s is not a JVM option; write a property as -Dname=value", origin,
+                    zkl_cfg_shown_option(word, shown));
     }
     /* It may be the second half of a password. */
-    const struct zkl_jvm_property *last = flags->count > 0 ? &flags->properties[flags->count - 1]
-                                                           : NULL;
-    bool is_after = last != NULL && strcmp(last->origin, origin) == 0;
+    const char *last = show_last_property(flags, origin, shown);
     return fail(flags,
                 "%s: a word%s%s is not a JVM option; check for a space in a value, a stray quote "
                 "or a missing -D",
-                origin, is_after ? " after -D" : "", is_after ? last->name : "");
+                origin, last[0] != '\0' ? " after -D" : "", last);
 }
 
 /* --- words -------------------------------------------------------------------------------- */
@@ -235,6 +254,10 @@ bool zkl_jvm_flags_add_word(struct zkl_jvm_flags *flags, const char *word, const
 {
     const char *file = named_file(word);
     if (file == NULL) return add_plain_word(flags, word, origin);
+    if (flags->follows_secret && word[0] == '@' && zkl_cfg_is_misplaced_password(file) &&
+        flags->process_directory == NULL) {
+        return add_plain_word(flags, word, origin); /* which refuses it without quoting it */
+    }
     char path[2 * PATH_MAX];
     if (flags->process_directory != NULL && file[0] != '/') {
         snprintf(path, sizeof path, "%s/%s", flags->process_directory, file);
@@ -275,14 +298,29 @@ const char *zkl_jvm_flags_get(const struct zkl_jvm_flags *flags, const char *nam
     return NULL;
 }
 
+static void free_property(const struct zkl_jvm_property *property)
+{
+    char *block = (char *)(uintptr_t)property->name;
+    explicit_bzero(block, (size_t)(property->origin - block));
+    free(block);
+}
+
+bool zkl_jvm_flags_set_value(struct zkl_jvm_flags *flags, size_t index, const char *value)
+{
+    struct zkl_jvm_property *property = &flags->properties[index];
+    char *block;
+    if (asprintf(&block, "%s%c%s%c%s", property->name, 0, value, 0, property->origin) < 0)
+        return fail(flags, "out of memory");
+    free_property(property);
+    property->name = block;
+    property->value = block + strlen(block) + 1;
+    property->origin = property->value + strlen(property->value) + 1;
+    return true;
+}
+
 void zkl_jvm_flags_free(struct zkl_jvm_flags *flags)
 {
-    for (size_t i = 0; i < flags->count; i++) {
-        const struct zkl_jvm_property *property = &flags->properties[i];
-        char *block = (char *)(uintptr_t)property->name;
-        explicit_bzero(block, (size_t)(property->origin - block));
-        free(block);
-    }
+    for (size_t i = 0; i < flags->count; i++) free_property(&flags->properties[i]);
     for (size_t i = 0; i < flags->option_count; i++)
         free((void *)(uintptr_t)flags->options[i].name);
     free(flags->properties);

@@ -29,6 +29,7 @@ struct zkl_jvm_flags {
      * file of options that cannot be read sets `error`, but the words after it are still added. */
     const char *process_directory;
     bool expects_argument; /* the last word was an option such as -cp */
+    bool follows_secret;   /* the last word set a password, of which the next may be a part */
     char error[ZKL_JVM_ERROR_SIZE];
 };
 
@@ -44,6 +45,9 @@ bool zkl_jvm_flags_add(struct zkl_jvm_flags *flags, const char *text, enum zkl_j
                        const char *origin);
 /* The same for one word of a command line. */
 bool zkl_jvm_flags_add_word(struct zkl_jvm_flags *flags, const char *word, const char *origin);
+
+/* Replaces the value of flags->properties[index]. false: see `error`. */
+bool zkl_jvm_flags_set_value(struct zkl_jvm_flags *flags, size_t index, const char *value);
 
 /* NULL: the property is not set. */
 const char *zkl_jvm_flags_get(const struct zkl_jvm_flags *flags, const char *name);
