@@ -9,6 +9,7 @@
 #include "main/config/cfg_file.h"
 #include "main/config/cfg_reader.h"
 #include "main/config/client_address.h"
+#include "main/config/cfg_redact.h"
 #include "tls/saved_files.h"
 #include "uv/peers/members.h"
 #include "zklua/sasl.h"
@@ -83,6 +84,12 @@ static void read_password(struct zkl_cfg_reader *reader, const char *file, char 
 {
     char why[ZKL_SASL_MESSAGE_SIZE];
     if (file[0] == '\0') return;
+    if (zkl_cfg_is_misplaced_password(file)) {
+        zkl_cfg_say(reader, ZKL_CFG_ERROR,
+                    "a passwordPath names no existing file, and is not shown because it may be the "
+                    "password itself: name a file, or use the key that ends in .password");
+        return;
+    }
     if (!zkl_sasl_is_private(file, why)) {
         zkl_cfg_say(reader, ZKL_CFG_ERROR, "%s", why);
         return;

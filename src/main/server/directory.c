@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "host/path_spelling.h"
+#include "main/config/cfg_secrets.h"
 #include "main/machine.h"
 #include "main/server/auth_record.h"
 #include "main/server/directory.h"
@@ -32,7 +33,8 @@ static void note_key(struct zkl_directory *directory, const char *key)
     }
 }
 
-static void take_setting(struct zkl_directory *directory, const char *key, const char *value)
+static void take_setting(struct zkl_directory *directory, const char *key, const char *shown,
+                         const char *value)
 {
     if (strcmp(key, "snapshot.trust.empty") == 0) {
         directory->options.trust_empty_snapshot = strcasecmp(value, "true") == 0;
@@ -45,7 +47,7 @@ static void take_setting(struct zkl_directory *directory, const char *key, const
         if (directory->server_count == 0 || id != directory->last_server) directory->server_count++;
         directory->last_server = id;
     } else if (strcmp(key, "clientPort") != 0 && strcmp(key, "extendedTypesEnabled") != 0) {
-        note_key(directory, key);
+        note_key(directory, shown);
     }
 }
 
@@ -57,17 +59,25 @@ static char *path_for(struct zkl_directory *directory, const char *key)
     return strcmp(key, "dynamicConfigFile") == 0 ? directory->dynamic_file : NULL;
 }
 
+struct reading {
+    struct zkl_directory *directory;
+    struct zkl_cfg_position position;
+};
+
 /* No key of a zoo.cfg is rejected here: a server whose settings zklua does not support has its data
  * all the same. */
 static bool take_property(void *user, int line, const char *key, const char *value)
 {
-    struct zkl_directory *directory = user;
-    char *path = path_for(directory, key);
+    struct reading *reading = user;
+    char *path = path_for(reading->directory, key), buffer[ZKL_CFG_SHOWN_NAME_SIZE];
+    const char *shown = zkl_cfg_shown_name(&reading->position, key, value, buffer);
     (void)line;
     if (path == NULL) {
-        take_setting(directory, key, value);
+        take_setting(reading->directory, key, shown, value);
         return true;
     }
+    if (zkl_cfg_includes_password(value))
+        return zkl_complain("the value of %s " ZKL_CFG_INCLUDES_PASSWORD, key);
     if (strlen(value) >= ZKL_ZOO_CFG_PATH_MAX)
         return zkl_complain("%s is too long: the limit is %d bytes", key, ZKL_ZOO_CFG_PATH_MAX - 1);
     strcpy(path, value);
@@ -80,7 +90,8 @@ static bool read_properties(struct zkl_directory *directory, const char *name)
     const char *why = NULL;
     char *text = zkl_cfg_load(name, &size);
     if (text == NULL) return false;
-    int line = zkl_properties_read(text, size, take_property, directory, &why);
+    struct reading reading = { .directory = directory };
+    int line = zkl_properties_read(text, size, take_property, &reading, &why);
     free(text);
     if (line > 0) zkl_complain("%s:%d: %s", name, line, why);
     return line == 0;

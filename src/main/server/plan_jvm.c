@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "main/config/cfg_secrets.h"
+#include "main/config/jvm/hidden_values.h"
 #include "main/config/membership.h"
 #include "main/server/errors.h"
 #include "main/server/plan_cfg.h"
@@ -79,23 +79,15 @@ bool zkl_names_zoo_cfg(int argc, char **argv)
            strncmp(first, "-javaagent:", 11) == 0 || strncmp(first, "-verbose", 8) == 0;
 }
 
-static void hide_secret(char *word)
-{
-    char *equals = strchr(word, '=');
-    if (equals == NULL || strncmp(word, "-D", 2) != 0) return;
-    *equals = '\0';
-    if (zkl_cfg_may_be_secret(word + 2)) memset(equals + 1, 'x', strlen(equals + 1));
-    *equals = '=';
-}
-
 int zkl_plan_from_arguments(struct zkl_plan *plan, int argc, char **argv)
 {
     struct zkl_jvm_flags flags = { .count = 0 };
     bool good = true;
     for (int i = 1; good && i < argc - 1; i++) {
         good = zkl_jvm_flags_add_word(&flags, argv[i], "the command line");
-        hide_secret(argv[i]);
+        zkl_jvm_hide_argument(argv[i]);
     }
+    good = good && zkl_jvm_resolve_hidden(&flags, argv[argc - 1]);
     int status = good ? zkl_plan_with_flags(plan, argv[argc - 1], &flags, NULL)
                       : zkl_misused("%s", flags.error);
     zkl_jvm_flags_free(&flags);

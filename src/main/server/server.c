@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "host/invisible.h"
+#include "main/config/cfg_secrets.h"
 #include "main/server/admission.h"
 #include "main/server/directory.h"
 #include "main/server/errors.h"
@@ -251,12 +252,14 @@ static int reject_option(const char *word)
     for (size_t i = 0; i < sizeof modes / sizeof modes[0]; i++) {
         if (strcmp(word, modes[i]) == 0) return zkl_misused("%s must be the first argument", word);
     }
+    char shown[ZKL_CFG_SHOWN_NAME_SIZE];
     if (strncmp(word, "-D", 2) == 0) {
-        return zkl_misused("%.*s: a -D property requires a ZOO.CFG as the last argument, and no "
+        return zkl_misused("%s: a -D property requires a ZOO.CFG as the last argument, and no "
                            "other server option",
-                           (int)strcspn(word, "="), word);
+                           zkl_cfg_shown_option(word, shown));
     }
-    return zkl_misused("unknown option %s", word);
+    bool has_secret = zkl_cfg_may_be_secret(word) && strpbrk(word, "=:") != NULL;
+    return zkl_misused("unknown option %s", has_secret ? zkl_cfg_shown_option(word, shown) : word);
 }
 
 static int run_options(int argc, char **argv, struct zkl_plan *plan)

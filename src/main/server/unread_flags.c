@@ -109,6 +109,8 @@ static void on_mention(void *user, const char *name, const char *value)
     if (search->applied != NULL && zkl_jvm_flags_get(search->applied, name) != NULL) return;
     if (is_in_cfg(search->cfg_name, name)) return;
     search->warnings++;
+    char shown[ZKL_CFG_SHOWN_NAME_SIZE];
+    name = zkl_cfg_shown_name(&(struct zkl_cfg_position) { .is_in_jvm = true }, name, value, shown);
     search->has_demand = search->has_demand || demands;
     zkl_complain("%s%s sets -D%s, but this command does not read it: set %s in %s zoo.cfg, or pass "
                  "the flags as in `zklua server -Dname=value ZOO.CFG`",

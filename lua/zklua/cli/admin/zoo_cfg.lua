@@ -48,6 +48,9 @@ function M.read(name, cwd)
     return nil, problem
   end
   local config = core.parse_properties(text)
+  for key, value in pairs(config) do -- after a lost line break, a value includes the next setting
+    config[key] = value:gsub("(Store%.password)[=:%s].*", "%1***"):gsub("(%.super[DP]%a+)[=:%s].*", "%1***")
+  end
   for _, key in ipairs({ "dataDir", "dataLogDir", "dynamicConfigFile" }) do
     if config[key] then
       config[key], problem = core.path_spelling(text, key, config[key], cwd)

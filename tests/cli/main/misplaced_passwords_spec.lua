@@ -1,0 +1,202 @@
+-- A password in the wrong place is in no output.
+local files = require("support.file")
+local ports = require("support.ports")
+local program = require("support.program")
+local uv = require("luv")
+
+local ZKLUA = program.zklua()
+local KEY = "ssl.keyStore.password"
+local FLAG = "-Dzookeeper." .. KEY
+-- Each has MARK, which no output may contain.
+local MARK = "ub4dor"
+local PASSWORDS = { "Tr0ub4dor", "ub4dorable", "Tr0ub4dor==", "Tr0ub4dor=3", "x:Tr0ub4dor&3", "my.Tr0ub4dor" }
+
+-- In these, @ is the password.
+local LINES = {
+  KEY .. "@", KEY .. "=\n@", KEY .. "=first-half\n@", KEY .. "=\n\n# comment\n  @", "#" .. KEY .. "=\n@",
+  "zookeeper." .. KEY .. "@", FLAG .. "@", "ssl.keyStore.pasword=\n@", "metricsProvider." .. KEY .. "@",
+  "DigestAuthenticationProvider.superDigest=\n@", "SASLAuthenticationProvider.superPassword@",
+  "ssl.keyStore.passwordPath=@", "ssl.keyStore.type=@", "sessionPassword=@", "ssl.clientAuth=@", "tickTime=@",
+  "snapCount=@", "sslQuorum=@", "skipACL=@", "extendedTypesEnabled=@", "ssl.enabledProtocols=TLSv1.2,@",
+  "peerType=@", "server.1=@", "authProvider.1=@", "snapshot.compression.method=@", "tickTime=2000 @",
+  "tickTime=2000\\\n" .. KEY .. "=@", "dataLogDir=/none " .. KEY .. "=@", "server.1=a:1:2 " .. KEY .. " @",
+  "ssl.keyStore.location=/none\\\n" .. KEY .. "=@", "clientPortAddress=127.0.0.1 " .. KEY .. ":@",
+}
+local FLAGS = {
+  FLAG .. ":@", FLAG .. "@", FLAG .. "= @", FLAG .. " @", FLAG .. "=half @", FLAG .. "=half -@", FLAG .. "=half @@",
+  FLAG .. "= -D@", FLAG .. ":@ half", "-dzookeeper." .. KEY .. ":@", "-Djavax.net.ssl.keyStorePassword:@",
+  "-Dzookeeper.snapCount=1" .. FLAG .. "=@", "-Dzookeeper.snapCount=@", "-Dzookeeper.ssl.keyStore.passwordPath=@",
+  "-Dother.apiKey=@", "-Dother.url=db://user:@/x:1", "-javaagent:agent.jar=password=@", "-Xmx1g" .. FLAG .. ":@",
+  "-Djava.security.auth.login.config=/none" .. FLAG .. "=@",
+}
+
+local function fill(template, password)
+  return (template:gsub("(@?)@", function(at)
+    return at .. password
+  end))
+end
+
+describe("a misplaced password #once", function()
+  local dir, port, running
+
+  local function write(name, text)
+    assert(uv.fs_chmod(files.write(dir .. "/" .. name, text), 384))
+    return dir .. "/" .. name
+  end
+
+  local function configure(more)
+    return write("zoo.cfg", ("dataDir=%s/data\nclientPort=%d\nclientPortAddress=127.0.0.1\npreAllocSize=64\n"
+      .. "4lw.commands.whitelist=*\n%s\n"):format(dir, port[1], more or ""))
+  end
+
+  local function run(env, ...)
+    local result = program.run({ ... }, { env = env, cwd = dir })
+    return result.stdout .. result.stderr
+  end
+
+  local function start(env, ...)
+    running = program.start({ ... }, { env = env, cwd = dir })
+    assert(program.turn_until(function()
+      return running.open == 0 or running.stderr:find(" info  serving at ")
+    end))
+    return running.open > 0
+  end
+
+  local function stop()
+    running:kill("sigkill")
+    local log = running:finish().stderr
+    running = nil
+    return log
+  end
+
+  -- The log of a server, and what it tells others if it starts.
+  local function served(env, ...)
+    local text = ""
+    if start(env, ...) then
+      for _, word in ipairs({ "conf", "envi" }) do
+        text = text .. run(nil, "bash", "-c", 'exec 3<>"/dev/tcp/127.0.0.1/$0" && printf $1 >&3 && cat <&3',
+          tostring(port[1]), word)
+      end
+      assert.matches("clientPort=", text)
+      text = text .. run(nil, ZKLUA, "doctor", "-v", dir .. "/data")
+    end
+    return text .. stop()
+  end
+
+  local function assert_hidden(what, text)
+    assert.truthy(#text > 0)
+    assert.is_nil(text:match("[^\n]*" .. MARK .. "[^\n]*"), what)
+  end
+
+  before_each(function()
+    dir, port = assert(uv.fs_realpath(assert(uv.fs_mkdtemp("/tmp/zklua-misplaced.XXXXXX")))), port or ports.reserve(2)
+    assert(uv.fs_symlink(ZKLUA, dir .. "/zkServer.sh"))
+  end)
+
+  after_each(function()
+    if running then
+      stop()
+    end
+    os.execute("rm -rf '" .. dir .. "'")
+  end)
+
+  for _, template in ipairs(LINES) do
+    it("is not printed from the line " .. template:gsub("\n", "<LF>"):gsub("#", "<hash>"), function()
+      start(nil, ZKLUA, "server", configure()) -- creates the data for --to-ensemble
+      stop()
+      for i, password in ipairs(PASSWORDS) do
+        local cfg = configure(fill(template, password))
+        local text = served(nil, ZKLUA, "server", cfg) .. run(nil, ZKLUA, "preflight", "--json", cfg)
+          .. run(nil, ZKLUA, "server", "--to-ensemble", "a,b,c", cfg, "out" .. i)
+        if i == 1 then
+          text = text .. run(nil, ZKLUA, "preflight", cfg)
+        end
+        assert_hidden(password, text)
+      end
+    end)
+  end
+
+  for _, template in ipairs(FLAGS) do
+    it("is not printed from the flags " .. template, function()
+      local cfg, script = configure(), dir .. "/zkServer.sh"
+      for _, password in ipairs(PASSWORDS) do
+        local flags = fill(template, password)
+        local env = { JVMFLAGS = flags }
+        assert_hidden(password, served(env, script, "start-foreground", cfg) .. run(env, script, "print-cmd", cfg)
+          .. served(env, ZKLUA, "server", cfg) .. run(nil, ZKLUA, "preflight", "--json", "--jvm-flags", flags, cfg)
+          .. run(nil, ZKLUA, "server", "--memory", (flags:match("%S+"))))
+      end
+    end)
+  end
+
+  it("is not printed if it continues the value of any key", function()
+    local lines = {}
+    for key in files.read("tests/cli/main/apache_keys.txt"):gsub("#[^\n]*", ""):gmatch("%S+") do
+      lines[#lines + 1] = ("%s=1\\\n%s=%s"):format(key, KEY, PASSWORDS[1])
+    end
+    local cfg = configure(table.concat(lines, "\n"))
+    assert_hidden("all", served(nil, ZKLUA, "server", cfg) .. run(nil, ZKLUA, "preflight", cfg))
+  end)
+
+  it("is not printed as a passwordPath that is used", function()
+    local log = served(nil, ZKLUA, "server", configure(
+      ("secureClientPort=%d\nssl.keyStore.location=/none\n%sPath=%s"):format(port[2], KEY, PASSWORDS[1])))
+    assert_hidden("passwordPath", log)
+    assert.matches("a passwordPath names no existing file", log)
+  end)
+
+  it("is not printed from a dynamic file, a JAAS file or a password file", function()
+    for _, template in ipairs({ KEY .. "@", KEY .. "=\n@", "@", "version=@" }) do
+      local dynamic = write("dynamic", fill(template, PASSWORDS[1]))
+      assert_hidden(template, served(nil, ZKLUA, "server", configure("dynamicConfigFile=" .. dynamic)))
+    end
+    for _, template in ipairs({ 'Server { m required user_a"@"; };', "Server { m required user_a=x @; };",
+      'Server { m required user_a="@; };', "Server { @ };", "@", "digest:@", "digest:app:\n@", "@:app:x" }) do
+      local name = write("users", fill(template, PASSWORDS[1]))
+      for _, key in ipairs({ "java.security.auth.login.config", "digestUsersFile" }) do
+        assert_hidden(template, served(nil, ZKLUA, "server", configure(key .. "=" .. name)))
+      end
+    end
+  end)
+
+  it("is removed from the server's command line", function()
+    assert.is_true(start(nil, ZKLUA, "server", FLAG .. ":" .. PASSWORDS[1], configure()))
+    assert_hidden("ps", files.read("/proc/" .. running.pid .. "/cmdline"))
+  end)
+
+  it("leaves the place, the key and ordinary mistakes in the messages", function()
+    local log = served(nil, ZKLUA, "server", configure(table.concat({ KEY .. PASSWORDS[1], "tickTim=1", "fooBar=1",
+      KEY .. "=x", "ssl.keyStore.passwordPth=/x", "broker.id=1", "initLimit=10s", "sslQuorum=enabled",
+      "syncLimit=5 # ticks", "maxSessionTimeout=${TIMEOUT}", "minSessionTimeout=" .. PASSWORDS[1] }, "\n")))
+    for _, part in ipairs({ "zoo.cfg:6: note: unknown key 'ssl.keyStore.password***' is ignored", "'tickTim'",
+      "'fooBar'", "'ssl.keyStore.passwordPth'", "'broker.id'", "not '10s'", "not 'enabled'", "not '5 # ticks'",
+      "not '${TIMEOUT}'", "zoo.cfg:16: minSessionTimeout must be a whole number", "not '***'" }) do
+      assert.matches(part, log, 1, true)
+    end
+  end)
+
+  describe("that print-cmd has hidden", function()
+    local SUPER = "-Dzookeeper.DigestAuthenticationProvider.superDigest="
+
+    local function printed_command()
+      local id = require("zklua.core").digest_id("super", PASSWORDS[1])
+      write("java.env", ("SERVER_JVMFLAGS='%s%s -Dother.token=x'\n"):format(SUPER, id))
+      local result = program.run({ dir .. "/zkServer.sh", "--config", dir, "print-cmd", configure() })
+      assert.matches(SUPER .. "***", result.stdout, 1, true)
+      return "exec " .. result.stdout:match("^(.*) > ")
+    end
+
+    it("is found by the printed command", function()
+      assert.is_true(start(nil, "sh", "-c", printed_command()))
+      local env = { ZKLUA_AUTH = "digest:super:" .. PASSWORDS[1] }
+      assert.matches("\nsuper:\n", run(env, ZKLUA, "-s", "127.0.0.1:" .. port[1], "whoami"))
+    end)
+
+    it("is never replaced by the placeholder", function()
+      local command = printed_command()
+      assert(os.remove(dir .. "/java.env"))
+      assert.is_false(start(nil, "sh", "-c", command))
+      assert.matches(SUPER .. "*** stands for the value in SERVER_JVMFLAGS", stop(), 1, true)
+    end)
+  end)
+end)
