@@ -1,20 +1,15 @@
-/* Files with secrets: one that everybody on this machine can read is refused. */
+/* Files with secrets: one that every user of this host can read is refused. */
 #ifndef ZKLUA_HOST_SECRET_H
 #define ZKLUA_HOST_SECRET_H
 
 #include <stdbool.h>
-#include <sys/stat.h>
+#include <stddef.h>
 
-#include "host/portable.h"
+/* Whether the file is refused. If so, `message` says how to make it private and still readable by
+ * this process. The file is not opened. */
+bool zkl_secret_is_public(const char *path, char *message, size_t size);
 
-/* What is said then; the name stands in it twice. */
-#define ZKL_SECRET_IS_PUBLIC "every user on this host can read the secrets in %s: run chmod o-r %s"
-
-/* `about` describes the file at `path`. Kubernetes and Docker mount secrets with mode 0644 on a read-only tmpfs,
- * where chmod is impossible and the container has no other users. */
-static inline bool zkl_secret_is_public(const char *path, const struct stat *about)
-{
-    return (about->st_mode & S_IROTH) != 0 && !zkl_is_on_read_only_tmpfs(path);
-}
+/* Writes "PATH: REASON" for a file that cannot be read, and for EACCES who owns it. */
+void zkl_secret_explain_failure(const char *path, int status, char *message, size_t size);
 
 #endif

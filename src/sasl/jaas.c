@@ -10,7 +10,10 @@
 #define _POSIX_C_SOURCE 200809L
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/saved_text.h"
 #include "host/input_file.h"
@@ -216,17 +219,27 @@ bool zkl_jaas_read(struct zkl_slice text, const char *section, zkl_jaas_option *
 
 /* --- files ------------------------------------------------------------------------------ */
 
+/* Returns 0 or -errno. Only a regular file is opened: opening a pipe would disturb its writer. */
+static int check_readable(const char *name)
+{
+    struct stat about;
+    if (stat(name, &about) != 0) return -errno;
+    if (!S_ISREG(about.st_mode)) return 0;
+    int file = open(name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (file < 0) return -errno;
+    close(file);
+    return 0;
+}
+
 bool zkl_sasl_is_private(const char *file, char *message)
 {
     if (strncmp(file, "FILE:", 5) == 0) file += 5;
-    struct stat about;
-    if (stat(file, &about) != 0) { /* not opened: a pipe can be read only once */
-        snprintf(message, ZKL_SASL_MESSAGE_SIZE, "%.400s: %s", file, strerror(errno));
+    int status = check_readable(file);
+    if (status != 0) {
+        zkl_secret_explain_failure(file, status, message, ZKL_SASL_MESSAGE_SIZE);
         return false;
     }
-    bool is_public = zkl_secret_is_public(file, &about);
-    if (is_public) snprintf(message, ZKL_SASL_MESSAGE_SIZE, ZKL_SECRET_IS_PUBLIC, file, file);
-    return !is_public;
+    return !zkl_secret_is_public(file, message, ZKL_SASL_MESSAGE_SIZE);
 }
 
 bool zkl_jaas_read_file(const char *file, const char *section, zkl_jaas_option *option,

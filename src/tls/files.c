@@ -188,11 +188,11 @@ bool zkl_tls_file_read(struct zkl_tls_file *file, enum zkl_tls_use use, const ch
     size_t size;
     char *text;
     int status = zkl_input_file_read(name, ZKL_TLS_FILE_SIZE_MAX - 1, &text, &size);
-    if (status != 0) {
-        say(message, name,
-            status == -EFBIG ? "too large for a certificate file" : zkl_input_file_error(status));
-        return false;
-    }
+    if (status == -EFBIG)
+        say(message, name, "too large for a certificate file");
+    else if (status != 0)
+        zkl_secret_explain_failure(name, status, message, ZKL_TLS_MESSAGE_SIZE);
+    if (status != 0) return false;
     uint8_t *all = (uint8_t *)text;
     struct zkl_slice bytes = { all, size };
     bool is_pem = !BEGINS_WITH(bytes, jks) && !BEGINS_WITH(bytes, jceks) &&
@@ -204,10 +204,8 @@ bool zkl_tls_file_read(struct zkl_tls_file *file, enum zkl_tls_use use, const ch
                  parse_with_tidy_password(file, use, bytes, name, password, message));
     if (!done && problem == NULL) name_invisible(password, message);
     zkl_input_file_free(text, size);
-    struct stat about;
-    bool is_public = stat(name, &about) == 0 && zkl_secret_is_public(name, &about);
-    if (!done || file->key_count == 0 || !is_public) return done;
-    snprintf(message, ZKL_TLS_MESSAGE_SIZE, ZKL_SECRET_IS_PUBLIC, name, name);
+    if (!done || file->key_count == 0 || !zkl_secret_is_public(name, message, ZKL_TLS_MESSAGE_SIZE))
+        return done;
     zkl_tls_file_drop(file);
     return false;
 }

@@ -62,6 +62,45 @@ describe("the container #once", function()
     assert.is_true(tonumber(host:sh('du -sb "$1"', host.path .. "/image"):match("%d+")) <= IMAGE_MAX)
   end)
 
+  describe("with a secret file", function()
+    local page = files.read("docs/operating/containers.md"):match("\n## Secret files\n(.-)\n## ")
+    local compose = page:match("```yaml\n(.-)```")
+    local target = "/run/secrets/" .. compose:match("secrets: %[(.-)%]")
+
+    local function options_for(source, compat)
+      return { compat = compat, env = { ZOO_CFG_EXTRA = compose:match("ZOO_CFG_EXTRA: (%S+)") },
+        mounts = { [target] = source, ["/data"] = volume() } }
+    end
+
+    it("runs the compose example, and admits only its user", function()
+      local project = volume("0:0")
+      host:sh('cd "$1"\n' .. page:match("```sh docker\n(.-)```"):gsub("sudo ", ""), project)
+      for _, compat in ipairs({ false, true }) do
+        local container = host:run(options_for(project .. "/" .. compose:match("file: (%S+)"), compat))
+        assert.is_true(container:is_healthy())
+        assert.not_equal(0, container:exec("zklua", "create", "/a").code)
+        container:zklua("--auth", "@" .. target, "create", "/a")
+        container:stop()
+      end
+    end)
+
+    for _, case in ipairs({
+      { owner = "0:0", mode = "644", advice = "chown 1000 FILE && chmod o-r FILE" },
+      { owner = "0:1000", mode = "644", advice = "chmod o-r FILE" },
+      { owner = "0:1000", mode = "600", advice = "chown 1000 FILE" },
+      { owner = "1000:0", mode = "644", advice = "chmod o-r FILE" },
+    }) do
+      it(("starts after the advice for owner %s and mode %s"):format(case.owner, case.mode), function()
+        local source = host:volume("secret", "0:0") .. "/users"
+        host:sh('echo digest:app:word >"$1"; chown "$2" "$1"; chmod "$3" "$1"', source, case.owner, case.mode)
+        local advice = refusal(options_for(source)):match("run (ch[^\n]-) %(as root; the file is mounted read%-only")
+        assert.equal((case.advice:gsub("FILE", target)), advice)
+        host:sh((case.advice:gsub("FILE", source)))
+        host:run(options_for(source)):stop()
+      end)
+    end
+  end)
+
   it("has what reads a key store with the older ciphers, and is healthy with TLS alone", function()
     local store = host:file(files.read("tests/c/tls/stores/legacy.p12"))
     host:sh('chown 1000 "$1" && chmod 600 "$1"', store)

@@ -152,7 +152,10 @@ function Host:create(options)
   end
   table.sort(targets) -- a parent comes first
   for _, target in ipairs(targets) do
-    self:sh('if [ -d "$1" ]; then mkdir -p "$2"; else [ -e "$2" ] || touch "$2"; fi; mount --bind "$1" "$2"',
+    self:sh([[
+      if [ -d "$1" ]; then mkdir -p "$2"; else mkdir -p "${2%/*}"; [ -e "$2" ] || touch "$2"; fi
+      mount --bind "$1" "$2"
+      case $2 in */run/secrets/*) mount -o remount,bind,ro "$2"; esac # as Compose mounts a secret]],
       mounts[target], container.root .. target)
   end
   if options.read_only then

@@ -47,9 +47,9 @@ bool zkl_cfg_includes_password(const char *value)
 static bool is_keyword(const char *word)
 {
     static const char *const keywords[] = {
-        "enable",   "enabled", "disable",  "disabled",    "required",  "require", "optional",
-        "default",  "digest",  "observer", "participant", "localhost", "seconds", "minutes",
-        "snappy",   "random",  "apache",   "console",
+        "enable",   "enabled", "disable", "disabled", "required",    "require",
+        "optional", "default", "digest",  "observer", "participant", "localhost",
+        "seconds",  "minutes", "snappy",  "random",   "apache",      "console",
     };
     static const char *const versioned[] = { "TLS", "SSL", "SHA", "PKCS" };
     for (size_t i = 0; i < COUNT(versioned); i++) {
@@ -114,8 +114,8 @@ size_t zkl_cfg_plain_size(const char *value)
         word[size] = '\0';
         /* After the name of a password, even a short word or a number is secret. */
         size_t secret_end = zkl_cfg_secret_word_end(word);
-        bool names_secret = secret_end > 0 && (word[0] != '/' || at[size] != '\0' ||
-                                               zkl_cfg_includes_password(word));
+        bool names_secret = secret_end > 0 &&
+                            (word[0] != '/' || at[size] != '\0' || zkl_cfg_includes_password(word));
         if (names_secret || !is_plain_word(word)) break;
         at += size;
     }

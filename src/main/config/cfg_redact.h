@@ -14,7 +14,8 @@ size_t zkl_cfg_secret_word_end(const char *text);
 /* Whether the value includes one of ZooKeeper's password settings, as after a lost line break. */
 bool zkl_cfg_includes_password(const char *value);
 #define ZKL_CFG_INCLUDES_PASSWORD                                                                  \
-    "includes a password setting: check for a missing line break, or a backslash at the end of the line"
+    "includes a password setting: check for a missing line break, or a backslash at the end of "   \
+    "the line"
 
 /* How many bytes at the start of `value` may be printed: numbers, short words, absolute paths, class
  * names, addresses, placeholders and ZooKeeper's keywords. */
