@@ -44,9 +44,11 @@ bool zkl_secret_is_public(const char *path, char *message, size_t size)
     bool stays_readable = user == 0 || user == about.st_uid ||
                           ((about.st_mode & S_IRGRP) != 0 && is_in_group(about.st_gid));
     char chown[512] = "";
-    if (!stays_readable) snprintf(chown, sizeof chown, "chown %lu %s && ", (unsigned long)user, path);
-    snprintf(message, size, "every user on this host can read the secrets in %s: run %schmod o-r %s%s",
-             path, chown, path, where_to_run(path, &about));
+    if (!stays_readable)
+        snprintf(chown, sizeof chown, "chown %lu %s && ", (unsigned long)user, path);
+    snprintf(message, size,
+             "every user on this host can read the secrets in %s: run %schmod o-r %s%s", path,
+             chown, path, where_to_run(path, &about));
     return true;
 }
 
@@ -59,8 +61,9 @@ void zkl_secret_explain_failure(const char *path, int status, char *message, siz
         snprintf(message, size, "%s: %s", path, reason);
         return;
     }
-    snprintf(message, size,
-             "%s: %s: it belongs to uid %lu, and this process runs as uid %lu; if the file is meant "
-             "for this process, run chown %lu %s%s",
-             path, reason, (unsigned long)about.st_uid, user, user, path, where_to_run(path, &about));
+    snprintf(
+        message, size,
+        "%s: %s: it belongs to uid %lu, and this process runs as uid %lu; if the file is meant "
+        "for this process, run chown %lu %s%s",
+        path, reason, (unsigned long)about.st_uid, user, user, path, where_to_run(path, &about));
 }

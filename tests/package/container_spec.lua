@@ -101,6 +101,15 @@ describe("the container #once", function()
     end
   end)
 
+  it("logs no password that a space or a lost line break has misplaced", function()
+    local log = host:run({ env = { JVMFLAGS = "-Dzookeeper.ssl.trustStore.password:hunter2",
+      ZOO_CFG_EXTRA = "ssl.keyStore.password=two hunter2 ssl.quorum.keyStore.password= hunter2=x" } }):stop()
+    log = log .. refusal({ mounts = {
+      ["/conf/zoo.cfg"] = host:file("clientPort=2181\ndataDir=/none ssl.keyStore.password=hunter2\n") } })
+    assert_has(log, "unknown key '***'", "the value of dataDir includes a password setting")
+    assert.not_matches("hunter2", log)
+  end)
+
   it("has what reads a key store with the older ciphers, and is healthy with TLS alone", function()
     local store = host:file(files.read("tests/c/tls/stores/legacy.p12"))
     host:sh('chown 1000 "$1" && chmod 600 "$1"', store)

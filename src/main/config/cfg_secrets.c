@@ -81,7 +81,8 @@ static bool is_public_name(const struct zkl_cfg_position *position, const char *
     if (has_value && (row != NULL || zkl_cfg_is_near_miss(key))) return true;
     bool is_dotted = strchr(name, '.') != NULL;
     if (position->follows_empty_secret) return false;
-    if (position->follows_secret && !position->is_in_jvm && !(has_value && is_dotted)) return false;
+    bool is_ordinary = position->is_in_jvm ? has_value || is_dotted : has_value && is_dotted;
+    if (position->follows_secret && !is_ordinary) return false;
     if (!has_key_form(name, strlen(name))) return false;
     bool is_java_switch = position->is_in_jvm && key == name;
     return has_value || is_java_switch || zkl_cfg_is_near_miss(key);

@@ -10,6 +10,7 @@
 
 #include "base/saved_text.h"
 #include "host/path_spelling.h"
+#include "main/config/cfg_redact.h"
 #include "main/config/zoo_cfg.h"
 #include "main/container/files.h"
 #include "main/container/myid.h"
@@ -28,6 +29,7 @@ static bool note_directory(void *user, int line, const char *key, const char *va
 {
     struct directories *found = user;
     (void)line;
+    if (zkl_cfg_includes_password(value)) value = ""; /* the server refuses it without quoting it */
     if (strcmp(key, "dataDir") == 0) snprintf(found->data, sizeof found->data, "%s", value);
     if (strcmp(key, "dataLogDir") == 0) snprintf(found->logs, sizeof found->logs, "%s", value);
     return true;

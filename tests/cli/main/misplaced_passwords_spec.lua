@@ -27,7 +27,7 @@ local FLAGS = {
   FLAG .. "= -D@", FLAG .. ":@ half", "-dzookeeper." .. KEY .. ":@", "-Djavax.net.ssl.keyStorePassword:@",
   "-Dzookeeper.snapCount=1" .. FLAG .. "=@", "-Dzookeeper.snapCount=@", "-Dzookeeper.ssl.keyStore.passwordPath=@",
   "-Dother.apiKey=@", "-Dother.url=db://user:@/x:1", "-javaagent:agent.jar=password=@", "-Xmx1g" .. FLAG .. ":@",
-  "-Djava.security.auth.login.config=/none" .. FLAG .. "=@",
+  "-Djava.security.auth.login.config=/none" .. FLAG .. "=@", FLAG .. "=half -Xrest@",
 }
 
 local function fill(template, password)

@@ -124,9 +124,12 @@ static bool add_plain_word(struct zkl_jvm_flags *flags, const char *word, const 
     if (begins(word, "-D")) return add_property(flags, word + 2, origin);
     bool has_argument = is_listed(word, with_argument);
     flags->expects_argument = has_argument && strchr(word, '=') == NULL;
-    if (has_argument || begins(word, "-X") || begins(word, "-ms") || begins(word, "-mx") ||
-        is_listed(word, alone)) {
-        return add_option(flags, word, origin);
+    if (has_argument || is_listed(word, alone)) return add_option(flags, word, origin);
+    if (begins(word, "-X") || begins(word, "-ms") || begins(word, "-mx")) {
+        /* After a password, only a size such as -Xmx1g or a -XX: option is surely no part of it. */
+        const char *rest = word + strnlen(word, word[1] == 'X' ? strlen("-Xmx") : strlen("-mx"));
+        bool is_plain = begins(word, "-XX:") || rest[zkl_cfg_plain_size(rest)] == '\0';
+        return add_option(flags, follows_secret && !is_plain ? "-" ZKL_CFG_HIDDEN : word, origin);
     }
     char shown[ZKL_CFG_SHOWN_NAME_SIZE];
     if (word[0] == '-' && strchr(word, '=') != NULL && !follows_secret) {
