@@ -31,7 +31,7 @@ struct zkl_pipe_wait {
 int zkl_pipe_wait_step(struct zkl_pipe_wait *wait, int file);
 
 /* If `name` is a named pipe, waits in this way for a reader, so that opening it for writing does not
- * block. Returns a descriptor that keeps the reader until the caller has done that, or -1. */
+ * block. Returns a descriptor whose closing the reader would take for the end, or -1. */
 int zkl_pipe_await_reader(const char *name);
 
 #endif

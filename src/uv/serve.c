@@ -14,7 +14,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "host/pipe_wait.h"
 #include "store/identity.h"
 #include "store/lists.h"
 #include "uv/admin/status_socket.h"
@@ -405,14 +404,10 @@ static bool start(struct zkl_host *host)
         !prepare_quorum_tls(host) || !prepare_logins(host)) {
         return false;
     }
-    const char *audit_file = host->options->audit_file;
-    int audit_pipe = audit_file != NULL ? zkl_pipe_await_reader(audit_file) : -1;
-    zkl_pipe_limit_waits();
+    if (host->options->before_signals != NULL) host->options->before_signals(host->options);
     int status = watch_signals(host);
-    bool is_open = status == 0 && make_server(host) && open_audit(host);
-    if (audit_pipe >= 0) close(audit_pipe);
     if (status != 0) return complain("cannot install signal handlers", uv_strerror(status));
-    if (!is_open) return false;
+    if (!make_server(host) || !open_audit(host)) return false;
     bool works = zkl_host_listen(host);
     if (host->auditor != NULL) {
         zkl_auditor_note(host->auditor, zkl_host_clock(), "serverStart", works ? "success" : "failure");

@@ -34,6 +34,8 @@ struct zkl_serve_options {
     int64_t purge_interval_ms;        /* 0: never of its own */
     int64_t slow_sync_ms;             /* a batch that took longer is told */
     struct zkl_serve_local local;
+    /* Called when the key stores and JAAS files are read, and signals are not yet caught. May be NULL. */
+    void (*before_signals)(const struct zkl_serve_options *options);
     const char *audit_file;                    /* NULL: no audit log */
     int64_t audit_bytes_max;                   /* of it and its older ones */
     struct zkl_logins_options logins;

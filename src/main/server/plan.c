@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "ensemble/membership/config.h"
+#include "host/pipe_wait.h"
 #include "main/config/membership.h"
 #include "main/config/rewrite/dynamic_files.h"
 #include "main/machine.h"
@@ -107,6 +108,13 @@ static bool plan_reconfiguration(const struct zkl_plan *plan, struct zkl_member_
                         "unfinished reconfig, so remove it only if the other servers have a leader",
                         plan->cfg_name,
                         status == -EBADMSG ? "not a member list" : strerror(-status));
+}
+
+/* The last moment at which a signal can end a wait for a pipe. */
+static void finish_waiting(const struct zkl_serve_options *options)
+{
+    if (options->audit_file != NULL) zkl_pipe_await_reader(options->audit_file); /* stays open */
+    zkl_pipe_limit_waits();
 }
 
 int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
@@ -212,6 +220,7 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
         .purge_interval_ms = cfg->purge_interval_ms,
         .slow_sync_ms = cfg->slow_sync_ms,
         .local = plan->local,
+        .before_signals = finish_waiting,
         .audit_file = cfg->audit ? audit_file : NULL,
         .audit_bytes_max = cfg->audit_bytes,
         .logins = zkl_cfg_logins_options(&cfg->logins),
