@@ -35,9 +35,14 @@ target_sources(key_store_fuzz PRIVATE
 target_compile_definitions(key_store_fuzz PRIVATE ZKL_TLS_ITERATIONS_MAX=100)
 target_link_libraries(key_store_fuzz PRIVATE zklua::crypto ${CMAKE_DL_LIBS})
 file(GLOB ZOO_CFG_SOURCES CONFIGURE_DEPENDS src/main/config/cfg_*.c)
-target_sources(zoo_cfg_fuzz PRIVATE ${ZOO_CFG_SOURCES} src/main/config/amount.c src/main/config/client_address.c
+list(APPEND ZOO_CFG_SOURCES src/main/config/amount.c src/main/config/client_address.c
   src/main/config/server_line.c src/main/config/zoo_cfg.c
   src/tls/digest.c src/tls/openssl.c src/uv/common/name_rules.c)
+target_sources(zoo_cfg_fuzz PRIVATE ${ZOO_CFG_SOURCES})
 target_link_libraries(zoo_cfg_fuzz PRIVATE zklua::crypto ${CMAKE_DL_LIBS})
+# Messages about JVM options consult the catalogue of keys. That target has its own zkl_cfg_file_read.
+list(FILTER ZOO_CFG_SOURCES EXCLUDE REGEX "/cfg_file\\.c$")
+target_sources(jvm_flags_fuzz PRIVATE ${ZOO_CFG_SOURCES})
+target_link_libraries(jvm_flags_fuzz PRIVATE zklua::crypto ${CMAKE_DL_LIBS})
 set_property(SOURCE src/main/config/cfg_unknown.c APPEND PROPERTY COMPILE_OPTIONS
   $<$<STREQUAL:$<TARGET_PROPERTY:NAME>,zoo_cfg_fuzz>:-fno-sanitize-coverage=trace-cmp>)

@@ -69,6 +69,15 @@ static bool runs_into_value(const char *key, bool has_value)
     return rest[0] != '.' && rest[1] != '\0' && !is_misspelled_path;
 }
 
+/* Whether a name after a password could be the rest of it, cut off by a space or a line break. */
+static bool may_continue_secret(const struct zkl_cfg_position *position, const char *name,
+                                bool has_value)
+{
+    bool is_dotted = strchr(name, '.') != NULL;
+    if (position->is_in_jvm) return !has_value && !is_dotted;
+    return !has_value || !(is_dotted || zkl_cfg_has_suggestion(name));
+}
+
 static bool is_public_name(const struct zkl_cfg_position *position, const char *name,
                            const char *value)
 {
@@ -79,10 +88,8 @@ static bool is_public_name(const struct zkl_cfg_position *position, const char *
     bool has_value = value[strspn(value, "=")] != '\0' || zkl_cfg_false_separator_end(key) > 0;
     if (runs_into_value(key, has_value)) return false;
     if (has_value && (row != NULL || zkl_cfg_is_near_miss(key))) return true;
-    bool is_dotted = strchr(name, '.') != NULL;
     if (position->follows_empty_secret) return false;
-    bool is_ordinary = position->is_in_jvm ? has_value || is_dotted : has_value && is_dotted;
-    if (position->follows_secret && !is_ordinary) return false;
+    if (position->follows_secret && may_continue_secret(position, name, has_value)) return false;
     if (!has_key_form(name, strlen(name))) return false;
     bool is_java_switch = position->is_in_jvm && key == name;
     return has_value || is_java_switch || zkl_cfg_is_near_miss(key);

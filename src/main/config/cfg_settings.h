@@ -49,6 +49,8 @@ bool zkl_cfg_says_off(const char *value);
 size_t zkl_cfg_false_separator_end(const char *name);
 /* cfg_unknown.c: whether the key is one or two typing errors away from a known one. */
 bool zkl_cfg_is_near_miss(const char *key);
+/* cfg_unknown.c: whether it resembles a known key at all. */
+bool zkl_cfg_has_suggestion(const char *key);
 /* cfg_unknown.c: reports an entry without a row. */
 void zkl_cfg_unknown(struct zkl_cfg_reader *reader, const struct zkl_cfg_entries *entries,
                      const struct zkl_cfg_entry *entry);

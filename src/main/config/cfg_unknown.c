@@ -124,6 +124,13 @@ bool zkl_cfg_is_near_miss(const char *key)
     return guess.is_near_miss;
 }
 
+bool zkl_cfg_has_suggestion(const char *key)
+{
+    struct guess guess;
+    find_closest(key, &guess);
+    return guess.row != NULL;
+}
+
 /* Whether the key would count, if it were spelled as guessed. */
 static bool would_count(const struct zkl_cfg_entry *entry, const struct guess *guess)
 {

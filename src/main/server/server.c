@@ -242,6 +242,13 @@ static int plan_tls(struct zkl_plan *plan)
     return ZKL_EXIT_OK;
 }
 
+/* Returns `word` without the password that it may set. */
+static const char *show_argument(const char *word, char shown[ZKL_CFG_SHOWN_NAME_SIZE])
+{
+    bool has_secret = zkl_cfg_may_be_secret(word) && strpbrk(word, "=:") != NULL;
+    return has_secret ? zkl_cfg_shown_option(word, shown) : word;
+}
+
 /* Rejects `word`. An option that the help lists for another mode is not called unknown. */
 static int reject_option(const char *word)
 {
@@ -258,8 +265,7 @@ static int reject_option(const char *word)
                            "other server option",
                            zkl_cfg_shown_option(word, shown));
     }
-    bool has_secret = zkl_cfg_may_be_secret(word) && strpbrk(word, "=:") != NULL;
-    return zkl_misused("unknown option %s", has_secret ? zkl_cfg_shown_option(word, shown) : word);
+    return zkl_misused("unknown option %s", show_argument(word, shown));
 }
 
 static int run_options(int argc, char **argv, struct zkl_plan *plan)
@@ -306,10 +312,11 @@ static int run_options(int argc, char **argv, struct zkl_plan *plan)
         } else if (word[0] == '-') {
             return reject_option(word);
         } else {
+            char shown[ZKL_CFG_SHOWN_NAME_SIZE];
             return zkl_misused("unexpected argument '%s': a configuration file must be the only "
                                "argument; use its keys instead of options, such as clientPort for "
                                "--port",
-                               word);
+                               show_argument(word, shown));
         }
         if (status != ZKL_EXIT_OK) return status;
         if (valued) i++;

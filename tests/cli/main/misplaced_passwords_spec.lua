@@ -159,6 +159,13 @@ describe("a misplaced password #once", function()
     end
   end)
 
+  it("is not printed as a misplaced argument", function()
+    for _, template in ipairs({ FLAG .. ":@", KEY .. "=@", "--password=@" }) do
+      assert_hidden(template, run(nil, ZKLUA, "server", "--memory", fill(template, PASSWORDS[1])))
+    end
+    assert_hidden("before the command", run(nil, ZKLUA, FLAG .. ":" .. PASSWORDS[1], "server"))
+  end)
+
   it("is removed from the server's command line", function()
     assert.is_true(start(nil, ZKLUA, "server", FLAG .. ":" .. PASSWORDS[1], configure()))
     assert_hidden("ps", files.read("/proc/" .. running.pid .. "/cmdline"))

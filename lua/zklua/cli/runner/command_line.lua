@@ -182,7 +182,7 @@ local function read_options(plan, words)
         return nil, message
       end
     else
-      local name = word:match("^(.-)=") or word -- the value may be a password
+      local name = word:match("^[^=:]*") -- the value may be a password
       return nil, VALUED[name] and ("write %s VALUE with a space, not %s=VALUE"):format(name, name)
         or VALUED[name:sub(2)] and ("unknown option %s: write %s, with one dash"):format(name, name:sub(2))
         or "unknown option " .. name
