@@ -61,6 +61,16 @@ and `sslQuorom` do. A prefix that disables such a key, as in `zookeeper.sslQuoru
 error if the correct key has the same value, also by default. As in release 0.3, an unknown `admin.*` or
 `metricsProvider.*` key in the file is never an error, and an unknown `quorum.*` key only if it is `true` in an
 ensemble. A configuration has at most 10,000 settings.
+
+A password can end up in a key or in another value, so messages show `***` in two cases. One is an unknown key that has
+no value, lacks the form of a key, or follows a password. The other is an invalid value, unless it is a number, a word of
+at most five characters, a keyword, an absolute path, an address or a class name. Find the setting by its line number.
+
+### Named pipes
+
+A file that a setting names may be a pipe, except a keytab. The server waits for its writer, and logs the pipe's name
+after a second. When it needs the file again, it uses the same content, unless a writer delivers new content within a
+second.
 ]]
 
 local WITHOUT_FILE = [[
