@@ -201,7 +201,7 @@ static const char unlimited_syncs[] =
 static const char admin_is_off[] =
     "the HTTP API is off in zklua, and on in Apache ZooKeeper; add admin.enableServer=true";
 static const char java_tls[] =
-    "zklua uses OpenSSL, which this Java setting does not restrict; use the ssl.* keys, or "
+    "zklua uses OpenSSL, to which this Java setting does not apply; use the ssl.* keys, or "
     "OpenSSL's configuration";
 
 /* clang-format off */
@@ -329,7 +329,8 @@ static const struct difference differences[] = {
     { "java.security.krb5.realm", ANY, has_sasl,
       .effect = "zklua takes the default realm and its KDC only from krb5.conf; set them there" },
     { "java.security.properties", ANY, has_tls, .effect = java_tls },
-    { "jdk.tls.server.*", ANY, has_tls, .effect = java_tls },
+    { "jdk.tls.*", ANY, has_tls, .effect = java_tls },
+    { "jdk.security.allowNonCaAnchor", IS_TRUE, has_tls, .effect = java_tls },
     { "com.sun.net.ssl.checkRevocation", IS_TRUE, has_tls,
       .effect = "zklua makes no online CRL and OCSP checks; append the CA's revocation list (PEM) "
       "to the trust store" },

@@ -161,6 +161,8 @@ M.DIFFERS = {
   { "-Djava.security.krb5.realm=EXAMPLE.COM", with = "-Djava.security.auth.login.config=/jaas", unless = "" },
   { "-Djava.security.properties=/security", with = TLS, unless = "" },
   { "-Djdk.tls.server.protocols=TLSv1.3", with = TLS, unless = "" },
+  { "-Djdk.tls.ephemeralDHKeySize=2048", with = TLS, unless = "" },
+  { "-Djdk.security.allowNonCaAnchor=true", with = TLS, same = "false", unless = "" },
   { "-Dcom.sun.net.ssl.checkRevocation=true", with = TLS, same = "false", unless = "" },
 }
 

@@ -7,14 +7,6 @@ local PREFIXES = { [CLIENT] = "ssl.", [QUORUM] = "ssl.quorum." }
 local VERSIONS = { "TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3" }
 local HANDSHAKE_TIMEOUT = 10000 -- ms
 
---- Properties of Java's TLS implementation, and what each sets.
-local JAVA_PROPERTIES = {
-  ["jdk.security.allowNonCaAnchor"] = "the requirements for a CA certificate",
-  ["jdk.tls.client.protocols"] = "TLS versions",
-  ["jdk.tls.client.SignatureSchemes"] = "signature schemes",
-  ["jdk.tls.namedGroups"] = "key exchange groups",
-}
-
 --- The settings of one kind of TLS port.
 ---@class zklua.preflight.TlsPort
 ---@field prefix string
@@ -145,8 +137,7 @@ local function effective(settings)
   local found, ranks = {}, {}
   for _, setting in ipairs(settings) do
     local key, in_file = key_of(setting), setting.line > 0
-    local is_read = JAVA_PROPERTIES[setting.name] and not in_file
-      or not JAVA_PROPERTIES[key] and in_file == (key == setting.name)
+    local is_read = in_file == (key == setting.name)
     local rank = setting.outcome ~= "ignored" and 3 or is_read and (in_file and 2 or 1)
     if rank and rank >= (ranks[key] or 0) then
       found[key], ranks[key] = setting, rank
@@ -169,9 +160,7 @@ function M.mark_differences(installation)
     for key, setting in pairs(port and settings or {}) do
       local compare = OTHER_KEYS[credential.check][key] or key:sub(1, #prefix) == prefix
         and PORT_KEYS[key:sub(#prefix + 1)]
-      if JAVA_PROPERTIES[key] then
-        setting.difference = ("it sets %s, which zklua leaves to OpenSSL"):format(JAVA_PROPERTIES[key])
-      elseif compare and values[key] then
+      if compare and values[key] then
         setting.difference = compare(values[key], port) or setting.difference
       end
     end
