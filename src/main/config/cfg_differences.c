@@ -123,12 +123,6 @@ static bool has_two_client_ports(const struct zkl_zoo_cfg *cfg)
     return cfg->client_port >= 0 && cfg->tls.port >= 0;
 }
 
-static bool listens_on_all_addresses(const struct zkl_zoo_cfg *cfg)
-{
-    return (cfg->client_port >= 0 && cfg->client_address[0] == '\0') ||
-           (cfg->tls.port >= 0 && cfg->tls.address[0] == '\0');
-}
-
 static bool has_tls(const struct zkl_zoo_cfg *cfg)
 {
     return zkl_cfg_has_client_tls(cfg) || zkl_cfg_has_quorum_tls(cfg);
@@ -323,9 +317,6 @@ static const struct difference differences[] = {
     { "admin.needClientAuth", IS_TRUE, has_admin_only_in_apache, .effect = admin_is_off },
 
     /* Properties of Java itself, which have no row in cfg_keys.c. */
-    { "java.net.preferIPv4Stack", IS_TRUE, listens_on_all_addresses,
-      .effect = "zklua also accepts clients over IPv6; set clientPortAddress and "
-      "secureClientPortAddress to 0.0.0.0" },
     { "java.security.krb5.realm", ANY, has_sasl,
       .effect = "zklua takes the default realm and its KDC only from krb5.conf; set them there" },
     { "java.security.properties", ANY, has_tls, .effect = java_tls },

@@ -8,6 +8,7 @@
 
 #include "base/saved_text.h"
 #include "main/config/cfg_file.h"
+#include "ensemble/membership/config.h"
 #include "main/config/client_address.h"
 #include "main/machine.h"
 
@@ -158,6 +159,16 @@ bool zkl_membership_find(struct zkl_zoo_cfg *cfg, zkl_cfg_tell_fn *tell, void *u
          "no client port is set, so no client can connect to this member: set clientPort, or "
          "append ';PORT' to this entry");
     return !has_address;
+}
+
+bool zkl_membership_listens_everywhere(const struct zkl_zoo_cfg *cfg)
+{
+    for (size_t i = 0; zkl_zoo_cfg_is_member(cfg) && i < cfg->server_count; i++) {
+        const struct zkl_server_line *line = &cfg->servers[i];
+        if (line->id == cfg->own_id)
+            return cfg->quorum_on_all || zkl_host_is_wildcard(zkl_text(line->host));
+    }
+    return false;
 }
 
 struct zkl_member_options zkl_membership_options(

@@ -13,4 +13,7 @@ bool zkl_membership_find(struct zkl_zoo_cfg *cfg, zkl_cfg_tell_fn *tell, void *u
 struct zkl_member_options zkl_membership_options(
     const struct zkl_zoo_cfg *cfg, struct zkl_member_address members[ZKL_MEMBERS_MAX]);
 
+/* Whether the quorum and election ports listen on every address. */
+bool zkl_membership_listens_everywhere(const struct zkl_zoo_cfg *cfg);
+
 #endif

@@ -22,6 +22,7 @@
 
 #include "lua/binding.h"
 #include "main/config/cfg_differences.h"
+#include "main/config/membership.h"
 #include "main/config/jvm/installation.h"
 #include "main/server/errors.h"
 #include "main/server/plan.h"
@@ -185,6 +186,28 @@ static void set_members(lua_State *L, const struct zkl_zoo_cfg *cfg)
     lua_setfield(L, -2, "members");
 }
 
+/* The address of each open port, by its key; "": every address. */
+static void set_listeners(lua_State *L, const struct zkl_zoo_cfg *cfg)
+{
+    lua_newtable(L);
+    const struct {
+        const char *key, *address;
+        bool is_open;
+    } ports[] = {
+        { "clientPortAddress", cfg->client_address, cfg->client_port >= 0 },
+        { "secureClientPortAddress", cfg->tls.address, cfg->tls.port >= 0 },
+        { "admin.serverAddress", cfg->admin.address, cfg->admin.is_served },
+        { "metricsProvider.httpHost", cfg->metrics.address, cfg->metrics.is_served },
+        { "server.N", "", zkl_membership_listens_everywhere(cfg) },
+    };
+    for (size_t i = 0; i < sizeof ports / sizeof ports[0]; i++) {
+        if (!ports[i].is_open) continue;
+        lua_pushstring(L, ports[i].address);
+        lua_setfield(L, -2, ports[i].key);
+    }
+    lua_setfield(L, -2, "listeners");
+}
+
 /* Also of a configuration that was refused, so that one run reports all problems. */
 static void set_config(lua_State *L, const struct zkl_zoo_cfg *cfg, const char *name)
 {
@@ -212,8 +235,7 @@ static void set_config(lua_State *L, const struct zkl_zoo_cfg *cfg, const char *
     set_flag(L, "has_sasl", cfg->logins.file[0] != '\0');
     set_flag(L, "has_x509", tls.cert != NULL && tls.verify != ZKL_TLS_UNCHECKED);
     set_flag(L, "omits_admin", cfg->admin.is_enabled && !cfg->admin.is_served);
-    set_flag(L, "listens_on_ipv4_wildcard",
-             strcmp(cfg->client_address, "0.0.0.0") == 0 || strcmp(cfg->tls.address, "0.0.0.0") == 0);
+    set_listeners(L, cfg);
     set_flag(L, "exports_jvm", cfg->metrics.is_served && cfg->metrics.tells_process);
     set_integer(L, "data_file_mode", cfg->data_file_mode);
     set_flag(L, "has_admin", cfg->admin.is_enabled);

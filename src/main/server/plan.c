@@ -90,7 +90,7 @@ static bool plan_reconfiguration(const struct zkl_plan *plan, struct zkl_member_
     const struct zkl_zoo_cfg *cfg = &plan->cfg;
     const struct zkl_member_address *own = ensemble->members;
     while (own->id != ensemble->id) own++;
-    result->on_every_address = cfg->quorum_on_all || zkl_host_is_wildcard(own->host);
+    result->on_every_address = zkl_membership_listens_everywhere(cfg);
     zkl_client_port_init(&result->binding.ports[ZKL_CLIENTS_PLAIN], cfg->client_address,
                          cfg->client_port, &own->clients[ZKL_CLIENTS_PLAIN]);
     zkl_client_port_init(&result->binding.ports[ZKL_CLIENTS_TLS], cfg->tls.address, cfg->tls.port,

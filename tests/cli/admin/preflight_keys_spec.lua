@@ -136,7 +136,7 @@ describe("preflight #once", function()
     local chart = image .. "preAllocSize=65536 snapCount=100000 maxCnxns=0 reconfigEnabled=false "
       .. "quorumListenOnAllIPs=false 4lw.commands.whitelist=srvr,mntr maxSessionTimeout=40000 admin.serverPort=8080 "
     local prometheus = "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider "
-      .. "metricsProvider.httpHost=0.0.0.0 metricsProvider.httpPort=7000 metricsProvider.exportJvmInfo=true "
+      .. "metricsProvider.httpPort=7000 metricsProvider.exportJvmInfo=true "
     local defaults = "forceSync=yes leaderServes=yes syncEnabled=true globalOutstandingLimit=1000 "
     for _, settings in ipairs({ sample, image, chart, chart .. prometheus, sample .. defaults }) do
       for _, members in ipairs({ "", verdicts.VOTER }) do
@@ -146,7 +146,7 @@ describe("preflight #once", function()
     end
   end)
 
-  it("says differs for the address 0.0.0.0 on a host that has an IPv6 address", function()
+  it("says differs for ports that would open or close on a routable IPv6 address", function()
     capabilities.need(pending, "user_network")
     capabilities.need(pending, "ipv6")
     local function output(address, settings, flags)
@@ -155,11 +155,17 @@ describe("preflight #once", function()
         'ip link set lo up; ip address add "$0" dev lo; exec "$@"', address,
         program.zklua(), "preflight", installation.dir, "--jvm-flags=" .. (flags or "") }).stdout
     end
-    assert.matches("differs +ipv6: [^\n]*clients at fd00::1\n", output("fd00::1", "clientPortAddress=0.0.0.0"))
+    assert.matches("differs +ipv6: [^\n]*connections at fd00::1\n", output("fd00::1", "clientPortAddress=0.0.0.0"))
     assert.matches("Safe to switch", output("fd00::1", "server.1=127.0.0.1:1:2;0.0.0.0:2181")) -- beside clientPort
     assert.matches("Safe to switch", output("fd00::1", ""))
     assert.matches("Safe to switch", output("fe80::1", "clientPortAddress=0.0.0.0"))
-    assert.matches("Safe to switch", output("fd00::1", "clientPortAddress=0.0.0.0", "-Djava.net.preferIPv4Stack=true"))
+    assert.matches("differs +ipv6: [^\n]*%(admin.serverAddress%)", output("fd00::1", "admin.serverAddress=0.0.0.0"))
+    local ipv4 = "-Djava.net.preferIPv4Stack=true"
+    assert.matches("Safe to switch", output("fd00::1", "clientPortAddress=0.0.0.0", ipv4))
+    assert.matches("Safe to switch", output("fe80::1", "", ipv4))
+    assert.matches("IPv4 address in clientPortAddress\n", output("fd00::1", "", ipv4))
+    assert.matches("IPv4 address in server.N ",
+      output("fd00::1", "clientPortAddress=0.0.0.0 quorumListenOnAllIPs=true " .. verdicts.VOTER, ipv4))
   end)
 
   it("exits with 1 for a difference until it is accepted", function()

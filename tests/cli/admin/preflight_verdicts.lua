@@ -157,7 +157,6 @@ M.DIFFERS = {
   { "admin.forceHttps=true", same = "false", unless = "admin.enableServer=true" },
   { "admin.needClientAuth=true", same = "false", unless = "admin.enableServer=true" },
 
-  { "-Djava.net.preferIPv4Stack=true", same = "false", unless = "clientPortAddress=0.0.0.0" },
   { "-Djava.security.krb5.realm=EXAMPLE.COM", with = "-Djava.security.auth.login.config=/jaas", unless = "" },
   { "-Djava.security.properties=/security", with = TLS, unless = "" },
   { "-Djdk.tls.server.protocols=TLSv1.3", with = TLS, unless = "" },

@@ -1,4 +1,6 @@
---- Reports the loss of IPv6 clients: for the address 0.0.0.0, Java also listens on IPv6, and zklua does not.
+--- Reports ports that would open or close on IPv6. Java listens on IPv6 even for the address 0.0.0.0, unless
+--- java.net.preferIPv4Stack is set. zklua ignores that flag, and takes 0.0.0.0 for IPv4 only.
+local sorted_keys = require "zklua.base.sorted_keys"
 local uv = require "luv"
 
 local M = {}
@@ -19,13 +21,19 @@ end
 ---@param report zklua.preflight.Report
 ---@param installation zklua.preflight.Installation
 function M.check(report, installation)
-  local config = installation.config
   local is_ipv4_jvm = (installation.properties["java.net.preferIPv4Stack"] or ""):lower() == "true"
-  local address = config and config.listens_on_ipv4_wildcard and not is_ipv4_jvm and routable_address()
-  if address then
-    report:add("differs", "ipv6", ("with the client address 0.0.0.0, zklua listens only on IPv4; Apache ZooKeeper also "
-      .. "accepts clients at %s"):format(address),
-      "if clients use IPv6, write the port without an address, or with the address [::]")
+  local keys = {}
+  for key, address in pairs(installation.config and installation.config.listeners or {}) do
+    keys[key] = address == (is_ipv4_jvm and "" or "0.0.0.0") or nil
+  end
+  local address, names = routable_address(), table.concat(sorted_keys(keys), ", ")
+  if address and next(keys) and is_ipv4_jvm then
+    report:add("differs", "ipv6", ("zklua ignores java.net.preferIPv4Stack, so ports that listen on every address also "
+      .. "open at %s"):format(address), ("write an IPv4 address in %s%s"):format(names,
+      keys["server.N"] and " (not 0.0.0.0 in server.N, and without quorumListenOnAllIPs)" or ""))
+  elseif address and next(keys) then
+    report:add("differs", "ipv6", ("with the address 0.0.0.0 (%s), zklua listens only on IPv4; Apache ZooKeeper also "
+      .. "accepts connections at %s"):format(names, address), "if clients use IPv6, write [::] in its place")
   end
 end
 

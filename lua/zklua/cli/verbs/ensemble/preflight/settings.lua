@@ -38,7 +38,7 @@ local EXPIRY_NOTICE = 14 * 86400 -- seconds
 ---@field has_sasl boolean
 ---@field has_x509 boolean
 ---@field omits_admin boolean  Apache ZooKeeper starts its AdminServer, and zklua does not
----@field listens_on_ipv4_wildcard boolean  a client address is 0.0.0.0
+---@field listeners table<string, string>  the address of each open port, by its key; "": every address
 ---@field exports_jvm boolean  Apache ZooKeeper's /metrics includes the metrics of the JVM
 ---@field data_file_mode integer  of new snapshots and transaction logs
 ---@field has_admin boolean    Apache ZooKeeper starts its AdminServer
@@ -116,7 +116,10 @@ end
 ---@return table<string, zklua.preflight.Setting>
 local function running_lines(running)
   local lines = {}
-  for _, setting in ipairs(running and running.settings or {}) do
+  if not running then
+    return lines
+  end
+  for _, setting in ipairs(running.settings) do
     if setting.name ~= "" and setting.line > 0 and setting.outcome ~= "refused" then
       lines[place(setting, running)] = setting
     end
