@@ -28,6 +28,7 @@ void zkl_client_port_init(struct zkl_client_port *self, const char *host, int32_
 {
     *self = (struct zkl_client_port) { .port = port };
     copy_host(self->host, zkl_text(host));
+    if (strcmp(host, "0.0.0.0") == 0) strcpy(self->host, host); /* it excludes IPv6 */
     remember_line(self, line);
 }
 
@@ -55,8 +56,9 @@ void zkl_client_binding_follow(struct zkl_client_binding *binding,
     follow(&binding->ports[ZKL_CLIENTS_TLS], tls, plain->port != 0);
 }
 
+/* A list writes "every address" as 0.0.0.0, which alone would be IPv4 only. */
 bool zkl_client_port_is_in_line(const struct zkl_client_port *self)
 {
-    return self->line_port != 0 && self->port == self->line_port &&
+    return self->host[0] != '\0' && self->port == self->line_port &&
            strcmp(self->host, self->line_host) == 0;
 }

@@ -269,6 +269,17 @@ describe("a reconfig #once", function()
     assert.matches("serving at 127.0.0.1:" .. ports[4] .. " ", start().stderr, 1, true)
   end)
 
+  for line, address in pairs({ [";"] = "%[::%]", [";0.0.0.0:"] = "0%.0%.0%.0" }) do
+    it(("keeps the address family of the line %sPORT across a restart"):format(line), function()
+      capabilities.need(pending, "ipv6")
+      file.write(config, settings .. own():match("[^;]*") .. line .. ports[1] .. "\n")
+      assert.matches("serving at " .. address .. ":" .. ports[1], start().stderr)
+      await_version(reconfig(1, "--add", observer(2)))
+      stop()
+      assert.matches("serving at " .. address .. ":" .. ports[1], start().stderr)
+    end)
+  end
+
   it("opens, moves and closes the TLS port of a line, and closes the plaintext port", function()
     local made = certificates.new()
     finally(function() made:remove() end)
