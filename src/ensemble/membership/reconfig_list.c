@@ -70,6 +70,25 @@ static int32_t check_client(const struct zkl_client_part *part)
     return part->text.size > 0 ? check_port(part->port) : 0;
 }
 
+static bool is_same_host(struct zkl_slice a, struct zkl_slice b)
+{
+    if (a.size != b.size) return false;
+    for (size_t i = 0; i < a.size; i++) {
+        if ((a.base[i] | 0x20) != (b.base[i] | 0x20)) return false;
+    }
+    return true;
+}
+
+/* The member could open only one of the two. */
+static bool shares_client_port(const struct zkl_member_address *server)
+{
+    const struct zkl_client_address *plain = &server->clients[ZKL_CLIENTS_PLAIN];
+    const struct zkl_client_address *tls = &server->clients[ZKL_CLIENTS_TLS];
+    return plain->port != 0 && plain->port == tls->port &&
+           (zkl_host_is_wildcard(plain->host) || zkl_host_is_wildcard(tls->host) ||
+            is_same_host(plain->host, tls->host));
+}
+
 static int32_t read_server(const struct draft *draft, struct zkl_slice id_text,
                            struct zkl_slice value, struct zkl_member_address *server)
 {
@@ -91,21 +110,12 @@ static int32_t read_server(const struct draft *draft, struct zkl_slice id_text,
             server->clients[kind].host = zkl_text("localhost");
         }
     }
-    bool is_valid = server->quorum_port != server->election_port &&
+    bool is_valid = server->quorum_port != server->election_port && !shares_client_port(server) &&
                     server->host.size <= HOST_SIZE_MAX;
     return is_valid ? 0 : ZKL_CODE_BADARGUMENTS;
 }
 
 /* --- two servers at one address ---------------------------------------------------------------- */
-
-static bool is_same_host(struct zkl_slice a, struct zkl_slice b)
-{
-    if (a.size != b.size) return false;
-    for (size_t i = 0; i < a.size; i++) {
-        if ((a.base[i] | 0x20) != (b.base[i] | 0x20)) return false;
-    }
-    return true;
-}
 
 /* Such a host means another machine to each server. Names are not resolved here. */
 static bool is_relative(struct zkl_slice host)

@@ -69,7 +69,8 @@ static bool listen_at(struct zkl_active_list *list, int port, const char *addres
                           : zkl_host_listen_at(list->host, kept, address, error);
 }
 
-/* The TLS settings are read only at the start, and only if some port uses them. */
+/* The TLS settings are read only at the start, and only if some port uses them. As after a failure
+ * to bind, the old address stays in use.  */
 static void drop_unusable_tls(struct zkl_active_list *list)
 {
     char *wanted = list->wanted[TLS_CLIENT];
@@ -80,6 +81,7 @@ static void drop_unusable_tls(struct zkl_active_list *list)
             "and restart it",
             wanted[0] == ':' ? "*" : "", wanted);
     wanted[0] = '\0';
+    if (list->wanted[CLIENT][0] == '\0') strcpy(list->wanted[CLIENT], list->bound[CLIENT]);
 }
 
 static bool has_moved(const struct zkl_active_list *list, int port)

@@ -25,7 +25,8 @@ describe("the list of a reconfig", function()
     assert.equal(ACTIVE .. "server.3=x:1:2:participant;0.0.0.0:3;[::1]:4\nserver.4=y:1:2:participant;;0.0.0.0:5\n"
       .. "server.5=z:1:2:participant;0.0.0.0:6\nversion=2a", text)
     assert.equal(text, (select(2, list(text, { joining = "server.5=z:1:2;6" }))))
-    for _, clients in ipairs({ ";;", ";3;0", ";3;tls", ";3;4;5", ";3;a;b:4", ";3;::1:4", ";3;one:2181" }) do
+    for _, clients in ipairs({ ";;", ";3;0", ";3;tls", ";3;4;5", ";3;a;b:4", ";3;::1:4", ";3;one:2181", ";3;3",
+      ";x:3;3", ";x:3;X:3" }) do
       assert.equal(BADARGUMENTS, list(ACTIVE, { joining = "server.3=x:1:2" .. clients }), clients)
     end
   end)
