@@ -136,7 +136,8 @@ print('username="bob",realm="zk-sasl-md5",nonce="%s",cnonce="c",nc=00000001,qop=
         ("print(select(2, require('zklua.core').sasl({ mechanism = %q, user = 'bob', password = 'x' })))")
           :format(name == "user" and "DIGEST-MD5" or "GSSAPI") }, { env = { LD_LIBRARY_PATH = directory } })
       assert.matches(name == "user" and "^DIGEST%-MD5 needs GNU SASL 2, .*%(Debian: apt install libgsasl18%): [^\n]+\n$"
-        or "^GSSAPI needs MIT Kerberos, .*%(Debian: apt install libgssapi%-krb5%-2%): [^\n]+\n$", result.stdout, result.stderr)
+        or "^GSSAPI needs MIT Kerberos, .*%(Debian: apt install libgssapi%-krb5%-2%): [^\n]+\n$",
+        result.stdout, result.stderr)
     end
     os.execute("rm -r " .. directory)
   end)

@@ -94,6 +94,22 @@ describe("with a raised jute.maxbuffer #bulk", function()
     assert.equal((">i4i4s4"):pack(3, 3, "/a"), c.bytes:sub(-14)) -- NodeDataChanged
   end)
 
+  it("a large reply that was read does not raise the limit on unread events", function()
+    new({ frame_size_max = 6 * MIB })
+    local c, writer, path = h:attach(), h:attach(), "/" .. ("p"):rep(100000)
+    create(writer, "/a", 5 * MIB)
+    assert.equal("OK", read(c, "/a"))
+    c:send("add_watch", { path = path, kind = 1 })
+    c.stuck = true
+    writer:create(path)
+    for i = 1, 180 do -- 18 MB of events
+      writer:set(path, "")
+      h:settle()
+      h:after(i == 100 and 5000 or 0)
+    end
+    assert.equal("at once", c.gone)
+  end)
+
   it("a session lives while its client takes a large reply, and expires when it stops", function()
     local c = new({ frame_size_max = 10 * MIB }):attach({ timeout_ms = 4000 })
     create(c, "/a", 9 * MIB)
