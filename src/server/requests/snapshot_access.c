@@ -8,15 +8,19 @@
 
 enum { PERMISSION_ADMIN = 16, PERMISSIONS_ALL = 31 };
 
+#define SEND_HEADER                                                                                \
+    "send the header 'Authorization: digest USER:PASSWORD' (the scheme in lowercase, no Base64), " \
+    "'Authorization: x509' or 'Authorization: ip'"
+
 static const struct zkl_http_refusal
-    NO_CREDENTIALS = { 401, "authentication required: send the header 'Authorization: digest "
-                            "USER:PASSWORD', 'Authorization: x509' or 'Authorization: ip'" },
-    BAD_CREDENTIALS = { 401, "unknown user, wrong password or unsupported scheme: check the "
-                             "Authorization header" },
+    NO_CREDENTIALS = { 401, "authentication required: " SEND_HEADER },
+    BAD_CREDENTIALS = { 401, "unknown user, wrong password or unsupported scheme: " SEND_HEADER },
     NO_CERTIFICATE = { 401, "no verified client certificate: use HTTPS with a certificate, and "
                             "set admin.needClientAuth=true" },
-    OTHER_SCHEME = { 401, "this server requires another authentication scheme: use one that "
-                          "clients may use, or add this one to enforce.auth.schemes" },
+    OTHER_SCHEME = { 401,
+                     "not a superuser, and this server requires another authentication "
+                     "scheme (HTTP has no SASL): use that scheme, or authenticate as a superuser "
+                     "(DigestAuthenticationProvider.superDigest)" },
     SKIPS_ACLS = { 403, "not a superuser, and skipACL=yes leaves / unprotected: authenticate as a "
                         "superuser, or remove skipACL" },
     OPEN_ROOT = { 403, "not a superuser, and any client may change the ACL of /: authenticate as "
@@ -70,6 +74,16 @@ bool zkl_snapshot_acl_allows(struct zkl_vector root, struct zkl_slice scheme, st
     return (permissions & PERMISSIONS_ALL) == PERMISSIONS_ALL;
 }
 
+bool zkl_snapshot_is_open(const struct zkl_server *server)
+{
+    struct zkl_slice required = server->options.auth_schemes;
+    bool accepts_http = required.size == 0 || zkl_list_names(required, zkl_text("digest")) ||
+                        zkl_list_names(required, zkl_text("x509")) ||
+                        zkl_list_names(required, zkl_text("ip"));
+    return accepts_http && !server->options.skip_acl &&
+           is_open(zkl_acls_list(server->tree.acls, server->tree.root->acl));
+}
+
 /* --- a request --------------------------------------------------------------------- */
 
 /* Adds the identity that the header claims. That of the scheme `ip` is already there. */
@@ -97,7 +111,7 @@ static const struct zkl_http_refusal *authenticate(struct zkl_server *server,
     if (code != ZKL_CODE_OK || !zkl_identities_are_users(identities, options->digest_users)) {
         return &BAD_CREDENTIALS;
     }
-    bool meets_demand = options->auth_schemes.size == 0 ||
+    bool meets_demand = identities->super || options->auth_schemes.size == 0 ||
                         zkl_identities_are_of(identities, options->auth_schemes);
     return meets_demand ? NULL : &OTHER_SCHEME;
 }

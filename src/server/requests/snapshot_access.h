@@ -27,4 +27,7 @@ zkl_snapshot_authorize(struct zkl_server *server, const struct zkl_http_credenti
 /* Whether `root`, the ACL of "/", gives a snapshot to the identity `scheme`:`id`. */
 bool zkl_snapshot_acl_allows(struct zkl_vector root, struct zkl_slice scheme, struct zkl_slice id);
 
+/* Whether any client can get a snapshot by adding itself to the ACL of "/" first. */
+bool zkl_snapshot_is_open(const struct zkl_server *server);
+
 #endif

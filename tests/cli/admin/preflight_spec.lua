@@ -134,6 +134,7 @@ describe("preflight #once", function()
   it("reports backups over HTTP that would stop", function()
     local key, http = "admin.snapshot.enabled", "admin.serverAddress=127.0.0.1\nadmin.serverPort=0\n"
     local enabled, joe = http .. key .. "=true\n", zk.acl.digest("joe", "pw")
+    local sasl = "java.security.auth.login.config=" .. private("backup.jaas", JAAS) .. "\n"
     local function check(text, data, ...)
       configure(text, data)
       return (select(2, preflight({ dir, ... })))
@@ -143,10 +144,11 @@ describe("preflight #once", function()
       assert.are.same({ "differs " .. key }, blockers(found))
       assert.is_nil(found["applied " .. key])
       assert.matches(why, found["differs " .. key].what, 1, true)
+      return found["differs " .. key]
     end
     for name, acl in pairs({ restricted = { joe, zk.acl.ip("127.0.0.1") }, readable = { joe, zk.acl.world("r") },
-      network = { zk.acl.ip("127.0.0.0/8") } }) do
-      fill(name, "", function(c) assert(c:set_acl("/", acl)) end)
+      network = { zk.acl.ip("127.0.0.0/8") }, sasl = { zk.acl.sasl("ann") } }) do
+      fill(name, sasl, function(c) assert(c:set_acl("/", acl)) end)
     end
     assert.truthy(check("")["warning http-backup"] and check(http)["warning http-backup"])
     assert.is_nil(check(http .. key .. "=false\n")["warning http-backup"])
@@ -157,7 +159,10 @@ describe("preflight #once", function()
     differs("scheme 'ip'", enabled, "network")
     differs("no HTTP port", key .. "=true\n", "restricted")
     differs("only to a superuser", enabled .. "skipACL=yes\n", "restricted")
-    differs("refuses 'ip'", enabled .. "enforce.auth.enabled=true\nenforce.auth.schemes=digest\n", "restricted")
+    local demand = enabled .. "enforce.auth.enabled=true\nenforce.auth.schemes="
+    assert.matches("as a superuser %(.*%); then", differs("refuses 'ip'", demand .. "digest\n", "restricted").advice)
+    assert.matches("as a superuser %(.*%); then", differs("scheme 'world'", demand .. "ip\n").advice)
+    assert.truthy(check(demand .. "sasl\n" .. sasl, "sasl")["applied " .. key])
     assert.truthy(check(http, "plain", "--jvm-flags=-Dzookeeper." .. key .. "=true")["differs zookeeper." .. key])
     assert.are.same({}, blockers(check(enabled, "plain", "--accept", key)))
     for name, values in pairs({ ["admin.restore.enabled"] = { "true", "false" },

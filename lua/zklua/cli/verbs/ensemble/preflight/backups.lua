@@ -2,6 +2,8 @@
 local M = {}
 
 local KEY = "admin.snapshot.enabled"
+local USE_SUPERUSER = "check that the backup job authenticates as a superuser "
+  .. "(DigestAuthenticationProvider.superDigest); then --accept this setting"
 local USE_OTHER = "check that the backup job authenticates as a superuser, or as a digest user, certificate or single "
   .. "address with all permissions on /; then --accept this setting"
 
@@ -25,24 +27,18 @@ local function find_obstacle(survey, config)
   if config.omits_admin then
     return "zklua opens no HTTP port by default", "add admin.enableServer=true to zoo.cfg"
   elseif config.skip_acl then
-    return "with skipACL=yes, zklua gives a snapshot only to a superuser",
-      "check that the backup job authenticates as a superuser; then --accept this setting"
+    return "with skipACL=yes, zklua gives a snapshot only to a superuser", USE_SUPERUSER
   end
-  local schemes = { "digest" } -- a superuser needs no entry in the ACL
   for _, entry in ipairs(survey.root_acl) do
     if entry.scheme ~= "sasl" then -- HTTP has no SASL
       if not entry.allows_snapshot then
         return ("Apache ZooKeeper gives a snapshot to any client with any permission on /, but zklua does not accept "
-          .. "an entry of the scheme '%s' in that ACL"):format(entry.scheme), USE_OTHER
+          .. "an entry of the scheme '%s' in that ACL"):format(entry.scheme),
+          config.required_schemes == "" and USE_OTHER or USE_SUPERUSER
+      elseif not accepts_scheme(config, entry.scheme) then
+        return ("zklua requires the authentication schemes of clients (%s) for a snapshot too, and so refuses '%s' "
+          .. "except from a superuser"):format(config.required_schemes, entry.scheme), USE_SUPERUSER
       end
-      schemes[#schemes + 1] = entry.scheme
-    end
-  end
-  for _, scheme in ipairs(schemes) do
-    if not accepts_scheme(config, scheme) then
-      return ("zklua requires the authentication schemes of clients (%s) for a snapshot too, and so refuses '%s'")
-        :format(config.required_schemes, scheme),
-        "if the backup job uses that scheme, copy the data directory instead; then --accept this setting"
     end
   end
 end
