@@ -33,19 +33,31 @@ static int append_last_zxid(struct zkl_snapshot_writer *writer)
     return zkl_snapshot_writer_write(writer, section, ZXID_SIZE + SEAL_SIZE);
 }
 
-static int open_published(const struct zkl_snapshot_writer *writer, struct zkl_backup_file *backup)
+static int open_file(const struct zkl_snapshot_writer *writer, struct zkl_found source,
+                     struct zkl_backup_file *backup)
 {
     const struct zkl_files *files = writer->place->files;
     const struct zkl_found found = zkl_snapshot_published(writer);
     _Static_assert(sizeof backup->name == sizeof found.name, "the name is copied");
-    int file = files->open(files->context, writer->place->data, found.name, ZKL_OPEN_READ);
+    int file = files->open(files->context, writer->place->data, source.name, ZKL_OPEN_READ);
     if (file < 0) return file;
     *backup = (struct zkl_backup_file) { .file = file, .zxid = found.zxid, .size = writer->size };
     memcpy(backup->name, found.name, sizeof backup->name);
     return 0;
 }
 
-int zkl_store_finish_backup(struct zkl_store *store, struct zkl_backup_file *backup)
+static int finish_unlinked(struct zkl_store *store, struct zkl_backup_file *backup)
+{
+    struct zkl_snapshot_writer *writer = &store->snapshot;
+    int status = zkl_snapshot_writer_complete(writer, true);
+    if (status == 0) status = zkl_store_compress_snapshot(store);
+    if (status == 0) status = open_file(writer, zkl_snapshot_temporary(writer), backup);
+    zkl_snapshot_writer_abort(writer);
+    return status;
+}
+
+int zkl_store_finish_backup(struct zkl_store *store, bool keeps_file,
+                            struct zkl_backup_file *backup)
 {
     struct zkl_snapshot_writer *writer = &store->snapshot;
     int status = writer->place->omits_digest ? remove_digest(writer) : 0;
@@ -54,6 +66,7 @@ int zkl_store_finish_backup(struct zkl_store *store, struct zkl_backup_file *bac
         zkl_snapshot_writer_abort(writer);
         return status;
     }
+    if (!keeps_file) return finish_unlinked(store, backup);
     status = zkl_store_snapshot_finish(store);
-    return status == 0 ? open_published(writer, backup) : status;
+    return status == 0 ? open_file(writer, zkl_snapshot_published(writer), backup) : status;
 }

@@ -120,6 +120,7 @@ static int check_files(const struct zkl_place *place, const struct zkl_recovery 
     int status = check_snapshots(place, report, &good, &bad);
     if (status == 0) status = check_logs(place, recovery, report, &logs, &entries);
     if (status != 0) return status;
+    zkl_warn_of_renamed_backup(place, recovery, report);
     zkl_headline(
         report,
         "%s is usable, with data up to zxid 0x%llx: snapshots: %u intact, %u corrupt; transaction "

@@ -299,7 +299,7 @@ struct zkl_sink {
     bool (*in_doubt)(void *context); /* all was taken, and does not fit together: past.c asks */
     /* No log has those up to `zxid`: in doubt until a digest agrees. NULL: none may be missing. */
     void (*missing)(void *context, int64_t zxid);
-    /* A snapshot without a digest names the newest transaction that its nodes may reflect. */
+    /* The newest transaction that the nodes may reflect, if the snapshot has that section. */
     void (*last_zxid)(void *context, int64_t zxid);
     void (*mismatches)(void *context, const struct zkl_mismatches *mismatches);
     void *context;
@@ -309,9 +309,10 @@ struct zkl_sink {
  * the sink refused. */
 int zkl_snapshot_read(const struct zkl_place *place, const struct zkl_found *found,
                       const struct zkl_sink *sink, const char **wrong);
-/* Looks only, and at how new its nodes may be; *newest stays where it does not say that. */
+/* Looks only, and at how new its nodes may be; *newest stays where it does not say that. *stored is
+ * set if the file has a section for its last zxid; it may be NULL. */
 int zkl_snapshot_probe(const struct zkl_place *place, const struct zkl_found *found,
-                       int64_t *newest, const char **wrong);
+                       int64_t *newest, int64_t *stored, const char **wrong);
 
 /* The same in parts, for who has something else to do meanwhile. `place` stays. */
 struct zkl_snapshot_reader;
@@ -409,6 +410,7 @@ struct zkl_recovery {
     int64_t zxid;             /* the last one */
     int64_t snapshot_zxid;    /* what it began with; -1: nothing */
     char snapshot_name[ZKL_NAME_SIZE_MAX];
+    int64_t stored_zxid;      /* in that file; snapshot_zxid if it has none */
     bool fresh;               /* there was nothing at all */
     bool without_snapshot;    /* Apache would not start on this */
     uint64_t replayed;        /* entries behind the snapshot, */
@@ -441,6 +443,9 @@ int zkl_recover_sync(const struct zkl_place *place, const struct zkl_recovery *r
 /* Cuts a torn tail, and makes durable what was read. Of a fresh directory nothing was. */
 int zkl_recover_repair(const struct zkl_place *place, struct zkl_recovery *recovery,
                        struct zkl_store_report *report);
+/* Warns if a snapshot without logs contains another zxid than its name. */
+void zkl_warn_of_renamed_backup(const struct zkl_place *place, const struct zkl_recovery *recovery,
+                                struct zkl_store_report *report);
 
 /* --- epochs.c ------------------------------------------------------------------------- */
 

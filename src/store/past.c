@@ -113,7 +113,7 @@ static int is_old_enough(struct search *search, size_t i)
     const struct zkl_found *found = &snapshots->items[i];
     int64_t newest = -1;
     const char *wrong;
-    int status = zkl_snapshot_probe(&search->place, found, &newest, &wrong);
+    int status = zkl_snapshot_probe(&search->place, found, &newest, NULL, &wrong);
     if (status == -EBADMSG) {
         zkl_warn(search->report, "%s/%s %s; using an older snapshot", search->place.data,
                  found->name, wrong);

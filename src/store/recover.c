@@ -59,9 +59,9 @@ static int refused_snapshot(struct walk *walk, const char *name, int status)
 static int try_snapshot(struct walk *walk, const struct zkl_found *found)
 {
     const char *wrong;
-    int64_t newest = found->zxid;
+    int64_t newest = found->zxid, stored = found->zxid;
     if (found->zxid > walk->until) return 0;
-    int status = zkl_snapshot_probe(walk->place, found, &newest, &wrong);
+    int status = zkl_snapshot_probe(walk->place, found, &newest, &stored, &wrong);
     if (status == -EBADMSG) {
         zkl_warn(walk->report, "%s/%s %s; ignoring this snapshot", walk->place->data, found->name,
                  wrong);
@@ -77,6 +77,7 @@ static int try_snapshot(struct walk *walk, const struct zkl_found *found)
     if (status == 0) status = zkl_snapshot_read(walk->place, found, walk->sink, &wrong);
     if (status != 0) return refused_snapshot(walk, found->name, status);
     walk->recovery->snapshot_zxid = found->zxid;
+    walk->recovery->stored_zxid = stored;
     memcpy(walk->recovery->snapshot_name, found->name, sizeof found->name);
     return 1;
 }
@@ -387,6 +388,23 @@ static int compare_with_promises(struct walk *walk)
     return 0;
 }
 
+/* Apache ZooKeeper continues to write during a snapshot, so the zxid in its own files may be higher
+ * than the name's. Its logs then have the transactions in between. */
+void zkl_warn_of_renamed_backup(const struct zkl_place *place, const struct zkl_recovery *recovery,
+                                struct zkl_store_report *report)
+{
+    if (recovery->snapshot_zxid < 0 || recovery->logs_read > 0 ||
+        recovery->stored_zxid == recovery->snapshot_zxid) {
+        return;
+    }
+    const char *ending = strchr(recovery->snapshot_name + strlen("snapshot."), '.');
+    zkl_warn(report,
+             "warning: %s/%s was taken at zxid 0x%llx, but a server continues from the zxid in its "
+             "name; if it is a backup, restore it again under the name snapshot.%llx%s",
+             place->data, recovery->snapshot_name, (unsigned long long)recovery->stored_zxid,
+             (unsigned long long)recovery->stored_zxid, ending != NULL ? ending : "");
+}
+
 int zkl_recover(const struct zkl_place *place, const struct zkl_store_options *options,
                 const struct zkl_sink *sink, struct zkl_recovery *recovery,
                 struct zkl_store_report *report)
@@ -420,6 +438,7 @@ int zkl_recover_until(const struct zkl_place *place, bool trust_empty_snapshot, 
     if (recovery->snapshot_zxid < 0) status = begin_without(&walk);
     if (status == 0) status = replay_logs(&walk);
     if (status == 0) status = compare_with_promises(&walk);
+    if (status == 0) zkl_warn_of_renamed_backup(place, recovery, report);
     zkl_listing_free(&walk.logs);
     recovery->zxid = walk.last;
     recovery->goes_on = recovery->last_log != 0 && walk.chain == walk.last;

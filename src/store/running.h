@@ -78,6 +78,11 @@ int zkl_store_find_end(const struct zkl_store *store, int64_t zxid, struct zkl_m
 int zkl_store_cut(struct zkl_store *store, const struct zkl_mark *end, const struct zkl_found *last,
                   const struct zkl_found *spared);
 
+/* store.c */
+
+/* Compresses the complete snapshot if the options say so. A failure aborts the snapshot. */
+int zkl_store_compress_snapshot(struct zkl_store *store);
+
 /* aside.c */
 
 #define ZKL_REPLACED_NAME "zklua.replaced"

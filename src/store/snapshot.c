@@ -372,12 +372,11 @@ static int read_rest(struct stream *stream, int64_t zxid, const struct zkl_sink 
     if (sink->end != NULL) refused(stream, sink->end(sink->context, zxid));
     if (stream->error != 0) return stream->error;
     /* Either section may be missing: Apache's settings decide, and the file does not record them. */
-    bool has_digest = fill(stream, LAST_ZXID_SIZE + 1);
-    if (has_digest) read_digest(stream, sink);
+    if (fill(stream, LAST_ZXID_SIZE + 1)) read_digest(stream, sink);
     if (stream->error == 0 && fill(stream, 1)) {
         int64_t last_zxid = read_last_zxid(stream);
-        bool tells = stream->error == 0 && !has_digest && sink->last_zxid != NULL;
-        if (tells) sink->last_zxid(sink->context, last_zxid);
+        if (stream->error == 0 && sink->last_zxid != NULL)
+            sink->last_zxid(sink->context, last_zxid);
     }
     if (stream->error != 0 || !fill(stream, 1)) return stream->error;
     return damaged(stream, "has extra data after its end");
@@ -459,26 +458,35 @@ int zkl_snapshot_read(const struct zkl_place *place, const struct zkl_found *fou
     return status;
 }
 
+struct probe {
+    int64_t *newest, *stored;
+    bool has_digest;
+};
+
 static int probe_digest(void *context, int64_t zxid, uint64_t digest)
 {
+    struct probe *probe = context;
     (void)digest;
-    *(int64_t *)context = zxid;
+    *probe->newest = zxid;
+    probe->has_digest = true;
     return ZKL_OK;
 }
 
 static void probe_last_zxid(void *context, int64_t zxid)
 {
-    int64_t *newest = context;
-    if (zxid > *newest) *newest = zxid;
+    const struct probe *probe = context;
+    if (!probe->has_digest && zxid > *probe->newest) *probe->newest = zxid;
+    if (probe->stored != NULL) *probe->stored = zxid;
 }
 
 int zkl_snapshot_probe(const struct zkl_place *place, const struct zkl_found *found,
-                       int64_t *newest, const char **wrong)
+                       int64_t *newest, int64_t *stored, const char **wrong)
 {
-    const struct zkl_sink probe = { .digest = probe_digest,
-                                    .last_zxid = probe_last_zxid,
-                                    .context = newest };
-    return zkl_snapshot_read(place, found, &probe, wrong);
+    struct probe probe = { newest, stored, false };
+    const struct zkl_sink sink = { .digest = probe_digest,
+                                   .last_zxid = probe_last_zxid,
+                                   .context = &probe };
+    return zkl_snapshot_read(place, found, &sink, wrong);
 }
 
 /* --- writing ---------------------------------------------------------------------------- */

@@ -467,7 +467,7 @@ int zkl_store_snapshot_write(struct zkl_store *store, const uint8_t *bytes, size
 }
 
 /* Without room for both copies, the uncompressed one is better than none. */
-static int compress_snapshot(struct zkl_store *store)
+int zkl_store_compress_snapshot(struct zkl_store *store)
 {
     enum zkl_compression method = store->place.compression;
     if (method == ZKL_COMPRESSION_NONE) return 0;
@@ -483,7 +483,7 @@ int zkl_store_snapshot_finish(struct zkl_store *store)
 {
     int status = zkl_snapshot_writer_complete(&store->snapshot, true);
     int64_t size = store->snapshot.size;
-    if (status == 0) status = compress_snapshot(store);
+    if (status == 0) status = zkl_store_compress_snapshot(store);
     if (status == 0) status = zkl_snapshot_writer_publish(&store->snapshot);
     if (status != 0) return status;
     store->snapshot_size = size;

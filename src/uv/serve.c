@@ -16,6 +16,7 @@
 
 #include "store/identity.h"
 #include "store/lists.h"
+#include "uv/admin/snapshot_command.h"
 #include "uv/admin/status_socket.h"
 #include "uv/clients/owners.h"
 #include "uv/common/log.h"
@@ -378,6 +379,7 @@ static void tell_ready(const struct zkl_host *host)
                 (long long)ensemble->id, ensemble->member_count, zxid, kept, directory, fresh,
                 addresses);
     }
+    zkl_warn_of_open_snapshots(host);
     int status = zkl_notify("READY=1");
     if (status != 0) {
         zkl_log(ZKL_LOG_WARNING, "cannot send the readiness notification to NOTIFY_SOCKET: %s",

@@ -6,6 +6,7 @@
 
 #include "server/access/schemes.h"
 #include "uv/admin/snapshot_command.h"
+#include "uv/admin/url_path.h"
 #include "uv/common/log.h"
 #include "uv/host.h"
 
@@ -112,6 +113,7 @@ static bool say_command(struct zkl_host *host, struct zkl_slice name,
         zkl_command_restore(response);
         return true;
     }
+    if (zkl_command_reject_misspelled(name, response)) return true;
     if (!zkl_host_has_server(host)) {
         response->status = 503;
         put_text(response, "its data are read from disk\n");
@@ -154,7 +156,11 @@ static bool respond(void *user, const struct zkl_question *question, struct zkl_
         return true;
     }
     if (question->topics & ZKL_TOPIC_COMMANDS) {
-        struct zkl_slice name = command_name(host, path);
+        uint8_t buffer[ZKL_VISITOR_HEAD_MAX];
+        ZKL_ASSERT(path.size <= sizeof buffer);
+        struct zkl_slice name = command_name(host, zkl_url_path_normalize(path, buffer));
+        if (name.base == NULL)
+            name = command_name(host, path); /* admin.commandURL may have a ';' */
         if (name.base != NULL) return say_command(host, name, question, response);
     }
     response->status = 404;

@@ -3,6 +3,7 @@
 
 #include "uv/admin/snapshot_command.h"
 
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -91,7 +92,8 @@ static bool begin(struct zkl_host *host, const struct zkl_question *question,
     const struct zkl_http_refusal *refusal = zkl_snapshot_authorize(host->server,
                                                                     &question->credentials, clock);
     if (refusal != NULL) return refuse(response, refusal->status, "%s", refusal->why);
-    if (read_streaming(question->query) == STREAMING_INVALID) {
+    enum streaming streaming = read_streaming(question->query);
+    if (streaming == STREAMING_INVALID) {
         return refuse(response, 400, "the parameter streaming must be true or false");
     }
     if (clock.now_ms < host->next_backup_ms) {
@@ -105,10 +107,9 @@ static bool begin(struct zkl_host *host, const struct zkl_question *question,
         return refuse(response, 429, "%d snapshots are being downloaded: try again later",
                       ZKL_DOWNLOADS_MAX);
     }
-    if (!zkl_backup_request(zkl_durable_backup(host->durable))) {
+    if (!zkl_backup_request(zkl_durable_backup(host->durable), streaming == STREAMING_OFF)) {
         return refuse(response, 429,
-                      "a snapshot is being written for another request: try again "
-                      "later");
+                      "a snapshot is being written for another request: try again later");
     }
     host->next_backup_ms = clock.now_ms + admin->snapshot_interval_ms;
     response->is_accepted = true;
@@ -163,4 +164,39 @@ bool zkl_command_snapshot(struct zkl_host *host, const struct zkl_question *ques
 void zkl_command_restore(struct zkl_response *response)
 {
     put_json(response, 501, "restore", ZKL_NO_RESTORE);
+}
+
+static bool begins_with(struct zkl_slice text, const char *word)
+{
+    return text.size >= strlen(word) &&
+           is_word((struct zkl_slice) { text.base, strlen(word) }, word);
+}
+
+bool zkl_command_reject_misspelled(struct zkl_slice name, struct zkl_response *response)
+{
+    for (size_t at = 0; at < name.size; at++) {
+        struct zkl_slice word = { name.base + at, 0 };
+        for (; at < name.size && (isalpha(name.base[at]) || name.base[at] == '_'); at++)
+            word.size++;
+        bool is_restore = begins_with(word, "restor") || is_word(word, "rest");
+        if (!is_restore && !begins_with(word, "snap")) continue;
+        put_json(response, 404, is_restore ? "restore" : "snapshot",
+                 "unknown command: write the names snapshot and restore in lowercase, without "
+                 "further characters or slashes");
+        return true;
+    }
+    return false;
+}
+
+void zkl_warn_of_open_snapshots(const struct zkl_host *host)
+{
+    bool awaits_data = host->member != NULL && zkl_server_zxid(host->server) == 0;
+    if (!host->options->admin.serves_snapshots || host->web == NULL || awaits_data ||
+        !zkl_snapshot_is_open(host->server)) {
+        return;
+    }
+    zkl_log(ZKL_LOG_WARNING,
+            "admin.snapshot.enabled=true, and any client may change the ACL of /, give itself all "
+            "permissions and download every node: remove the permission 'a' for world:anyone or "
+            "ip:0.0.0.0/0 from that ACL");
 }

@@ -1,8 +1,8 @@
 /* The AdminServer commands `snapshot` and `restore`.
  *
- * As in Apache ZooKeeper, `snapshot` writes a new snapshot into the data directory, and then sends
- * that file. The length is therefore known before the first byte, and a slow reader holds only an
- * open file. Every failure has an error status, so that no client saves it as a backup. */
+ * `snapshot` writes a new snapshot on the data directory's disk, and then sends that file. The length
+ * is therefore known before the first byte, and a slow reader holds only an open file. Every failure
+ * has an error status, so that no client saves it as a backup. */
 #ifndef ZKLUA_UV_SNAPSHOT_COMMAND_H
 #define ZKLUA_UV_SNAPSHOT_COMMAND_H
 
@@ -16,5 +16,11 @@ struct zkl_host;
 bool zkl_command_snapshot(struct zkl_host *host, const struct zkl_question *question,
                           struct zkl_response *response);
 void zkl_command_restore(struct zkl_response *response);
+/* Responds with status 404 and returns true if `name` resembles one of the two. Any other unknown
+ * command has status 200, as in Apache ZooKeeper. */
+bool zkl_command_reject_misspelled(struct zkl_slice name, struct zkl_response *response);
+
+/* Logs a warning if any client could give itself access to snapshots. */
+void zkl_warn_of_open_snapshots(const struct zkl_host *host);
 
 #endif

@@ -128,7 +128,9 @@ static void enter(struct visitor *visitor, enum state state)
 
 static const char *reason(int status)
 {
-    static const struct { int status; const char *reason;
+    static const struct {
+        int status;
+        const char *reason;
     } REASONS[] = {
         { 200, "OK" },
         { 400, "Bad Request" },

@@ -12,15 +12,16 @@ struct zkl_backup {
         ZKL_BACKUP_RUNNING, /* until that snapshot is saved, fails or is abandoned */
         ZKL_BACKUP_DONE     /* until it is taken */
     } state;
+    bool keeps_file;             /* it also becomes a snapshot of the data directory */
     int status;                  /* DONE: 0, or -errno */
     struct zkl_backup_file file; /* DONE with status 0 */
 };
 
 /* false: another request is not finished. */
-static inline bool zkl_backup_request(struct zkl_backup *backup)
+static inline bool zkl_backup_request(struct zkl_backup *backup, bool keeps_file)
 {
     if (backup->state != ZKL_BACKUP_NONE) return false;
-    backup->state = ZKL_BACKUP_WANTED;
+    *backup = (struct zkl_backup) { .state = ZKL_BACKUP_WANTED, .keeps_file = keeps_file };
     return true;
 }
 

@@ -21,7 +21,7 @@ static void do_errand(void *argument)
         tidier->status = zkl_store_snapshot_finish(store);
         break;
     case ZKL_ERRAND_BACKUP:
-        tidier->status = zkl_store_finish_backup(store, &tidier->opened);
+        tidier->status = zkl_store_finish_backup(store, tidier->keeps_backup, &tidier->opened);
         break;
     case ZKL_ERRAND_RENEW:
         tidier->status = zkl_store_renew(store, tidier->keeps, &tidier->report);
@@ -119,11 +119,11 @@ static int begin_snapshot(struct zkl_tidier *tidier, struct zkl_clock clock, boo
 
 static void try_snapshot(struct zkl_tidier *tidier, struct zkl_clock clock)
 {
+    tidier->keeps_backup = tidier->backup.keeps_file || tidier->due;
     int status = begin_snapshot(tidier, clock, false);
-    tidier->due = status == ZKL_E_LIMIT; /* a learner is being sent one: later */
-    if (!tidier->due && tidier->backup.state == ZKL_BACKUP_WANTED) {
-        tidier->backup.state = ZKL_BACKUP_RUNNING;
-    }
+    if (status == ZKL_E_LIMIT) return; /* a learner is being sent one: later */
+    if (tidier->backup.state == ZKL_BACKUP_WANTED) tidier->backup.state = ZKL_BACKUP_RUNNING;
+    tidier->due = false;
     if (status == ZKL_E_NOMEM) {
         end_backup(tidier, UV_ENOMEM, NULL);
         zkl_log(ZKL_LOG_WARNING, "cannot start a snapshot: out of memory; writes continue to the "

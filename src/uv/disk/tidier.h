@@ -43,6 +43,7 @@ struct zkl_tidier {
     uint8_t slice[ZKL_SNAPSHOT_SLICE];
     struct zkl_store_report report; /* of RENEW */
     struct zkl_backup_file opened;  /* of BACKUP */
+    bool keeps_backup;              /* for BACKUP: see zkl_store_finish_backup */
 
     enum zkl_snapshot_state snapshot;
     bool renews; /* it takes the place of all there is, */

@@ -87,6 +87,7 @@ describe("HTTPS of a server #once", function()
     assert(c:create("/large", ("0123456789"):rep(100000)))
     local zxid = assert(c:set("/", "")).mzxid + 1
     assert(c:set_acl("/", zk.acl.x509(subject)))
+    assert.equal("200 0", download("https", "-G", "-d", "streaming=false"))
     for _, connection in ipairs({ "keep-alive", "close" }) do
       assert.equal("200 0", download("https", "-H", "Connection: " .. connection))
       assert.is_true(files.read(made:file("download")) ==

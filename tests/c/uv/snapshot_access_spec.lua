@@ -32,6 +32,12 @@ describe("access to the HTTP command snapshot", function()
     assert.matches(text, backup.refusal(status, get(authorization, headers)), 1, true)
   end
 
+  local function sasl()
+    return "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider\n"
+      .. "java.security.auth.login.config=" .. f.private("jaas",
+        'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_ann="pw"; };')
+  end
+
   it("is off unless the setting is true, even for a superuser", function()
     f.start("admin.snapshot.enabled=false")
     refuses(503, "set admin.snapshot.enabled=true", "digest super:secret")
@@ -43,8 +49,9 @@ describe("access to the HTTP command snapshot", function()
     refuses(401, "authentication required", nil)
     refuses(401, "authentication required", "")
     for _, header in ipairs({ "digest", "Basic c3VwZXI6c2VjcmV0", "world anyone", "super", "auth", "sasl super",
+      "Digest super:secret",
       "digest " .. ("x"):rep(4000) .. ":pw" }) do
-      refuses(401, "unsupported scheme", header)
+      refuses(401, "unsupported scheme: send the header 'Authorization: digest USER:PASSWORD'", header)
     end
     refuses(401, "no verified client certificate", "x509 CN=super")
   end)
@@ -65,14 +72,19 @@ describe("access to the HTTP command snapshot", function()
     f.start()
     for _, root in ipairs({
       { acl.world("cdrw"), acl.digest("joe", "pw", "a") },
-      { acl.digest("joe", "pw", "rwca") },
+      { acl.digest("joe", "pw", "drwa") },
+      { acl.digest("joe", "pw", "crwa") },
+      { acl.digest("joe", "pw", "cdwa") },
+      { acl.digest("joe", "pw", "cdra") },
+      { acl.digest("joe", "pw", "cdrw") },
       { acl.digest("joe", "other") },
       { acl.ip("127.0.0.1"), acl.digest("ann", "pw") },
     }) do
       assert(f.client:set_acl("/", root))
       refuses(403, "does not name this identity", "digest joe:pw")
     end
-    assert(f.client:set_acl("/", { acl.world("r"), acl.digest("joe", "p w", "cd"), acl.digest("joe", "p w", "rwa") }))
+    assert(f.client:set_acl("/", { acl.world("cdrw"), acl.digest("joe", "p w", "cd"),
+      acl.digest("joe", "p w", "rwa") }))
     allows("digest joe:p w")
     refuses(403, "does not name this identity", "digest any:body")
     refuses(403, "does not name this identity", "ip")
@@ -106,6 +118,35 @@ describe("access to the HTTP command snapshot", function()
     refuses(401, "unknown user", "digest former:pw")
     refuses(401, "requires another authentication scheme", "ip")
     allows("digest joe:pw")
+  end)
+
+  it("is given only to a superuser if clients must use SASL", function()
+    f.start()
+    assert(f.client:set_acl("/", acl.digest("joe", "pw")))
+    for _, demand in ipairs({ "sessionRequireClientSASLAuth=true",
+      "enforce.auth.enabled=true\nenforce.auth.schemes=sasl" }) do
+      f.start(demand .. "\n" .. sasl())
+      allows("digest super:secret")
+      refuses(401, "authenticate as a superuser", "digest super:wrong")
+      refuses(401, "authenticate as a superuser", "digest joe:pw")
+    end
+  end)
+
+  it("is the subject of a warning at startup if any client could grant it to itself", function()
+    local function warns(settings)
+      f.start(settings)
+      return f.stop().stderr:find("any client may change the ACL of /", 1, true) ~= nil
+    end
+    assert.is_true(warns())
+    assert.is_true(warns("enforce.auth.enabled=true\nenforce.auth.schemes=digest"))
+    assert.is_false(warns("admin.snapshot.enabled=false"))
+    assert.is_false(warns("skipACL=yes"))
+    f.start()
+    assert(f.client:set_acl("/", acl.world("cdrw")))
+    assert.is_false(warns())
+    f.start()
+    assert(f.client:set_acl("/", acl.world()))
+    assert.is_false(warns("sessionRequireClientSASLAuth=true\n" .. sasl()))
   end)
 
   it("throttles guesses, and logs and audits requests without their passwords", function()

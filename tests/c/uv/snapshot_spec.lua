@@ -3,6 +3,7 @@ local backup = require("support.http_backup")
 local files = require("support.file")
 local json = require("zklua.base.json")
 local patience = require("support.patience")
+local program = require("support.program")
 local slow_disk = require("support.slow_disk")
 local talk = require("support.talk")
 local uv = require("luv")
@@ -22,8 +23,28 @@ describe("the HTTP command snapshot", function()
     f.remove()
   end)
 
-  local function file_of(response, suffix)
-    return ("%s/data/version-2/snapshot.%s%s"):format(f.dir, response.headers.last_zxid:sub(3), suffix or "")
+  local function file_of(response)
+    return ("%s/data/version-2/snapshot.%s"):format(f.dir, response.headers.last_zxid:sub(3))
+  end
+
+  local function list_snapshots()
+    return program.run({ "sh", "-c", "ls -A | grep snapshot" }, { cwd = f.dir .. "/data/version-2" }).stdout
+  end
+
+  local function replace_data(name, content)
+    f.stop()
+    os.execute(("rm -r '%s/data' && mkdir -p '%s/data/version-2'"):format(f.dir, f.dir))
+    files.write(f.dir .. "/data/version-2/" .. name, content)
+  end
+
+  -- Returns the server's descriptor of the snapshot that is being downloaded, as a path.
+  local function find_descriptor(name)
+    local descriptors = ("/proc/%d/fd/"):format(f.server.process.pid)
+    for number in uv.fs_scandir_next, assert(uv.fs_scandir(descriptors)) do
+      if (uv.fs_readlink(descriptors .. number) or ""):find(name .. " (deleted)", 1, true) then
+        return descriptors .. number
+      end
+    end
   end
 
   -- More than the kernel buffers for a client that does not read.
@@ -33,14 +54,14 @@ describe("the HTTP command snapshot", function()
     end
   end
 
-  -- Starts a download that reads nothing. Returns the connection, the file and its size.
+  -- Starts a download that reads nothing. Returns the connection, the snapshot's name and its size.
   local function stall()
     local zxid = assert(f.client:set("/", "")).mzxid
     local connection = talk.open(f.http.port, { reads = false })
     connection:write(f.http:request("GET", PATH, CLOSING))
     local name = ("snapshot.%x"):format(zxid)
     local size = f.server:logs("sending " .. name .. ", (%d+) bytes")
-    return connection, f.dir .. "/data/version-2/" .. name, tonumber(size)
+    return connection, name, tonumber(size)
   end
 
   -- Returns the Content-Length, and the body up to the end of the connection.
@@ -64,22 +85,66 @@ describe("the HTTP command snapshot", function()
       f.start(settings)
       assert(f.client:create("/kept", ("x"):rep(700000)))
       local response = f.http:get(PATH, SUPER)
-      local name = file_of(response, suffix)
       assert.same({ 200, "application/octet-stream", "0x2", tostring(#response.body) }, { response.status,
         response.headers["content-type"], response.headers.last_zxid, response.headers.snapshot_size })
       assert.equal(('attachment; filename="snapshot.2%s"'):format(suffix), response.headers["content-disposition"])
-      assert.is_true(files.read(name) == response.body)
+      assert.equal("snapshot.0\n", list_snapshots())
       assert(f.client:create("/later"))
       f.start(settings)
       assert.truthy(f.client:exists("/later"))
-      f.stop()
-      os.execute(("rm -r '%s/data' && mkdir -p '%s/data/version-2'"):format(f.dir, f.dir))
-      files.write(name, response.body)
+      replace_data("snapshot.2" .. suffix, response.body)
       f.start(settings)
       assert.equal(700000, #f.client:get("/kept"))
       assert.is_falsy(f.client:exists("/later"))
+      assert.is_nil(f.stop().stderr:find("under the name", 1, true))
+    end)
+
+    it("gives the right name of a renamed backup, with: " .. settings:gsub("\n", " "), function()
+      f.start(settings)
+      assert(f.client:create("/kept"))
+      local body = f.http:get(PATH, SUPER).body
+      for _, zxid in ipairs({ "0", "1", "ffff" }) do
+        local warning = ("snapshot%%.%s%s was taken at zxid 0x2, [^\n]* under the name snapshot%%.2%s\n")
+          :format(zxid, suffix, suffix)
+        replace_data("snapshot." .. zxid .. suffix, body)
+        local check = program.run({ program.zklua(), "server", "--check", f.dir .. "/zoo.cfg" })
+        assert.matches(warning, check.stdout .. check.stderr)
+        f.start(settings)
+        assert.matches(warning, f.stop().stderr)
+      end
     end)
   end
+
+  it("does not warn of a snapshot that is ahead of its name while logs continue it, like Apache's", function()
+    f.start()
+    assert(f.client:create("/kept"))
+    files.write(f.dir .. "/data/version-2/snapshot.1", f.http:get(PATH, SUPER).body)
+    f.start()
+    assert.is_nil(f.stop().stderr:find("under the name", 1, true))
+  end)
+
+  it("is served under each spelling of its URL that Apache ZooKeeper serves", function()
+    f.start()
+    for _, path in ipairs({ "/commands/%73napshot", "/%63ommands%2Fsnap", "/commands;x/snapshot;a=b?streaming=true",
+      "/commands/./snapshot", "/commands/x/../snapshot" }) do
+      assert.same({ path, "ZKSN" }, { path, f.http:get(path, SUPER).body:sub(1, 4) })
+    end
+    backup.refusal(501, f.http:get("/commands/%72estore;a"))
+    assert.same({ command = "ruok" }, json.decode(f.http:get("/commands/%72uok;a").body))
+  end)
+
+  it("has status 404 for a misspelled name, while other unknown commands keep 200", function()
+    f.start()
+    for _, name in ipairs({ "snapshot/", "/snapshot", "Snapshot", "SNAP", "snapshots", "snapshot%20", "snapshot%",
+      "snapshot%00", "snapshot/.", "snapshot%3Fstreaming=true", "snapshot&streaming=true", "commands/snapshot",
+      "restore/", "Restore", "rest/", "/rest" }) do
+      assert.matches("snapshot and restore", backup.refusal(404, f.http:get("/commands/" .. name, SUPER)))
+    end
+    for _, name in ipairs({ "restart", "sna", "last_snapshot", "%", "%7", "%zz" }) do
+      assert.same({ name, 200 }, { name, f.http:get("/commands/" .. name).status })
+    end
+    assert.equal(404, f.http:get("/commands/../../../snapshot").status)
+  end)
 
   it("only writes the snapshot with streaming=false, and rejects other values", function()
     f.start()
@@ -114,12 +179,14 @@ describe("the HTTP command snapshot", function()
 
   it("has an error status if the snapshot cannot be saved, and works again afterwards", function()
     f.start()
-    local obstacle = f.dir .. "/data/version-2/snapshot.1"
     assert(f.client:sync("/"))
-    assert(uv.fs_mkdir(obstacle, tonumber("700", 8)))
-    assert.matches("cannot write the snapshot", backup.refusal(500, f.http:get(PATH, SUPER)))
-    assert(uv.fs_rmdir(obstacle))
-    assert.equal(200, f.http:get(PATH, SUPER).status)
+    for name, path in pairs({ [".zklua-tmp-snapshot.1"] = PATH, ["snapshot.1"] = PATH .. "?streaming=false" }) do
+      local obstacle = f.dir .. "/data/version-2/" .. name
+      assert(uv.fs_mkdir(obstacle, tonumber("700", 8)))
+      assert.matches("cannot write the snapshot", backup.refusal(500, f.http:get(path, SUPER)))
+      assert(uv.fs_rmdir(obstacle))
+      assert.equal(200, f.http:get(path, SUPER).status)
+    end
   end)
 
   it("waits for a slow disk beyond admin.idleTimeout, while writes continue", function()
@@ -145,15 +212,33 @@ describe("the HTTP command snapshot", function()
     assert.same({ length, true, false }, { #body, body:find("/before") ~= nil, body:find("/during") ~= nil })
   end)
 
+  it("does not reuse a snapshot that began earlier, and keeps the file if a snapshot was due", function()
+    local disk = slow_disk(f.dir)
+    f.start("snapCount=4", { env = disk.env })
+    disk:hold("*snapshot.")
+    patience.eventually(zk, function() return assert(f.client:set("/", "")) and disk:reached() end)
+    for i = 1, 10 do
+      assert(f.client:create("/acknowledged" .. i))
+    end
+    local zxid = assert(f.client:set("/", "")).mzxid
+    local connection = talk.open(f.http.port, { reads = false })
+    connection:write(f.http:request("GET", PATH, CLOSING))
+    assert.equal(200, f.http:get("/live").status)
+    assert.matches("for another request", backup.refusal(429, f.http:get(PATH, SUPER)))
+    disk:release()
+    local _, body = finish(connection)
+    assert.truthy(body:find("/acknowledged10", 1, true))
+    assert.is_true(body == files.read(("%s/data/version-2/snapshot.%x"):format(f.dir, zxid)))
+  end)
+
   describe("with stalled readers #bulk", function()
-    it("allows four downloads, which survive a purge and a flood of connections", function()
+    it("allows four downloads, which survive a flood of connections", function()
       f.start("admin.idleTimeout=600000")
       fill()
       local downloads, flood = {}, {}
       for i = 1, 4 do
         local connection, name = stall()
-        downloads[i] = { connection = connection, content = files.read(name) }
-        assert(os.remove(name))
+        downloads[i] = { connection = connection, content = files.read(assert(find_descriptor(name))) }
       end
       assert.matches("4 snapshots are being downloaded", backup.refusal(429, f.http:get(PATH, SUPER)))
       for i = 1, 40 do
@@ -177,27 +262,17 @@ describe("the HTTP command snapshot", function()
       f.start("admin.idleTimeout=600000")
       fill()
       local connection, name, size = stall()
-      files.write(name, "")
+      files.write(assert(find_descriptor(name)), "")
       is_short(connection, size)
       f.server:logs("cannot read snapshot%.%x+ at offset %d+: the file was truncated")
-      assert(os.remove(name))
 
-      connection, name, size = stall()
+      local other, _, other_size = stall()
       assert.equal(0, f.stop().code)
-      is_short(connection, size)
-      assert(os.remove(name))
+      is_short(other, other_size)
 
       f.start("admin.idleTimeout=1000")
       connection, name, size = stall()
-      local descriptors = ("/proc/%d/fd/"):format(f.server.process.pid)
-      patience.eventually(zk, function()
-        for number in uv.fs_scandir_next, assert(uv.fs_scandir(descriptors)) do
-          if uv.fs_readlink(descriptors .. number) == name then
-            return false
-          end
-        end
-        return true
-      end)
+      patience.eventually(zk, function() return not find_descriptor(name) end)
       is_short(connection, size)
     end)
   end)
