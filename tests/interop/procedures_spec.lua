@@ -92,13 +92,13 @@ describe("the procedure #once", function()
       it("restores " .. name .. " from a backup over HTTP", function()
         local source = start(size, backup.httpcfg:gsub("8080", "0") .. "admin.serverAddress=127.0.0.1\n")
         local port = source.server:says("admin HTTP server listening at [%d.]+:(%d+)", "stderr")
-        local commands = backup.httpacl .. backup.httpcopy:gsub("localhost:8080", "127.0.0.1:" .. port)
-          .. backup.httpverify
+        local commands = backup.httpuser .. backup.httpacl
+          .. backup.httpcopy:gsub("localhost:8080", "127.0.0.1:" .. port) .. backup.verify
         start_writer(source.name)
         local count = writer:count()
         assert.matches("zxid 0x%x+, %d+ nodes", source:type((commands:gsub("zk1", source.name))))
         writer:stop()
-        client(source, "create /load/later")
+        client(source, "create /later")
         for _, step in ipairs({ backup.stop, backup.restore, backup.start }) do
           for _, machine in ipairs(all) do
             machine:type(step)
@@ -111,10 +111,38 @@ describe("the procedure #once", function()
         end
         for _, machine in ipairs(all) do
           Writer.verify(machine, count)
-          assert.is_nil(client(machine, "ls /load"):find("later"))
+          assert.equal("load zookeeper", root_nodes(machine))
         end
       end)
     end
+
+    it("backs up a server with digestUsersFile over HTTP", function()
+      local server = start(1)
+      server:type("(umask 077; echo digest:app:pw > /etc/zookeeper/password)\n"
+        .. "echo digestUsersFile=/etc/zookeeper/password >> /etc/zookeeper/zoo.cfg\n" .. backup.httpuser
+        .. backup.httpusers:gsub("/etc/zklua", "/etc/zookeeper"))
+      server.server:says("serving at", "stderr")
+      server:type(backup.httpacl)
+      file.write(server.dir .. "/etc/zoo.cfg", file.read(server.dir .. "/etc/zoo.cfg")
+        .. backup.httpcfg:gsub("8080", "0") .. "admin.serverAddress=127.0.0.1\n")
+      server:type(backup.start)
+      local port = server.server:says("admin HTTP server listening at [%d.]+:(%d+)", "stderr")
+      server:type(backup.httpcopy:gsub("localhost:8080", "127.0.0.1:" .. port) .. backup.verify)
+      client(server, "--auth @/etc/zookeeper/password create /app")
+    end)
+
+    it("restores the record of required authentication on a new host, and keeps an existing one", function()
+      local server = start(1, "enforce.auth.enabled=true\nenforce.auth.schemes=digest\n")
+      local path = server.dir .. "/data/zklua.auth"
+      local record = file.read(path)
+      server:type(backup.copy .. backup.backup .. backup.stop)
+      server:clear()
+      server:type((backup.restore:gsub("^mv [^\n]*", "")))
+      assert.equal(record, file.read(path))
+      file.write(path, "newer")
+      server:type(backup.restore)
+      assert.equal("newer", file.read(path))
+    end)
 
     it("restores an ensemble", function()
       local count = back_up(start(3), backup.copy .. backup.backup)
