@@ -107,28 +107,6 @@ describe("a counter", function()
     assert.equal(sum, #seen)
   end)
 
-  it_waits("is no crowd's own obstacle: few requests for each of many who add at once", function()
-    local COUNT, sent = 60, 0
-    begin()
-    local clients = {}
-    for i = 1, COUNT do
-      clients[i] = assert(server:client())
-      assert(clients[i]:sync())
-      server:delay(clients[i], 0.002)
-      sent = sent - clients[i]:metrics().frames_out
-    end
-    zk.group(function(group)
-      for _, client in ipairs(clients) do
-        group:spawn(function() return assert(client:counter("/n"):add()) end)
-      end
-    end)
-    for _, client in ipairs(clients) do
-      sent = sent + client:metrics().frames_out
-    end
-    assert.equal(COUNT, c:counter("/n"):get())
-    assert.is_true(sent / COUNT < 20, sent / COUNT)
-  end)
-
   it_waits("goes on with the next session, but where it is not known what has happened", function()
     local counter = begin():counter("/n")
     server:expire(c)

@@ -175,3 +175,21 @@ describe("changes of one counter", function()
     assert.same({ "CLOSED", "CLOSED" }, (results()))
   end))
 end)
+
+describe("sixty clients that add at once", function()
+  it("need few requests each", simulated(function(zk, c, _, _, server)
+    server.sync_min, server.sync_max = 0.002, 0.002
+    local clients, calls, sent = {}, {}, 0
+    for i = 1, 60 do
+      clients[i] = assert(zk.connect())
+      assert(clients[i]:sync())
+      calls[i], sent = adding(clients[i], 1), sent - clients[i]:metrics().frames_out
+    end
+    all(zk, calls)
+    for _, client in ipairs(clients) do
+      sent = sent + client:metrics().frames_out
+    end
+    assert.equal(#clients, c:counter("/n"):get())
+    assert.is_true(sent / #clients < 20, sent / #clients)
+  end))
+end)
