@@ -124,9 +124,11 @@ describe("a server whose disk hangs", function()
     link:send(2, CREATE, talk.create_record("/b", ""))
     assert(zkserver.wait_for(20, function() return disk:reached() end))
     uv.sleep(1100)
-    local before = waits(server.process.pid)
+    local began, before = uv.hrtime(), waits(server.process.pid)
     uv.sleep(500)
-    assert.is_true(waits(server.process.pid) - before < 10)
+    local count = waits(server.process.pid) - before
+    local checks = (uv.hrtime() - began) / 1e8 -- the loop times a pending disk job every 100 ms
+    assert.is_true(count < 10 + checks, count)
     server:logs("warn  a disk operation has been pending for %d+ s %(writing and fsyncing the transaction log%); "
       .. "all writes are blocked until it completes\n")
     disk:release()
