@@ -16,6 +16,12 @@ bool zkl_cfg_is_member_key(const char *key)
            strcmp(key, "version") == 0;
 }
 
+bool zkl_cfg_affects_members(const char *key)
+{
+    return zkl_cfg_is_member_key(key) || strcmp(key, "dynamicConfigFile") == 0 ||
+           strcmp(key, "reconfigEnabled") == 0 || strcmp(key, "standaloneEnabled") == 0;
+}
+
 int64_t zkl_cfg_name_version(const char *name)
 {
     const char *dot = strrchr(name, '.');

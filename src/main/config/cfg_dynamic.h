@@ -6,6 +6,8 @@
 
 /* Whether the key belongs to the member list: server.N, group.N, weight.N or version. */
 bool zkl_cfg_is_member_key(const char *key);
+/* Whether it is one of those, or a key that decides which member list applies. */
+bool zkl_cfg_affects_members(const char *key);
 
 /* The hexadecimal number after the last dot of a file name; 0 without one. */
 int64_t zkl_cfg_name_version(const char *name);

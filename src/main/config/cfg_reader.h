@@ -43,6 +43,7 @@ struct zkl_cfg_reader {
     int line;           /* 0: a JVM property, or the configuration as a whole */
     const char *file;   /* which `line` is in; NULL: zoo.cfg */
     bool skips_members; /* of zoo.cfg, because it has dynamicConfigFile */
+    bool only_members;  /* see zkl_zoo_cfg_read_members */
     int errors;
     struct zkl_cfg_deferred deferred[ZKL_CFG_DEFERRED_MAX];
     size_t deferred_count;

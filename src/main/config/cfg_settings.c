@@ -161,6 +161,7 @@ static void decide(struct zkl_cfg_reader *reader, const struct zkl_cfg_entries *
                    const struct zkl_cfg_entry *entry)
 {
     const char *name = entry->setting.name;
+    if (reader->only_members && !zkl_cfg_affects_members(name)) return;
     if (reader->file != NULL && !zkl_cfg_fits_dynamic(reader, name, entry->value)) return;
     if (entry->row == NULL) {
         zkl_cfg_unknown(reader, entries, entry);

@@ -65,13 +65,24 @@ static bool read_dynamic(struct zkl_cfg_reader *reader)
     return is_read;
 }
 
+static bool read_files(struct zkl_cfg_reader *reader)
+{
+    const struct zkl_cfg_input *input = reader->input;
+    return zkl_cfg_read_settings(reader, input->text, input->size, input->jvm) &&
+           (reader->cfg->dynamic_file[0] == '\0' || read_dynamic(reader));
+}
+
+bool zkl_zoo_cfg_read_members(struct zkl_zoo_cfg *cfg, const struct zkl_cfg_input *input)
+{
+    struct zkl_cfg_reader reader = { .cfg = cfg, .input = input, .only_members = true };
+    if (read_files(&reader)) zkl_cfg_assign_groups(&reader);
+    return reader.errors == 0;
+}
+
 bool zkl_zoo_cfg_read(struct zkl_zoo_cfg *cfg, const struct zkl_cfg_input *input)
 {
     struct zkl_cfg_reader reader = { .cfg = cfg, .input = input };
-    if (zkl_cfg_read_settings(&reader, input->text, input->size, input->jvm) &&
-        (cfg->dynamic_file[0] == '\0' || read_dynamic(&reader))) {
-        zkl_cfg_check_whole(&reader);
-    }
+    if (read_files(&reader)) zkl_cfg_check_whole(&reader);
     zkl_cfg_decide_deferred(&reader);
     /* Clients of a read-only server send isro to the others to find one that accepts writes. */
     if (cfg->read_only_mode) strcat(cfg->commands, ",isro");

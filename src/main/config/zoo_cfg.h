@@ -242,6 +242,9 @@ struct zkl_cfg_input {
 
 /* Reports every error, not just the first; true: there was none. */
 bool zkl_zoo_cfg_read(struct zkl_zoo_cfg *cfg, const struct zkl_cfg_input *input);
+/* Reads only the member list and the keys that decide which list applies, and opens no file but
+ * dynamicConfigFile. true: these have no error. */
+bool zkl_zoo_cfg_read_members(struct zkl_zoo_cfg *cfg, const struct zkl_cfg_input *input);
 /* Whether a server would start with this text as its dynamicConfigFile. */
 bool zkl_zoo_cfg_accepts_members(struct zkl_slice members);
 
