@@ -167,7 +167,7 @@ int zkl_halves_check(const struct zkl_place *place, struct zkl_store_report *rep
                 "started while the original logs were missing, or are from "
                 "another server; restore the matching logs (their " DATA_NOTE " begins with %s)",
                 place->log, place->data, logs.number);
-    if (place->role <= ZKL_ROLE_SOLE_VOTER) return -EBADMSG;
+    if (!zkl_role_has_replicas(place->role)) return -EBADMSG;
     return advise(place, report, " (if they are permanently lost, ", "");
 }
 

@@ -86,11 +86,12 @@ int zkl_alone_check(const struct zkl_place *place, int64_t last, struct zkl_stor
                  "%s was written by a standalone server from zxid 0x%llx to 0x%llx, and the "
                  "ensemble may have different writes with these zxids",
                  place->data, (unsigned long long)before, (unsigned long long)last);
-    if (place->role > ZKL_ROLE_SOLE_VOTER) {
-        zkl_extend_headline(report, "; if all servers should get this data, remove " ZKL_ALONE_NAME
-                                    " from it and copy it to all of them");
+    if (zkl_role_has_replicas(place->role)) {
+        zkl_extend_headline(report,
+                            "; if the other members have no leader and should get this data, "
+                            "remove " ZKL_ALONE_NAME " from it and copy it to all of them");
     }
-    zkl_advise(place, report, place->role > ZKL_ROLE_SOLE_VOTER ? "; otherwise " : "; ",
+    zkl_advise(place, report, zkl_role_has_replicas(place->role) ? "; otherwise " : "; ",
                "remove " ZKL_ALONE_NAME " from it to keep this data");
     return -EEXIST;
 }

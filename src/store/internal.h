@@ -70,6 +70,7 @@ struct zkl_place {
     bool omits_digest;                 /* see zkl_store_options */
     bool may_grow;                     /* a dry run: a server may be appending to the last log */
     enum zkl_compression compression;  /* see zkl_store_options */
+    bool is_member;                    /* see zkl_store_options */
     enum zkl_store_role role;          /* see zkl_store_options */
     bool made;                         /* `data` or `log` is new: zkl_place_sync */
 };

@@ -47,6 +47,14 @@ int zkl_store_read_lists(struct zkl_store *store, struct zkl_buffer *record,
     return read_lists(&store->held, store->place.data, record, report);
 }
 
+int zkl_store_peek_lists(const struct zkl_store_options *options, struct zkl_buffer *record)
+{
+    struct zkl_place place;
+    struct zkl_store_report report = { .text = "" };
+    int status = zkl_place_init(&place, options, &report);
+    return status == 0 ? read_lists(&place, place.data, record, &report) : status;
+}
+
 int zkl_members_file_check(const struct zkl_place *place, struct zkl_store_report *report)
 {
     struct zkl_buffer record;

@@ -38,6 +38,7 @@ int zkl_place_init(struct zkl_place *place, const struct zkl_store_options *opti
     place->files = options->files;
     place->omits_digest = options->omits_digest;
     place->compression = options->compression;
+    place->is_member = options->is_member;
     place->role = options->role;
     place->apart = strcmp(log_top, options->data_directory) != 0;
     if (!join(place->top, options->data_directory, "") ||

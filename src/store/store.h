@@ -17,11 +17,17 @@ enum zkl_compression { ZKL_COMPRESSION_NONE, ZKL_COMPRESSION_GZIP, ZKL_COMPRESSI
 /* What other servers can do for this one if its data is corrupt. It selects the advice in a report. */
 enum zkl_store_role {
     ZKL_ROLE_STANDALONE,
-    ZKL_ROLE_UNKNOWN,      /* there is no zoo.cfg to go by */
+    ZKL_ROLE_UNKNOWN,      /* there is no zoo.cfg, or its member list is in doubt */
     ZKL_ROLE_SOLE_VOTER,   /* a quorum by itself, so it may have the only copy of a write */
     ZKL_ROLE_NEEDED_VOTER, /* not a quorum by itself, but the others have none without it */
     ZKL_ROLE_MEMBER        /* the others can elect a leader without it */
 };
+
+/* Whether other servers are known to have every acknowledged write. */
+static inline bool zkl_role_has_replicas(enum zkl_store_role role)
+{
+    return role == ZKL_ROLE_NEEDED_VOTER || role == ZKL_ROLE_MEMBER;
+}
 
 struct zkl_store_options {
     struct zkl_allocator allocator;  /* used by both threads at once */
@@ -43,7 +49,7 @@ struct zkl_store_options {
     bool omits_digest;            /* digest.enabled=false, with which Apache 3.9 rejects a snapshot
                                      that has a digest */
     enum zkl_compression compression; /* of snapshots, except those that a leader sends */
-    bool is_member;                   /* an ensemble member is to start from it */
+    bool is_member;                   /* a member is to start from it, even if its role is unknown */
     enum zkl_store_role role;
     uint64_t seed;                /* spreads the moments of snapshots */
     const char *owner;            /* "host pid", for the lock file */

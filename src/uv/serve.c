@@ -150,7 +150,7 @@ static bool may_begin(const struct zkl_host *host)
                  "is not mounted; mount it, or create %s/version-2 to start "
                  "without that disk%s",
                  directories[i], point, directories[i],
-                 options->role > ZKL_ROLE_SOLE_VOTER
+                 zkl_role_has_replicas(options->role)
                      ? ", but only while the other members have a leader"
                      : "");
         return complain_of_directory(host, why);

@@ -40,13 +40,9 @@ static void take_setting(struct zkl_directory *directory, const char *key, const
         directory->options.trust_empty_snapshot = strcasecmp(value, "true") == 0;
     } else if (strcmp(key, "digest.enabled") == 0) {
         directory->options.omits_digest = strcasecmp(value, "true") != 0;
-    } else if (strcmp(key, "standaloneEnabled") == 0) {
-        directory->standalone_disabled = strcasecmp(value, "false") == 0;
-    } else if (strncmp(key, "server.", strlen("server.")) == 0) {
-        int64_t id = strtoll(key + strlen("server."), NULL, 10);
-        if (directory->server_count == 0 || id != directory->last_server) directory->server_count++;
-        directory->last_server = id;
-    } else if (strcmp(key, "clientPort") != 0 && strcmp(key, "extendedTypesEnabled") != 0) {
+    } else if (strncmp(key, "server.", strlen("server.")) != 0 &&
+               strcmp(key, "standaloneEnabled") != 0 && strcmp(key, "clientPort") != 0 &&
+               strcmp(key, "extendedTypesEnabled") != 0) {
         note_key(directory, shown);
     }
 }
@@ -119,15 +115,10 @@ static int read_config(struct zkl_directory *directory, const char *name)
 {
     if (!read_properties(directory, name) || !choose_spellings(directory, name))
         return ZKL_EXIT_USAGE;
-    if (directory->dynamic_file[0] != '\0') {
-        directory->server_count = 0;
-        if (!read_properties(directory, directory->dynamic_file)) return ZKL_EXIT_USAGE;
-    }
-    directory->options.is_member = directory->server_count >
-                                   (directory->standalone_disabled ? 0 : 1);
-    directory->options.role = directory->options.is_member
-                                  ? zkl_recovery_role_read(name, directory->data)
-                                  : ZKL_ROLE_STANDALONE;
+    if (directory->dynamic_file[0] != '\0' && !read_properties(directory, directory->dynamic_file))
+        return ZKL_EXIT_USAGE;
+    directory->options.role = zkl_recovery_role_read(name, directory->data);
+    directory->options.is_member = directory->options.role != ZKL_ROLE_STANDALONE;
     if (directory->data[0] != '\0') return ZKL_EXIT_OK;
     zkl_complain("%s: dataDir is not set", name);
     return ZKL_EXIT_USAGE;

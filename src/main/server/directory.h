@@ -18,9 +18,6 @@ struct zkl_directory {
     char data[ZKL_ZOO_CFG_PATH_MAX];
     char log[ZKL_ZOO_CFG_PATH_MAX]; /* "": the same */
     char dynamic_file[ZKL_ZOO_CFG_PATH_MAX]; /* "": none */
-    int server_count;               /* server.N lines */
-    int64_t last_server; /* the id of the last server.N line; a repeated line does not count */
-    bool standalone_disabled;
     char other_keys[1024]; /* "tickTime, jute.maxbuffer": the settings that describe the server */
 };
 /* `name` is a directory, or a zoo.cfg that names it. An exit status; it was said what is wrong. */

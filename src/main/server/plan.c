@@ -209,7 +209,7 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
             .compression = cfg->compression,
             .trust_empty_snapshot = cfg->trust_empty_snapshot,
             .is_member = is_member,
-            .role = is_member ? zkl_recovery_role(&ensemble) : ZKL_ROLE_STANDALONE,
+            .role = zkl_recovery_role(cfg),
             .seed = zkl_machine_seed(),
             .owner = owner,
         },

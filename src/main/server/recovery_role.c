@@ -1,17 +1,15 @@
 /* See recovery_role.h. */
-#define _POSIX_C_SOURCE 200809L /* open_memstream */
-
 #include "main/server/recovery_role.h"
 
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <sys/stat.h>
 
 #include "ensemble/membership/config.h"
+#include "host/input_file.h"
 #include "main/config/cfg_file.h"
-#include "wire/properties.h"
+#include "main/config/membership.h"
+#include "main/machine.h"
+#include "store/lists.h"
 
 static enum zkl_store_role role_in(const struct zkl_config *list, int64_t id)
 {
@@ -21,95 +19,83 @@ static enum zkl_store_role role_in(const struct zkl_config *list, int64_t id)
     for (size_t i = 0; i < list->count; i++) {
         zkl_ids_add(list->servers[i].id == id ? &own : &others, list->servers[i].id);
     }
-    if (list->count == 1 || zkl_config_is_quorum(list, &own)) return ZKL_ROLE_SOLE_VOTER;
+    if (zkl_config_is_quorum(list, &own)) return ZKL_ROLE_SOLE_VOTER;
     return zkl_config_is_quorum(list, &others) ? ZKL_ROLE_MEMBER : ZKL_ROLE_NEEDED_VOTER;
 }
 
-enum zkl_store_role zkl_recovery_role(const struct zkl_member_options *member)
+/* The role in the stored list `text` if that is newer than the configured one, or else `role`. */
+static enum zkl_store_role role_if_newer(const struct zkl_zoo_cfg *cfg, struct zkl_slice text,
+                                         enum zkl_store_role role)
 {
-    struct zkl_config *list = zkl_config_create(&member->allocator, member->members,
-                                                member->member_count, 0, NULL);
-    enum zkl_store_role role = list != NULL ? role_in(list, member->id) : ZKL_ROLE_MEMBER;
-    zkl_config_free(&member->allocator, list);
-    return role;
+    struct zkl_config_view view;
+    bool is_newer = zkl_config_version(text) > cfg->list_version &&
+                    zkl_config_read(text, &view) == ZKL_OK;
+    return is_newer ? role_in(&view.config, cfg->own_id) : role;
 }
 
-/* --- from the files --------------------------------------------------------------------------- */
-
-struct found {
-    FILE *list; /* collects the entries of the member list */
-    char dynamic_file[PATH_MAX];
-};
-
-static bool is_numbered(const char *key, const char *prefix)
+static enum zkl_store_role apply_stored_lists(const struct zkl_zoo_cfg *cfg,
+                                              enum zkl_store_role role)
 {
-    size_t size = strlen(prefix);
-    return strncmp(key, prefix, size) == 0 && key[size] >= '0' && key[size] <= '9';
-}
-
-static bool take_entry(void *user, int line, const char *key, const char *value)
-{
-    struct found *found = user;
-    (void)line;
-    if (is_numbered(key, "server.") || is_numbered(key, "group.") || is_numbered(key, "weight.")) {
-        fprintf(found->list, "%s=%s\n", key, value);
-    } else if (strcmp(key, "dynamicConfigFile") == 0) {
-        snprintf(found->dynamic_file, sizeof found->dynamic_file, "%s", value);
+    const struct zkl_store_options options = {
+        .allocator = zkl_machine_allocator,
+        .files = &zkl_posix_files,
+        .data_directory = cfg->data_directory,
+    };
+    struct zkl_buffer record;
+    struct zkl_slice committed, proposed;
+    zkl_buffer_init(&record, &options.allocator);
+    bool is_known = zkl_store_peek_lists(&options, &record) == 0;
+    if (is_known) {
+        zkl_member_lists_split((struct zkl_slice) { record.base, zkl_buffer_size(&record) },
+                               &committed, &proposed);
+        role = role_if_newer(cfg, committed, role);
+        is_known = role_if_newer(cfg, proposed, role) == role;
     }
-    return true;
+    zkl_buffer_free(&record);
+    return is_known ? role : ZKL_ROLE_UNKNOWN;
 }
 
-/* Returns the text, to be freed, or NULL. A pipe is not read a second time. */
-static char *read_file(const char *name, size_t *size)
+enum zkl_store_role zkl_recovery_role(const struct zkl_zoo_cfg *cfg)
 {
-    struct stat about;
-    char *text = NULL;
-    if (stat(name, &about) == 0 && S_ISREG(about.st_mode)) zkl_cfg_file_read(name, &text, size);
-    return text;
+    if (!zkl_zoo_cfg_is_member(cfg)) return ZKL_ROLE_STANDALONE;
+    struct zkl_config_view view;
+    size_t count = zkl_membership_options(cfg, view.servers).member_count;
+    if (zkl_config_assemble(&view, count, 0) != ZKL_OK) return ZKL_ROLE_UNKNOWN;
+    enum zkl_store_role role = role_in(&view.config, cfg->own_id);
+    return cfg->reconfig_enabled ? apply_stored_lists(cfg, role) : role;
 }
 
-static void collect(const char *name, struct found *found)
+static void discard_message(void *user, enum zkl_cfg_level level, int line, const char *text)
 {
-    size_t size;
-    char *text = read_file(name, &size);
-    if (text != NULL) zkl_properties_read_leniently(text, size, take_entry, found);
-    free(text);
+    (void)user;
+    (void)level;
+    (void)line;
+    (void)text;
 }
 
-/* -1: unknown. */
-static int64_t read_id(const char *data_directory)
+/* false: the member list or myid is invalid. */
+static bool read_membership(struct zkl_zoo_cfg *cfg, const struct zkl_cfg_input *input,
+                            const char *data_directory)
 {
-    char name[PATH_MAX], *end;
-    size_t size;
-    snprintf(name, sizeof name, "%s/myid", data_directory);
-    char *text = read_file(name, &size);
-    if (text == NULL) return -1;
-    text[size] = '\0';
-    const char *digits = text + strcspn(text, "0123456789"); /* after a byte-order mark */
-    int64_t id = strtoll(digits, &end, 10);
-    if (end == digits) id = -1;
-    free(text);
-    return id;
+    zkl_zoo_cfg_init(cfg);
+    if (!zkl_zoo_cfg_read_members(cfg, input)) {
+        return cfg->server_count == 0 && cfg->dynamic_file[0] == '\0'; /* there is no list */
+    }
+    if (!zkl_zoo_cfg_is_member(cfg)) return true;
+    snprintf(cfg->data_directory, sizeof cfg->data_directory, "%s", data_directory);
+    cfg->own_id = -1;
+    zkl_membership_find(cfg, discard_message, NULL); /* errors in the client ports do not matter */
+    return cfg->own_id >= 0;
 }
 
 enum zkl_store_role zkl_recovery_role_read(const char *cfg_name, const char *data_directory)
 {
-    char *text = NULL;
-    size_t size = 0;
-    struct found found = { .list = open_memstream(&text, &size) };
-    if (found.list == NULL) return ZKL_ROLE_MEMBER;
-    collect(cfg_name, &found);
-    if (found.dynamic_file[0] != '\0') {
-        rewind(found.list); /* that file replaces the entries in zoo.cfg */
-        collect(found.dynamic_file, &found);
-    }
-    struct zkl_config_view view;
-    bool is_read = fclose(found.list) == 0 &&
-                   zkl_config_read((struct zkl_slice) { (const uint8_t *)text, size }, &view) ==
-                       ZKL_OK &&
-                   view.config.voter_count > 0;
-    enum zkl_store_role role = is_read ? role_in(&view.config, read_id(data_directory))
-                                       : ZKL_ROLE_MEMBER;
-    free(text);
+    struct zkl_cfg_input input = { .text = NULL };
+    struct zkl_zoo_cfg *cfg = malloc(sizeof *cfg);
+    bool is_read = cfg != NULL && zkl_cfg_file_read(cfg_name, &input.text, &input.size) == 0 &&
+                   read_membership(cfg, &input, data_directory);
+    enum zkl_store_role role = is_read ? zkl_recovery_role(cfg) : ZKL_ROLE_UNKNOWN;
+    zkl_input_file_free(input.text, input.size);
+    free(cfg);
     return role;
 }
