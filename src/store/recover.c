@@ -107,14 +107,18 @@ static int begin_without(struct walk *walk)
     }
     recovery->without_snapshot = true;
     int64_t first = walk->logs.items[0].zxid;
-    bool trusted = walk->trust_empty_snapshot && walk->floor_name[0] == 0 &&
-                   zkl_zxid_follows(0, first);
-    if (first != 1 && !trusted) {
+    /* The first log of an epoch, and no corrupt snapshot: earlier epochs may have had no writes. */
+    bool may_be_whole = walk->floor_name[0] == 0 && zkl_zxid_follows(0, first);
+    if (first != 1 && !(may_be_whole && walk->trust_empty_snapshot)) {
         zkl_damaged(walk->report, 1, first - 1,
                     "%s has no readable snapshot, and the oldest "
-                    "transaction log, %s, begins at zxid 0x%llx: "
-                    "earlier transactions are missing",
-                    walk->place->data, walk->logs.items[0].name, (unsigned long long)first);
+                    "transaction log, %s, begins at zxid 0x%llx: %s",
+                    walk->place->data, walk->logs.items[0].name, (unsigned long long)first,
+                    may_be_whole ? "if the data is from ZooKeeper 3.4, add "
+                                   "snapshot.trust.empty=true to zoo.cfg and keep all files, "
+                                   "because 3.4 runs without a snapshot at first. Otherwise a "
+                                   "snapshot is missing"
+                                 : "earlier transactions are missing");
         return advise(walk, "restore a snapshot, or " SALVAGE);
     }
     zkl_warn(walk->report,

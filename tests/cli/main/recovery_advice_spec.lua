@@ -9,12 +9,13 @@ local ALL = { 1, 2, 3 }
 local FETCH = "1%. check that the other members have a leader %(zklua status%); 2%. with this server stopped, move all "
   .. "files out of ([^;]+); 3%. start it"
 local COPY = "1%. stop all members; 2%. move all files out of ([^;]+); 3%. copy in their place those of the other voter"
+local SOLE = "a quorum by itself.*1%. check that no other member has a leader.*3%. only if the other members ran without"
 
 -- Shell commands, run in the member's version-2.
 local DAMAGES = {
   { "deleted snapshots and logs", "rm snapshot.* log.*" },
   { "deleted logs", "rm log.*" },
-  { "deleted snapshots", "rm snapshot.*" },
+  { "deleted snapshots", "rm snapshot.*", preflight = "otherwise a snapshot is missing: run `zklua server %-%-check" },
   { "corrupt snapshots", "for name in snapshot.*; do : >$name; done" },
   { "a corrupt log", "for name in log.*; do printf XXXX | dd of=$name bs=1 seek=40 conv=notrunc 2>/dev/null; done" },
   { "a truncated log", "truncate -s 50 log.*" },
@@ -86,7 +87,7 @@ describe("the advice for corrupt data #once", function()
         assert.equal(servers.directory .. "/1/version-2", text:match(FETCH), text)
         assert.not_matches("salvage", text)
       end
-      assert.matches(FETCH, program.run({ ZKLUA, "--json", "preflight", config(1) }).stdout)
+      assert.matches(damage.preflight or FETCH, program.run({ ZKLUA, "--json", "preflight", config(1) }).stdout)
       if not damage.needs_role then
         assert.matches("an ensemble member can fetch .* Only for a standalone server or a sole voter: ",
           refusal("--check", servers.directory .. "/1"))
@@ -143,12 +144,90 @@ describe("the advice for corrupt data #once", function()
         for _, said in ipairs(reports) do
           assert.matches(damage.alone or "--salvage", said, 1, true)
           assert.not_matches("move all files", said)
-          assert.equal(name ~= "standalone", said:find("a quorum by itself") ~= nil, name .. ": " .. said)
+          assert.equal(name ~= "standalone", said:find(SOLE) ~= nil, name .. ": " .. said)
         end
       end
     end
     file.write(config(1), text)
     sh("rm 1/version-2/acceptedEpoch 1/version-2/currentEpoch")
+    restart_and_read(1)
+  end)
+
+  it("uses the list in zklua.members if it is newer than that in zoo.cfg", function()
+    begin({ 1 }, "standaloneEnabled=false\nreconfigEnabled=true\nskipACL=yes")
+    local original = file.read(config(1))
+    restart_and_read(1)
+    for id = 2, 3 do
+      servers:start(id, id == 2 and { 1, 2 } or ALL)
+      servers:await(id, "Mode: ")
+      assert.equal(0, servers:run(1, "reconfig", "-add", servers:line(id)).code)
+    end
+    assert(apache.wait_for(60, function()
+      return file.read(servers.directory .. "/1/version-2/zklua.members"):find("^# committed[^#]*server%.3[^#]*$")
+    end))
+    servers:stop(1)
+    assert.equal(0, servers:run(servers:leader({ 2, 3 }), "create", "/later").code)
+    file.write(config(1), original)
+    sh("rm 1/version-2/log.*")
+    local said = refusal(config(1))
+    for _, text in ipairs({ said, refusal("--check", config(1)),
+      program.run({ ZKLUA, "--json", "preflight", config(1) }).stdout }) do
+      assert.matches(FETCH .. " once its zoo.cfg lists the same members as the leader", text)
+      assert.not_matches("salvage", text)
+    end
+    assert.matches("do not start a single member",
+      program.run({ ZKLUA, "server", "--salvage", config(1), servers.directory .. "/out" }).stdout)
+
+    -- A start does not use the stored list in the first two cases. In the others, the role is in doubt.
+    local members = servers.directory .. "/1/version-2/zklua.members"
+    local stored, both = file.read(members), FETCH .. ".*Only for a standalone server or a sole voter"
+    for _, case in ipairs({
+      { original .. "reconfigEnabled=false\n", stored, SOLE }, { original .. "version=7f00000000\n", stored, SOLE },
+      { original, (stored:gsub("committed", "proposed")), both }, { original, "corrupt\n", both },
+    }) do
+      file.write(config(1), case[1])
+      file.write(members, case[2])
+      assert.matches(case[3], refusal("--check", config(1)))
+    end
+
+    move_files_out(said:match(FETCH))
+    servers:start(1, ALL)
+    servers:await(1, "Mode: follower")
+    assert.equal(0, servers:run(1, "get", "/later").code)
+  end)
+
+  it("reads the member list as a start does, and no file that another setting names", function()
+    begin({ 1 }, "standaloneEnabled=false")
+    sh("rm 1/version-2/log.*; mkfifo pipe")
+    local text = file.read(config(1))
+    for _, variant in ipairs({ text .. servers:line(1) .. "\n", (text:gsub("server%.1", "server.+1")),
+      text .. ("%s\n%s\n"):format(servers:line(2), (servers:line(2):gsub("participant", "observer"))) }) do
+      file.write(config(1), variant)
+      assert.matches(SOLE, refusal(config(1)))
+      assert.matches(SOLE, refusal("--check", config(1)))
+    end
+    file.write(config(1), text .. ("tickTime=x\ndigestUsersFile=%s/pipe\n"):format(servers.directory))
+    assert.matches(SOLE, refusal("--check", config(1)))
+    file.write(config(1), text .. "server.2=invalid\n")
+    assert.matches(FETCH .. ".*Only for a standalone server or a sole voter", refusal("--check", config(1)))
+    file.write(config(1), text)
+    assert.matches(SOLE, program.run({ "sh", "-c", 'cat 1/zoo.cfg >pipe & exec "$0" --json preflight pipe', ZKLUA },
+      { cwd = servers.directory }).stdout)
+  end)
+
+  it("names snapshot.trust.empty for the logs of ZooKeeper 3.4 before its first snapshot", function()
+    begin(ALL)
+    sh("cd 1/version-2; rm snapshot.* zklua.*")
+    local function run(command)
+      return program.run({ ZKLUA, "--json", command, config(1) }).stdout
+    end
+    for _, text in ipairs({ refusal(config(1)), refusal("--check", config(1)), run("doctor"), run("preflight") }) do
+      assert.matches("if the data is from ZooKeeper 3.4, add snapshot.trust.empty=true to zoo.cfg", text, 1, true)
+      assert.not_matches("transactions are missing", text)
+    end
+    assert.not_matches("move all files", run("preflight"))
+    file.write(config(1), file.read(config(1)) .. "snapshot.trust.empty=true\n")
+    assert.not_matches("add snapshot.trust.empty", run("preflight"))
     restart_and_read(1)
   end)
 

@@ -13,6 +13,7 @@ local M = {}
 local TRIES = 3 -- while a server purges or replaces the files
 local REQUEST_LIMIT = 32 * 2 ^ 20 -- the largest jute.maxbuffer that zklua applies
 local OVERHEAD = 1024 -- bytes by which a request or a transaction exceeds its path and data
+local TRUST_EMPTY = "if the data is from ZooKeeper 3.4, add snapshot.trust.empty=true to zoo.cfg"
 local ALGORITHMS = { [28] = "SHA1", [44] = "SHA-256 or SHA3-256", [64] = "SHA-384 or SHA3-384",
   [88] = "SHA-512 or SHA3-512" } -- by the length of a hash in Base64
 
@@ -167,15 +168,17 @@ end
 ---@param sh zklua.Shell
 ---@param config zklua.preflight.Config
 ---@param verifies_digests boolean
+---@param trusts_empty boolean|nil  load as with snapshot.trust.empty, even if that is not set
 ---@return zklua.preflight.Survey|nil, string|nil, string|nil
-local function load(sh, config, verifies_digests)
+local function load(sh, config, verifies_digests, trusts_empty)
   local message, code
   for _ = 1, TRIES do
     local before = file_names(config)
     local server, survey
     server, message, code, survey = load_directory(sh, {
       data = config.data, log = config.log, dry_run = true, replay = true, survey = config.request_size_max,
-      trust_empty = config.trust_empty_snapshot, is_member = config.is_member, config_name = config.name,
+      trust_empty = trusts_empty or config.trust_empty_snapshot, is_member = config.is_member,
+      config_name = config.name,
     }, { ["digest.enabled"] = tostring(verifies_digests) })
     if server then
       return survey
@@ -187,7 +190,7 @@ local function load(sh, config, verifies_digests)
   return nil, message, code
 end
 
---- Reports why a start would fail. Returns the survey if only the digests are at fault.
+--- Reports why a start would fail. Returns the survey if one setting would let it succeed.
 ---@param sh zklua.Shell
 ---@param report zklua.preflight.Report
 ---@param config zklua.preflight.Config
@@ -201,6 +204,15 @@ local function explain_failure(sh, report, config, message)
       ("if node names are not ASCII and the JVM's charset is not UTF-8, add digest.enabled=false to zoo.cfg; "
         .. "otherwise the data may be corrupt: stop the server and run `zklua server --check %s`")
         :format(shell_word(config.data)))
+    return survey
+  end
+  collectgarbage()
+  survey = message:find("snapshot.trust.empty", 1, true) and load(sh, config, config.digests, true) or nil
+  if survey then
+    report:add("refused", "data", ("%s has transaction logs but no snapshot, so the server would not start")
+      :format(config.data), ("%s; otherwise a snapshot is missing: run `zklua server --check %s`")
+        :format(TRUST_EMPTY, shell_word(config.name)))
+    survey.without_snapshot, survey.warnings = false, "" -- reported here
   else
     report:add("refused", "data", (message:gsub("\n", "; ")))
   end
@@ -215,7 +227,8 @@ local function check_files(report, survey, config)
     report:add(config.trust_empty_snapshot and "warning" or "unsafe", "snapshot",
       ("%s has transaction logs but no snapshot, and Apache ZooKeeper 3.5 or later always writes one")
         :format(config.data),
-      "check dataDir; if the data is from ZooKeeper 3.4, add snapshot.trust.empty=true to zoo.cfg")
+      "check dataDir; " .. (config.trust_empty_snapshot
+        and "keep snapshot.trust.empty=true until the server has written a snapshot" or TRUST_EMPTY))
   else
     for line in survey.warnings:gmatch("[^\n]+") do
       report:add("warning", "snapshot", line, "a running server may be writing this file: run the check again")
