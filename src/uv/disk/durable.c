@@ -173,7 +173,7 @@ static bool settle_flush(struct zkl_durable *durable, struct zkl_clock clock)
     const struct flush_job *job = &durable->flush;
     if (job->status != 0) return fail(durable, job->status, job->report.text);
     int64_t took_ms = job->took_ms;
-    if (durable->timer.was_paused)
+    if (durable->timer.pauses > 0)
         took_ms = zkl_earlier(took_ms, clock.now_ms - durable->timer.since_ms);
     zkl_server_measured(durable->options.server, ZKL_MEASURED_SYNC_MS, took_ms);
     durable->held.zxid = job->zxid;
@@ -432,8 +432,9 @@ static int64_t timers_deadline(const struct zkl_durable *durable)
 /* The member times its jobs too, which run on the logger or the tidier. */
 static void report_pause(struct zkl_durable *durable, int64_t now_ms)
 {
-    int64_t pause_ms = zkl_job_timer_pause(&durable->timer, now_ms);
-    if (pause_ms == 0) pause_ms = zkl_job_timer_pause(&durable->tidier.timer, now_ms);
+    bool is_logging = durable->timer.job != ZKL_TIMED_NONE;
+    int64_t pause_ms = zkl_job_timer_pause(is_logging ? &durable->timer : &durable->tidier.timer,
+                                           now_ms);
     if (pause_ms > 0 && durable->options.member != NULL && !durable->failed) {
         zkl_member_disk_paused(durable->options.member, pause_ms);
     }

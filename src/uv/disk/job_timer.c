@@ -25,13 +25,14 @@ void zkl_job_timer_begin(struct zkl_job_timer *timer, enum zkl_timed_job job, in
 {
     timer->job = job;
     timer->since_ms = timer->checked_ms = now_ms;
-    timer->was_paused = false;
+    timer->pauses = 0;
 }
 
 int64_t zkl_job_timer_pause(const struct zkl_job_timer *timer, int64_t now_ms)
 {
     int64_t gap_ms = now_ms - timer->checked_ms;
-    return timer->job != ZKL_TIMED_NONE && gap_ms > ZKL_JOB_PAUSE_MS ? gap_ms : 0;
+    if (timer->job == ZKL_TIMED_NONE || timer->pauses == ZKL_JOB_PAUSES_MAX) return 0;
+    return gap_ms > ZKL_JOB_PAUSE_MS ? gap_ms : 0;
 }
 
 static void discount_pause(struct zkl_job_timer *timer, int64_t now_ms)
@@ -39,7 +40,7 @@ static void discount_pause(struct zkl_job_timer *timer, int64_t now_ms)
     int64_t pause_ms = zkl_job_timer_pause(timer, now_ms);
     timer->since_ms += pause_ms;
     timer->checked_ms = now_ms;
-    if (pause_ms > 0) timer->was_paused = true;
+    if (pause_ms > 0) timer->pauses++;
 }
 
 void zkl_job_timer_end(struct zkl_job_timer *timer, int64_t now_ms)

@@ -2,7 +2,8 @@
  *
  * A pause of the whole process, as by SIGSTOP or a virtual machine's migration, stops the disk thread
  * too, and says nothing about the disk. So the loop checks a pending job at short intervals, and the
- * time between two checks that are too far apart does not count. */
+ * time between two checks that are too far apart does not count. Only the first few pauses of a job
+ * are discounted, so that a process that is paused again and again still notices a hung disk. */
 #ifndef ZKLUA_UV_JOB_TIMER_H
 #define ZKLUA_UV_JOB_TIMER_H
 
@@ -14,6 +15,7 @@
 #define ZKL_JOB_SLOW_AGAIN_MS 10000    /* the same for jobs that were slow */
 #define ZKL_JOB_CHECK_MS 100           /* between checks of a pending job */
 #define ZKL_JOB_PAUSE_MS 300           /* a longer time between two checks was a pause */
+#define ZKL_JOB_PAUSES_MAX 3           /* discounted for one job */
 
 enum zkl_timed_job {
     ZKL_TIMED_NONE,
@@ -42,13 +44,13 @@ struct zkl_job_timer {
     enum zkl_timed_job job;
     int64_t since_ms; /* moves forward by each pause */
     int64_t checked_ms;
-    bool was_paused; /* during the last job */
+    int pauses; /* discounted for the last job */
     int64_t stalled_quiet_ms[ZKL_TIMED_COUNT], slow_quiet_ms[ZKL_TIMED_COUNT]; /* until then */
 };
 
 void zkl_job_timer_begin(struct zkl_job_timer *timer, enum zkl_timed_job job, int64_t now_ms);
 void zkl_job_timer_end(struct zkl_job_timer *timer, int64_t now_ms);
-/* The length of the pause that has just interrupted the job and is not discounted yet, or 0. */
+/* The length of the pause that has just interrupted the job and is yet to be discounted, or 0. */
 int64_t zkl_job_timer_pause(const struct zkl_job_timer *timer, int64_t now_ms);
 /* Logs a job that has stalled. Due at zkl_job_timer_deadline, which may be ZKL_NEVER. */
 void zkl_job_timer_check(struct zkl_job_timer *timer, int64_t now_ms);
