@@ -7,8 +7,10 @@
 #include <string.h>
 
 #include "server/access/schemes.h"
+#include "uv/common/background.h"
 #include "uv/common/login_section.h"
 #include "uv/common/name_rules.h"
+#include "uv/common/resource_error.h"
 #include "uv/host.h"
 #include "zklua/sasl.h"
 
@@ -114,7 +116,6 @@ static void shorten(const struct zkl_logins_options *options, const char *realm,
 /* --- exchanges --------------------------------------------------------------------- */
 
 struct zkl_exchange {
-    uv_work_t work;
     struct zkl_host *host;
     struct zkl_exchange **place;       /* NULL: the connection is no more */
     struct zkl_connection *connection;
@@ -165,9 +166,9 @@ static void begin(struct zkl_exchange *exchange)
 }
 
 /* In a thread. */
-static void work(uv_work_t *request)
+static void work(void *argument)
 {
-    struct zkl_exchange *exchange = request->data;
+    struct zkl_exchange *exchange = argument;
     if (exchange->sasl == NULL) begin(exchange);
     if (exchange->sasl != NULL) zkl_sasl_step(exchange->sasl, exchange->token);
 }
@@ -199,10 +200,9 @@ static struct zkl_login_answer judge(struct zkl_exchange *exchange, char name[ZK
     return answer;
 }
 
-static void on_worked(uv_work_t *request, int status)
+static void on_worked(void *argument)
 {
-    (void)status; /* nothing cancels it */
-    struct zkl_exchange *exchange = request->data;
+    struct zkl_exchange *exchange = argument;
     struct zkl_host *host = exchange->host;
     char name[ZKL_SASL_NAME_SIZE];
     exchange->is_busy = false;
@@ -223,7 +223,6 @@ static struct zkl_exchange *make(struct zkl_exchange **place, struct zkl_host *h
 {
     struct zkl_exchange *exchange = calloc(1, sizeof *exchange);
     if (exchange == NULL) return NULL;
-    exchange->work.data = exchange;
     exchange->host = host;
     exchange->place = place;
     exchange->connection = connection;
@@ -233,6 +232,9 @@ static struct zkl_exchange *make(struct zkl_exchange **place, struct zkl_host *h
 void zkl_exchange_step(struct zkl_exchange **place, struct zkl_host *host,
                        struct zkl_connection *connection, struct zkl_slice token)
 {
+    /* Not libuv's thread pool, which aborts if it cannot start. No step is abandoned. */
+    static const struct zkl_background_job step = { .run = work, .done = on_worked };
+    struct zkl_login_answer answer = { .result = ZKL_LOGIN_REFUSED, .why = "out of memory" };
     uint8_t *copy = malloc(token.size + 1);
     if (*place == NULL) *place = make(place, host, connection);
     struct zkl_exchange *exchange = *place;
@@ -241,14 +243,14 @@ void zkl_exchange_step(struct zkl_exchange **place, struct zkl_host *host,
         free((void *)(uintptr_t)exchange->token.base);
         exchange->token.base = copy;
         exchange->token.size = token.size;
-        if (uv_queue_work(&host->loop, &exchange->work, work, on_worked) == 0) {
+        if (zkl_background_begin(&host->loop, &step, exchange) != NULL) {
             exchange->is_busy = true;
             host->logins_under_way++;
             return;
         }
+        answer.why = zkl_resource_error(UV_EAGAIN);
     } else {
         free(copy);
     }
-    const struct zkl_login_answer answer = { .result = ZKL_LOGIN_REFUSED, .why = "out of memory" };
     zkl_connection_login(connection, &answer, zkl_host_clock());
 }

@@ -10,7 +10,7 @@
 
 #include "zklua/base.h"
 
-/* Of the four threads that libuv has, who else looks up names has the rest. */
+/* Each step of a login has its own thread. Further steps wait. */
 #define ZKL_LOGINS_AT_ONCE 2
 
 struct zkl_logins_options {
