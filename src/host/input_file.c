@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/remedies.h"
 #include "pipe_wait.h"
 #include "portable.h"
 
@@ -42,6 +43,7 @@ void zkl_input_file_free(char *text, size_t size)
 
 const char *zkl_input_file_error(int status)
 {
+    if (status == -EMFILE) return "Too many open files; " ZKL_EMFILE_REMEDY;
     return status == -ETIMEDOUT ? "timed out waiting for its content" : strerror(-status);
 }
 

@@ -6,6 +6,7 @@
  * checks first. */
 #include <errno.h>
 
+#include "base/remedies.h"
 #include "store/internal.h"
 
 #define MANUAL "\"Recover an ensemble member\" in the manual"
@@ -88,16 +89,16 @@ const char *zkl_write_remedy(int status)
 {
     switch (-status) {
     case EMFILE:
-        return "raise the limit on open files (ulimit -n)";
+        return ZKL_EMFILE_REMEDY;
     case ENFILE:
-        return "raise the system's limit on open files (fs.file-max)";
+        return ZKL_ENFILE_REMEDY;
     case ENOMEM:
         return "give the server more memory";
     case EACCES:
     case EPERM:
         return "check the directory's permissions and file system";
     case EFBIG:
-        return "raise the limit on the size of files (ulimit -f)";
+        return ZKL_EFBIG_REMEDY;
     case ENOSPC:
     case EDQUOT:
     case EROFS:

@@ -85,7 +85,8 @@ ZKL_PRINTF(2) void zkl_headline(struct zkl_store_report *report, const char *for
 /* The line that says why a call fails, before all warnings; returns -EBADMSG. */
 ZKL_PRINTF(4) int zkl_damaged(struct zkl_store_report *report, int64_t zxid_first,
                               int64_t zxid_last, const char *format, ...);
-/* The same for the environment: "WHAT: No space left ..."; returns `status`. */
+/* The same for the environment: "WHAT: No space left ..."; returns `status`. Adds the remedy for a
+ * limit on files, unless WHAT has it. */
 ZKL_PRINTF(3) int zkl_failed(struct zkl_store_report *report, int status, const char *format, ...);
 
 /* Appends to the line that says why a call fails. */

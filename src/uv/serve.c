@@ -420,11 +420,24 @@ static bool start(struct zkl_host *host)
     return true;
 }
 
+/* libuv aborts if it has no descriptors for its first pipe, after up to two of its own. */
+static int init_loop(uv_loop_t *loop)
+{
+    int ends[2][2];
+    if (pipe(ends[0]) != 0) return -errno;
+    int status = pipe(ends[1]) == 0 ? 0 : -errno;
+    for (int i = 0; i < (status == 0 ? 2 : 1); i++) {
+        close(ends[i][0]);
+        close(ends[i][1]);
+    }
+    return status == 0 ? uv_loop_init(loop) : status;
+}
+
 int zkl_serve(const struct zkl_serve_options *options)
 {
     struct zkl_host *host = calloc(1, sizeof *host);
     size_t open_max = raise_descriptor_limit();
-    int status = host != NULL ? uv_loop_init(&host->loop) : UV_ENOMEM;
+    int status = host != NULL ? init_loop(&host->loop) : UV_ENOMEM;
     if (status != 0) {
         complain("cannot create the event loop", zkl_resource_error(status));
         free(host);

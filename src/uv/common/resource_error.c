@@ -5,6 +5,8 @@
 
 #include <uv.h>
 
+#include "base/remedies.h"
+
 const char *zkl_resource_error(int status)
 {
     switch (status) {
@@ -12,9 +14,9 @@ const char *zkl_resource_error(int status)
         return "the system refused a new thread; check the limits on processes (ulimit -u, a "
                "container's pids limit, systemd's TasksMax) and on address space (ulimit -v)";
     case UV_EMFILE:
-        return "too many open files; raise ulimit -n";
+        return "too many open files; " ZKL_EMFILE_REMEDY;
     case UV_ENFILE:
-        return "too many open files on this host; raise fs.file-max";
+        return "too many open files on this host; " ZKL_ENFILE_REMEDY;
     default:
         return uv_strerror(status);
     }

@@ -147,7 +147,8 @@ struct zkl_auditor *zkl_auditor_new(uv_loop_t *loop, const char *file, int64_t b
     auditor->timer.slow_ms = slow_ms;
     auditor->done.data = auditor;
     if (!zkl_audit_file_open(&auditor->file, file, bytes_max)) {
-        zkl_log(ZKL_LOG_ERROR, "cannot write the audit log %s: %s", file, strerror(errno));
+        zkl_log(ZKL_LOG_ERROR, "cannot write the audit log %s: %s", file,
+                errno == EMFILE || errno == ENFILE ? zkl_resource_error(-errno) : strerror(errno));
         free(auditor);
         return NULL;
     }

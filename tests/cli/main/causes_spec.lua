@@ -31,9 +31,8 @@ describe("the cause in the server's log #once", function()
         return logs
       end
       local result = process:finish()
-      if result.signal == 0 then -- libuv aborts if it cannot create its signal pipe
-        logs[#logs + 1] = result.stderr
-      end
+      assert.equal(0, result.signal, "limit " .. limit)
+      logs[#logs + 1] = result.stderr
     end
     error("the server starts with no limit")
   end
@@ -56,14 +55,16 @@ describe("the cause in the server's log #once", function()
   for _, kind in ipairs({ "standalone server", "member" }) do
     it("is the limit on open files wherever that stops a " .. kind, function()
       local ports = apache.unused_ports(2)
-      configure(("dataLogDir=%s/logs\naudit.enable=true\n"):format(dir) .. (kind == "member"
+      assert(uv.fs_chmod(file.write(dir .. "/users", "digest:app:password1\n"), 384))
+      configure(("dataLogDir=%s/logs\naudit.enable=true\ndigestUsersFile=users\n"):format(dir) .. (kind == "member"
         and ("standaloneEnabled=false\nserver.1=127.0.0.1:%d:%d"):format(ports[1], ports[2]) or ""))
       assert(uv.fs_mkdir(dir .. "/data", 448))
       file.write(dir .. "/data/myid", "1\n")
       local logs = failures(4, 'ulimit -n %d; exec "$0" server zoo.cfg')
-      assert.matches("cannot create the event loop: too many open files; raise ulimit -n", table.concat(logs), 1, true)
+      assert.matches("cannot create the event loop: too many open files", table.concat(logs), 1, true)
       for _, log in ipairs(logs) do
         assert.matches("[Tt]oo many open files", log)
+        assert.equal(1, select(2, log:gsub("raise the limit on open files %(ulimit %-n%)", "")), log)
         for _, wrong in ipairs({ "memory", "another server", "is mounted", "replace the disk", "names this host" }) do
           assert.not_matches(wrong, log)
         end
@@ -81,6 +82,35 @@ describe("the cause in the server's log #once", function()
       assert.matches("the system refused a new thread; check the limits on processes (ulimit -u", log, 1, true)
     end
     assert.matches("disk I/O threads.*audit log's thread", table.concat(logs))
+  end)
+
+  capabilities.guard("change_user", "chown")("is the limit on processes when that stops a SASL login", function()
+    local user = ("%d"):format(100000 + uv.os_getpid())
+    assert(uv.fs_chmod(file.write(dir .. "/users", "digest:app:password1\n"), 384))
+    configure("digestUsersFile=" .. dir .. "/users")
+    assert.equal(0, program.run({ "chown", "-R", user, dir }).code)
+    local function as_user(...)
+      return { "setpriv", "--reuid=" .. user, "--regid=" .. user, "--clear-groups", ... }
+    end
+    running = zkserver.serve(as_user(ZKLUA, "server", dir .. "/zoo.cfg"))
+    local function login(limit)
+      assert.equal(0, program.run(as_user("prlimit", ("--pid=%d"):format(running.process.pid),
+        "--nproc=" .. limit .. ":")).code)
+      return program.run({ ZKLUA, "-e", ('assert(zk.connect(%q, { sasl = { user = "app", password = "password1" } }))')
+        :format(running.connect_string) }).code
+    end
+    assert.not_equal(0, login(1))
+    running:logs("the system refused a new thread; check the limits on processes")
+    assert.equal(0, login(100))
+  end)
+
+  it("is the limit on the size of files when that stops a start", function()
+    configure("")
+    for _, blocks in ipairs({ 0, 1, 32 }) do
+      local result = program.run({ "sh", "-c", ('ulimit -f %d; exec "$0" server zoo.cfg'):format(blocks), ZKLUA },
+        { cwd = dir })
+      assert.matches("raise the limit on the size of files (ulimit -f)", result.stderr, 1, true)
+    end
   end)
 
   it("is the file that cannot be read, not a missing disk", function()
@@ -145,5 +175,35 @@ describe("the cause in the server's log #once", function()
     local metrics = apache.four_letter({ port = members.ports[1] }, "mntr")
     assert.is_true(tonumber(metrics:match("zk_max_fsynctime\t(%d+)")) < 4000)
     assert.not_matches("disk", members:stop(1).stderr)
+  end)
+
+  it("is the disk when an fsync hangs through one pause after another", function()
+    local disk = slow_disk(dir)
+    members = Processes.new("syncLimit=6")
+    for id = 1, 3 do
+      members:start(id, { 1, 2, 3 }, { env = id == 3 and disk.env or nil })
+    end
+    members:leader({ 1, 2, 3 })
+    local member, link = members.running[3], talk.open(members.ports[3])
+    link:handshake()
+    disk:hold("/log.")
+    link:send(1, CREATE, talk.create_record("/a", ""))
+    assert(apache.wait_for(20, function() return disk:reached() end))
+    local function has_noticed()
+      return member.stderr:find("disk operation has been pending") and member.stderr:find("longer than syncLimit")
+    end
+    for _ = 1, 40 do -- the member runs for less than 3 s in all
+      member:kill("sigstop")
+      uv.sleep(400)
+      member:kill("sigcont")
+      uv.sleep(20)
+      uv.run("nowait")
+      if has_noticed() then
+        break
+      end
+    end
+    disk:release()
+    link:close()
+    assert(has_noticed(), member.stderr)
   end)
 end)
