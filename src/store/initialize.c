@@ -7,7 +7,7 @@
 
 #include "store/running.h"
 
-#define NAME "initialize"
+#define NAME ZKL_INITIALIZE_NAME
 
 static void configured(const char *version, char directory[ZKL_DIRECTORY_SIZE_MAX])
 {

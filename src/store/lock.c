@@ -9,7 +9,6 @@
 #include "store/internal.h"
 
 #define LOCK_NAME "zklua.lock"
-#define SECRET_NAME "zklua.secret"
 #define SECRET_SIZE 20
 #define OWNER_SIZE_MAX 256
 
@@ -104,17 +103,17 @@ static int read_secret(const struct zkl_place *place, uint8_t secret[SECRET_SIZE
 {
     const struct zkl_files *files = place->files;
     uint8_t bytes[SECRET_SIZE + 1];
-    int file = files->open(files->context, place->top, SECRET_NAME, ZKL_OPEN_READ);
+    int file = files->open(files->context, place->top, ZKL_SECRET_NAME, ZKL_OPEN_READ);
     if (file == -ENOENT) return file;
-    if (file < 0) return zkl_failed(report, file, "cannot open %s/" SECRET_NAME, place->top);
+    if (file < 0) return zkl_failed(report, file, "cannot open %s/" ZKL_SECRET_NAME, place->top);
     int64_t size = zkl_file_read(files, file, bytes, sizeof bytes, 0);
     files->close(files->context, file);
     if (size < 0) {
-        return zkl_failed(report, (int)size, "cannot read %s/" SECRET_NAME, place->top);
+        return zkl_failed(report, (int)size, "cannot read %s/" ZKL_SECRET_NAME, place->top);
     }
     if (size != SECRET_SIZE) {
         return zkl_damaged(report, 0, 0,
-                           "%s/" SECRET_NAME " has %lld bytes, expected %d; remove it to "
+                           "%s/" ZKL_SECRET_NAME " has %lld bytes, expected %d; remove it to "
                            "generate a new one, which invalidates all open "
                            "sessions",
                            place->top, (long long)size, SECRET_SIZE);
@@ -150,8 +149,8 @@ int zkl_store_secret(const struct zkl_store_options *options, const struct zkl_c
     status = read_secret(&place, secret, report);
     if (status == -ENOENT) {
         crypto->random(crypto->context, secret, SECRET_SIZE);
-        status = zkl_file_put(place.files, place.top, SECRET_NAME, secret, SECRET_SIZE);
-        if (status != 0) zkl_failed(report, status, "cannot create %s/" SECRET_NAME, place.top);
+        status = zkl_file_put(place.files, place.top, ZKL_SECRET_NAME, secret, SECRET_SIZE);
+        if (status != 0) zkl_failed(report, status, "cannot create %s/" ZKL_SECRET_NAME, place.top);
         place.made = true; /* what is new in the same directory */
     }
     /* Where there is no mark, zkl_store_open syncs names, before anybody can have a password. */

@@ -85,7 +85,6 @@ int zkl_store_compress_snapshot(struct zkl_store *store);
 
 /* aside.c */
 
-#define ZKL_REPLACED_NAME "zklua.replaced"
 /* Creates NAME/version-2 in the directory that contains `version`, and returns its path. */
 int zkl_directory_beside(const struct zkl_place *place, const char *version, const char *name,
                          char path[ZKL_DIRECTORY_SIZE_MAX]);
@@ -95,7 +94,6 @@ int zkl_store_set_aside(struct zkl_store *store, int64_t cut, int64_t leader_zxi
 
 /* discarded.c */
 
-#define ZKL_TRUNCATED_NAME "zklua.truncated"
 #define ZKL_TRUNCATIONS_KEPT 16
 /* Copies the transactions after `zxid`, of which there is at least one. `report` says where to. */
 int zkl_store_keep_discarded(struct zkl_store *store, int64_t zxid,

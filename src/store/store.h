@@ -7,6 +7,7 @@
 #ifndef ZKLUA_STORE_STORE_H
 #define ZKLUA_STORE_STORE_H
 
+#include "store/data_names.h"
 #include "store/file.h"
 #include "zklua/ensemble.h"
 

@@ -22,7 +22,6 @@
 #define ZKL_CFG_KEYS_MAX 512      /* rows of the catalogue */
 
 #define ZKL_SASL_SECTION_DEFAULT "Server"
-#define ZKL_AUDIT_NAME "zookeeper_audit.log"
 #define ZKL_AUDIT_BYTES_MIN (1024 * 1024)
 
 /* What clients and members each have for themselves: cfg_tls.c. */

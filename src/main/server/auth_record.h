@@ -12,7 +12,6 @@
 
 #include "main/config/zoo_cfg.h"
 
-#define ZKL_AUTH_RECORD_NAME "zklua.auth"
 #define ZKL_AUTH_FROM_FLAGS "flags"     /* JVM flags, or an environment variable */
 #define ZKL_AUTH_FROM_OPTIONS "options" /* options of `zklua server`, or a zoo.cfg without a path */
 

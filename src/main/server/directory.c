@@ -279,6 +279,6 @@ int zkl_directory_salvage(const char *name, const char *out)
 bool zkl_directory_was_served(const char *data)
 {
     char name[ZKL_ZOO_CFG_PATH_MAX + 32];
-    snprintf(name, sizeof name, "%s/zklua.secret", data);
+    snprintf(name, sizeof name, "%s/" ZKL_SECRET_NAME, data);
     return access(name, F_OK) == 0;
 }

@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "store/data_names.h"
 #include "uv/common/log.h"
 
 enum { DEPTH_MAX = 3 }; /* zklua.replaced/version-2/log.1 */
@@ -21,19 +22,7 @@ enum { DEPTH_MAX = 3 }; /* zklua.replaced/version-2/log.1 */
 #define VERSION "version-2"
 
 /* The server's names in a dataDir. Everything in such a subdirectory is the server's too. */
-static const char *const OWN_NAMES[] = {
-    VERSION,
-    "zklua.secret",
-    "zklua.auth",
-    "zklua.replaced",
-    "zklua.truncated",
-    "myid",
-    "initialize",
-    "zookeeper_server.pid",
-    "zookeeper_audit.log",
-    "zookeeper_audit.log.[0-9]",
-    "zookeeper.log",
-};
+static const char *const OWN_NAMES[] = { ZKL_DATA_NAME_PATTERNS };
 
 struct walk {
     uid_t owner; /* of the data directory */
