@@ -10,6 +10,7 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -27,7 +28,7 @@ static const char *const OWN_NAMES[] = { ZKL_DATA_NAME_PATTERNS };
 struct walk {
     uid_t owner; /* of the data directory */
     unsigned long changed, failed;
-    int first_error;
+    char first_reason[128];
     char first_failed[PATH_MAX];
 };
 
@@ -44,10 +45,10 @@ static bool is_own_name(const char *name)
     return false;
 }
 
-static void note_failure(struct walk *walk, const char *path, int error)
+static void note_failure(struct walk *walk, const char *path, const char *reason)
 {
     if (walk->failed++ > 0) return;
-    walk->first_error = error;
+    snprintf(walk->first_reason, sizeof walk->first_reason, "%s", reason);
     snprintf(walk->first_failed, sizeof walk->first_failed, "%s", path);
 }
 
@@ -57,14 +58,34 @@ static bool may_change(const struct walk *walk, const struct stat *about)
     return geteuid() != 0 || walk->owner == 0 || about->st_uid == walk->owner;
 }
 
+static bool is_in_group(gid_t group)
+{
+    int count = getgroups(0, NULL);
+    gid_t *groups = count > 0 ? calloc((size_t)count, sizeof *groups) : NULL;
+    count = groups != NULL ? getgroups(count, groups) : 0;
+    bool is_in = group == getegid();
+    for (int i = 0; i < count && !is_in; i++) is_in = groups[i] == group;
+    free(groups);
+    return is_in;
+}
+
+/* Linux drops the bit at any change of the mode by a user outside the file's group. */
+static bool would_clear_setgid(const struct stat *about)
+{
+    return (about->st_mode & S_ISGID) != 0 && geteuid() != 0 && !is_in_group(about->st_gid);
+}
+
 static void add_permission(struct walk *walk, int file, const struct stat *about, const char *path)
 {
     mode_t wanted = S_ISDIR(about->st_mode) ? S_IRGRP | S_IXGRP : S_IRGRP;
     if ((about->st_mode & wanted) == wanted) return;
     if (!may_change(walk, about)) {
-        note_failure(walk, path, EPERM);
+        note_failure(walk, path, strerror(EPERM));
+    } else if (would_clear_setgid(about)) {
+        note_failure(walk, path,
+                     "that would clear its setgid bit, because the server is not in its group");
     } else if (fchmod(file, (about->st_mode & 07777) | wanted) != 0) {
-        note_failure(walk, path, errno);
+        note_failure(walk, path, strerror(errno));
     } else {
         walk->changed++;
     }
@@ -82,7 +103,7 @@ static void visit(struct walk *walk, int parent, const char *name, const char *p
     }
     int file = openat(parent, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC | (follows ? 0 : O_NOFOLLOW));
     if (file < 0 || fstat(file, &about) != 0) {
-        if (errno != ENOENT) note_failure(walk, path, errno);
+        if (errno != ENOENT) note_failure(walk, path, strerror(errno));
         if (file >= 0) close(file);
         return;
     }
@@ -91,7 +112,7 @@ static void visit(struct walk *walk, int parent, const char *name, const char *p
     bool descends = S_ISDIR(about.st_mode) && depth < DEPTH_MAX;
     DIR *names = descends ? fdopendir(file) : NULL;
     if (names == NULL) {
-        if (descends) note_failure(walk, path, errno);
+        if (descends) note_failure(walk, path, strerror(errno));
         close(file);
         return;
     }
@@ -117,7 +138,7 @@ void zkl_group_access_grant(const char *directory)
     if (walk.failed > 0) {
         zkl_log(ZKL_LOG_WARNING,
                 "dataFileMode=0640: cannot give the group read access to %s: %s (files and "
-                "directories affected: %lu); run chmod g+rX on them as their owner",
-                walk.first_failed, strerror(walk.first_error), walk.failed);
+                "directories affected: %lu); run chmod g+rX on them as root",
+                walk.first_failed, walk.first_reason, walk.failed);
     }
 }
