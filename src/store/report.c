@@ -72,6 +72,7 @@ int zkl_failed(struct zkl_store_report *report, int status, const char *format, 
     va_end(arguments);
     const char *remedy = zkl_write_remedy(status);
     bool is_limit = status == -EMFILE || status == -ENFILE || status == -EFBIG;
-    if (is_limit && strstr(report->text, remedy) == NULL) zkl_extend_headline(report, "; %s", remedy);
+    if (is_limit && strstr(report->text, remedy) == NULL)
+        zkl_extend_headline(report, "; %s", remedy);
     return status;
 }

@@ -525,7 +525,7 @@ int zkl_store_room(struct zkl_store *store, struct zkl_store_report *report)
         full = zkl_is_full(status);
     } while (full && zkl_store_make_room(store, &store->log_purger));
     if (status == 0) return 0;
-    return zkl_failed(report, status, 
+    return zkl_failed(report, status,
                       "cannot write to %s; %s, then restart; all acknowledged writes are present",
                       store->place.log, full ? "free space" : zkl_write_remedy(status));
 }

@@ -50,7 +50,7 @@ struct zkl_store_options {
     bool omits_digest;            /* digest.enabled=false, with which Apache 3.9 rejects a snapshot
                                      that has a digest */
     enum zkl_compression compression; /* of snapshots, except those that a leader sends */
-    bool is_member;                   /* a member is to start from it, even if its role is unknown */
+    bool is_member; /* a member is to start from it, even if its role is unknown */
     enum zkl_store_role role;
     uint64_t seed;                /* spreads the moments of snapshots */
     const char *owner;            /* "host pid", for the lock file */
