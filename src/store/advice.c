@@ -6,7 +6,6 @@
  * checks first. */
 #include <errno.h>
 
-#include "base/remedies.h"
 #include "store/internal.h"
 
 #define MANUAL "\"Recover an ensemble member\" in the manual"
@@ -83,28 +82,4 @@ void zkl_warn_of_salvaged_member(const struct zkl_place *place, struct zkl_store
     if (!may_be_member(place)) return;
     zkl_headline(report, "warning: do not start a single member of an ensemble from this result, "
                          "because it would vote without the lost writes; see " MANUAL);
-}
-
-const char *zkl_write_remedy(int status)
-{
-    switch (-status) {
-    case EMFILE:
-        return ZKL_EMFILE_REMEDY;
-    case ENFILE:
-        return ZKL_ENFILE_REMEDY;
-    case ENOMEM:
-        return "give the server more memory";
-    case EACCES:
-    case EPERM:
-        return "check the directory's permissions and file system";
-    case EFBIG:
-        return ZKL_EFBIG_REMEDY;
-    case ENOSPC:
-    case EDQUOT:
-    case EROFS:
-    case EIO:
-        return "free space or replace the disk";
-    default:
-        return "correct this error";
-    }
 }

@@ -4,7 +4,7 @@
  *   place.c     the directories, and whether what lies there may be ours
  *   names.c     what lies in a directory, by name
  *   report.c    sentences for a person
- *   advice.c    what to do about corrupt data or a failed write
+ *   advice.c    what to do about corrupt data
  *   log.c       a log's bytes: entries off a file, batches onto one
  *   tail.c      a log that ends badly: an interrupted write, or damage
  *   snapshot.c  a snapshot's parts off a file; its bytes onto one
@@ -88,6 +88,8 @@ ZKL_PRINTF(4) int zkl_damaged(struct zkl_store_report *report, int64_t zxid_firs
 /* The same for the environment: "WHAT: No space left ..."; returns `status`. Adds the remedy for a
  * limit on files, unless WHAT has it. */
 ZKL_PRINTF(3) int zkl_failed(struct zkl_store_report *report, int status, const char *format, ...);
+/* Returns what to do before a restart about a write that failed with -errno `status`. */
+const char *zkl_write_remedy(int status);
 
 /* Appends to the line that says why a call fails. */
 ZKL_PRINTF(2) void zkl_extend_headline(struct zkl_store_report *report, const char *format, ...);
@@ -100,8 +102,6 @@ int zkl_advise(const struct zkl_place *place, struct zkl_store_report *report,
                const char *separator, const char *alone);
 /* Warns if the result of a salvage that lost data could be put in the place of a member's. */
 void zkl_warn_of_salvaged_member(const struct zkl_place *place, struct zkl_store_report *report);
-/* Returns what to do before a restart about a write that failed with -errno `status`. */
-const char *zkl_write_remedy(int status);
 
 /* --- place.c -------------------------------------------------------------------------- */
 

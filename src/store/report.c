@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/remedies.h"
 #include "store/internal.h"
 
 void zkl_warn(struct zkl_store_report *report, const char *format, ...)
@@ -62,6 +63,30 @@ int zkl_damaged(struct zkl_store_report *report, int64_t zxid_first, int64_t zxi
     report->zxid_first = zxid_first;
     report->zxid_last = zxid_last;
     return -EBADMSG;
+}
+
+const char *zkl_write_remedy(int status)
+{
+    switch (-status) {
+    case EMFILE:
+        return ZKL_EMFILE_REMEDY;
+    case ENFILE:
+        return ZKL_ENFILE_REMEDY;
+    case ENOMEM:
+        return "give the server more memory";
+    case EACCES:
+    case EPERM:
+        return "check the directory's permissions and file system";
+    case EFBIG:
+        return ZKL_EFBIG_REMEDY;
+    case ENOSPC:
+    case EDQUOT:
+    case EROFS:
+    case EIO:
+        return "free space or replace the disk";
+    default:
+        return "correct this error";
+    }
 }
 
 int zkl_failed(struct zkl_store_report *report, int status, const char *format, ...)

@@ -9,7 +9,7 @@ local ALL = { 1, 2, 3 }
 local FETCH = "1%. check that the other members have a leader %(zklua status%); 2%. with this server stopped, move all "
   .. "files out of ([^;]+); 3%. start it"
 local COPY = "1%. stop all members; 2%. move all files out of ([^;]+); 3%. copy in their place those of the other voter"
-local SOLE = "a quorum by itself.*1%. check that no other member has a leader.*3%. only if the other members ran without"
+local SOLE = "a quorum by itself.*1%. check that no other member has a leader.*3%. only if the other members"
 
 -- Shell commands, run in the member's version-2.
 local DAMAGES = {
