@@ -84,7 +84,8 @@ describe("dataFileMode #once", function()
       configure("dataFileMode=" .. value)
       local result = sh('"$0" server zoo.cfg')
       assert.equal(2, result.code, value)
-      assert.matches("dataFileMode must be 0600 .* or 0640 .*, not '" .. value:gsub("%p", "%%%0") .. "'", result.stderr)
+      local shown = value:match("^%d*$") or ".+" -- other text may be hidden as a possible password
+      assert.matches("dataFileMode must be 0600 .* or 0640 .*, not '" .. shown .. "'", result.stderr)
     end
   end)
 
