@@ -454,8 +454,9 @@ describe("local:", function()
       local result = program.run({ "bash", "-c", "ulimit -f 1; exec \"$@\"", "bash",
         program.zklua(), "-s", place.servers, "-e", "assert(zk.connect())" })
       assert.equal(3, result.code)
-      assert.matches("^zklua: NOTCONNECTED: local:[^\n]*File too large; use local:DIR for another directory, or %-s or "
-        .. "ZKLUA_SERVER for another server\n$", result.stderr)
+      assert.matches("^zklua: NOTCONNECTED: local:[^\n]*File too large; raise the limit on the size of files "
+        .. "%(ulimit %-f%); use local:DIR for another directory, or %-s or ZKLUA_SERVER for another server\n$",
+        result.stderr)
     end)
 
     -- What fn() gives where the binding lies alone, and PATH leads to the shell script `zklua`, or
