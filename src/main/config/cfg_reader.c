@@ -97,8 +97,15 @@ void zkl_cfg_refuse_if(struct zkl_cfg_reader *reader, zkl_cfg_condition *is_used
 {
     ZKL_ASSERT(reader->deferred_count < ZKL_CFG_DEFERRED_MAX);
     reader->deferred[reader->deferred_count++] = (struct zkl_cfg_deferred) {
-        *reader->setting, reader->source, is_used, refusal, unused
+        *reader->setting, reader->source, false, is_used, refusal, unused
     };
+}
+
+void zkl_cfg_differ_if(struct zkl_cfg_reader *reader, zkl_cfg_condition *is_used, const char *note,
+                       const char *unused)
+{
+    zkl_cfg_refuse_if(reader, is_used, note, unused);
+    reader->deferred[reader->deferred_count - 1].only_differs = true;
 }
 
 const char *zkl_cfg_hint(const char *value)

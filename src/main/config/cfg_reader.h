@@ -26,6 +26,7 @@ typedef bool zkl_cfg_condition(const struct zkl_zoo_cfg *cfg);
 struct zkl_cfg_deferred {
     struct zkl_cfg_setting setting;
     enum zkl_cfg_source source;
+    bool only_differs; /* `refusal` is the note of zkl_cfg_differ_if */
     zkl_cfg_condition *is_used;
     const char *refusal, *unused;
 };
@@ -67,6 +68,9 @@ void zkl_cfg_record(struct zkl_cfg_reader *reader, enum zkl_cfg_outcome outcome,
  * because of `unused`. Both texts are literals. */
 void zkl_cfg_refuse_if(struct zkl_cfg_reader *reader, zkl_cfg_condition *is_used,
                        const char *refusal, const char *unused);
+/* The same for a setting that differs from Apache ZooKeeper if it is used. */
+void zkl_cfg_differ_if(struct zkl_cfg_reader *reader, zkl_cfg_condition *is_used, const char *note,
+                       const char *unused);
 /* Whether `name` equals `pattern`, or has its prefix if that ends in '*'. */
 bool zkl_cfg_matches(const char *pattern, const char *name);
 /* A whole number in decimal, as Java's Integer.parseInt takes it. */

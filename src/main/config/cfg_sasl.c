@@ -23,6 +23,11 @@ void zkl_cfg_super_user(struct zkl_cfg_reader *reader, const char *key, const ch
     }
 }
 
+static bool requires_sasl(const struct zkl_zoo_cfg *cfg)
+{
+    return cfg->logins.is_required;
+}
+
 /* Many have it in their files and believe in it; Apache's servers never look at it. */
 void zkl_cfg_required_scheme(struct zkl_cfg_reader *reader, const char *key, const char *value)
 {
@@ -34,10 +39,11 @@ void zkl_cfg_required_scheme(struct zkl_cfg_reader *reader, const char *key, con
         return;
     }
     reader->cfg->logins.is_required = true;
-    zkl_cfg_conclude(reader, ZKL_CFG_DIFFERS,
-                     "%s=sasl is enforced: unauthenticated clients are rejected. Apache ZooKeeper "
-                     "ignores this setting and accepts them",
-                     key);
+    zkl_cfg_differ_if(reader, requires_sasl,
+                      "requireClientAuthScheme=sasl is enforced: unauthenticated clients are "
+                      "rejected. Apache ZooKeeper ignores this setting and accepts them",
+                      "SASL authentication is not required: sessionRequireClientSASLAuth=false "
+                      "takes precedence");
 }
 
 void zkl_cfg_name_rules(struct zkl_cfg_reader *reader, const char *key, const char *value)
@@ -107,12 +113,6 @@ void zkl_cfg_check_logins(struct zkl_cfg_reader *reader)
 {
     struct zkl_cfg_logins *logins = &reader->cfg->logins;
     unwrap_jaas_name(logins->file);
-    if (!logins->is_required && zkl_cfg_is_set(reader, "requireClientAuthScheme") &&
-        zkl_cfg_is_set(reader, "sessionRequireClientSASLAuth")) {
-        zkl_cfg_say(reader, ZKL_CFG_NOTE,
-                    "SASL authentication is not required: sessionRequireClientSASLAuth=false takes "
-                    "precedence over requireClientAuthScheme");
-    }
     if (logins->is_required) {
         strcpy(logins->schemes, "sasl");
     } else if (logins->is_enforced) {

@@ -234,7 +234,10 @@ void zkl_cfg_decide_deferred(struct zkl_cfg_reader *reader)
         struct zkl_cfg_deferred *deferred = &reader->deferred[i];
         const char *name = deferred->setting.name;
         begin_setting(reader, &deferred->setting, deferred->source);
-        if (deferred->is_used(reader->cfg)) {
+        bool is_used = deferred->is_used(reader->cfg);
+        if (is_used && deferred->only_differs) {
+            zkl_cfg_conclude(reader, ZKL_CFG_DIFFERS, "%s", deferred->refusal);
+        } else if (is_used) {
             zkl_cfg_say(reader, ZKL_CFG_ERROR, "%s: %s", name, deferred->refusal);
         } else {
             zkl_cfg_conclude(reader, ZKL_CFG_IGNORED, "%s is ignored: %s", name, deferred->unused);

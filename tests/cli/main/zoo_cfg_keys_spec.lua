@@ -184,6 +184,15 @@ describe("the keys of zoo.cfg", function()
     end
   end)
 
+  it("say of requireClientAuthScheme only what holds after the last line", function()
+    local scheme = "java.security.auth.login.config=/x\nrequireClientAuthScheme=sasl\n"
+    local off = "sessionRequireClientSASLAuth=false\n"
+    has(messages(scheme .. off), "is not required")
+    assert.not_matches("is enforced", (messages(scheme .. off)))
+    has(messages(off .. scheme), "requireClientAuthScheme=sasl is enforced")
+    assert.not_matches("is not required", (messages(off .. scheme)))
+  end)
+
   it("are ignored as JVM properties where Apache ignores them", function()
     local text = messages("", { "zookeeper.dataDir=", "zookeeper.jute.maxbuffer=x", "skipACL=yes", "jute.maxBuffer=1",
       "zookeeper.requireClientAuthScheme=sasl", "zookeeper.datadir=/x" })

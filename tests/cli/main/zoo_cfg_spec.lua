@@ -77,7 +77,7 @@ local BAD = {
   { text = GOOD .. "requireClientAuthScheme=sasl\n",
     message = "required but not configured: set java.security.auth.login.config" },
   { text = "requireClientAuthScheme=sasl\nsessionRequireClientSASLAuth=false\n", -- dataDir is missing too
-    message = "note: SASL authentication is not required: sessionRequireClientSASLAuth=false takes precedence" },
+    line = 1, message = "is ignored: SASL authentication is not required: sessionRequireClientSASLAuth=false takes" },
   { "requireClientAuthScheme=digest", "must be sasl, not 'digest'" },
   { "superUser=a,b", "superUser must be a single user name" },
   { "superUser=*", "superUser must be a single user name" },
