@@ -45,7 +45,8 @@
     "  zkl_close $?\n"                                                                             \
     "fi\n"
 
-/* Writes records to descriptor 9. A file with CRLF or a byte-order mark is sourced without them. */
+/* Writes records to descriptor 9. A file with CRLF or a byte-order mark is sourced without them.
+ * `stop` and `status` skip a file that is too large, so that a running server remains reachable. */
 static const char script[] =
     "zkl_tell() { printf '%s=%s\\000' \"$1\" \"$2\" >&9; }\n"
     "zkl_open() {\n"
@@ -55,7 +56,10 @@ static const char script[] =
     "  else\n"
     "    [ -r \"$zkl_file\" ] || { zkl_tell problem unreadable; exit 1; }\n"
     "    zkl_size=$(command -p head -c $((zkl_limit + 1)) <\"$zkl_file\" | command -p wc -c)\n"
-    "    [ \"$zkl_size\" -le \"$zkl_limit\" ] || { zkl_tell problem size; exit 1; }\n"
+    "    if [ \"$zkl_size\" -gt \"$zkl_limit\" ]; then\n"
+    "      case $zkl_command in stop | status) ;; *) zkl_tell problem size; exit 1 ;; esac\n"
+    "      zkl_tell skipped \"$zkl_file\"; zkl_plain=1 zkl_text=; return\n"
+    "    fi\n"
     "    zkl_text=$(command -p tr '\\000' '\\001' <\"$zkl_file\") || exit 1\n"
     "  fi\n"
     "  zkl_mark=$(printf '\\357\\273\\277')\n"
@@ -77,7 +81,7 @@ static const char script[] =
     "}\n"
     "ZOOBINDIR=$(CDPATH= cd -- \"$1\" 2>/dev/null && pwd) || ZOOBINDIR=$1\n"
     "ZOOBIN=$ZOOBINDIR ZOOKEEPER_PREFIX=$ZOOBINDIR/.. ZOOCFGDIR=$2\n"
-    "zkl_first=$3 zkl_piped=$4 zkl_limit=$5\n"
+    "zkl_first=$3 zkl_piped=$4 zkl_limit=$5 zkl_command=$6\n"
     "shift 5\n"
     "[ -n \"$2\" ] || set -- \"$1\"\n"
     "zkl_tell bash \"${BASH_VERSION-}\"\n"
@@ -282,6 +286,8 @@ static bool check_files(struct zkl_env *env, const char *messages, size_t size, 
         if (message < messages + size) message++;
         file = next;
     }
+    const char *skipped = zkl_env_get(env, "skipped");
+    if (skipped[0] != '\0') fail(env->warning, "%s is ignored: it is larger than 16 MiB", skipped);
     return is_done;
 }
 
