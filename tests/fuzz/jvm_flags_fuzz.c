@@ -20,9 +20,9 @@ int zkl_cfg_file_read(const char *name, char **text, size_t *size)
     return 0;
 }
 
-static void on_mention(void *user, const char *name, const char *value)
+static void on_mention(void *user, enum zkl_jvm_mention kind, const char *name, const char *value)
 {
-    (void)user;
+    (void)user, (void)kind;
     if (strlen(name) >= ZKL_JVM_MENTION_MAX || strlen(value) >= ZKL_JVM_MENTION_MAX)
         __builtin_trap();
 }

@@ -199,6 +199,27 @@ describe("the container #once", function()
         "no longer requires authentication")
     end)
 
+    it("names ZOO_CFG_EXTRA in that refusal, and then applies it although /conf is a volume", function()
+      local data = volume()
+      local cfg = host:file("dataDir=/data\nclientPort=2181\nenforce.auth.enabled=true\nenforce.auth.schemes=digest\n")
+      for path, env in pairs({ ["/conf/zoo.cfg"] = { ZOO_MY_ID = "1" }, ["/etc/zookeeper/zoo.cfg"] = {} }) do
+        local mounts = { ["/data"] = data, ["/conf"] = volume() }
+        host:run({ mounts = { ["/data"] = data, [path] = cfg } }):stop()
+        assert_has(refusal({ mounts = mounts, env = env }), "enforce.auth.enabled=false in ZOO_CFG_EXTRA")
+        assert_has(host:run({ mounts = mounts, env = { ZOO_CFG_EXTRA = "enforce.auth.enabled=false" } }):stop(),
+          "no longer requires authentication")
+      end
+    end)
+
+    it("refuses authentication in ZOO_CFG_EXTRA that would not be applied", function()
+      local mounts = { ["/data"] = volume(), ["/conf"] = volume() }
+      assert_has(refusal({ mounts = mounts, env = { ZOO_CFG_EXTRA = "snapCount=5,digestUsersFile=/users" } }),
+        "has digestUsersFile")
+      write_with({ mounts = mounts, env = { ZOO_MY_ID = "1" } })
+      assert_has(refusal({ mounts = mounts, env = { ZOO_CFG_EXTRA = "digestUsersFile=/users" } }),
+        "ZOO_CFG_EXTRA has digestUsersFile", "delete it to have it written again")
+    end)
+
     it("keeps an existing zoo.cfg and myid, and says which variables differ from them", function()
       local mounts = { ["/data"] = volume(), ["/conf"] = volume() }
       write_with({ mounts = mounts, env = { ZOO_MY_ID = "1", ZOO_TICK_TIME = "500", ZOO_INIT_LIMIT = "7" } })

@@ -82,7 +82,13 @@ static int run_zk_server(int argc, char **argv, bool may_leave_root)
     if (is_official && access(logs, W_OK) == 0) setenv("ZOO_LOG_DIR", logs, 0);
     if (setup.kind == ZKL_SETUP_EXISTING && name == NULL) /* java.env may set ZOOCFG */
         return zkl_zk_server_main(argc, argv);
-    return zkl_zk_server_main(3, (char *[]) { argv[0], argv[at], setup.cfg, NULL });
+    int status = zkl_zk_server_main(3, (char *[]) { argv[0], argv[at], setup.cfg, NULL });
+    /* A refused file in /conf would override the corrected variables of the next start. */
+    if (starts && status == ZKL_EXIT_USAGE && setup.kind == ZKL_SETUP_GENERATED &&
+        strcmp(base_name(setup.cfg), "zoo.cfg") == 0) {
+        unlink(setup.cfg);
+    }
+    return status;
 }
 
 int zkl_image_zk_server_main(int argc, char **argv)

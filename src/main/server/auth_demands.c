@@ -1,22 +1,17 @@
 /* See auth_demands.h. */
-#define _POSIX_C_SOURCE 200809L /* what uv.h needs */
+#define _DEFAULT_SOURCE /* realpath */
 
 #include "main/server/auth_demands.h"
 
-#include <errno.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "host/input_file.h"
-#include "host/same_file.h"
-#include "main/config/cfg_file.h"
 #include "main/server/errors.h"
-#include "wire/properties.h"
 
 /* --- the demands -------------------------------------------------------------------------- */
 
@@ -146,6 +141,28 @@ static bool is_turned_off(const struct zkl_plan *plan, const struct demand *dema
            (verify == ZKL_TLS_WANTED && strcmp(demand->off_value, "want") == 0);
 }
 
+const char *zkl_auth_demand_key(size_t index)
+{
+    return index < DEMAND_COUNT ? demands[index].key : NULL;
+}
+
+bool zkl_auth_demand_is_unmet(const struct zkl_plan *plan, const char *key)
+{
+    for (const struct demand *demand = demands; demand < demands + DEMAND_COUNT; demand++) {
+        if (strcmp(demand->key, key) != 0 || demand->state(plan) != ABSENT) continue;
+        /* A TLS port alone requires nothing, and with ssl.clientAuth=none a trust store does not. */
+        if (demand->flag == CLIENT_AUTH)
+            return demand->state != certificates && !is_turned_off(plan, demand);
+        return !is_set(plan, key) || is_turned_off(plan, demand);
+    }
+    return false;
+}
+
+bool zkl_auth_is_required(const struct zkl_plan *plan)
+{
+    return plan->users != NULL || listed_schemes(plan) != ABSENT || certificates(plan) == REQUIRED;
+}
+
 /* --- their entries ------------------------------------------------------------------------ */
 
 static const char *const scheme_names[] = { "sasl", "x509", "digest", "ip" };
@@ -171,43 +188,56 @@ static bool is_wider(const char *schemes, const char *before)
     return false;
 }
 
-/* The container image writes ZOO_CFG_EXTRA into a zoo.cfg that lasts only as long as the container. */
-static bool is_from_flags(const struct zkl_plan *plan, const char *key)
+static enum { OWN_CFG, IMAGE_CFG, KEPT_IMAGE_CFG } cfg_provider;
+
+void zkl_auth_demands_use_image_cfg(bool is_kept)
 {
-    const char *extra = getenv("ZOO_CFG_EXTRA");
-    enum zkl_key_source source = zkl_zoo_cfg_source(&plan->cfg, key);
-    return source == ZKL_KEY_IN_JVM ||
-           (source == ZKL_KEY_IN_FILE && extra != NULL && strstr(extra, key) != NULL);
+    cfg_provider = is_kept ? KEPT_IMAGE_CFG : IMAGE_CFG;
 }
 
-/* Links are kept, because a deployment may point them at each new version of the file. */
-static bool find_cfg_path(const char *name, char path[ZKL_ZOO_CFG_PATH_MAX])
+/* Links are resolved, because one that points to another file is no edit of the recorded file. */
+static void name_source(const struct zkl_plan *plan, char source[ZKL_ZOO_CFG_PATH_MAX])
 {
-    char here[ZKL_ZOO_CFG_PATH_MAX] = "";
+    char path[PATH_MAX];
     struct stat about;
-    if (name == NULL || stat(name, &about) != 0 || !S_ISREG(about.st_mode)) return false;
-    if (name[0] != '/' && getcwd(here, sizeof here) == NULL) return false;
-    int size = snprintf(path, ZKL_ZOO_CFG_PATH_MAX, "%s%s%s", here, name[0] != '/' ? "/" : "",
-                        name);
-    return size < ZKL_ZOO_CFG_PATH_MAX && strchr(path, '\n') == NULL;
+    if (plan->cfg_name == NULL) {
+        strcpy(source, ZKL_AUTH_FROM_OPTIONS);
+    } else if (cfg_provider != OWN_CFG) {
+        strcpy(source, ZKL_AUTH_FROM_FLAGS);
+    } else if (realpath(plan->cfg_name, path) == NULL || stat(path, &about) != 0 ||
+               !S_ISREG(about.st_mode) || strchr(path, '\n') != NULL ||
+               snprintf(source, ZKL_ZOO_CFG_PATH_MAX, "%s", path) >= ZKL_ZOO_CFG_PATH_MAX) {
+        strcpy(source, ZKL_AUTH_FROM_PIPE);
+    }
 }
 
 static void make_entry(const struct zkl_plan *plan, const struct demand *demand,
                        struct zkl_auth_entry *entry)
 {
     snprintf(entry->key, sizeof entry->key, "%s", demand->key);
-    strcpy(entry->schemes, "-");
-    if (demand->state == listed_schemes) describe_schemes(plan->cfg.logins.schemes, entry->schemes);
-    if (is_from_flags(plan, demand->key)) {
+    strcpy(entry->detail, is_turned_off(plan, demand) ? ZKL_AUTH_DESPITE_OFF : "-");
+    if (demand->state == listed_schemes) describe_schemes(plan->cfg.logins.schemes, entry->detail);
+    name_source(plan, entry->source);
+    /* The entry point of another image may have written that variable into zoo.cfg. */
+    const char *extra = plan->cfg_name != NULL ? getenv("ZOO_CFG_EXTRA") : NULL;
+    if (zkl_zoo_cfg_source(&plan->cfg, demand->key) == ZKL_KEY_IN_JVM ||
+        (extra != NULL && strstr(extra, demand->key) != NULL))
         strcpy(entry->source, ZKL_AUTH_FROM_FLAGS);
-    } else if (!find_cfg_path(plan->cfg_name, entry->source)) {
-        strcpy(entry->source, ZKL_AUTH_FROM_OPTIONS);
-    }
 }
 
-static bool is_flag_entry(const struct zkl_auth_entry *entry)
+static bool is_from(const struct zkl_auth_entry *entry, const char *source)
 {
-    return strcmp(entry->source, ZKL_AUTH_FROM_FLAGS) == 0;
+    return strcmp(entry->source, source) == 0;
+}
+
+static bool can_lapse(const struct zkl_auth_entry *entry)
+{
+    return entry->source[0] == '/' || is_from(entry, ZKL_AUTH_FROM_OPTIONS);
+}
+
+static bool was_required_despite_off(const struct zkl_auth_entry *entry)
+{
+    return strcmp(entry->detail, ZKL_AUTH_DESPITE_OFF) == 0;
 }
 
 static const struct zkl_auth_entry *find_entry(const struct zkl_auth_record *record,
@@ -236,76 +266,77 @@ static bool has_record(const struct zkl_plan *plan)
 
 /* --- a recorded demand and this start ----------------------------------------------------- */
 
-struct cfg_search {
-    const char *key, *directory;
-    bool has_demand, names_directory;
-};
-
-static bool on_cfg_line(void *user, int line, const char *key, const char *value)
-{
-    static const char prefix[] = "zookeeper.";
-    struct cfg_search *search = user;
-    (void)line;
-    if (strcmp(key, "dataDir") == 0)
-        search->names_directory = zkl_is_same_file(value, search->directory);
-    if (strncmp(key, prefix, strlen(prefix)) == 0) key += strlen(prefix);
-    if (strcmp(key, search->key) == 0)
-        search->has_demand = value[0] != '\0' && strcasecmp(value, "false") != 0;
-    return true;
-}
-
-/* Whether the demand is still in its zoo.cfg, which this start does not read. A file that exists and
- * cannot be read may have it. */
-static bool is_in_other_cfg(const struct zkl_plan *plan, const struct zkl_auth_entry *entry)
-{
-    struct cfg_search search = { .key = entry->key, .directory = plan->cfg.data_directory };
-    struct stat about;
-    char *text;
-    size_t size;
-    if (entry->source[0] != '/') return false;
-    if (stat(entry->source, &about) != 0) return errno != ENOENT && errno != ENOTDIR;
-    if (!S_ISREG(about.st_mode)) return false;
-    if (plan->cfg_name != NULL && zkl_is_same_file(entry->source, plan->cfg_name)) return false;
-    if (zkl_cfg_file_read(entry->source, &text, &size) != 0) return true;
-    zkl_properties_read_leniently(text, size, on_cfg_line, &search);
-    zkl_input_file_free(text, size);
-    return search.has_demand && search.names_directory;
-}
-
 enum fate { MET, KEPT, TURNED_OFF, LAPSED, MISSING };
 
 static enum fate judge(const struct zkl_plan *plan, const struct demand *demand,
                        const struct zkl_auth_entry *entry)
 {
+    char source[ZKL_ZOO_CFG_PATH_MAX];
+    bool has_options = plan->cfg_name == NULL;
     enum state state = demand->state(plan);
-    if (state == REQUIRED || state == COVERED) return MET;
-    if (is_turned_off(plan, demand)) return TURNED_OFF;
+    if (state == REQUIRED || state == COVERED) /* options do not take over from another source */
+        return has_options && !is_from(entry, ZKL_AUTH_FROM_OPTIONS) ? KEPT : MET;
+    if (is_turned_off(plan, demand) && !was_required_despite_off(entry)) return TURNED_OFF;
     if (state == UNUSED) return KEPT;
-    /* Options cannot express most demands, so any authentication will do for one start. */
-    bool authenticates = plan->users != NULL || certificates(plan) == REQUIRED;
-    if (plan->cfg_name == NULL && authenticates && demand->state != admin_certificates) return KEPT;
+    /* Options cannot express most demands, so any authentication is accepted for one start. */
+    if (has_options && zkl_auth_is_required(plan) && demand->state != admin_certificates)
+        return KEPT;
     if (plan->is_open) return TURNED_OFF;
-    return is_flag_entry(entry) || is_in_other_cfg(plan, entry) ? MISSING : LAPSED;
+    name_source(plan, source);
+    return can_lapse(entry) && is_from(entry, source) ? LAPSED : MISSING;
+}
+
+/* The port may come from a server.N line, without the key. */
+static const char *setting_of(const struct demand *demand)
+{
+    return demand->state == certificates ? "TLS on every client port" : demand->key;
+}
+
+/* Options would serve a member's data standalone, and cannot name a dataLogDir. */
+static bool needs_cfg(const char *directory)
+{
+    static const char *const signs[] = { "myid", "version-2/currentEpoch", "version-2/zklua.logs" };
+    for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i++) {
+        char name[ZKL_ZOO_CFG_PATH_MAX + 32];
+        snprintf(name, sizeof name, "%s/%s", directory, signs[i]);
+        if (access(name, F_OK) == 0) return true;
+    }
+    return false;
+}
+
+static void describe_drop(const struct zkl_plan *plan, const struct demand *demand,
+                          const struct zkl_auth_entry *entry, char *text, size_t size)
+{
+    const char *directory = plan->cfg.data_directory;
+    bool has_options = plan->cfg_name == NULL, is_kept = cfg_provider == KEPT_IMAGE_CFG;
+    if (has_options && !needs_cfg(directory)) {
+        snprintf(text, size, "start once with `zklua server --data DIR --open`");
+    } else if (was_required_despite_off(entry)) {
+        snprintf(text, size, "remove %s/" ZKL_AUTH_RECORD_NAME "; %s=%s was set before too",
+                 directory, demand->off_key, demand->off_value);
+    } else {
+        snprintf(text, size, "start once with %s=%s in %s%s%s", demand->off_key, demand->off_value,
+                 has_options               ? "its zoo.cfg"
+                 : cfg_provider == OWN_CFG ? "zoo.cfg"
+                                           : "ZOO_CFG_EXTRA",
+                 is_kept ? ", after deleting " : "", is_kept ? plan->cfg_name : "");
+    }
 }
 
 static void refuse(const struct zkl_plan *plan, const struct demand *demand,
                    const struct zkl_auth_entry *entry)
 {
-    char drop[256];
-    bool is_flag = is_flag_entry(entry);
-    if (plan->cfg_name != NULL) {
-        snprintf(drop, sizeof drop, "with %s=%s in zoo.cfg", demand->off_key, demand->off_value);
-    } else {
-        strcpy(drop, "with `zklua server --data DIR --open`");
-    }
-    zkl_complain(
-        "%s was served with %s from %s, but this start does not require %s: %s. To drop the "
-        "requirement on purpose, start once %s",
-        plan->cfg.data_directory, demand->key,
-        is_flag ? "JVM flags or the environment" : entry->source, demand->what,
-        is_flag ? "pass the same settings again, or put them in zoo.cfg"
-                : "start with that file, or copy its settings",
-        drop);
+    char drop[ZKL_ZOO_CFG_PATH_MAX + 256];
+    const char *source = entry->source;
+    if (is_from(entry, ZKL_AUTH_FROM_FLAGS)) source = "JVM flags or the environment";
+    if (is_from(entry, ZKL_AUTH_FROM_PIPE)) source = "a piped zoo.cfg";
+    if (is_from(entry, ZKL_AUTH_FROM_OPTIONS)) source = "command-line options";
+    describe_drop(plan, demand, entry, drop, sizeof drop);
+    zkl_complain("%s was served with %s from %s, but this start does not require %s: start the "
+                 "server as before, or put those settings in %s. To drop the requirement on "
+                 "purpose, %s",
+                 plan->cfg.data_directory, setting_of(demand), source, demand->what,
+                 cfg_provider == IMAGE_CFG ? "ZOO_CFG_EXTRA" : "zoo.cfg", drop);
 }
 
 enum zkl_auth_verdict zkl_auth_demands_check(const struct zkl_plan *plan)
@@ -344,7 +375,7 @@ __attribute__((format(printf, 2, 3))) static void warn(char *warnings, const cha
 static bool is_same(const struct zkl_auth_entry *a, const struct zkl_auth_entry *b)
 {
     if (a == NULL || b == NULL) return a == b;
-    return strcmp(a->schemes, b->schemes) == 0 && strcmp(a->source, b->source) == 0;
+    return strcmp(a->detail, b->detail) == 0 && strcmp(a->source, b->source) == 0;
 }
 
 /* Returns the entry that a successful start leaves: `old`, `own` or NULL. */
@@ -358,15 +389,15 @@ static const struct zkl_auth_entry *settle(const struct zkl_plan *plan, const st
         warn(warnings,
              "this server no longer requires %s: an earlier start had %s, and this one "
              "does not",
-             demand->what, old->source[0] == '/' ? demand->key : "a setting for it");
+             demand->what, old->source[0] == '/' ? setting_of(demand) : "a setting for it");
     } else if (fate == TURNED_OFF && plan->is_open) {
         warn(warnings, "this server no longer requires %s: dropped by --open", demand->what);
     } else if (fate == TURNED_OFF) {
         warn(warnings, "this server no longer requires %s: dropped by the setting %s", demand->what,
              demand->off_key);
-    } else if (old != NULL && own != NULL && is_wider(own->schemes, old->schemes)) {
+    } else if (old != NULL && own != NULL && is_wider(own->detail, old->detail)) {
         warn(warnings, "enforce.auth.schemes now accepts %s; an earlier start accepted only %s",
-             own->schemes, old->schemes);
+             own->detail, old->detail);
     }
     return own;
 }
@@ -391,7 +422,7 @@ static void update(const struct zkl_plan *plan, bool has_started, char *warnings
         }
         if (has_started) {
             next = settle(plan, demand, old, own, warnings);
-        } else if (old == NULL || (own != NULL && is_flag_entry(own) && !is_flag_entry(old))) {
+        } else if (old == NULL || (own != NULL && !can_lapse(own) && can_lapse(old))) {
             next = own;
         }
         has_changed = has_changed || !is_same(old, next);

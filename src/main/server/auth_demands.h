@@ -1,14 +1,26 @@
 /* Keeps a server from starting with less authentication than its data directory was served with.
  *
- * A demand is a setting that requires authentication. One from JVM flags or the environment is lost
- * without an edit when the server is started in another way, so it holds until a start turns it off
- * explicitly. One from a zoo.cfg holds for as long as that file has it and names this directory. One
- * from an option lapses when a start omits the option. */
+ * A demand is a setting that requires authentication. It lapses when a start reads the same zoo.cfg and
+ * finds it removed, or, if it came from options, when a start by options omits it. Any other start
+ * without it is refused until it is turned off explicitly. */
 #ifndef ZKLUA_MAIN_SERVER_AUTH_DEMANDS_H
 #define ZKLUA_MAIN_SERVER_AUTH_DEMANDS_H
 
 #include "main/server/auth_record.h"
 #include "main/server/plan.h"
+
+/* Returns the key of the demand with this index; NULL after the last. */
+const char *zkl_auth_demand_key(size_t index);
+
+/* Whether setting `key` would require authentication that the plan does not, on a port that it serves. */
+bool zkl_auth_demand_is_unmet(const struct zkl_plan *plan, const char *key);
+
+/* Whether every client has to authenticate. */
+bool zkl_auth_is_required(const struct zkl_plan *plan);
+
+/* Declares that the container image provides this process's zoo.cfg. Another container has another file
+ * at that path, so no demand lapses by it. `is_kept`: an earlier start wrote it. */
+void zkl_auth_demands_use_image_cfg(bool is_kept);
 
 /* From the least to the most serious. */
 enum zkl_auth_verdict {

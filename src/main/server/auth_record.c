@@ -73,7 +73,7 @@ static const char *parse(char *text, size_t size, struct zkl_auth_record *record
         if (record->count == ZKL_AUTH_ENTRIES_MAX) return corrupt;
         struct zkl_auth_entry *entry = &record->entries[record->count];
         if (!take_field(&at, ' ', entry->key, sizeof entry->key) ||
-            !take_field(&at, ' ', entry->schemes, sizeof entry->schemes) ||
+            !take_field(&at, ' ', entry->detail, sizeof entry->detail) ||
             !take_field(&at, '\n', entry->source, sizeof entry->source)) {
             return corrupt;
         }
@@ -104,7 +104,7 @@ int zkl_auth_record_write(const char *directory, const struct zkl_auth_record *r
     for (size_t i = 0; i < record->count; i++) {
         const struct zkl_auth_entry *entry = &record->entries[i];
         size += (size_t)snprintf(text + size, capacity - size, "%s %s %s\n", entry->key,
-                                 entry->schemes, entry->source);
+                                 entry->detail, entry->source);
     }
     size += (size_t)snprintf(text + size, capacity - size, TRAILER,
                              libdeflate_crc32(0, text, size));

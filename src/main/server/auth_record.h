@@ -2,18 +2,20 @@
  * It lies beside version-2, where neither Apache ZooKeeper nor release 0.4 looks. Format version 1:
  *
  *     zklua.auth 1
- *     KEY SCHEMES SOURCE     one line for each requirement
+ *     KEY DETAIL SOURCE      one line for each requirement
  *     crc32 HHHHHHHH         of all bytes before this line
  *
- * KEY is a key of zoo.cfg. SCHEMES is a list with commas, or "-". SOURCE is "flags", "options", or the
- * absolute path of a zoo.cfg. The file holds no secret. */
+ * KEY is a key of zoo.cfg. DETAIL is a list of schemes with commas, ZKL_AUTH_DESPITE_OFF, or "-". SOURCE
+ * is one of the words below, or the resolved path of a zoo.cfg. The file holds no secret. */
 #ifndef ZKLUA_MAIN_SERVER_AUTH_RECORD_H
 #define ZKLUA_MAIN_SERVER_AUTH_RECORD_H
 
 #include "main/config/zoo_cfg.h"
 
 #define ZKL_AUTH_FROM_FLAGS "flags"     /* JVM flags, or an environment variable */
-#define ZKL_AUTH_FROM_OPTIONS "options" /* options of `zklua server`, or a zoo.cfg without a path */
+#define ZKL_AUTH_FROM_PIPE "pipe"       /* a zoo.cfg without a path */
+#define ZKL_AUTH_FROM_OPTIONS "options" /* options of `zklua server` */
+#define ZKL_AUTH_DESPITE_OFF "off"      /* the setting that drops the demand was there too */
 
 /* The format of the error for a record that cannot be used, with the directory and the reason. */
 #define ZKL_AUTH_RECORD_UNUSABLE                                                                   \
@@ -24,7 +26,7 @@
 enum { ZKL_AUTH_ENTRIES_MAX = 16, ZKL_AUTH_WORD_SIZE = 64 };
 
 struct zkl_auth_entry {
-    char key[ZKL_AUTH_WORD_SIZE], schemes[ZKL_AUTH_WORD_SIZE];
+    char key[ZKL_AUTH_WORD_SIZE], detail[ZKL_AUTH_WORD_SIZE];
     char source[ZKL_ZOO_CFG_PATH_MAX]; /* has no line feed */
 };
 

@@ -6,6 +6,7 @@
 #include "main/server/auth_demands.h"
 #include "main/server/directory.h"
 #include "main/server/errors.h"
+#include "main/server/stray_demands.h"
 #include "main/server/unread_flags.h"
 
 /* Unread flags do not stop a server that an earlier release runs with them: one whose directory zklua
@@ -17,7 +18,8 @@ int zkl_start_check(const struct zkl_plan *plan, const struct zkl_jvm_flags *app
     bool has_options = plan->cfg_name == NULL && installation == NULL;
     bool only_warns = verdict == ZKL_AUTH_MET &&
                       (has_options || zkl_directory_was_served(plan->cfg.data_directory));
-    bool is_safe = zkl_unread_flags_check(plan->cfg_name, applied, installation, only_warns);
+    bool is_safe = zkl_unread_flags_check(plan, applied, installation, only_warns);
+    is_safe = zkl_stray_demands_check(plan, applied) && is_safe;
     if (has_options) zkl_unread_flags_warn_service();
     return is_safe && verdict != ZKL_AUTH_REFUSED ? ZKL_EXIT_OK : ZKL_EXIT_USAGE;
 }

@@ -1,5 +1,6 @@
 /* Refuses a finished plan that has lost a demand for authentication: one that its data directory
- * records (auth_demands.h), or one in flags that were not read (unread_flags.h). */
+ * records (auth_demands.h), one in flags that were not read (unread_flags.h), or one in a place where it
+ * has no effect (stray_demands.h). */
 #ifndef ZKLUA_MAIN_SERVER_START_CHECK_H
 #define ZKLUA_MAIN_SERVER_START_CHECK_H
 

@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -15,8 +14,10 @@
 #include "host/same_file.h"
 #include "main/config/cfg_file.h"
 #include "main/config/cfg_secrets.h"
+#include "main/config/cfg_settings.h"
 #include "main/config/jvm/bin_directory.h"
 #include "main/config/jvm/jvm_mentions.h"
+#include "main/server/auth_demands.h"
 #include "main/server/errors.h"
 #include "wire/properties.h"
 #include "zklua/sasl.h"
@@ -24,13 +25,16 @@
 #define PREFIX "zookeeper."
 #define DEBIAN_CFG "/etc/zookeeper/conf/zoo.cfg"
 
-enum { WARNINGS_MAX = 50, FILES_MAX = 8, NAME_SIZE = ZKL_ZOO_CFG_PATH_MAX + 32 };
+enum { WARNINGS_MAX = 50, FILES_MAX = 32, DEPTH_MAX = 4, NAME_SIZE = ZKL_ZOO_CFG_PATH_MAX + 32 };
 
 struct search {
-    const char *cfg_name;
+    const struct zkl_plan *plan;
+    const struct zkl_installation *installation;
     const struct zkl_jvm_flags *applied;
     const char *source; /* the variable or file that is searched */
-    int warnings;
+    int warnings, depth; /* of the file that is searched, from 1; 0 in a variable */
+    bool is_in_launcher; /* in zkServer.sh, which has flags for other programs too */
+    bool is_applied;     /* zkServer.sh reads this variable, and the files that it names */
     bool only_warns, has_demand, has_large_file;
     struct stat searched[FILES_MAX]; /* Debian's zkEnv.sh is a link to `environment` */
     size_t searched_count;
@@ -67,11 +71,14 @@ static bool affects_server(const char *name)
 }
 
 /* A value that the shell computes counts as true. */
-static bool is_demand(const char *name, const char *value)
+static bool is_demand(const struct zkl_plan *plan, const char *name, const char *value)
 {
-    return (strcmp(name, PREFIX "sessionRequireClientSASLAuth") == 0 ||
-            strcmp(name, PREFIX "enforce.auth.enabled") == 0) &&
-           strcasecmp(value, "false") != 0;
+    const struct zkl_cfg_entry entry = { .key = without_prefix(name),
+                                         .row = zkl_cfg_find_key(without_prefix(name)),
+                                         .source = ZKL_CFG_FROM_JVM,
+                                         .has_prefix = begins(name, PREFIX) };
+    return zkl_auth_demand_is_unmet(plan, entry.key) && zkl_cfg_no_effect(&entry) == NULL &&
+           !zkl_cfg_says_off(value);
 }
 
 struct lookup {
@@ -100,14 +107,17 @@ static bool is_in_cfg(const char *cfg_name, const char *name)
     return lookup.found;
 }
 
-static void on_mention(void *user, const char *name, const char *value)
+static void on_property(struct search *search, const char *name, const char *value,
+                        bool may_be_for_clients)
 {
-    struct search *search = user;
-    bool demands = !search->only_warns && is_demand(name, value);
+    const char *cfg_name = search->plan->cfg_name;
+    bool is_unmet = is_demand(search->plan, name, value);
+    bool demands = !search->only_warns && is_unmet;
+    if (may_be_for_clients && (!is_unmet || begins(name, PREFIX "ssl."))) return;
     if (!affects_server(name) || (demands ? search->has_demand : search->warnings >= WARNINGS_MAX))
         return;
     if (search->applied != NULL && zkl_jvm_flags_get(search->applied, name) != NULL) return;
-    if (is_in_cfg(search->cfg_name, name)) return;
+    if (is_in_cfg(cfg_name, name)) return;
     search->warnings++;
     char shown[ZKL_CFG_SHOWN_NAME_SIZE];
     name = zkl_cfg_shown_name(&(struct zkl_cfg_position) { .is_in_jvm = true }, name, value, shown);
@@ -115,7 +125,7 @@ static void on_mention(void *user, const char *name, const char *value)
     zkl_complain("%s%s sets -D%s, but this command does not read it: set %s in %s zoo.cfg, or pass "
                  "the flags as in `zklua server -Dname=value ZOO.CFG`",
                  demands ? "" : "warning: ", search->source, name, without_prefix(name),
-                 search->cfg_name != NULL ? "the" : "a");
+                 cfg_name != NULL ? "the" : "a");
 }
 
 static bool was_sourced(const struct zkl_installation *installation, const char *name)
@@ -126,9 +136,10 @@ static bool was_sourced(const struct zkl_installation *installation, const char 
     return false;
 }
 
-static void on_secret(void *user, const char *name, const char *value)
+static void on_secret(void *user, enum zkl_jvm_mention kind, const char *name, const char *value)
 {
     bool *has_secret = user;
+    (void)kind;
     *has_secret = *has_secret || (zkl_cfg_may_be_secret(name) && value[0] != '\0');
 }
 
@@ -146,74 +157,151 @@ static void note_readable_secrets(const char *name)
     if (has_secret && !zkl_sasl_is_private(name, note)) zkl_complain("note: %s", note);
 }
 
-static bool is_first_visit(struct search *search, const struct stat *about)
+static bool was_searched(const struct search *search, const struct stat *about)
 {
     for (size_t i = 0; i < search->searched_count; i++) {
         const struct stat *seen = &search->searched[i];
-        if (seen->st_dev == about->st_dev && seen->st_ino == about->st_ino) return false;
+        if (seen->st_dev == about->st_dev && seen->st_ino == about->st_ino) return true;
     }
-    ZKL_ASSERT(search->searched_count < FILES_MAX);
-    search->searched[search->searched_count++] = *about;
-    return true;
+    return false;
 }
 
-/* Returns whether the file exists. Reading a pipe would take its content from the intended reader. */
-static bool search_file(struct search *search, const char *directory, const char *file,
-                        const struct zkl_installation *installation)
+static void warn_unchecked(struct search *search, const char *name, const char *why)
 {
-    struct stat about;
-    char *text = NULL, name[NAME_SIZE];
+    if (search->warnings >= WARNINGS_MAX) return;
+    search->warnings++;
+    zkl_complain("warning: JVM flags in %s are not applied, and it cannot be checked: %s", name,
+                 why);
+}
+
+static zkl_jvm_mention_fn on_mention;
+
+static void search_content(struct search *search, const char *name, off_t file_size)
+{
+    char *text = NULL;
     size_t size = 0;
-    snprintf(name, sizeof name, "%s%s", directory, file);
-    if (stat(name, &about) != 0 || !(S_ISREG(about.st_mode) || S_ISFIFO(about.st_mode)))
-        return false;
-    if (was_sourced(installation, name) || !is_first_visit(search, &about)) return true;
-    if (S_ISFIFO(about.st_mode)) {
-        zkl_complain("note: %s is not read, because it is a named pipe; make it a regular file, "
-                     "which may source the pipe",
-                     name);
-        return true;
-    }
-    int status = about.st_size > ZKL_ENV_FILE_SIZE_MAX
+    int status = file_size > ZKL_ENV_FILE_SIZE_MAX
                      ? -EFBIG
                      : zkl_input_file_read(name, ZKL_ENV_FILE_SIZE_MAX, &text, &size);
     if (status == -EFBIG) {
         search->has_large_file = true;
         zkl_complain(ZKL_ENV_FILE_TOO_LARGE, name);
     } else if (status != 0) {
-        zkl_complain("warning: JVM flags in %s are not applied, and it cannot be checked: %s", name,
-                     strerror(-status));
+        warn_unchecked(search, name, strerror(-status));
     } else {
+        const char *outer = search->source;
         search->source = name;
-        zkl_jvm_mentions((struct zkl_slice) { (const uint8_t *)text, size }, on_mention, search);
-        search->source = NULL;
+        search->depth++;
+        const char *why = zkl_jvm_mentions((struct zkl_slice) { (const uint8_t *)text, size },
+                                           on_mention, search);
+        search->depth--;
+        search->source = outer;
+        if (why != NULL) warn_unchecked(search, name, why);
         zkl_input_file_free(text, size);
+    }
+}
+
+/* Returns whether the file exists. Reading a pipe would take its content from the intended reader. */
+static bool search_file(struct search *search, const char *directory, const char *file)
+{
+    struct stat about;
+    char name[NAME_SIZE];
+    snprintf(name, sizeof name, "%s%s", directory, file);
+    if (stat(name, &about) != 0 || !(S_ISREG(about.st_mode) || S_ISFIFO(about.st_mode)))
+        return false;
+    if (was_sourced(search->installation, name) || was_searched(search, &about)) return true;
+    if (search->depth > DEPTH_MAX || search->searched_count == FILES_MAX) {
+        warn_unchecked(search, name, "the limit is 4 levels of included files, and 32 files");
+        return true;
+    }
+    search->searched[search->searched_count++] = about;
+    if (S_ISREG(about.st_mode)) {
+        search_content(search, name, about.st_size);
+    } else {
+        zkl_complain("note: %s is not read, because it is a named pipe; make it a regular file, "
+                     "which may source the pipe",
+                     name);
     }
     return true;
 }
 
-/* Apache's script sources the second if it exists, and else the first. */
-static void search_scripts(struct search *search, const char *bin_directory,
-                           const struct zkl_installation *installation)
+/* Apache's own scripts source these by computed names, and search_files finds them. */
+static bool is_usual_file(const char *name)
 {
-    search_file(search, bin_directory, "/zkEnv.sh", installation);
-    search_file(search, bin_directory, "/../libexec/zkEnv.sh", installation);
+    static const char *const usual[] = { "/zookeeper-env.sh", "/java.env", "/zkEnv.sh" };
+    const char *slash = strrchr(name, '/');
+    for (size_t i = 0; slash != NULL && i < sizeof usual / sizeof usual[0]; i++) {
+        if (strcmp(slash, usual[i]) == 0) return true;
+    }
+    return false;
 }
 
-static void search_files(struct search *search, const struct zkl_installation *installation)
+/* A name that is no path is not printed: it may be a misplaced password. */
+static void on_include(struct search *search, const char *name)
+{
+    struct stat about;
+    if (name[0] != '/' || strpbrk(name, "$`*?[\\") != NULL) {
+        if (is_usual_file(name) || search->warnings >= WARNINGS_MAX) return;
+        search->warnings++;
+        zkl_complain("warning: %s names a file other than by a literal absolute path, so that file "
+                     "cannot be checked: move any ZooKeeper properties in it to the zoo.cfg",
+                     search->source);
+    } else if (stat(name, &about) != 0) {
+        if (errno == EACCES) warn_unchecked(search, name, strerror(EACCES));
+    } else if (S_ISFIFO(about.st_mode)) {
+        warn_unchecked(search, name, "it is a named pipe");
+    } else {
+        search_file(search, "", name);
+    }
+}
+
+static void on_mention(void *user, enum zkl_jvm_mention kind, const char *name, const char *value)
+{
+    struct search *search = user;
+    if (kind != ZKL_JVM_INCLUDE) {
+        on_property(search, name, value, search->is_in_launcher || kind == ZKL_JVM_CLIENT_PROPERTY);
+    } else if (search->depth > 0 || !search->is_applied) {
+        on_include(search, name);
+    }
+}
+
+/* False for the link to this program. */
+static bool is_script(const char *directory, const char *file)
+{
+    struct stat about;
+    char name[NAME_SIZE], start[2];
+    snprintf(name, sizeof name, "%s%s", directory, file);
+    FILE *in = stat(name, &about) == 0 && S_ISREG(about.st_mode) ? fopen(name, "re") : NULL;
+    if (in == NULL) return false;
+    bool has_interpreter = fread(start, 1, 2, in) == 2 && memcmp(start, "#!", 2) == 0;
+    fclose(in);
+    return has_interpreter;
+}
+
+/* Apache's script sources the second if it exists, and else the first. */
+static void search_scripts(struct search *search, const char *bin_directory)
+{
+    search_file(search, bin_directory, "/zkEnv.sh");
+    search_file(search, bin_directory, "/../libexec/zkEnv.sh");
+    search->is_in_launcher = true;
+    if (is_script(bin_directory, "/zkServer.sh"))
+        search_file(search, bin_directory, "/zkServer.sh");
+    search->is_in_launcher = false;
+}
+
+static void search_files(struct search *search, const char *cfg_name)
 {
     char directory[ZKL_ZOO_CFG_PATH_MAX], bin_directory[ZKL_ZOO_CFG_PATH_MAX];
-    const char *slash = strrchr(search->cfg_name, '/');
-    snprintf(directory, sizeof directory, "%.*s",
-             slash != NULL ? (int)(slash + 1 - search->cfg_name) : 0, search->cfg_name);
-    search_file(search, directory, "zookeeper-env.sh", installation);
-    search_file(search, directory, "java.env", installation);
-    if (search_file(search, directory, "environment",
-                    installation)) /* Debian's service reads both */
-        search_file(search, "/etc/default/", "zookeeper", installation);
-    if (installation != NULL) search_scripts(search, installation->bin_directory, installation);
+    const char *slash = strrchr(cfg_name, '/');
+    snprintf(directory, sizeof directory, "%.*s", slash != NULL ? (int)(slash + 1 - cfg_name) : 0,
+             cfg_name);
+    search_file(search, directory, "zookeeper-env.sh");
+    search_file(search, directory, "java.env");
+    if (search_file(search, directory, "environment")) /* Debian's service reads both */
+        search_file(search, "/etc/default/", "zookeeper");
+    if (search->installation != NULL) search_scripts(search, search->installation->bin_directory);
     if (zkl_bin_directory_beside(slash != NULL ? directory : ".", bin_directory))
-        search_scripts(search, bin_directory, installation);
+        search_scripts(search, bin_directory);
 }
 
 static void search_variables(struct search *search, const struct zkl_installation *installation)
@@ -226,6 +314,7 @@ static void search_variables(struct search *search, const struct zkl_installatio
         const char *text = installation != NULL ? zkl_env_get(&installation->env, variables[i])
                                                 : getenv(variables[i]);
         search->source = variables[i];
+        search->is_applied = installation != NULL && strstr(variables[i], "_OPTS") == NULL;
         if (text != NULL) zkl_jvm_mentions(zkl_text(text), on_mention, search);
     }
 }
@@ -238,15 +327,17 @@ void zkl_unread_flags_warn_service(void)
                  "$JAVA_OPTS " DEBIAN_CFG "`");
 }
 
-bool zkl_unread_flags_check(const char *cfg_name, const struct zkl_jvm_flags *applied,
+bool zkl_unread_flags_check(const struct zkl_plan *plan, const struct zkl_jvm_flags *applied,
                             const struct zkl_installation *installation, bool only_warns)
 {
-    struct search search = { .cfg_name = cfg_name, .applied = applied, .only_warns = only_warns };
+    struct search search = {
+        .plan = plan, .installation = installation, .applied = applied, .only_warns = only_warns
+    };
     search_variables(&search, installation);
-    if (cfg_name != NULL) {
-        search_files(&search, installation);
+    if (plan->cfg_name != NULL) {
+        search_files(&search, plan->cfg_name);
     } else if (installation != NULL) {
-        search_scripts(&search, installation->bin_directory, installation);
+        search_scripts(&search, installation->bin_directory);
     }
     for (size_t i = 0; installation != NULL && i < installation->env.sourced_count; i++) {
         note_readable_secrets(installation->env.sourced[i]);

@@ -184,6 +184,78 @@ describe("zkServer.sh in an Apache installation #once", function()
     end)
   end
 
+  it("follows the files that zkEnv.sh names by absolute paths", function()
+    local inner = write("other/in ner.sh", "JVMFLAGS=" .. DEMAND)
+    local options = write("other/options", "# options\n" .. DEMAND)
+    local outer = write("other/outer.sh", (". %s/bin/zkEnv.sh\nsource '%s'\n"):format(root, inner))
+    for _, text in ipairs({ '. "' .. inner .. '"', ("if true; then . %s; fi"):format(outer),
+      ("[ -f /none ] || source %s # more"):format(outer), "SERVER_JVMFLAGS=@" .. options,
+      ('JVMFLAGS="-Xmx1g -XX:VMOptionsFile=%s -Xms1g"'):format(options) }) do
+      write("bin/zkEnv.sh", text)
+      assert.matches("/other/[^/]* sets %-Dzookeeper.session", refused({}, "start"))
+    end
+    write("bin/zkEnv.sh", "")
+    assert.matches("options sets %-Dzookeeper.session", refused({ JAVA_OPTS = "@" .. options }, "start"))
+  end)
+
+  it("says what it cannot search, and is silent about the usual sources", function()
+    for i = 1, 5 do
+      write("other/" .. i, (". %s/other/%d\n"):format(root, i + 1))
+    end
+    local many = {}
+    for i = 1, 40 do
+      many[i] = ". " .. write("other/many" .. i, "")
+    end
+    for text, message in pairs({
+      ["\255\254" .. ("JVMFLAGS=" .. DEMAND):gsub(".", "%0\0")] = "zkEnv.sh .*UTF%-16",
+      ['. "$HOME/hunter2.sh"'] = "zkEnv.sh names a file .*absolute path",
+      ["JVMFLAGS=@hunter2"] = "zkEnv.sh names a file .*absolute path",
+      [". " .. root .. "/other/1"] = "other/5 .*limit is 4 levels",
+      [table.concat(many, "\n")] = "many40 .*32 files",
+    }) do
+      write("bin/zkEnv.sh", text)
+      local report = preflight({}, "conf").stdout
+      assert.matches(message, report)
+      assert.not_matches("hunter2", report)
+    end
+    write("bin/zkEnv.sh", '. "${ZOOCFGDIR}/zookeeper-env.sh"\n. "$ZOOCFGDIR/java.env"\n[ -f /none ] && . /none\n'
+      .. 'find . -name "${A[@]}" "$@" # . $B\nJVMFLAGS="-Dp=@word"\n'
+      .. 'export CLIENT_JVMFLAGS="-Xmx1g -Djava.security.auth.login.config=client"\n')
+    assert.not_matches("zkEnv", preflight({}, "conf").stdout)
+  end)
+
+  it("searches an edited zkServer.sh for demands only", function()
+    local stock = '#!/bin/bash\n. "$ZOOBINDIR"/zkEnv.sh\nA=-Dzookeeper.datadir.autocreate=false\n'
+    assert(os.remove(root .. "/bin/zkServer.sh"))
+    write("bin/zkServer.sh", stock)
+    assert.not_matches("bin/zkServer.sh [a-z]+s ", preflight({}, "conf").stdout)
+    write("bin/zkServer.sh", stock .. "java " .. DEMAND)
+    assert.matches("refused .*zkServer.sh sets %-Dzookeeper.session", preflight({}, "conf").stdout)
+    assert(os.remove(root .. "/bin/zkServer.sh") and uv.fs_symlink(program.zklua(), root .. "/bin/zkServer.sh"))
+  end)
+
+  it("refuses each unread flag that would be recorded, if the server has what it protects", function()
+    write("bin/zkEnv.sh", "JVMFLAGS=-Dzookeeper.digestUsersFile=users")
+    assert.matches("sets -Dzookeeper.digestUsersFile", refused({}, "start"), 1, true)
+    write("bin/zkEnv.sh", "JVMFLAGS=-Dzookeeper.ssl.trustStore.location=ca")
+    configure("conf/zoo.cfg", "secureClientPort=0\nssl.keyStore.location=store\n")
+    assert.matches("zklua: %S*zkEnv.sh sets %-Dzookeeper.ssl.trustStore", refused({}, "start"))
+    configure("conf/zoo.cfg")
+    serve({})
+    assert.matches("warning: %S*zkEnv.sh sets %-Dzookeeper.ssl.trustStore", running.stderr)
+  end)
+
+  it("reaches a running server although its java.env has grown above 16 MiB", function()
+    write("conf/zookeeper-env.sh", "ZOOPIDFILE=" .. root .. "/pid")
+    assert.equal(0, script({}, "start").code)
+    write("conf/java.env", ("#"):rep(16 * 1024 * 1024 + 1))
+    finally(function() os.remove(root .. "/conf/java.env") end)
+    assert.equal(0, script({}, "status").code)
+    local result = script({}, "--config", "conf", "stop")
+    assert.equal("Stopping zookeeper ... STOPPED\n", result.stdout)
+    assert.matches("warning: %S*java.env is ignored: it is larger than 16 MiB", result.stderr)
+  end)
+
   it("names Debian's environment file once, although zkEnv.sh links to it", function()
     assert(uv.fs_symlink(write("conf/environment", "JAVA_OPTS=-Djute.maxbuffer=9999\n"), root .. "/bin/zkEnv.sh"))
     serve({})
