@@ -70,13 +70,13 @@ M.READ = {
     { "JVMFLAGS", "JVM options that override `SERVER_JVMFLAGS`" },
     { "_JAVA_OPTIONS", "JVM options that override all others" },
     { "CLIENT_JVMFLAGS", "JVM options that name the client's key store for `status`" },
-    { "JAVA_OPTS", "not applied; a ZooKeeper property in it is a warning, a demand for authentication an error" },
+    { "JAVA_OPTS", "not applied; a ZooKeeper property in it is a warning, or an error if it requires authentication" },
     { "KAFKA_OPTS", "same effect as `JAVA_OPTS`" },
   } },
   { title = "Container image", reader = "the container image", rows = {
     { "ZKLUA_ID_FROM_NAME", "name of a StatefulSet's pod, whose ordinal plus one is the server id; the image also "
       .. "reads the `ZOO_` variables of the official ZooKeeper image" },
-    { "ZOO_CFG_EXTRA", "more settings for the generated `zoo.cfg`; a demand for authentication in it is recorded like "
+    { "ZOO_CFG_EXTRA", "more settings for the generated `zoo.cfg`; one that requires authentication is recorded like "
       .. "one in JVM flags" },
   } },
   { title = "Standard variables", rows = {
