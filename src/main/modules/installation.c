@@ -369,6 +369,7 @@ static int installation_read(lua_State *L)
     const char *error = find(L, installation, only_flags);
     set_text(L, "error", error);
     set_sources(L, installation);
+    set_text(L, "bin_directory", installation->bin_directory);
     if (!only_flags) set_jmx_variables(L, &installation->env);
     if (error != NULL || installation->cfg_name[0] == '\0') return 1;
     zkl_errors_redirect(on_setting, L);

@@ -64,6 +64,16 @@ describe("preflight #once warns", function()
     assert.truthy(warning("java-agent", ""))
   end)
 
+  it("of JMX and agents in zkEnv.sh and in Kafka's variable", function()
+    local bin = installation.dir .. "/bin"
+    assert(uv.fs_mkdir(bin, tonumber("700", 8)))
+    files.write(bin .. "/zkEnv.sh", '# JMXPORT=9010 -javaagent:a.jar\nJMXPORT=""\n')
+    assert.is_nil(warning("jmx", "", { ZOOBINDIR = bin }) or warning("java-agent", "", { ZOOBINDIR = bin }))
+    files.write(bin .. "/zkEnv.sh", 'JMXPORT=9010\nexport SERVER_JVMFLAGS="-javaagent:a.jar=hunter2"\n')
+    assert.truthy(warning("jmx", "", { ZOOBINDIR = bin }) and warning("java-agent", "", { ZOOBINDIR = bin }))
+    assert.truthy(warning("java-agent", "", { KAFKA_OPTS = "-javaagent:a.jar=hunter2" }))
+  end)
+
   it("of JMX and agents that only the running JVM has", function()
     installation:check("")
     local jvm = installation:start_jvm("-Dcom.sun.management.jmxremote", "-javaagent:exporter.jar=hunter2")

@@ -1,9 +1,11 @@
 --- Warns of monitoring that needs a JVM. Only fixed names are printed: the options of an agent can hold passwords.
+local small_file = require "zklua.cli.admin.small_file"
 local sorted_keys = require "zklua.base.sorted_keys"
 
 local M = {}
 
 local AGENTS = { ["-javaagent"] = true, ["-agentlib"] = true, ["-agentpath"] = true }
+local JMX_FLAGS = "-Dcom.sun.management.*"
 local ADVICE = "if you depend on it, first move your dashboards and alerts to the zk_* metrics of mntr, or to those of "
   .. "/metrics (metricsProvider.className)"
 
@@ -17,11 +19,31 @@ local function collect(installation, jmx, agents)
   end
   for name in pairs(installation.properties) do
     if name:find("^com%.sun%.management%.") then
-      jmx["-Dcom.sun.management.*"] = true
+      jmx[JMX_FLAGS] = true
     end
   end
   for _, option in ipairs(installation.options) do
     agents[option.name] = AGENTS[option.name]
+  end
+end
+
+--- The same for the files and variables that Apache's and Kafka's scripts read, and zklua only searches as text.
+---@param installation zklua.preflight.Installation
+---@param jmx table<string, boolean>
+---@param agents table<string, boolean>
+local function collect_unread(installation, jmx, agents)
+  local bin, conf = installation.bin_directory or "", installation.name:match("^(.*)/") or "."
+  local texts = { os.getenv("JAVA_OPTS") or "", os.getenv("KAFKA_OPTS") or "" }
+  for _, name in ipairs({ bin .. "/zkEnv.sh", bin .. "/../libexec/zkEnv.sh", conf .. "/environment" }) do
+    texts[#texts + 1] = small_file(name)
+  end
+  for line in table.concat(texts, "\n"):gmatch("[^\n]+") do
+    local code = line:find("^%s*#") and "" or line
+    jmx.JMXPORT = jmx.JMXPORT or code:find("%f[%w]JMXPORT=[\"']?[%w$]") and true
+    jmx[JMX_FLAGS] = jmx[JMX_FLAGS] or code:find("-Dcom.sun.management.", 1, true) and true
+    for option in pairs(AGENTS) do
+      agents[option] = agents[option] or code:find(option .. ":", 1, true) and true
+    end
   end
 end
 
@@ -31,6 +53,7 @@ end
 function M.check(report, installation, running)
   local jmx, agents = {}, {}
   collect(installation, jmx, agents)
+  collect_unread(installation, jmx, agents)
   if running then
     collect(running, jmx, agents)
   end

@@ -63,6 +63,7 @@ local EXPIRY_NOTICE = 14 * 86400 -- seconds
 ---@field sourced string[]   environment files
 ---@field properties table<string, string>  with secrets
 ---@field options { name: string, origin: string }[]  JVM options other than -D
+---@field bin_directory string|nil  of Apache's scripts
 ---@field jmx_variables string[]  the names of those that are set
 ---@field settings zklua.preflight.Setting[]
 ---@field credentials zklua.preflight.Credential[]
