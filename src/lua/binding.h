@@ -242,16 +242,18 @@ struct zkl_tls_context *zkl_tls_take_context(lua_State *L, int index);
 /* A class of objects that nobody but the collector frees. `gc` may be NULL. */
 void zkl_new_class(lua_State *L, const char *name, lua_CFunction gc, const luaL_Reg *methods);
 
-/* sasl.c: core.sasl, core.is_private and core.read_input, and the class of what the first gives */
+/* sasl.c: core.sasl and core.is_private, and the class of what the first gives */
 int zkl_sasl_exchange(lua_State *L);
 int zkl_is_private(lua_State *L);
-int zkl_read_input(lua_State *L);
 void zkl_register_sasl(lua_State *L);
 /* The options in the table at 1, whose strings stay alive with it. */
 struct zkl_sasl_options zkl_sasl_fields(lua_State *L);
 /* zkl_sasl_new, with what a JAAS file says unless `file` is NULL. For any thread. */
 struct zkl_sasl *zkl_sasl_open(const char *file, const char *section,
                                struct zkl_sasl_options *options, char *message);
+
+/* input_file.c: core.read_input */
+int zkl_read_input(lua_State *L);
 
 /* output_file.c: core.output_file, and the class of what it returns */
 int zkl_output_file(lua_State *L);
