@@ -44,6 +44,7 @@ void zkl_input_file_free(char *text, size_t size)
 const char *zkl_input_file_error(int status)
 {
     if (status == -EMFILE) return "Too many open files; " ZKL_EMFILE_REMEDY;
+    if (status == -EINTR) return "a signal ended the wait for its content";
     return status == -ETIMEDOUT ? "timed out waiting for its content" : strerror(-status);
 }
 

@@ -288,13 +288,13 @@ static void review_key_store(struct review *review, bool is_member)
     }
 }
 
-/* A pipe could not be read again, and Apache ZooKeeper takes no directory. */
+/* Apache ZooKeeper takes no directory. */
 static void read_again(struct review *review, struct zkl_tls_file *file, enum zkl_tls_use use,
                        const char *name, const char *password)
 {
     char message[ZKL_TLS_MESSAGE_SIZE];
     struct stat about;
-    if (stat(name, &about) != 0 || !S_ISREG(about.st_mode)) {
+    if (stat(name, &about) != 0 || !(S_ISREG(about.st_mode) || S_ISFIFO(about.st_mode))) {
         add(review, true, NULL, "the certificates in %s were not checked: it is not a regular file",
             name);
     } else if (!zkl_tls_file_read(file, use, name, password, message)) {

@@ -212,6 +212,23 @@ describe("a pipe #extra", function()
     assert.same({ false, true }, { logs_in("first"), logs_in("second") })
   end)
 
+  it("is reviewed by preflight as a trust store", function()
+    made:openssl("req -x509 -newkey rsa:1024 -nodes -keyout weak.key -out weak.pem -subj /CN=weak")
+    assert(uv.fs_chmod(files.write(dir .. "/keys.pem", key_and_certificate()), 384))
+    write_once(made:read("ca.pem") .. made:read("weak.pem"))
+    local cfg = configure(tls(dir .. "/keys.pem") .. "\nssl.clientAuth=need\nssl.trustStore.location=" .. pipe)
+    local report = start(ZKLUA, "preflight", cfg):finish().stdout
+    assert.matches("\ndiffers [^\n]*CN ?= ?weak", report)
+    assert.not_matches("not a regular file", report)
+  end)
+
+  it("is named by a client whose wait for it is interrupted", function()
+    local client = start(ZKLUA, "-s", "127.0.0.1:" .. port[1], "--auth", "@" .. pipe, "whoami")
+    awaits(client)
+    client:kill("sigterm")
+    assert.matches(pipe .. ": a signal ended the wait for its content", client:finish().stderr, 1, true)
+  end)
+
   it("is refused as a keytab", function()
     local jaas = files.write(dir .. "/jaas",
       ('Server { com.sun.security.auth.module.Krb5LoginModule required keyTab="%s"; };'):format(pipe))
