@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/saved_text.h"
+#include "host/input_file.h"
 #include "main/config/cfg_file.h"
 #include "ensemble/membership/config.h"
 #include "main/config/client_address.h"
@@ -43,7 +44,7 @@ static const char *read_myid(const char *name, char text[MYID_MAX], bool *has_mo
     char *all;
     size_t total;
     int status = zkl_cfg_file_read(name, &all, &total);
-    if (status != 0) return strerror(-status);
+    if (status != 0) return zkl_input_file_error(status);
     struct zkl_slice content = { (const uint8_t *)text, total < MYID_MAX ? total : MYID_MAX - 1 };
     memcpy(text, all, content.size);
     free(all);

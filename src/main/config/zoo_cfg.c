@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "host/input_file.h"
 #include "main/config/cfg_dynamic.h"
 #include "main/config/cfg_file.h"
 #include "main/config/cfg_settings.h"
@@ -54,7 +55,7 @@ static bool read_dynamic(struct zkl_cfg_reader *reader)
     int status = zkl_cfg_file_read(name, &text, &size);
     if (status != 0) {
         zkl_cfg_say(reader, ZKL_CFG_ERROR, "dynamicConfigFile: cannot read %s: %s", name,
-                    strerror(-status));
+                    zkl_input_file_error(status));
         return false;
     }
     reader->file = name;

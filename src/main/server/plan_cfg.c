@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "host/input_file.h"
 #include "main/config/cfg_file.h"
 #include "main/config/membership.h"
 #include "main/server/admission.h"
@@ -37,7 +38,7 @@ char *zkl_cfg_load(const char *name, size_t *size)
 {
     char *text;
     int status = zkl_cfg_file_read(name, &text, size);
-    if (status != 0) zkl_misused("cannot read %s: %s", name, strerror(-status));
+    if (status != 0) zkl_misused("cannot read %s: %s", name, zkl_input_file_error(status));
     return text;
 }
 
