@@ -111,7 +111,7 @@ local FILES = {
   { "cli/main", "local server", "core system sanitize", "utilities" },
   { "cli/main", "attacks saved_files", "system sanitize", "sasl utilities" },
   { "cli/main", "kill", "core search" },
-  { "cli/main", "playground", "core system" },
+  { "cli/main", "misplaced_passwords playground", "core system" },
   { "cli/main", "auth_record zk_server_env", "core system", "sasl" },
   { "cli/main", "pipes", "system", "sasl utilities" },
   { "cli/page", "*", "core" },

@@ -4,52 +4,35 @@
 #include "main/config/cfg_redact.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
+
+#include "main/config/cfg_settings.h"
 
 #define SEPARATORS " \t,"
 #define QUOTES "\"'"
 #define DIGITS "0123456789"
 
-enum {
-    SHORT_WORD_MAX = 5, /* bytes; also the letters in a number, as in 0x1F or 90min */
-    MATCH_MAX = 64      /* bytes that identify a quotation, which a message may have shortened */
-};
+enum { MATCH_MAX = 64 }; /* bytes that identify a quotation, which a message may have shortened */
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
-size_t zkl_cfg_secret_word_end(const char *text)
-{
-    static const char *const words[] = { "password", "passphrase", "passwd",     "pass",
-                                         "secret",   "token",      "superDigest" };
-    for (const char *at = text; *at != '\0'; at++) {
-        for (size_t i = 0; i < COUNT(words); i++) {
-            size_t size = strlen(words[i]);
-            if (strncasecmp(at, words[i], size) == 0) return (size_t)(at - text) + size;
-        }
-    }
-    return 0;
-}
-
 bool zkl_cfg_includes_password(const char *value)
 {
-    static const char *const ends[] = { "Store.password", ".superDigest", ".superPassword" };
-    for (size_t i = 0; i < COUNT(ends); i++) {
-        for (const char *at = value; (at = strcasestr(at, ends[i])) != NULL;) {
-            at += strlen(ends[i]);
-            if (strspn(at, "=: \t") > 0) return true;
-        }
-    }
-    return false;
+    return zkl_password_offset(value) > 0;
 }
 
 static bool is_keyword(const char *word)
 {
     static const char *const keywords[] = {
-        "enable",   "enabled", "disable", "disabled", "required",    "require",
-        "optional", "default", "digest",  "observer", "participant", "localhost",
-        "seconds",  "minutes", "snappy",  "random",   "apache",      "console",
+        "enable",    "enabled",    "disable",   "disabled", "required",    "require",
+        "optional",  "default",    "digest",    "observer", "participant", "localhost",
+        "seconds",   "minutes",    "snappy",    "random",   "apache",      "console",
+        "unlimited", "infinite",   "forever",   "always",   "mandatory",   "needed",
+        "wanted",    "prometheus", "zstandard", "deflate",  "follower",    "milliseconds",
+        "hourly",    "weekly",
     };
     static const char *const versioned[] = { "TLS", "SSL", "SHA", "PKCS" };
     for (size_t i = 0; i < COUNT(versioned); i++) {
@@ -57,31 +40,34 @@ static bool is_keyword(const char *word)
         if (strncasecmp(word, versioned[i], size) != 0) continue;
         if (word[size + strspn(word + size, DIGITS "v.-/")] == '\0') return true;
     }
+    if (strpbrk(word, DIGITS) != NULL || !zkl_consists_of(word, ";._-")) return false;
     for (size_t i = 0; i < COUNT(keywords); i++) {
-        if (strcasecmp(word, keywords[i]) == 0) return true;
+        if (zkl_cfg_is_misspelling(word, keywords[i])) return true;
+    }
+    for (size_t i = 0; i < zkl_cfg_key_count; i++) {
+        if (strcasestr(zkl_cfg_keys[i].name, word) != NULL) return true;
     }
     return false;
 }
 
-static bool consists_of(const char *word, const char *punctuation)
-{
-    while (isalnum((unsigned char)*word) || (*word != '\0' && strchr(punctuation, *word) != NULL))
-        word++;
-    return *word == '\0';
-}
-
+/* Also with a base or a unit, as in 0x1F and 90min, or in full-width digits. */
 static bool is_number(const char *word)
 {
     size_t letters = 0;
     for (const char *at = word; *at != '\0'; at++) letters += isalpha((unsigned char)*at) != 0;
     word += strspn(word, "+-");
-    return isdigit((unsigned char)word[0]) && consists_of(word, "._:") && letters < SHORT_WORD_MAX;
+    if (word[strspn(word, "\xef\xbc\x90\x91\x92\x93\x94\x95\x96\x97\x98\x99")] == '\0') return true;
+    return isdigit((unsigned char)word[0]) && zkl_consists_of(word, "._:;") &&
+           letters < ZKL_SHORT_WORD_MAX;
 }
 
 /* HOST:PORT, and what follows it in a server.N line. */
 static bool is_address(const char *word)
 {
-    if (!consists_of(word, ".:;|[]%_-")) return false;
+    const char *scheme_end = strstr(word, "://");
+    if (scheme_end != NULL && scheme_end - word <= ZKL_SHORT_WORD_MAX)
+        word = scheme_end + strlen("://");
+    if (!zkl_consists_of(word, ".:;|[]%_-${}")) return false;
     for (const char *at = word; (at = strchr(at, ':')) != NULL;) {
         size_t digits = strspn(++at, DIGITS);
         if (digits > 0 && strchr(":;|", at[digits]) != NULL) return true;
@@ -89,18 +75,22 @@ static bool is_address(const char *word)
     return false;
 }
 
-static bool is_path(const char *word)
-{
-    return word[strspn(word, ".")] == '/' && consists_of(word, "/._-");
-}
-
 static bool is_plain_word(const char *word)
 {
     bool is_dotted_name = strchr(word, '.') != strrchr(word, '.') &&
-                          islower((unsigned char)word[0]) && consists_of(word, "._-");
-    bool is_placeholder = strncmp(word, "${", 2) == 0 && consists_of(word + 2, "._}");
-    return strlen(word) <= SHORT_WORD_MAX || is_keyword(word) || is_number(word) || is_path(word) ||
-           is_address(word) || is_dotted_name || is_placeholder;
+                          islower((unsigned char)word[0]) && zkl_consists_of(word, "._-");
+    bool is_file_mode = word[strspn(word, "ugoa=+rwx-")] == '\0';
+    return strlen(word) <= ZKL_SHORT_WORD_MAX || is_number(word) || zkl_has_path_form(word) ||
+           is_address(word) || is_dotted_name || is_file_mode || is_keyword(word);
+}
+
+/* The size of a template's {{ NAME }} at the start of `text`, or 0. */
+static size_t placeholder_size(const char *text)
+{
+    if (strncmp(text, "{{", 2) != 0) return 0;
+    size_t size = 2;
+    while (isalpha((unsigned char)text[size]) || strspn(text + size, " ._") > 0) size++;
+    return strncmp(text + size, "}}", 2) == 0 ? size + 2 : 0;
 }
 
 size_t zkl_cfg_plain_size(const char *value)
@@ -108,15 +98,19 @@ size_t zkl_cfg_plain_size(const char *value)
     const char *at = value;
     while (*(at += strspn(at, SEPARATORS QUOTES)) != '\0') {
         char word[1024];
-        size_t size = strcspn(at, SEPARATORS QUOTES);
+        size_t size = zkl_is_plain_comment(at) ? strlen(at) : placeholder_size(at);
+        if (size > 0) {
+            at += size;
+            continue;
+        }
+        size = strcspn(at, SEPARATORS QUOTES);
         if (size >= sizeof word) break;
         memcpy(word, at, size);
         word[size] = '\0';
         /* After the name of a password, even a short word or a number is secret. */
-        size_t secret_end = zkl_cfg_secret_word_end(word);
-        bool names_secret = secret_end > 0 &&
-                            (word[0] != '/' || at[size] != '\0' || zkl_cfg_includes_password(word));
-        if (names_secret || !is_plain_word(word)) break;
+        bool is_last_path = at[size] == '\0' && strchr(word, '/') != NULL;
+        bool names_secret = zkl_secret_word_end(word) > 0 && !is_last_path;
+        if (names_secret || zkl_cfg_includes_password(word) || !is_plain_word(word)) break;
         at += size;
     }
     return (size_t)(at - value);
@@ -124,7 +118,8 @@ size_t zkl_cfg_plain_size(const char *value)
 
 bool zkl_cfg_is_misplaced_password(const char *path)
 {
-    return !is_path(path) && access(path, F_OK) != 0;
+    bool is_rooted = path[strspn(path, ".")] == '/' && zkl_consists_of(path, "/._-");
+    return !is_rooted && access(path, F_OK) != 0;
 }
 
 /* Hides each occurrence of the `size` bytes of `secret` that follows one of the bytes in `after`;
@@ -156,4 +151,39 @@ bool zkl_cfg_redact(char *message, const char *format, const char *value)
         rest += size + strspn(rest + size, SEPARATORS);
     }
     return has_hidden;
+}
+
+/* The size of the known key with which `text` begins, if '=' follows it; otherwise 0. */
+static size_t known_key_size(const char *text)
+{
+    for (size_t i = 0; i < zkl_cfg_key_count; i++) {
+        const char *name = zkl_cfg_keys[i].name;
+        size_t size = strcspn(name, "*");
+        if (strncmp(text, name, size) != 0) continue;
+        if (name[size] == '*') size += strspn(text + size, DIGITS);
+        if (text[size] == '=') return size;
+    }
+    return 0;
+}
+
+void zkl_cfg_explain_hidden(char *message, size_t size, const char *hidden)
+{
+    char keys[256] = "";
+    size_t count = 0;
+    for (const char *at = hidden; *at != '\0' && strlen(keys) < sizeof keys / 2;) {
+        size_t found = known_key_size(at), used = strlen(keys);
+        if (found > 0)
+            snprintf(keys + used, sizeof keys - used, "%s%.*s", count++ > 0 ? ", " : "", (int)found,
+                     at);
+        at += found > 0 ? found : 1;
+    }
+    size_t used = strlen(message);
+    if (count == 0) {
+        snprintf(message + used, size - used, " (" ZKL_HIDDEN_REASON ")");
+    } else {
+        snprintf(message + used, size - used,
+                 " (" ZKL_HIDDEN_REASON
+                 ", and the key%s %s: put each setting on a line of its own)",
+                 count > 1 ? "s" : "", keys);
+    }
 }

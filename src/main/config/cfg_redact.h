@@ -6,19 +6,18 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define ZKL_CFG_HIDDEN "***" /* stands for the rest of a name or value */
+#include "host/password_text.h"
 
-/* The size of `text` up to the end of its first word such as "password" or "token"; 0: it has none. */
-size_t zkl_cfg_secret_word_end(const char *text);
+#define ZKL_CFG_HIDDEN ZKL_HIDDEN
 
-/* Whether the value includes one of ZooKeeper's password settings, as after a lost line break. */
+/* Whether the value includes a password setting, as after a lost line break, or credentials. */
 bool zkl_cfg_includes_password(const char *value);
 #define ZKL_CFG_INCLUDES_PASSWORD                                                                  \
-    "includes a password setting: check for a missing line break, or a backslash at the end of "   \
-    "the line"
+    "includes a password setting or credentials, and is not shown: check for a missing line "      \
+    "break or a backslash at the end of the line, and keep credentials in a file"
 
-/* How many bytes at the start of `value` may be printed: numbers, short words, absolute paths, class
- * names, addresses, placeholders and ZooKeeper's keywords. */
+/* How many bytes at the start of `value` may be printed: numbers, short words, paths, class names,
+ * addresses, placeholders, comments, and ZooKeeper's keywords, also if they are misspelled. */
 size_t zkl_cfg_plain_size(const char *value);
 
 /* For the value of a passwordPath key: whether it names no file and does not look like a path. */
@@ -27,5 +26,8 @@ bool zkl_cfg_is_misplaced_password(const char *path);
 /* Replaces the rest of `value` with ZKL_CFG_HIDDEN where `message` quotes it. `format` is the literal
  * from which the message was made. Returns whether it replaced anything. */
 bool zkl_cfg_redact(char *message, const char *format, const char *value);
+
+/* Appends to `message` why it has ZKL_CFG_HIDDEN, and the known keys that `hidden` includes. */
+void zkl_cfg_explain_hidden(char *message, size_t size, const char *hidden);
 
 #endif

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "main/config/cfg_reader.h"
+#include "main/config/cfg_redact.h"
 #include "uv/common/name_rules.h"
 
 /* superUser, superUser.1 and so on: each has one name. */
@@ -86,9 +87,14 @@ static void check_schemes(struct zkl_cfg_reader *reader, const char *schemes)
         size_t size = strcspn(at, ", "), i = 0;
         while (i < 4 && (strlen(known[i]) != size || strncmp(known[i], at, size) != 0)) i++;
         if (i == 4) {
+            bool is_plain = (size_t)(at - schemes) + size <= zkl_cfg_plain_size(schemes);
+            char reason[512] = "";
+            if (!is_plain) zkl_cfg_explain_hidden(reason, sizeof reason, at);
             zkl_cfg_say(reader, ZKL_CFG_ERROR,
-                        "enforce.auth.schemes must list sasl, x509, digest or ip, not '%.*s'",
-                        (int)size, at);
+                        "enforce.auth.schemes must list sasl, x509, digest or ip, not '%.*s'%s",
+                        (int)(is_plain ? size : strlen(ZKL_CFG_HIDDEN)),
+                        is_plain ? at : ZKL_CFG_HIDDEN, reason);
+            if (!is_plain) return;
         }
         count++;
         at += size;

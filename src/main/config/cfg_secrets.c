@@ -24,7 +24,7 @@ bool zkl_cfg_may_be_secret(const char *name)
     if (row != NULL && row->not_secret != NULL && zkl_cfg_matches(row->not_secret, name))
         return false;
     if (strcasestr(name, "passwordPath") != NULL) return false;
-    return zkl_cfg_secret_word_end(name) > 0;
+    return zkl_secret_word_end(name) > 0;
 }
 
 /* The size of "-D" and "zookeeper." at the start of the name. */
@@ -62,11 +62,26 @@ static bool has_key_form(const char *name, size_t size)
 static bool runs_into_value(const char *key, bool has_value)
 {
     if (!zkl_cfg_may_be_secret(key)) return false;
-    const char *rest = key + zkl_cfg_secret_word_end(key);
+    const char *rest = key + zkl_secret_word_end(key);
     if (rest[0] == '\0' || key[zkl_cfg_false_separator_end(key)] == '\0') return false;
     if (!has_value || !has_key_form(rest, strlen(rest))) return true;
     bool is_misspelled_path = strlen(rest) >= 3 && zkl_cfg_is_near_miss(key);
-    return rest[0] != '.' && rest[1] != '\0' && !is_misspelled_path;
+    if (is_misspelled_path || rest[1] == '\0') return false;
+    if (rest[0] != '.') return true;
+    /* Another program's key may go on with words, but none of ZooKeeper's password keys does. */
+    return known_size(key) >= (size_t)(rest - key) ? rest[1 + zkl_cfg_plain_size(rest + 1)] != '\0'
+                                                   : strpbrk(rest, "0123456789") != NULL;
+}
+
+/* A section header or comment mark of another file format, or a key that runs into a plain value. */
+static bool is_syntax_mistake(const char *key)
+{
+    size_t size = 1, known = known_size(key);
+    while (key[0] == '[' && isalpha((unsigned char)key[size])) size++;
+    if (key[0] == '[') return strcmp(key + size, "]") == 0;
+    if (strcmp(key, ";") == 0 || strcmp(key, "//") == 0) return true;
+    return known > 0 && !zkl_cfg_may_be_secret(key) &&
+           key[known + zkl_cfg_plain_size(key + known)] == '\0';
 }
 
 /* Whether a name after a password could be the rest of it, cut off by a space or a line break. */
@@ -75,7 +90,7 @@ static bool may_continue_secret(const struct zkl_cfg_position *position, const c
 {
     bool is_dotted = strchr(name, '.') != NULL;
     if (position->is_in_jvm) return !has_value && !is_dotted;
-    return !has_value || !(is_dotted || zkl_cfg_has_suggestion(name));
+    return !has_value || (!is_dotted && zkl_cfg_suggestion(name) == NULL);
 }
 
 static bool is_public_name(const struct zkl_cfg_position *position, const char *name,
@@ -89,6 +104,7 @@ static bool is_public_name(const struct zkl_cfg_position *position, const char *
     if (runs_into_value(key, has_value)) return false;
     if (has_value && (row != NULL || zkl_cfg_is_near_miss(key))) return true;
     if (position->follows_empty_secret) return false;
+    if (is_syntax_mistake(key)) return true;
     if (position->follows_secret && may_continue_secret(position, name, has_value)) return false;
     if (!has_key_form(name, strlen(name))) return false;
     bool is_java_switch = position->is_in_jvm && key == name;

@@ -20,7 +20,13 @@ static bool is_public(const struct zkl_cfg_entry *entry)
     if (entry->row == NULL || zkl_cfg_may_be_secret(entry->key)) return false;
     if (strstr(entry->key, "passwordPath") != NULL && zkl_cfg_is_misplaced_password(entry->value))
         return false;
-    return !zkl_cfg_includes_password(entry->value);
+    const char *value = entry->value;
+    if (zkl_cfg_reads_file(entry->row)) return value[zkl_file_name_plain_size(value)] == '\0';
+    /* These are accepted as any text, but USER:PASSWORD is never what they mean. */
+    if (zkl_cfg_matches("superUser*", entry->key) && strpbrk(value, ": \t") != NULL) return false;
+    if (strcmp(entry->key, "enforce.auth.schemes") == 0)
+        return value[zkl_cfg_plain_size(value)] == '\0';
+    return !zkl_cfg_includes_password(value);
 }
 
 static bool add(struct zkl_cfg_entries *entries, struct zkl_cfg_setting setting)

@@ -42,6 +42,8 @@ void zkl_cfg_compare_source(struct zkl_cfg_reader *reader, const struct zkl_cfg_
 
 /* cfg_sources.c: whether an invalid value of the entry is ignored with a note, and not refused. */
 bool zkl_cfg_forgives_value(const struct zkl_cfg_entry *entry);
+/* cfg_values.c: whether the key names a file that must exist, other than a passwordPath. */
+bool zkl_cfg_reads_file(const struct zkl_cfg_key *key);
 /* cfg_booleans.c: whether the value is false, no, off or 0, also in quotes or before a comment. */
 bool zkl_cfg_says_off(const char *value);
 /* cfg_unknown.c: the size of `name` up to and including a character that only looks like a
@@ -49,8 +51,10 @@ bool zkl_cfg_says_off(const char *value);
 size_t zkl_cfg_false_separator_end(const char *name);
 /* cfg_unknown.c: whether the key is one or two typing errors away from a known one. */
 bool zkl_cfg_is_near_miss(const char *key);
-/* cfg_unknown.c: whether it resembles a known key at all. */
-bool zkl_cfg_has_suggestion(const char *key);
+/* cfg_unknown.c: the known key that it resembles most, or NULL. */
+const struct zkl_cfg_key *zkl_cfg_suggestion(const char *key);
+/* cfg_unknown.c: whether `word` is `right`, apart from case, punctuation and a few typing errors. */
+bool zkl_cfg_is_misspelling(const char *word, const char *right);
 /* cfg_unknown.c: reports an entry without a row. */
 void zkl_cfg_unknown(struct zkl_cfg_reader *reader, const struct zkl_cfg_entries *entries,
                      const struct zkl_cfg_entry *entry);

@@ -84,6 +84,19 @@ static bool has_swapped_words(const char *a, const char *b)
     return false;
 }
 
+/* How many edits still count as a typing error in a word of this size. */
+static size_t edits_max(size_t size)
+{
+    return (size_t)(size >= 7) + (size_t)(size >= 12);
+}
+
+bool zkl_cfg_is_misspelling(const char *word, const char *right)
+{
+    char typed[NAME_SIZE], known[NAME_SIZE];
+    return fold(word, typed) && fold(right, known) &&
+           distance(typed, known) <= 1 + edits_max(strlen(known));
+}
+
 static bool is_foreign(const char *key)
 {
     for (size_t i = 0; i < zkl_cfg_key_count; i++) {
@@ -112,7 +125,7 @@ static void find_closest(const char *key, struct guess *guess)
         if (edits >= best) continue;
         best = edits;
         guess->row = &zkl_cfg_keys[i];
-        guess->is_near_miss = edits <= (size_t)(size >= 7) + (size_t)(size >= 12);
+        guess->is_near_miss = edits <= edits_max(size);
         snprintf(guess->name, sizeof guess->name, "%s", name);
     }
 }
@@ -124,11 +137,11 @@ bool zkl_cfg_is_near_miss(const char *key)
     return guess.is_near_miss;
 }
 
-bool zkl_cfg_has_suggestion(const char *key)
+const struct zkl_cfg_key *zkl_cfg_suggestion(const char *key)
 {
     struct guess guess;
     find_closest(key, &guess);
-    return guess.row != NULL;
+    return guess.row;
 }
 
 /* Whether the key would count, if it were spelled as guessed. */
@@ -238,7 +251,7 @@ void zkl_cfg_unknown(struct zkl_cfg_reader *reader, const struct zkl_cfg_entries
         zkl_cfg_record(reader, ZKL_CFG_IGNORED, "it is a setting of Java, not of ZooKeeper");
     } else if (entry->hides_name && (guess.row == NULL || !is_fatal(entries, entry, &guess))) {
         zkl_cfg_conclude(reader, ZKL_CFG_IGNORED,
-                         "unknown key '%s' is ignored; " ZKL_CFG_HIDDEN " may be a password: check "
+                         "unknown key '%s' is ignored; " ZKL_HIDDEN_REASON ": check "
                          "for a missing '=', or a space or line break in a value",
                          name);
     } else if (guess.row == NULL) {

@@ -1,10 +1,12 @@
 /* Parses the value of a setting according to the kind of its key. */
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 #include "host/invisible.h"
 #include "host/path_spelling.h"
-#include "main/config/cfg_keys.h"
+#include "main/config/cfg_redact.h"
+#include "main/config/cfg_settings.h"
 
 _Static_assert(ZKL_SPELLING_PATH_SIZE == ZKL_ZOO_CFG_PATH_MAX, "a path is replaced in its field");
 
@@ -40,6 +42,30 @@ static void choose_spelling(struct zkl_cfg_reader *reader, const char *name, cha
     case ZKL_SPELLING_CHANGED: zkl_cfg_say(reader, ZKL_CFG_NOTE, "%s", message); break;
     case ZKL_SPELLING_REFUSED: zkl_cfg_say(reader, ZKL_CFG_ERROR, "%s", message); break;
     }
+}
+
+bool zkl_cfg_reads_file(const struct zkl_cfg_key *key)
+{
+    static const char *const ends[] = { ".location", "File", ".config", ".conf" };
+    size_t size = strlen(key->name);
+    for (size_t i = 0; key->kind == ZKL_KEY_PATH && i < sizeof ends / sizeof ends[0]; i++) {
+        size_t end = strlen(ends[i]);
+        if (size > end && strcmp(key->name + size - end, ends[i]) == 0) return true;
+    }
+    return false;
+}
+
+/* A missing file is an error only where it is used, and that error quotes its name. So the part that
+ * may be a password is replaced here; the result names no file either. */
+static void hide_missing_file(struct zkl_cfg_reader *reader, const char *name, char *path)
+{
+    char reason[512] = "";
+    size_t size = zkl_file_name_plain_size(path);
+    if (path[size] == '\0') return;
+    zkl_cfg_explain_hidden(reason, sizeof reason, path + size);
+    snprintf(path + size, ZKL_ZOO_CFG_PATH_MAX - size, ZKL_CFG_HIDDEN);
+    reader->value = NULL;
+    zkl_cfg_say(reader, ZKL_CFG_NOTE, "%s=%s names no existing file%s", name, path, reason);
 }
 
 /* Both servers take such a text literally, which is rarely what was meant. */
@@ -92,6 +118,7 @@ void zkl_cfg_read_value(struct zkl_cfg_reader *reader, const struct zkl_cfg_key 
     case ZKL_KEY_PATH:
         zkl_cfg_read_text(reader, name, value, field, ZKL_ZOO_CFG_PATH_MAX);
         if (key->flags & APACHE_PATH) choose_spelling(reader, name, field);
+        if (zkl_cfg_reads_file(key)) hide_missing_file(reader, name, field);
         break;
     case ZKL_KEY_SPECIAL:
         key->special(reader, name, value);

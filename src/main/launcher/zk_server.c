@@ -143,7 +143,8 @@ static void put_property(const struct zkl_jvm_property *property, struct zkl_cfg
         return;
     }
     bool is_public = zkl_jvm_is_value_public(property);
-    if (!is_public) zkl_complain("note: the value of -D%s is not shown", name);
+    if (!is_public)
+        zkl_complain("note: the value of -D%s is not shown: it may be a password", name);
     fputs(" '-D", stdout);
     put_quoted(name);
     putchar('=');
@@ -163,6 +164,13 @@ static int print_command(struct zkl_service *service)
     for (size_t i = 0; i < installation->flags.count && installation->cfg_name[0] != '\0'; i++)
         put_property(&installation->flags.properties[i], &position);
     if (installation->cfg_name[0] != '\0') {
+        char buffer[ZKL_ZOO_CFG_PATH_MAX];
+        const char *directory = zkl_jvm_hidden_directory(installation, buffer);
+        if (directory != NULL) {
+            fputs(" '-D" ZKL_JVM_ENV_DIRECTORY "=", stdout);
+            put_quoted(directory);
+            putchar('\'');
+        }
         fputs(" '", stdout);
         put_quoted(installation->cfg_name);
         putchar('\'');

@@ -115,8 +115,14 @@ static int read_config(struct zkl_directory *directory, const char *name)
 {
     if (!read_properties(directory, name) || !choose_spellings(directory, name))
         return ZKL_EXIT_USAGE;
-    if (directory->dynamic_file[0] != '\0' && !read_properties(directory, directory->dynamic_file))
-        return ZKL_EXIT_USAGE;
+    if (directory->dynamic_file[0] != '\0') {
+        const char *file = directory->dynamic_file;
+        if (file[zkl_file_name_plain_size(file)] != '\0') {
+            return zkl_misused("dynamicConfigFile=" ZKL_HIDDEN
+                               " names no existing file (" ZKL_HIDDEN_REASON ")");
+        }
+        if (!read_properties(directory, file)) return ZKL_EXIT_USAGE;
+    }
     directory->options.role = zkl_recovery_role_read(name, directory->data);
     directory->options.is_member = directory->options.role != ZKL_ROLE_STANDALONE;
     if (directory->data[0] != '\0') return ZKL_EXIT_OK;

@@ -243,10 +243,39 @@ static int plan_tls(struct zkl_plan *plan)
 }
 
 /* Returns `word` without the password that it may set. */
-static const char *show_argument(const char *word, char shown[ZKL_CFG_SHOWN_NAME_SIZE])
+static const char *show_option(const char *word, char shown[ZKL_CFG_SHOWN_NAME_SIZE])
 {
     bool has_secret = zkl_cfg_may_be_secret(word) && strpbrk(word, "=:") != NULL;
     return has_secret ? zkl_cfg_shown_option(word, shown) : word;
+}
+
+static const char *explain_hidden(const char *shown)
+{
+    return strstr(shown, ZKL_HIDDEN) != NULL ? " (" ZKL_HIDDEN_REASON ")" : "";
+}
+
+/* Refuses the value of an option that names a file with secrets, if it may be the secret itself. */
+static int check_file_name(const char *option, const char *name)
+{
+    static const char *const options[] = { "--password-file", "--cert", "--key", "--ca" };
+    for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
+        size_t size = strcmp(option, options[i]) == 0 ? zkl_file_name_plain_size(name)
+                                                      : strlen(name);
+        if (name[size] == '\0') continue;
+        return zkl_misused("%s %.*s" ZKL_HIDDEN " names no existing file (" ZKL_HIDDEN_REASON ")",
+                           option, (int)size, name);
+    }
+    return ZKL_EXIT_OK;
+}
+
+static int reject_argument(const char *word)
+{
+    size_t size = zkl_file_name_plain_size(word);
+    const char *rest = word[size] == '\0' || word[zkl_cfg_plain_size(word)] == '\0' ? word + size
+                                                                                    : ZKL_HIDDEN;
+    return zkl_misused("unexpected argument '%.*s%s'%s: a configuration file must be the only "
+                       "argument; use its keys instead of options, such as clientPort for --port",
+                       (int)size, word, rest, explain_hidden(rest));
 }
 
 /* Rejects `word`. An option that the help lists for another mode is not called unknown. */
@@ -261,11 +290,13 @@ static int reject_option(const char *word)
     }
     char shown[ZKL_CFG_SHOWN_NAME_SIZE];
     if (strncmp(word, "-D", 2) == 0) {
+        const char *name = zkl_cfg_shown_option(word, shown);
         return zkl_misused("%s: a -D property requires a ZOO.CFG as the last argument, and no "
-                           "other server option",
-                           zkl_cfg_shown_option(word, shown));
+                           "other server option%s",
+                           name, explain_hidden(name));
     }
-    return zkl_misused("unknown option %s", show_argument(word, shown));
+    const char *name = show_option(word, shown);
+    return zkl_misused("unknown option %s%s", name, explain_hidden(name));
 }
 
 static int run_options(int argc, char **argv, struct zkl_plan *plan)
@@ -278,6 +309,7 @@ static int run_options(int argc, char **argv, struct zkl_plan *plan)
         const char *value = i + 1 < argc ? argv[i + 1] : NULL;
         int status = ZKL_EXIT_OK;
         bool valued = has_value(word, value, &status);
+        if (valued && status == ZKL_EXIT_OK) status = check_file_name(word, value);
         if (status != ZKL_EXIT_OK) return status;
         if (strcmp(word, "--memory") == 0) {
             plan->memory = true;
@@ -312,11 +344,7 @@ static int run_options(int argc, char **argv, struct zkl_plan *plan)
         } else if (word[0] == '-') {
             return reject_option(word);
         } else {
-            char shown[ZKL_CFG_SHOWN_NAME_SIZE];
-            return zkl_misused("unexpected argument '%s': a configuration file must be the only "
-                               "argument; use its keys instead of options, such as clientPort for "
-                               "--port",
-                               show_argument(word, shown));
+            return reject_argument(word);
         }
         if (status != ZKL_EXIT_OK) return status;
         if (valued) i++;
@@ -451,6 +479,12 @@ int zkl_server_main(int argc, char **argv)
             fputs(usage, stdout);
             fputs(usage_end, stdout);
             return ZKL_EXIT_OK;
+        }
+        if (argv[i][0] != '-' && zkl_cfg_includes_password(argv[i])) {
+            return zkl_misused(
+                "argument %d includes a password, and is not shown: put a password "
+                "setting in zoo.cfg, and digest:USER:PASSWORD in a file for --password-file",
+                i);
         }
         char found[ZKL_INVISIBLE_SIZE];
         if (zkl_invisible_find(zkl_text(argv[i]), "/", found))

@@ -21,6 +21,12 @@ local LINES = {
   "peerType=@", "server.1=@", "authProvider.1=@", "snapshot.compression.method=@", "tickTime=2000 @",
   "tickTime=2000\\\n" .. KEY .. "=@", "dataLogDir=/none " .. KEY .. "=@", "server.1=a:1:2 " .. KEY .. " @",
   "ssl.keyStore.location=/none\\\n" .. KEY .. "=@", "clientPortAddress=127.0.0.1 " .. KEY .. ":@",
+  KEY .. ".@=x", "digestUsersFile=digest:app:@", "digestUsersFile=app:@", "dynamicConfigFile=@", "superUser=super:@",
+  'java.security.auth.login.config=Server { a.DigestLoginModule required user_bob="@"; };',
+  "enforce.auth.enabled=true\nenforce.auth.schemes=digest:app:@",
+  "enforce.auth.enabled=true\nenforce.auth.schemes=ip,@",
+  "secureClientPort=0\nsecureClientPortAddress=127.0.0.1\nssl.keyStore.location=@",
+  "secureClientPort=0\nsecureClientPortAddress=127.0.0.1\nssl.keyStore.location=/none/k.jks @",
 }
 local FLAGS = {
   FLAG .. ":@", FLAG .. "@", FLAG .. "= @", FLAG .. " @", FLAG .. "=half @", FLAG .. "=half -@", FLAG .. "=half @@",
@@ -28,6 +34,8 @@ local FLAGS = {
   "-Dzookeeper.snapCount=1" .. FLAG .. "=@", "-Dzookeeper.snapCount=@", "-Dzookeeper.ssl.keyStore.passwordPath=@",
   "-Dother.apiKey=@", "-Dother.url=db://user:@/x:1", "-javaagent:agent.jar=password=@", "-Xmx1g" .. FLAG .. ":@",
   "-Djava.security.auth.login.config=/none" .. FLAG .. "=@", FLAG .. "=half -Xrest@",
+  "-Dzookeeper.digestUsersFile=digest:app:@", "-Djava.security.auth.login.config=@", "-Dzookeeper.superUser=super:@",
+  "-Dzookeeper.ssl.keyStore.pssword=@", "-Dother.pwd=@", "-Dother.login=app:@", "-Dother.url=db://x/?password=@",
 }
 
 local function fill(template, password)
@@ -101,7 +109,7 @@ describe("a misplaced password #once", function()
   end)
 
   for _, template in ipairs(LINES) do
-    it("is not printed from the line " .. template:gsub("\n", "<LF>"):gsub("#", "<hash>"), function()
+    it("#extra is not printed from the line " .. template:gsub("\n", "<LF>"):gsub("#", "<hash>"), function()
       start(nil, ZKLUA, "server", configure()) -- creates the data for --to-ensemble
       stop()
       for i, password in ipairs(PASSWORDS) do
@@ -117,7 +125,7 @@ describe("a misplaced password #once", function()
   end
 
   for _, template in ipairs(FLAGS) do
-    it("is not printed from the flags " .. template, function()
+    it("#extra is not printed from the flags " .. template, function()
       local cfg, script = configure(), dir .. "/zkServer.sh"
       for _, password in ipairs(PASSWORDS) do
         local flags = fill(template, password)
@@ -160,8 +168,16 @@ describe("a misplaced password #once", function()
   end)
 
   it("is not printed as a misplaced argument", function()
-    for _, template in ipairs({ FLAG .. ":@", KEY .. "=@", "--password=@" }) do
-      assert_hidden(template, run(nil, ZKLUA, "server", "--memory", fill(template, PASSWORDS[1])))
+    for _, template in ipairs({ FLAG .. ":@", KEY .. "=@", "--password=@", "digest:app:@", "app:@", "@" }) do
+      local word = fill(template, PASSWORDS[1])
+      for _, text in ipairs({ run(nil, ZKLUA, "server", "--memory", word),
+        run(nil, ZKLUA, "server", "--memory", "--port", "0", "--password-file", word) }) do
+        assert_hidden(template, text)
+        assert.matches("password", text)
+      end
+    end
+    for _, option in ipairs({ "--check", "--ensemble", "--listen", "--key" }) do
+      assert_hidden(option, run(nil, ZKLUA, "server", option, "digest:app:" .. PASSWORDS[1]))
     end
     assert_hidden("before the command", run(nil, ZKLUA, FLAG .. ":" .. PASSWORDS[1], "server"))
   end)
@@ -182,19 +198,83 @@ describe("a misplaced password #once", function()
     end
   end)
 
+  it("is not printed by the commands that inspect a zoo.cfg", function()
+    start(nil, ZKLUA, "server", configure()) -- creates the data
+    stop()
+    for _, template in ipairs({ "jute.maxbuffer=@", "dataDir=/none ssl.keystore.password=@", "dataDir=digest:app:@",
+      "dataLogDir=/none ssl.keyStore.Password=@", "dynamicConfigFile=/none ssl.keystore.password=@",
+      "dynamicConfigFile=@" }) do
+      local cfg = configure(fill(template, PASSWORDS[1]))
+      assert_hidden(template, run(nil, ZKLUA, "doctor", cfg) .. run(nil, ZKLUA, "history", "/", "--data", cfg)
+        .. run(nil, ZKLUA, "server", "--check", cfg))
+    end
+  end)
+
+  it("does not cost a typing error its text", function()
+    local lines = { "peerType=observor", "maxClientCnxns=unlimited", "dataFileMode=rw-r-----", "[zookeeper]",
+      "; comment", "// comment", "metricsProvider.className=prometheus", "server.1=http://zk1:2888:3888",
+      "initLimit={{ init_limit }}", "syncLimit=5 # for slower disks", "tickTime2000", "ssl.clientAuth=requried",
+      "snapshot.compression.method=zstandard", "maxSessionTimeout=２０００", "digestUsersFile=conf/passwords.txt" }
+    local cfg = configure(table.concat(lines, "\n"))
+    local log, report = served(nil, ZKLUA, "server", cfg), run(nil, ZKLUA, "preflight", cfg)
+    assert.not_matches("***", log .. report, 1, true)
+    for _, line in ipairs(lines) do
+      assert.matches(line:match("=(.*)") or "'" .. line:match("%S+") .. "'", log .. report, 1, true)
+    end
+  end)
+
+  it("is hidden with an explanation, and with the keys around it", function()
+    for line, expected in pairs({
+      ["tickTime=@"] = "not '***' (*** hides text that may be a password)",
+      ["tickTime=2000,sslQuorum=true;server.2=@"] = "*** hides text that may be a password, and the keys sslQuorum, "
+        .. "server.2: put each setting on a line of its own",
+      ["tickTime=2000 " .. KEY .. "=@"] = "and the key " .. KEY .. ":",
+      [KEY .. "@"] = "*** hides text that may be a password",
+      ["digestUsersFile=/none @"] = "digestUsersFile=/none *** names no existing file (*** hides text",
+      ["enforce.auth.enabled=true\nenforce.auth.schemes=@"] = "not '***' (*** hides text",
+    }) do
+      assert.matches(expected, served(nil, ZKLUA, "server", configure(fill(line, PASSWORDS[1]))), 1, true)
+    end
+  end)
+
+  it("is not suspected in the name of a file that exists", function()
+    local name = write("my " .. PASSWORDS[1], 'Server { a.DigestLoginModule required user_app="x"; };')
+    for _, prefix in ipairs({ "", "=", "file://" }) do
+      local log = served(nil, ZKLUA, "server", configure("java.security.auth.login.config=" .. prefix .. name))
+      assert.matches(" info  serving at ", log)
+    end
+  end)
+
+  it("is not suspected by print-cmd in the ordinary values of other properties", function()
+    local flags = { "-Duser.timezone=Europe/Berlin", "-Dlog4j.configuration=file:log4j.properties", "-Da=payments",
+      "-Djava.rmi.server.hostname=zookeeper1", "-Dzookeeper.log.threshold=WARNING", "-Dzookeeper.foo=barbarbar",
+      "-Dzookeeper.superUser=administrator", "-Dzookeeper.clientPortAddress=compass1", "-Db=https://host:8443/a?b=c",
+      "-Dc=zk1:2181,zk2:2181/app", "-Dd=/run/secrets/tls.conf", "-Dzookeeper.root.logger=INFO,ROLLINGFILE",
+      "-Djava.security.egd=file:/dev/./urandom", "-De=[::1]:80", "-Dlog4j2.configurationFile=classpath:log4j2.xml" }
+    assert.matches(" server '" .. table.concat(flags, "' '") .. "' '" .. dir,
+      run({ JVMFLAGS = table.concat(flags, " ") }, dir .. "/zkServer.sh", "print-cmd", configure()), 1, true)
+  end)
+
   describe("that print-cmd has hidden", function()
     local SUPER = "-Dzookeeper.DigestAuthenticationProvider.superDigest="
 
-    local function printed_command()
+    local function printed_command(cfg)
       local id = require("zklua.core").digest_id("super", PASSWORDS[1])
       write("java.env", ("SERVER_JVMFLAGS='%s%s -Dother.token=x'\n"):format(SUPER, id))
-      local result = program.run({ dir .. "/zkServer.sh", "--config", dir, "print-cmd", configure() })
+      local result = program.run({ dir .. "/zkServer.sh", "--config", dir, "print-cmd", cfg or configure() })
       assert.matches(SUPER .. "***", result.stdout, 1, true)
       return "exec " .. result.stdout:match("^(.*) > ")
     end
 
     it("is found by the printed command", function()
       assert.is_true(start(nil, "sh", "-c", printed_command()))
+      local env = { ZKLUA_AUTH = "digest:super:" .. PASSWORDS[1] }
+      assert.matches("\nsuper:\n", run(env, ZKLUA, "-s", "127.0.0.1:" .. port[1], "whoami"))
+    end)
+
+    it("is found in the directory of --config, if the zoo.cfg is elsewhere", function()
+      assert(uv.fs_mkdir(dir .. "/other", 448) and uv.fs_rename(configure(), dir .. "/other/z.cfg"))
+      assert.is_true(start(nil, "sh", "-c", printed_command(dir .. "/other/z.cfg")))
       local env = { ZKLUA_AUTH = "digest:super:" .. PASSWORDS[1] }
       assert.matches("\nsuper:\n", run(env, ZKLUA, "-s", "127.0.0.1:" .. port[1], "whoami"))
     end)

@@ -105,12 +105,12 @@ local BAD = {
     message = "/none: No such file or directory" },
   -- HTTP
   { text = GOOD .. "admin.serverPort=65536\n", message = "admin.serverPort must be a whole number from 0 to 65535" },
-  { "admin.commandURL=commands", "must be a path such as /commands, not '***'" },
+  { "admin.commandURL=commands", "must be a path such as /commands, not 'commands'" },
   { "admin.commandURL=/", "must be a path such as /commands, not '/'" },
   { 'admin.commandURL=/a"b', "must be a path such as /commands" },
   { "admin.commandURL=/" .. ("x"):rep(64), "must be a path such as /commands" },
   -- members of an ensemble
-  { "peerType=watcher", "peerType must be participant or observer, not '***'" },
+  { "peerType=watcher", "peerType must be participant or observer, not 'watcher'" },
   { "server.x=a:1:2", "invalid key server.x: expected server.NUMBER" },
   { "server.-1=a:1:2", "the server id must be from 0 to 9223372036854775806" },
   { "server.1=a", "must be HOST:2888:3888" },

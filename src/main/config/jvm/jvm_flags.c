@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/saved_text.h"
+#include "host/input_file.h"
 #include "main/config/cfg_file.h"
 #include "main/config/cfg_secrets.h"
 
@@ -66,7 +67,7 @@ static bool add_property(struct zkl_jvm_flags *flags, const char *text, const ch
 static bool add_option(struct zkl_jvm_flags *flags, const char *word, const char *origin)
 {
     size_t size = strcspn(word, begins(word, "-XX:") ? "=" : "=:");
-    size_t secret_end = zkl_cfg_secret_word_end(word);
+    size_t secret_end = zkl_secret_word_end(word);
     if (secret_end > 0 && secret_end < size) size = secret_end;
     if (flags->options == NULL) flags->options = calloc(ZKL_JVM_FLAGS_MAX, sizeof *flags->options);
     const char *name = flags->options != NULL ? copy_with_origin(word, size, &origin) : NULL;
@@ -133,14 +134,15 @@ static bool add_plain_word(struct zkl_jvm_flags *flags, const char *word, const 
     }
     char shown[ZKL_CFG_SHOWN_NAME_SIZE];
     if (word[0] == '-' && strchr(word, '=') != NULL && !follows_secret) {
-        return fail(flags, "%s: %s is not a JVM option; write a property as -Dname=value", origin,
-                    zkl_cfg_shown_option(word, shown));
+        const char *name = zkl_cfg_shown_option(word, shown);
+        return fail(flags, "%s: %s is not a JVM option; write a property as -Dname=value%s", origin,
+                    name, strstr(name, ZKL_CFG_HIDDEN) != NULL ? " (" ZKL_HIDDEN_REASON ")" : "");
     }
     /* It may be the second half of a password. */
     const char *last = show_last_property(flags, origin, shown);
     return fail(flags,
                 "%s: a word%s%s is not a JVM option; check for a space in a value, a stray quote "
-                "or a missing -D",
+                "or a missing -D (the word is not shown, because it may be a password)",
                 origin, last[0] != '\0' ? " after -D" : "", last);
 }
 
@@ -230,7 +232,7 @@ static bool add_file(struct zkl_jvm_flags *flags, const char *name, enum zkl_jvm
                                                   : zkl_cfg_file_read(name, &text, &size);
     if (text == NULL) {
         return fail(flags, "%s: cannot read %s: %s", origin, name,
-                    status == -ESPIPE ? "not a regular file" : strerror(-status));
+                    status == -ESPIPE ? "not a regular file" : zkl_input_file_error(status));
     }
     struct zkl_slice rest = { (const uint8_t *)text, size };
     const char *wrong = zkl_saved_text_begin(&rest);
