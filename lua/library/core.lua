@@ -146,6 +146,11 @@ function core.invisible(text, separators) end
 ---@param text string
 ---@return table<string, string>
 function core.parse_properties(text) end
+--- Returns the value of a setting with "***" in place of a misplaced password: see src/host/password_text.h.
+---@param value string
+---@param is_file boolean|nil  the value should name an existing file
+---@return string
+function core.redact(value, is_file) end
 --- Returns the spelling of a non-ASCII path that holds data, or nil and a message if two do.
 ---@param text string  the zoo.cfg
 ---@param key string

@@ -275,11 +275,12 @@ int zkl_quote(lua_State *L);
 int zkl_encode_base64(lua_State *L);
 int zkl_decode_base64(lua_State *L);
 
-/* config.c: core.saved_text, core.invisible, core.parse_properties, core.path_spelling,
+/* config.c: core.saved_text, core.invisible, core.parse_properties, core.redact, core.path_spelling,
  * core.split_member_line */
 int zkl_saved_text(lua_State *L);
 int zkl_invisible(lua_State *L);
 int zkl_parse_properties(lua_State *L);
+int zkl_redact(lua_State *L);
 int zkl_path_spelling(lua_State *L);
 int zkl_split_member_line(lua_State *L);
 

@@ -5,6 +5,7 @@
 
 #include "base/saved_text.h"
 #include "host/invisible.h"
+#include "host/password_text.h"
 #include "host/path_spelling.h"
 #include "wire/member_line.h"
 #include "wire/properties.h"
@@ -69,6 +70,18 @@ int zkl_path_spelling(lua_State *L)
     lua_pushnil(L);
     lua_pushstring(L, message);
     return 2;
+}
+
+int zkl_redact(lua_State *L)
+{
+    const char *value = luaL_checkstring(L, 1);
+    size_t size = lua_toboolean(L, 2) ? zkl_file_name_plain_size(value) : strlen(value);
+    size_t password = zkl_password_offset(value);
+    if (password > 0 && password < size) size = password;
+    lua_pushlstring(L, value, size);
+    lua_pushstring(L, value[size] != '\0' ? ZKL_HIDDEN : "");
+    lua_concat(L, 2);
+    return 1;
 }
 
 static void set_part(lua_State *L, const char *name, struct zkl_slice part)

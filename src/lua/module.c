@@ -269,6 +269,7 @@ static const luaL_Reg functions[] = {
     { "saved_text", zkl_saved_text },
     { "invisible", zkl_invisible },
     { "parse_properties", zkl_parse_properties },
+    { "redact", zkl_redact },
     { "path_spelling", zkl_path_spelling },
     { "split_member_line", zkl_split_member_line },
     { "parse_groups", zkl_parse_groups },

@@ -24,7 +24,12 @@ end
 -- Replaces the member list with that of dynamicConfigFile. If that cannot be read, `dynamic_problem` says why.
 local function read_members(config, cwd)
   local name = config.dynamicConfigFile
-  local text, problem = read_text((name:find("^/") or not cwd) and name or cwd .. "/" .. name)
+  local path = (name:find("^/") or not cwd) and name or cwd .. "/" .. name
+  local text, problem = read_text(path)
+  if not uv.fs_stat(path) and core.redact(name, true) ~= name then
+    config.dynamicConfigFile = core.redact(name, true)
+    problem = config.dynamicConfigFile .. " names no existing file (*** hides text that may be a password)"
+  end
   for key in pairs(config) do
     if is_member_key(key) then
       config[key] = nil
@@ -32,7 +37,7 @@ local function read_members(config, cwd)
   end
   for key, value in pairs(core.parse_properties(text or "")) do
     if is_member_key(key) then
-      config[key] = value
+      config[key] = core.redact(value)
     end
   end
   config.dynamic_problem = problem
@@ -49,7 +54,7 @@ function M.read(name, cwd)
   end
   local config = core.parse_properties(text)
   for key, value in pairs(config) do -- after a lost line break, a value includes the next setting
-    config[key] = value:gsub("(Store%.password)[=:%s].*", "%1***"):gsub("(%.super[DP]%a+)[=:%s].*", "%1***")
+    config[key] = core.redact(value)
   end
   for _, key in ipairs({ "dataDir", "dataLogDir", "dynamicConfigFile" }) do
     if config[key] then
@@ -94,7 +99,7 @@ local function add_jvm(config, process)
   end
   config.runs_java = process.main and "true" or nil
   for key, value in pairs(properties) do
-    config[key] = config[key] or value
+    config[key] = config[key] or core.redact(value)
   end
 end
 

@@ -9,11 +9,13 @@ local SAME = "start every Apache ZooKeeper server with -Djute.maxbuffer=%.0f in 
   .. "in zoo.cfg), and give every zklua server the same value"
 
 -- Java reads it with Integer.decode, and takes the default for anything else.
-local function bytes(text)
-  text = text or ""
+local function decode(text)
   local hex, octal = text:match("^0[xX](%x+)$") or text:match("^#(%x+)$"), text:match("^0([0-7]+)$")
   return hex and tonumber(hex, 16) or octal and tonumber(octal, 8) or tonumber(text:match("^%+?%d+$") or "")
-    or limits.PACKET
+end
+
+local function bytes(text)
+  return decode(text or "") or limits.PACKET
 end
 
 --- Returns the limit of a running server, or nil if it is not revealed.
@@ -64,6 +66,9 @@ function M.explain(directory, config, tell)
   local set = config["jute.maxbuffer"]
   if not set then
     return
+  elseif not decode(set) then
+    return tell("note", "jute.maxbuffer is not a number; its value is not shown, because it may be a password",
+      "set it to a number of bytes, or remove it")
   end
   local only_in_file = bytes(set) ~= bytes(config.jvm_maxbuffer)
   if only_in_file and config.runs_java then
