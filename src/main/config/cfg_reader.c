@@ -48,14 +48,16 @@ __attribute__((format(printf, 3, 0))) static void tell(struct zkl_cfg_reader *re
                     : at;
     if (is_excused) outcome = ZKL_CFG_IGNORED;
     vsnprintf(text + start, sizeof text - (size_t)start, format, values);
+    const char *reason = NULL;
     if (reader->value != NULL && zkl_cfg_redact(text + start, format, reader->value)) {
         reader->setting->value = NULL;
-        zkl_cfg_explain_hidden(text, sizeof text,
-                               reader->value + zkl_cfg_plain_size(reader->value));
+        reason = reader->why_hidden;
     } else if (reader->setting != NULL && strstr(reader->setting->name, ZKL_CFG_HIDDEN) != NULL &&
                strstr(text, ZKL_CFG_HIDDEN) != NULL && strstr(text, ZKL_HIDDEN_REASON) == NULL) {
-        zkl_cfg_explain_hidden(text, sizeof text, "");
+        reason = ZKL_HIDDEN_REASON;
     }
+    size_t size = strlen(text);
+    if (reason != NULL) snprintf(text + size, sizeof text - size, " (%s)", reason);
     for (char *byte = text; *byte != '\0'; byte++) { /* an escape in a key can yield any byte */
         if (iscntrl((unsigned char)*byte) && *byte != '\t') *byte = '?';
     }

@@ -38,6 +38,7 @@ struct zkl_cfg_reader {
     struct zkl_cfg_setting *setting;    /* being read; NULL during the cross-checks */
     char why[2 * ZKL_ZOO_CFG_LIST_MAX]; /* of that setting */
     const char *value;                  /* of that setting, to redact messages; or NULL */
+    const char *why_hidden;             /* for a message that hides part of `value` */
     const struct zkl_cfg_key *row;      /* of that setting, while its value is parsed */
     enum zkl_cfg_source source;
     bool is_lenient;    /* Apache does not read this setting: a bad value is only a note */

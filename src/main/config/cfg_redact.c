@@ -1,15 +1,14 @@
 /* See cfg_redact.h. */
-#define _GNU_SOURCE /* memmem, strcasestr */
+#define _GNU_SOURCE /* memmem */
 
 #include "main/config/cfg_redact.h"
 
 #include <ctype.h>
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
-#include "main/config/cfg_settings.h"
+#include "main/config/cfg_spelling.h"
 
 #define SEPARATORS " \t,"
 #define QUOTES "\"'"
@@ -32,7 +31,8 @@ static bool is_keyword(const char *word)
         "seconds",   "minutes",    "snappy",    "random",   "apache",      "console",
         "unlimited", "infinite",   "forever",   "always",   "mandatory",   "needed",
         "wanted",    "prometheus", "zstandard", "deflate",  "follower",    "milliseconds",
-        "hourly",    "weekly",
+        "hourly",    "weekly",     "commands",  "kerberos", "leader",      "standalone",
+        "keystore",  "truststore",
     };
     static const char *const versioned[] = { "TLS", "SSL", "SHA", "PKCS" };
     for (size_t i = 0; i < COUNT(versioned); i++) {
@@ -43,9 +43,6 @@ static bool is_keyword(const char *word)
     if (strpbrk(word, DIGITS) != NULL || !zkl_consists_of(word, ";._-")) return false;
     for (size_t i = 0; i < COUNT(keywords); i++) {
         if (zkl_cfg_is_misspelling(word, keywords[i])) return true;
-    }
-    for (size_t i = 0; i < zkl_cfg_key_count; i++) {
-        if (strcasestr(zkl_cfg_keys[i].name, word) != NULL) return true;
     }
     return false;
 }
@@ -151,39 +148,4 @@ bool zkl_cfg_redact(char *message, const char *format, const char *value)
         rest += size + strspn(rest + size, SEPARATORS);
     }
     return has_hidden;
-}
-
-/* The size of the known key with which `text` begins, if '=' follows it; otherwise 0. */
-static size_t known_key_size(const char *text)
-{
-    for (size_t i = 0; i < zkl_cfg_key_count; i++) {
-        const char *name = zkl_cfg_keys[i].name;
-        size_t size = strcspn(name, "*");
-        if (strncmp(text, name, size) != 0) continue;
-        if (name[size] == '*') size += strspn(text + size, DIGITS);
-        if (text[size] == '=') return size;
-    }
-    return 0;
-}
-
-void zkl_cfg_explain_hidden(char *message, size_t size, const char *hidden)
-{
-    char keys[256] = "";
-    size_t count = 0;
-    for (const char *at = hidden; *at != '\0' && strlen(keys) < sizeof keys / 2;) {
-        size_t found = known_key_size(at), used = strlen(keys);
-        if (found > 0)
-            snprintf(keys + used, sizeof keys - used, "%s%.*s", count++ > 0 ? ", " : "", (int)found,
-                     at);
-        at += found > 0 ? found : 1;
-    }
-    size_t used = strlen(message);
-    if (count == 0) {
-        snprintf(message + used, size - used, " (" ZKL_HIDDEN_REASON ")");
-    } else {
-        snprintf(message + used, size - used,
-                 " (" ZKL_HIDDEN_REASON
-                 ", and the key%s %s: put each setting on a line of its own)",
-                 count > 1 ? "s" : "", keys);
-    }
 }

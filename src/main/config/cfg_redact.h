@@ -27,7 +27,4 @@ bool zkl_cfg_is_misplaced_password(const char *path);
  * from which the message was made. Returns whether it replaced anything. */
 bool zkl_cfg_redact(char *message, const char *format, const char *value);
 
-/* Appends to `message` why it has ZKL_CFG_HIDDEN, and the known keys that `hidden` includes. */
-void zkl_cfg_explain_hidden(char *message, size_t size, const char *hidden);
-
 #endif

@@ -88,12 +88,10 @@ static void check_schemes(struct zkl_cfg_reader *reader, const char *schemes)
         while (i < 4 && (strlen(known[i]) != size || strncmp(known[i], at, size) != 0)) i++;
         if (i == 4) {
             bool is_plain = (size_t)(at - schemes) + size <= zkl_cfg_plain_size(schemes);
-            char reason[512] = "";
-            if (!is_plain) zkl_cfg_explain_hidden(reason, sizeof reason, at);
             zkl_cfg_say(reader, ZKL_CFG_ERROR,
                         "enforce.auth.schemes must list sasl, x509, digest or ip, not '%.*s'%s",
-                        (int)(is_plain ? size : strlen(ZKL_CFG_HIDDEN)),
-                        is_plain ? at : ZKL_CFG_HIDDEN, reason);
+                        (int)(is_plain ? size : strlen(ZKL_HIDDEN)), is_plain ? at : ZKL_HIDDEN,
+                        is_plain ? "" : " (" ZKL_HIDDEN_REASON ")");
             if (!is_plain) return;
         }
         count++;

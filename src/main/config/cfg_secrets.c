@@ -135,3 +135,33 @@ const char *zkl_cfg_shown_option(const char *word, char shown[ZKL_CFG_SHOWN_NAME
     if (zkl_cfg_shown_name(&position, name, value, shown) == name) strcpy(shown, name);
     return shown;
 }
+
+/* The size of the known key with which `text` begins, if '=' follows it; otherwise 0. */
+static size_t assigned_key_size(const char *text)
+{
+    size_t size = known_size(text);
+    if (size > 0) size += strspn(text + size, "0123456789"); /* server.N */
+    return text[size] == '=' ? size : 0;
+}
+
+void zkl_cfg_explain_hidden(const char *hidden, char reason[ZKL_CFG_REASON_SIZE])
+{
+    enum { SEARCHED_MAX = 1024 }; /* bytes */
+    char keys[256] = "";
+    size_t count = 0;
+    for (size_t at = 0; at < SEARCHED_MAX && strchr(hidden + at, '=') != NULL;) {
+        size_t size = assigned_key_size(hidden + at), used = strlen(keys);
+        if (size > 0) {
+            snprintf(keys + used, sizeof keys - used, "%s%.*s", count++ > 0 ? ", " : "", (int)size,
+                     hidden + at);
+        }
+        at += size > 0 ? size : 1;
+    }
+    if (count == 0) {
+        strcpy(reason, ZKL_HIDDEN_REASON);
+    } else {
+        snprintf(reason, ZKL_CFG_REASON_SIZE,
+                 ZKL_HIDDEN_REASON ", and the key%s %s: put each setting on a line of its own",
+                 count > 1 ? "s" : "", keys);
+    }
+}

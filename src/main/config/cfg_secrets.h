@@ -29,4 +29,9 @@ const char *zkl_cfg_shown_name(struct zkl_cfg_position *position, const char *na
 /* The same for the JVM option in `word`, which is named up to its '='. The result is in `shown`. */
 const char *zkl_cfg_shown_option(const char *word, char shown[ZKL_CFG_SHOWN_NAME_SIZE]);
 
+enum { ZKL_CFG_REASON_SIZE = 384 };
+
+/* Writes why a message has ZKL_CFG_HIDDEN in place of `hidden`, with the known keys in that text. */
+void zkl_cfg_explain_hidden(const char *hidden, char reason[ZKL_CFG_REASON_SIZE]);
+
 #endif

@@ -204,7 +204,7 @@ static void end_setting(struct zkl_cfg_reader *reader, bool is_decided)
     if (!is_valid && value != NULL && value[zkl_cfg_plain_size(value)] != '\0')
         reader->setting->value = NULL;
     if (is_decided && input->report != NULL) input->report(input->user, reader->setting);
-    reader->value = NULL;
+    reader->value = reader->why_hidden = NULL;
     reader->setting = NULL;
     reader->is_lenient = false;
     reader->line = 0;
@@ -215,7 +215,7 @@ static void read_entry(struct zkl_cfg_reader *reader, const struct zkl_cfg_entri
                        struct zkl_cfg_entry *entry, struct zkl_cfg_position *position)
 {
     size_t deferred_count = reader->deferred_count;
-    char shown[ZKL_CFG_SHOWN_NAME_SIZE];
+    char shown[ZKL_CFG_SHOWN_NAME_SIZE], reason[ZKL_CFG_REASON_SIZE];
     const char *name = entry->setting.name;
     if (entry->source == ZKL_CFG_FROM_JVM && !position->is_in_jvm)
         *position = (struct zkl_cfg_position) { .is_in_jvm = true };
@@ -229,6 +229,8 @@ static void read_entry(struct zkl_cfg_reader *reader, const struct zkl_cfg_entri
     entry->setting.possible_differences = zkl_cfg_possible_differences(entry);
     begin_setting(reader, &entry->setting, entry->source);
     reader->value = entry->value;
+    zkl_cfg_explain_hidden(entry->value + zkl_cfg_plain_size(entry->value), reason);
+    reader->why_hidden = reason;
     decide(reader, entries, entry);
     end_setting(reader, reader->deferred_count == deferred_count);
     entry->setting.name = name;

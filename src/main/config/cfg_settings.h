@@ -53,8 +53,6 @@ size_t zkl_cfg_false_separator_end(const char *name);
 bool zkl_cfg_is_near_miss(const char *key);
 /* cfg_unknown.c: the known key that it resembles most, or NULL. */
 const struct zkl_cfg_key *zkl_cfg_suggestion(const char *key);
-/* cfg_unknown.c: whether `word` is `right`, apart from case, punctuation and a few typing errors. */
-bool zkl_cfg_is_misspelling(const char *word, const char *right);
 /* cfg_unknown.c: reports an entry without a row. */
 void zkl_cfg_unknown(struct zkl_cfg_reader *reader, const struct zkl_cfg_entries *entries,
                      const struct zkl_cfg_entry *entry);

@@ -6,49 +6,15 @@
 
 #include "main/config/cfg_redact.h"
 #include "main/config/cfg_settings.h"
+#include "main/config/cfg_spelling.h"
 
-enum { NAME_SIZE = 80, FAR = NAME_SIZE }; /* a longer name is close to no key */
+enum { NAME_SIZE = ZKL_CFG_FOLDED_SIZE, FAR = NAME_SIZE }; /* a longer name is close to no key */
 
 struct guess {
     const struct zkl_cfg_key *row; /* NULL: no key is close */
     char name[NAME_SIZE];
     bool is_near_miss; /* apart from case and punctuation, 1 edit away, or 2 for a long key */
 };
-
-/* Copies the letters and digits in lower case. false: there are too many. */
-static bool fold(const char *name, char folded[NAME_SIZE])
-{
-    size_t size = 0;
-    for (; *name != '\0' && size < NAME_SIZE - 1; name++) {
-        if (isalnum((unsigned char)*name)) folded[size++] = (char)tolower((unsigned char)*name);
-    }
-    folded[size] = '\0';
-    return *name == '\0';
-}
-
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
-/* The number of insertions, deletions, replacements and swaps of neighbors between them. */
-static size_t distance(const char *a, const char *b)
-{
-    size_t rows[3][NAME_SIZE], size = strlen(b), i = 1;
-    for (size_t j = 0; j <= size; j++) rows[0][j] = j;
-    for (; a[i - 1] != '\0'; i++) {
-        size_t *row = rows[i % 3];
-        const size_t *above = rows[(i - 1) % 3];
-        row[0] = i;
-        for (size_t j = 1; j <= size; j++) {
-            row[j] = least(least(above[j], row[j - 1]) + 1, above[j - 1] + (a[i - 1] != b[j - 1]));
-            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1]) {
-                row[j] = least(row[j], rows[(i - 2) % 3][j - 2] + 1);
-            }
-        }
-    }
-    return rows[(i - 1) % 3][size];
-}
 
 /* The name that the entry would have in this row: its number takes the place of a '*'. */
 static bool spell(const struct zkl_cfg_key *row, const char *key, char name[NAME_SIZE])
@@ -84,19 +50,6 @@ static bool has_swapped_words(const char *a, const char *b)
     return false;
 }
 
-/* How many edits still count as a typing error in a word of this size. */
-static size_t edits_max(size_t size)
-{
-    return (size_t)(size >= 7) + (size_t)(size >= 12);
-}
-
-bool zkl_cfg_is_misspelling(const char *word, const char *right)
-{
-    char typed[NAME_SIZE], known[NAME_SIZE];
-    return fold(word, typed) && fold(right, known) &&
-           distance(typed, known) <= 1 + edits_max(strlen(known));
-}
-
 static bool is_foreign(const char *key)
 {
     for (size_t i = 0; i < zkl_cfg_key_count; i++) {
@@ -111,12 +64,12 @@ static void find_closest(const char *key, struct guess *guess)
     char typed[NAME_SIZE], name[NAME_SIZE], known[NAME_SIZE];
     size_t best = FAR;
     *guess = (struct guess) { .row = NULL };
-    if (!fold(key, typed) || is_foreign(key)) return;
+    if (!zkl_cfg_fold(key, typed) || is_foreign(key)) return;
     for (size_t i = 0; i < zkl_cfg_key_count; i++) {
-        if (!spell(&zkl_cfg_keys[i], key, name) || !fold(name, known)) continue;
+        if (!spell(&zkl_cfg_keys[i], key, name) || !zkl_cfg_fold(name, known)) continue;
         size_t size = strlen(known), typed_size = strlen(typed), limit = size / 5 + 1, edits = FAR;
         if (size <= typed_size + limit && typed_size <= size + limit)
-            edits = distance(typed, known);
+            edits = zkl_cfg_distance(typed, known);
         if (edits > limit) {
             bool is_related = ends_in_part(key, name) || ends_in_part(name, key) ||
                               has_swapped_words(typed, known);
@@ -125,7 +78,7 @@ static void find_closest(const char *key, struct guess *guess)
         if (edits >= best) continue;
         best = edits;
         guess->row = &zkl_cfg_keys[i];
-        guess->is_near_miss = edits <= edits_max(size);
+        guess->is_near_miss = edits <= zkl_cfg_edits_max(size);
         snprintf(guess->name, sizeof guess->name, "%s", name);
     }
 }

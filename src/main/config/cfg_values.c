@@ -59,13 +59,12 @@ bool zkl_cfg_reads_file(const struct zkl_cfg_key *key)
  * may be a password is replaced here; the result names no file either. */
 static void hide_missing_file(struct zkl_cfg_reader *reader, const char *name, char *path)
 {
-    char reason[512] = "";
     size_t size = zkl_file_name_plain_size(path);
     if (path[size] == '\0') return;
-    zkl_cfg_explain_hidden(reason, sizeof reason, path + size);
     snprintf(path + size, ZKL_ZOO_CFG_PATH_MAX - size, ZKL_CFG_HIDDEN);
     reader->value = NULL;
-    zkl_cfg_say(reader, ZKL_CFG_NOTE, "%s=%s names no existing file%s", name, path, reason);
+    zkl_cfg_say(reader, ZKL_CFG_NOTE, "%s=%s names no existing file (%s)", name, path,
+                reader->why_hidden);
 }
 
 /* Both servers take such a text literally, which is rarely what was meant. */

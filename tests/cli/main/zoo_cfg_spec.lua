@@ -110,7 +110,7 @@ local BAD = {
   { 'admin.commandURL=/a"b', "must be a path such as /commands" },
   { "admin.commandURL=/" .. ("x"):rep(64), "must be a path such as /commands" },
   -- members of an ensemble
-  { "peerType=watcher", "peerType must be participant or observer, not 'watcher'" },
+  { "peerType=watcher", "peerType must be participant or observer, not '***'" },
   { "server.x=a:1:2", "invalid key server.x: expected server.NUMBER" },
   { "server.-1=a:1:2", "the server id must be from 0 to 9223372036854775806" },
   { "server.1=a", "must be HOST:2888:3888" },
