@@ -66,12 +66,12 @@ function M.explain(directory, config, tell)
   local set = config["jute.maxbuffer"]
   if not set then
     return
-  elseif not decode(set) then
-    return tell("note", "jute.maxbuffer is not a number; its value is not shown, because it may be a password",
-      "set it to a number of bytes, or remove it")
   end
   local only_in_file = bytes(set) ~= bytes(config.jvm_maxbuffer)
-  if only_in_file and config.runs_java then
+  if not decode(set) then
+    tell("note", "jute.maxbuffer is not a number; its value is not shown, because it may be a password",
+      "set it to a number of bytes, or remove it")
+  elseif only_in_file and config.runs_java then
     tell("soon", ("zoo.cfg sets jute.maxbuffer=%s, but Apache ZooKeeper ignores that and runs with %.0f; zklua would "
       .. "apply it"):format(set, bytes(config.jvm_maxbuffer)), SAME:format(bytes(set)) .. "; or remove the line")
   elseif only_in_file and directory.of_ensemble then
