@@ -56,7 +56,8 @@ static int copy(struct content *to, struct content from, size_t capacity)
     if (from.size > 0) memcpy(text, from.text, from.size);
     text[from.size] = '\0';
     zkl_input_file_free(to->text, to->size);
-    *to = (struct content) { text, from.size };
+    to->text = text;
+    to->size = from.size;
     return 0;
 }
 
@@ -122,7 +123,10 @@ static int keep(const char *name, const struct stat *about, struct content conte
         return -ENOMEM;
     }
     free(known->name);
-    *known = (struct known_pipe) { own_name, about->st_dev, about->st_ino, known->content, false };
+    known->name = own_name;
+    known->device = about->st_dev;
+    known->inode = about->st_ino;
+    known->is_busy = false;
     oldest = (oldest + 1) % ZKL_INPUT_PIPES_MAX;
     return 0;
 }
