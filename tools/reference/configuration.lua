@@ -62,9 +62,15 @@ error if the correct key has the same value, also by default. As in release 0.3,
 `metricsProvider.*` key in the file is never an error, and an unknown `quorum.*` key only if it is `true` in an
 ensemble. A configuration has at most 10,000 settings.
 
-A password can end up in a key or in another value, so messages show `***` in two cases. One is an unknown key that has
-no value, lacks the form of a key, or follows a password. The other is an invalid value, unless it is a number, a word of
-at most five characters, a keyword, an absolute path, an address or a class name. Find the setting by its line number.
+A password can end up in a key or in another value, so messages show `***`, and say so, in three cases. Find the
+setting by its line number.
+
+* An unknown key that has no value, lacks the form of a key, or follows a password.
+* An invalid value, unless it is a number, a word of at most five characters, a keyword or a misspelling of one, a
+  path, an address, a class name or a comment. The message lists the known keys in the hidden text.
+* The name of a key store, JAAS file or other input file that does not exist, unless it has the form of a path.
+
+A path or address that includes a password setting, `digest:USER:PASSWORD` or a JAAS entry is refused.
 
 ### Named pipes
 
