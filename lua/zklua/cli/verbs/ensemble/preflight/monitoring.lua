@@ -39,10 +39,16 @@ local function collect_unread(installation, jmx, agents)
   end
   for line in table.concat(texts, "\n"):gmatch("[^\n]+") do
     local code = line:find("^%s*#") and "" or line
-    jmx.JMXPORT = jmx.JMXPORT or code:find("%f[%w]JMXPORT=[\"']?[%w$]") and true
-    jmx[JMX_FLAGS] = jmx[JMX_FLAGS] or code:find("-Dcom.sun.management.", 1, true) and true
+    if code:find("%f[%w]JMXPORT=[\"']?[%w$]") then
+      jmx.JMXPORT = true
+    end
+    if code:find("-Dcom.sun.management.", 1, true) then
+      jmx[JMX_FLAGS] = true
+    end
     for option in pairs(AGENTS) do
-      agents[option] = agents[option] or code:find(option .. ":", 1, true) and true
+      if code:find(option .. ":", 1, true) then
+        agents[option] = true
+      end
     end
   end
 end
