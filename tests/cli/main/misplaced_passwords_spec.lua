@@ -245,6 +245,15 @@ describe("a misplaced password #once", function()
     end
   end)
 
+  it("is not printed by print-cmd after a misspelled name, even if it is short or a number", function()
+    for _, name in ipairs({ "-Dzookeeper.ssl.keyStore.pasword", "-Dother.pwd", "-Dother.apiKey" }) do
+      for _, password in ipairs({ "123456", "admin", "keystore", "my.old.dog" }) do
+        local printed = run({ JVMFLAGS = name .. "=" .. password }, dir .. "/zkServer.sh", "print-cmd", configure())
+        assert.matches("'" .. name .. "=***'", printed, 1, true)
+      end
+    end
+  end)
+
   it("is not suspected by print-cmd in the ordinary values of other properties", function()
     local flags = { "-Duser.timezone=Europe/Berlin", "-Dlog4j.configuration=file:log4j.properties", "-Da=payments",
       "-Djava.rmi.server.hostname=zookeeper1", "-Dzookeeper.log.threshold=WARNING", "-Dzookeeper.foo=barbarbar",

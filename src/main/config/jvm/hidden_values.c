@@ -83,7 +83,7 @@ bool zkl_jvm_is_value_public(const struct zkl_jvm_property *property)
     if (zkl_cfg_may_be_secret(property->name)) return false;
     if (is_reported(property)) return true;
     if (strstr(property->name, "passwordPath") != NULL) return false;
-    if (!is_read(property) && !suggests_secret(property->name)) return !has_credentials(value);
+    if (!is_read(property)) return !suggests_secret(property->name) && !has_credentials(value);
     return value[zkl_cfg_plain_size(value)] == '\0' && strchr(value, ':') == NULL;
 }
 
