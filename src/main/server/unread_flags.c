@@ -32,6 +32,8 @@ struct search {
     const struct zkl_installation *installation;
     const struct zkl_jvm_flags *applied;
     const char *source; /* the variable or file that is searched */
+    char cfg_directory[ZKL_ZOO_CFG_PATH_MAX]; /* of the zoo.cfg, with a final slash, or "" */
+    char bin_directory[ZKL_ZOO_CFG_PATH_MAX]; /* of the installation around it; "": none */
     int warnings, depth; /* of the file that is searched, from 1; 0 in a variable */
     bool is_in_launcher; /* in zkServer.sh, which has flags for other programs too */
     bool is_applied;     /* zkServer.sh reads this variable, and the files that it names */
@@ -236,22 +238,60 @@ static bool is_usual_file(const char *name)
     return false;
 }
 
+/* If `name` begins with $VARIABLE/ or ${VARIABLE}/, returns the text from that slash; or else NULL. */
+static const char *after_variable(const char *name, const char *variable)
+{
+    if (*name++ != '$') return NULL;
+    bool has_braces = *name == '{';
+    if (!begins(name + has_braces, variable)) return NULL;
+    name += has_braces + strlen(variable);
+    return begins(name, has_braces ? "}/" : "/") ? name + has_braces : NULL;
+}
+
+/* Replaces a variable of Apache's script at the start of `name`. false: there is none, or no such
+ * file; the script may have changed the variable. */
+static bool expand(const struct search *search, const char *name, char path[NAME_SIZE])
+{
+    const struct zkl_installation *installation = search->installation;
+    const char *bin = installation != NULL ? installation->bin_directory : search->bin_directory;
+    const char *cfg = search->cfg_directory[0] != '\0' ? search->cfg_directory : ".";
+    if (installation != NULL && installation->cfg_directory[0] != '\0')
+        cfg = installation->cfg_directory;
+    const struct {
+        const char *name, *directory, *suffix;
+    } variables[] = { { "ZOOCFGDIR", cfg, "" },
+                      { "ZOOBINDIR", bin, "" },
+                      { "ZOOBIN", bin, "" },
+                      { "ZOOKEEPER_PREFIX", bin, "/.." } };
+    for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++) {
+        const char *rest = after_variable(name, variables[i].name);
+        if (rest == NULL || variables[i].directory[0] == '\0') continue;
+        int size = snprintf(path, NAME_SIZE, "%s%s%s", variables[i].directory, variables[i].suffix,
+                            rest);
+        return size < NAME_SIZE && access(path, F_OK) == 0;
+    }
+    return false;
+}
+
 /* A name that is no path is not printed: it may be a misplaced password. */
 static void on_include(struct search *search, const char *name)
 {
     struct stat about;
-    if (name[0] != '/' || strpbrk(name, "$`*?[\\") != NULL) {
+    char path[NAME_SIZE];
+    bool is_literal = name[0] == '/' && strpbrk(name, "$`*?[\\") == NULL;
+    if (is_literal) snprintf(path, sizeof path, "%s", name);
+    if (!is_literal && !expand(search, name, path)) {
         if (is_usual_file(name) || search->warnings >= WARNINGS_MAX) return;
         search->warnings++;
         zkl_complain("warning: %s names a file other than by a literal absolute path, so that file "
                      "cannot be checked: move any ZooKeeper properties in it to the zoo.cfg",
                      search->source);
-    } else if (stat(name, &about) != 0) {
-        if (errno == EACCES) warn_unchecked(search, name, strerror(EACCES));
-    } else if (S_ISFIFO(about.st_mode)) {
-        warn_unchecked(search, name, "it is a named pipe");
+    } else if (stat(path, &about) != 0) {
+        if (errno == EACCES) warn_unchecked(search, path, strerror(EACCES));
+    } else if (S_ISFIFO(about.st_mode) && !was_searched(search, &about)) {
+        warn_unchecked(search, path, "it is a named pipe");
     } else {
-        search_file(search, "", name);
+        search_file(search, "", path);
     }
 }
 
@@ -291,17 +331,18 @@ static void search_scripts(struct search *search, const char *bin_directory)
 
 static void search_files(struct search *search, const char *cfg_name)
 {
-    char directory[ZKL_ZOO_CFG_PATH_MAX], bin_directory[ZKL_ZOO_CFG_PATH_MAX];
+    char *directory = search->cfg_directory;
     const char *slash = strrchr(cfg_name, '/');
-    snprintf(directory, sizeof directory, "%.*s", slash != NULL ? (int)(slash + 1 - cfg_name) : 0,
-             cfg_name);
+    snprintf(directory, sizeof search->cfg_directory, "%.*s",
+             slash != NULL ? (int)(slash + 1 - cfg_name) : 0, cfg_name);
+    if (!zkl_bin_directory_beside(slash != NULL ? directory : ".", search->bin_directory))
+        search->bin_directory[0] = '\0';
     search_file(search, directory, "zookeeper-env.sh");
     search_file(search, directory, "java.env");
     if (search_file(search, directory, "environment")) /* Debian's service reads both */
         search_file(search, "/etc/default/", "zookeeper");
     if (search->installation != NULL) search_scripts(search, search->installation->bin_directory);
-    if (zkl_bin_directory_beside(slash != NULL ? directory : ".", bin_directory))
-        search_scripts(search, bin_directory);
+    if (search->bin_directory[0] != '\0') search_scripts(search, search->bin_directory);
 }
 
 static void search_variables(struct search *search, const struct zkl_installation *installation)

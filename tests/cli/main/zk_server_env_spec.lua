@@ -198,6 +198,26 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.matches("options sets %-Dzookeeper.session", refused({ JAVA_OPTS = "@" .. options }, "start"))
   end)
 
+  it("follows the files that are named with the variables of Apache's script", function()
+    write("other/sasl.sh", "JVMFLAGS=" .. DEMAND)
+    for _, text in ipairs({ '. "$ZOOCFGDIR/../other/sasl.sh"', '. "${ZOOBINDIR}"/../other/sasl.sh',
+      "source $ZOOBIN/../other/sasl.sh", 'JVMFLAGS="@${ZOOKEEPER_PREFIX}/other/sasl.sh"' }) do
+      write("bin/zkEnv.sh", text)
+      assert.matches("/other/sasl.sh sets %-Dzookeeper.session", refused({}, "start"))
+      assert.matches("refused .*/other/sasl.sh sets %-Dzookeeper.session", preflight({}, "conf").stdout)
+    end
+    write("other/java.env", "JVMFLAGS=" .. DEMAND)
+    write("bin/zkEnv.sh", '. "$ZOOKEEPER_PREFIX/other/java.env"')
+    assert.matches("/other/java.env sets %-Dzookeeper.session", refused({}, "start"))
+    write("bin/zkEnv.sh", "")
+    for _, variable in ipairs({ "ZOOCFGDIR", "ZOOBINDIR" }) do
+      write("conf/java.env", (". $%s/../other/sasl.sh"):format(variable))
+      local result = program.run({ program.zklua(), "server", "conf/zoo.cfg" }, { cwd = root })
+      assert.equal(2, result.code)
+      assert.matches("/other/sasl.sh sets %-Dzookeeper.session", result.stderr)
+    end
+  end)
+
   it("says what it cannot search, and is silent about the usual sources", function()
     for i = 1, 5 do
       write("other/" .. i, (". %s/other/%d\n"):format(root, i + 1))
@@ -209,6 +229,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     for text, message in pairs({
       ["\255\254" .. ("JVMFLAGS=" .. DEMAND):gsub(".", "%0\0")] = "zkEnv.sh .*UTF%-16",
       ['. "$HOME/hunter2.sh"'] = "zkEnv.sh names a file .*absolute path",
+      ['ZOOCFGDIR=/none; . "$ZOOCFGDIR/hunter2.sh"'] = "zkEnv.sh names a file .*absolute path",
       ["JVMFLAGS=@hunter2"] = "zkEnv.sh names a file .*absolute path",
       [". " .. root .. "/other/1"] = "other/5 .*limit is 4 levels",
       [table.concat(many, "\n")] = "many40 .*32 files",
