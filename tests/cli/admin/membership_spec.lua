@@ -136,7 +136,9 @@ describe("the named addresses and the member list", function()
     local desk = desks.new({ connect = { servers = at(3) } })
     desk.shell:use(nil)
     local endpoints = assert(servers.find(desk.shell, "never"))
-    endpoints.roster.read_config = function() return running[1].answers.conf end
+    endpoints.roster.read_config = function()
+      return { text = running[1].answers.conf, session = "0x200000000000001" }
+    end
     local records = assert(vitals.look(zk.runtime, endpoints)).records
     assert.same({ "follower", "leader", "follower", "down" },
       { records[1].mode, records[2].mode, records[3].mode, records[4].mode })

@@ -21,6 +21,12 @@ local JOINED = { leader = true, follower = true, observer = true }
 ---@field ports table<boolean, number|nil>|nil  its client ports, by whether they use TLS
 ---@field [string] any
 
+--- The result of reading /zookeeper/config.
+---@class zklua.admin.ConfigRead
+---@field text string|nil
+---@field needs_auth boolean|nil  the servers require authentication that the user has not given
+---@field session string|nil  the session's ID, if the server that was to be read has just granted it
+
 ---@class zklua.admin.Roster
 ---@field runtime table
 ---@field named string[]  the endpoints that the user gave
@@ -28,8 +34,9 @@ local JOINED = { leader = true, follower = true, observer = true }
 ---@field version number
 ---@field ids table<string, true>  the IDs in all lists of that version: static lists can differ during a restart
 ---@field port number|nil  the client port of a named server, as a guess for members whose entry has none
----@field read_config (fun(endpoint: string|nil): string|nil)|nil  reads /zookeeper/config, if `conf` is refused
+---@field read_config (fun(one: zklua.admin.Observation|nil): zklua.admin.ConfigRead)|nil  used if `conf` is refused
 ---@field read_at number
+---@field outsiders table<string, string|nil>  named endpoint -> the ID of a server outside the list that was there
 ---@field addresses table<string, string[]>  resolved host names
 ---@field probes table<string, { terms: string, is_same: boolean }>  the cache of membership.lua
 local Roster = {}
@@ -42,7 +49,7 @@ local M = {}
 ---@return zklua.admin.Roster
 function M.new(runtime, named)
   return setmetatable({ runtime = runtime, named = named, members = {}, version = -1, ids = {}, read_at = 0,
-    addresses = {}, probes = {} }, Roster)
+    outsiders = {}, addresses = {}, probes = {} }, Roster)
 end
 
 --- Copies the ID, ports and member list from an answer to `conf`, or from /zookeeper/config, into `one`.
@@ -116,23 +123,42 @@ local function adopt(self, source, seen)
   self.members, self.version = list, source.list_version
 end
 
+--- Returns a named server from which a session can read the list. One in read-only mode may have missed a reconfig,
+--- so it is used only while there is no list, and of several the one with the latest transaction.
+---@param self zklua.admin.Roster
+---@param seen zklua.admin.Observation[]
+---@return zklua.admin.Observation|nil
+local function choose_source(self, seen)
+  local best, best_zxid = nil, -1
+  for i = 1, #self.named do
+    local srvr = seen[i].srvr
+    if srvr and not reports.is_before_3_5(srvr.version) then
+      if JOINED[srvr.mode] then
+        return seen[i]
+      elseif srvr.mode == "read-only" and not self.members[1] and (srvr.zxid or 0) > best_zxid then
+        best, best_zxid = seen[i], srvr.zxid or 0
+      end
+    end
+  end
+  return best
+end
+
 --- Updates the list from what the servers have reported. Lists of other ensembles are ignored.
 ---@param seen zklua.admin.Observation[]  the named servers first
 function Roster:learn(seen)
-  local is_secure, anchor, has_conf, serving = connect_string.is_secure(self.named[1]), nil, false, nil
+  local is_secure, anchor, has_conf = connect_string.is_secure(self.named[1]), nil, false
   for i, one in ipairs(seen) do
     if i <= #self.named then
       local port = one.ports and one.ports[is_secure] or 0
       self.port = self.port or port >= 1 and port <= 65535 and math.floor(port) or nil
       anchor = anchor or one.members and one.members[1] and one.members
-      serving = serving or one.srvr and JOINED[one.srvr.mode] and not reports.is_before_3_5(one.srvr.version)
-        and one.record.server
     end
     has_conf = has_conf or one.members ~= nil
   end
   local source = newest(seen, function(one)
     return not member_lists.are_disjoint(anchor or self.members, one.members)
   end)
+  local serving = choose_source(self, seen)
   if source and (source.list_version >= self.version or is_leader(source)) then
     adopt(self, source, seen)
   elseif not has_conf and serving and self.read_config and self.runtime:now() >= self.read_at then
@@ -140,13 +166,38 @@ function Roster:learn(seen)
   end
 end
 
---- Updates the list from /zookeeper/config.
----@param endpoint string|nil  a named server that serves
-function Roster:read(endpoint)
-  local source = M.note_conf({ record = {} }, self.read_config and self.read_config(endpoint) or "")
-  self.read_at = self.runtime:now() + REREAD
+--- Replaces the list with the server.N entries of a text, if it has any.
+---@param text string
+function Roster:take(text)
+  local source = M.note_conf({ record = {} }, text)
   if source.members[1] then
     adopt(self, source, {})
+  end
+end
+
+--- Returns the ID of the server that granted a session, unless that can be a member. The highest byte of a session's
+--- ID is the lowest of its server's.
+---@param self zklua.admin.Roster
+---@param session string
+---@return string|nil
+local function outside_id(self, session)
+  local byte = tonumber(session:sub(3, -15), 16)
+  for id in pairs(self.ids) do
+    if tonumber(id) % 256 == byte then
+      return nil
+    end
+  end
+  return byte and ("%d"):format(byte)
+end
+
+--- Updates the list from /zookeeper/config.
+---@param one zklua.admin.Observation|nil  a named server that serves
+function Roster:read(one)
+  local result = self.read_config and self.read_config(one) or {}
+  self.read_at = result.needs_auth and math.huge or self.runtime:now() + REREAD
+  self:take(result.text or "")
+  if one and result.text and self.members[1] then
+    self.outsiders[one.record.server] = result.session and outside_id(self, result.session)
   end
 end
 
@@ -218,6 +269,7 @@ function Roster:match(seen)
   end
   for i = 1, #self.named do
     local one = seen[i]
+    one.id = one.id or one.srvr and self.outsiders[one.record.server]
     one.member = one.id and by_id[one.id] or not one.id and self:member_at(one.record.server) or nil
     matched[one.member or one] = true
     has_anonymous = has_anonymous or not one.member and not one.id

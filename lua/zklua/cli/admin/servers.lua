@@ -37,27 +37,31 @@ function M.ask(runtime, endpoints, word, seconds)
   end)
 end
 
--- The list of the ensemble as a session reads it, for a server that refuses `conf`; nil: there is none in time.
+-- Reads the member list in the shell's session, or with `options` in one that is closed again and logs nothing.
 -- A session may spend one second on a hung server before it tries the next.
-local function read_config(sh)
-  local _, text = sh.runtime:timeout(1 + LOOK, function()
-    local client = sh:client()
-    return client and client:config() or nil
+---@param sh zklua.Shell
+---@param options table|nil  of zk.connect
+---@return zklua.admin.ConfigRead
+local function read_config(sh, options)
+  local is_new, result, client = options ~= nil or not sh.root._client, {}, nil
+  sh.runtime:timeout(1 + LOOK, function()
+    client = options and sh:another_client(options) or not options and sh:client()
+    -- A server logs a failed authentication for each request that it rejects, and has done so for version detection.
+    if client and is_new and (client.connection.server.kind or {}).doubt == "refusal" then
+      result.needs_auth = true
+    elseif client then
+      local text, _, code = client:config()
+      result.text, result.needs_auth = text, code == "SESSIONCLOSEDREQUIRESASLAUTH"
+      result.session = is_new and not client.connection.options.endpoints[2] and client:session().id or nil
+    end
   end)
-  return text
-end
-
--- The same in a session that is closed again and logs nothing, so that it does not show in the result of a command.
-local function read_config_briefly(sh, endpoint)
-  local client
-  local _, text = sh.runtime:timeout(1 + LOOK, function()
-    client = sh:another_client({ servers = endpoint, log = function() end })
-    return client and client:config() or nil
-  end)
-  if client then
-    client:close()
+  if client and is_new and (options or result.needs_auth) then
+    if not options then
+      sh:use(nil)
+    end
+    client:close(result.needs_auth and 0 or nil) -- closeSession would be rejected too
   end
-  return text
+  return result
 end
 
 local function has_login(sh)
@@ -106,10 +110,12 @@ function M.find(sh, session)
     return nil, is_refused, code
   end
   local roster, is_wanted = rosters.new(sh.runtime, given), not given[2] or has_login(sh)
-  if is_wanted and session ~= "never" then
-    roster.read_config = function() return read_config(sh) end
-  elseif not session then
-    roster.read_config = function(endpoint) return read_config_briefly(sh, endpoint) end
+  if not session or session == "sparing" and is_wanted then
+    roster.read_config = function(one)
+      local is_read_only = one ~= nil and one.srvr.mode == "read-only"
+      return read_config(sh, (is_read_only or not (is_wanted or sh.root._client))
+        and { servers = one.record.server, readonly = is_read_only, log = function() end } or nil)
+    end
   end
   roster:learn(seen)
   -- Over a session, the superuser may also ask the other four-letter commands.

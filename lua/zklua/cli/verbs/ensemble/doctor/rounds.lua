@@ -83,7 +83,7 @@ local function look_at_nodes(sh, report, client, ensemble)
   if found then
     report:look(node_checks, found)
   end
-  report:look(coverage_checks, found or { failure = message })
+  report:look(coverage_checks, found or { failure = advice(message) })
 end
 
 -- A directory as directories.find gives it: true, or nil, message, CODE. If the user named it, a start is tried, and
