@@ -47,6 +47,17 @@ for _, case in ipairs({
       return found
     end
 
+    -- Returns the outcome of each finding of `preflight` about the members, by check and place.
+    local function preflight(named)
+      local found = {}
+      for _, finding in ipairs(select(2, run(named, "preflight", members.directory .. "/1/zoo.cfg"))) do
+        if finding.check == "health" or finding.check == "quorum" then
+          found[finding.check .. " " .. (finding.where or "")] = finding.outcome
+        end
+      end
+      return found
+    end
+
     local function at(id)
       return members:address(id)
     end
@@ -55,8 +66,14 @@ for _, case in ipairs({
       return { [at(1)] = "serving", [at(2)] = "serving", [at(3)] = "not a member", [at(4)] = fourth }
     end
 
+    local function expected_preflight(fourth)
+      return { ["health " .. at(1)] = "ok", ["health " .. at(2)] = "ok", ["health " .. at(3)] = "info",
+        ["health " .. at(4)] = fourth, ["quorum "] = fourth == "unsafe" and "unsafe" or nil }
+    end
+
     setup(function()
-      members = Processes.new("skipACL=yes\nreconfigEnabled=true\nstandaloneEnabled=false")
+      members = Processes.new("skipACL=yes\nreconfigEnabled=true\nstandaloneEnabled=false"
+        .. (case.apache and "" or "\nreadonlymode.enabled=true"))
       old = table.concat({ at(1), at(2), at(3) }, ",")
       for id = 1, 3 do
         members:start(id, { 1, 2, 3 }, case)
@@ -76,6 +93,12 @@ for _, case in ipairs({
     it("does not count while it still runs", function()
       assert.same(expected("serving"), modes(old))
       assert.same({ ["members " .. at(3)] = "note" }, findings(old))
+      assert.same(expected_preflight("ok"), preflight(old))
+    end)
+
+    it("is not a member if it is the only named server", function()
+      assert.same(expected("serving"), modes(at(3)))
+      assert.same({ ["members " .. at(3)] = "note" }, findings(at(3)))
     end)
 
     it("is not blamed once it has stopped, and the new member is examined", function()
@@ -93,11 +116,8 @@ for _, case in ipairs({
         assert.equal(0, code, output)
         assert.matches(client:session().id, output, 1, true)
         client:close()
-        for _, finding in ipairs(select(2, run(old, "preflight", members.directory .. "/1/zoo.cfg"))) do
-          assert.is_false(finding.outcome == "unsafe" and (finding.check == "health" or finding.check == "quorum"),
-            finding.what)
-        end
       end
+      assert.same(expected_preflight("ok"), preflight(old))
     end)
 
     it("is not confused with a proxy or another name of a member", function()
@@ -113,6 +133,16 @@ for _, case in ipairs({
       members:stop(4, "sigkill")
       assert(apache.wait_for(90, function() return pcall(function() assert.same(expected("down"), modes(old)) end) end))
       assert.same({ ["members " .. at(3)] = "note", ["answer " .. at(4)] = "now" }, findings(old))
+      assert.same(expected_preflight("unsafe"), preflight(old))
     end)
+
+    if not case.apache then
+      it("is not blamed without a quorum, while a server is in read-only mode", function()
+        members:stop(2, "sigkill")
+        members:await(1, "READ%-ONLY mode")
+        assert.same({ ["majority "] = "now", ["coverage "] = "soon", ["members " .. at(3)] = "note",
+          ["answer " .. at(2)] = "now", ["answer " .. at(4)] = "now" }, findings(old))
+      end)
+    end
   end)
 end

@@ -8,6 +8,7 @@ local sorted_keys = require "zklua.base.sorted_keys"
 local uv = require "luv"
 local versions = require "zklua.cli.admin.doctor.versions"
 local vitals = require "zklua.cli.admin.vitals"
+local zoo_cfg = require "zklua.cli.admin.zoo_cfg"
 
 local M = {}
 
@@ -149,15 +150,28 @@ local function compare(report, answer, config, is_zklua)
   return is_own
 end
 
+--- Returns the server.N entries of the files.
+---@param config zklua.preflight.Config
+---@return string
+local function member_lines(config)
+  local settings, lines = zoo_cfg.read(config.name) or {}, {}
+  for _, key in ipairs(sorted_keys(settings)) do
+    lines[#lines + 1] = key:find("^server%.%d+$") and key .. "=" .. settings[key] or nil
+  end
+  return table.concat(lines, "\n")
+end
+
 --- Returns the records of the members, each once, and their endpoints. A member whose address may be wrong is left to
 --- check_voters.
 ---@param report zklua.preflight.Report
 ---@param records zklua.admin.Vitals[]
+---@param is_from_files boolean  no server has reported the member list
 ---@return zklua.admin.Vitals[], string[]
-local function select_members(report, records)
+local function select_members(report, records, is_from_files)
   local selected, endpoints = {}, {}
   for _, record in ipairs(membership.uncounted(records)) do
-    report:add("info", "health", record.alias_of and "the same server as " .. record.alias_of or "not a member",
+    report:add("info", "health", record.alias_of and "the same server as " .. record.alias_of
+      or "not a member" .. (is_from_files and ", according to the server.N entries of the files" or ""),
       "take this address out of the connect strings", record.server)
   end
   for _, record in ipairs(membership.counted(records)) do
@@ -178,10 +192,15 @@ function M.check(sh, report, config)
   if not endpoints then
     return nil, message, code
   end
+  local roster, is_from_files = endpoints.roster, false
+  if roster and not roster.members[1] and config.is_member then
+    roster:take(member_lines(config))
+    is_from_files = true
+  end
   local look, answers
   look, message, code = vitals.look(sh.runtime, endpoints)
   if look then
-    look.records, endpoints = select_members(report, look.records)
+    look.records, endpoints = select_members(report, look.records, is_from_files)
     answers, message, code = servers.ask(sh.runtime, endpoints, "conf")
   end
   if not (look and answers) then
