@@ -229,6 +229,41 @@ describe("the checks of an ensemble", function()
     assert.matches("^one more failure can lose the quorum", advice({ 2, 1, 1, 1 }))
   end)
 
+  it("do not take a named server for a member while there is no member list", function()
+    for _, has_list in ipairs({ true, false }) do
+      local report = reports.new()
+      report:look(ensemble_checks, ensemble(function(list)
+        dies(list, 2)
+        dies(list, 3)
+        list[1].mode, list[1].members = "read-only", has_list and list[1].members or nil
+      end))
+      assert.equal(2, #report:findings())
+      for _, finding in ipairs(report:findings()) do
+        assert.equal(has_list, not finding.advice:find("member list is not available"), finding.advice)
+      end
+    end
+  end)
+
+  it("allow for a quorum oracle beside two voters", function()
+    local function what(changes)
+      local report = reports.new()
+      report:look({ check_named(ensemble_checks, "number") }, ensemble(function(list)
+        list[3] = nil
+        for _, one in ipairs(list) do
+          for key, value in pairs(changes) do
+            one[key] = value
+          end
+        end
+      end, { "zk1", "zk2" }))
+      return (report:findings()[1] or {}).what
+    end
+    assert.is_nil(what({ process = { runs_java = "true", oraclePath = "/oracle" } }))
+    assert.matches("the quorum is lost, unless oraclePath is set$", what({}))
+    assert.matches("the quorum is lost$", what({ process = { runs_java = "true" } }))
+    assert.matches("the quorum is lost$", what({ version = false }))
+    assert.matches("the quorum is lost$", what({ version = "3.7.2" }))
+  end)
+
   it("say what the next failure means", function()
     local report = reports.new()
     report:look(ensemble_checks, ensemble(function(list)

@@ -149,6 +149,23 @@ local function count_own_causes(ensemble)
   return number
 end
 
+-- Adds a caution to advice that takes the named servers for the members, if no list confirms that.
+local function if_members(ensemble, advice)
+  return advice .. (ensemble.members == nil
+    and ". The member list is not available: compare the named servers with the server.N entries" or "")
+end
+
+-- Whether two voters have a quorum oracle (oraclePath, since Apache ZooKeeper 3.8); nil if that is not known.
+local function has_oracle(ensemble)
+  for _, server in ipairs(ensemble.servers) do
+    if server.process then
+      return server.process.oraclePath ~= nil
+    elseif server.version == false or (server.version or ""):find("^3%.[0-7]%.") then
+      return false
+    end
+  end
+end
+
 local function no_quorum_advice(ensemble)
   if ensemble.silent > 0 then
     return "start the servers that are down"
@@ -181,7 +198,7 @@ return {
     name = "majority", fine = "the ensemble has a quorum", needs = { "together", "knows_leader" },
     look = function(ensemble, tell)
       if not ensemble.is_led then
-        tell("now", "no quorum: " .. vitals.outage(ensemble.serving), no_quorum_advice(ensemble))
+        tell("now", "no quorum: " .. vitals.outage(ensemble.serving), if_members(ensemble, no_quorum_advice(ensemble)))
       end
     end,
   },
@@ -217,8 +234,8 @@ return {
           local is_last = ensemble.members and ensemble.leader and not is_observer(server) and is_on_edge(ensemble)
           tell("now", "not responding: " .. server.problem, (not is_last and ""
             or ("one more failure %s lose the quorum: "):format(ensemble.majority and "will" or "can"))
-            .. (server.fault == "down" and "start the server, and check the end of its log for why it stopped; if it "
-              .. "is running, check the address and any firewall"
+            .. if_members(ensemble, server.fault == "down" and "start the server, and check the end of its log for why "
+              .. "it stopped; if it is running, check the address and any firewall"
               or "check that the host is up and reachable; if the server does not respond on its own host either, it "
               .. "is hung: `kill -9` it and restart it"),
             server.where)
@@ -283,7 +300,11 @@ return {
     name = "number", fine = "the number of voters is odd", needs = { "majority" },
     look = function(ensemble, tell)
       if ensemble.voters == 2 then
-        tell("soon", "only 2 voters: if either fails, the quorum is lost", "add a third server")
+        local oracle = has_oracle(ensemble)
+        if not oracle then
+          tell("soon", "only 2 voters: if either fails, the quorum is lost"
+            .. (oracle == nil and ", unless oraclePath is set" or ""), "add a third server")
+        end
       elseif ensemble.voters % 2 == 0 then
         tell("note", ("%d voters tolerate no more failures than %d"):format(ensemble.voters,
           ensemble.voters - 1), "make one server an observer, or add a voter")
