@@ -1,6 +1,8 @@
 -- Named addresses against the member list, in arrangements that real servers on one host cannot have.
 local apache = require "support.apache"
 local desks = require "support.shell"
+local reach = require "zklua.cli.admin.reach"
+local rosters = require "zklua.cli.admin.roster"
 local servers = require "zklua.cli.admin.servers"
 local speakers = require "support.speaker"
 local tables = require "zklua.cli.admin.vitals_table"
@@ -117,6 +119,25 @@ describe("the named addresses and the member list", function()
   it("do not call an address foreign while a member on its host has no client port", function()
     serve((list_of({ at(1), at(2), "" }):gsub(";\n", "\n")))
     assert.equal("leader, follower, down", (look({ at(1), at(2), dead() })))
+  end)
+
+  it("call a member down at the port that two named members share", function()
+    local port = dead():match("%d+$")
+    local named = { "127.0.0.1:" .. port, "127.0.0.2:" .. port }
+    local roster = rosters.new(zk.runtime, named)
+    roster:take("server.1=127.0.0.1:1:2\nserver.2=127.0.0.2:1:2\nserver.4=127.0.0.4:1:2")
+    local function third(second)
+      local seen = {
+        { record = { server = named[1] }, srvr = { mode = "leader" }, mntr = {}, has_answered = true },
+        { record = { server = named[2], mode = not second and "down" or nil, problem = "" }, srvr = second, mntr = {},
+          has_answered = second ~= nil },
+        { record = { server = "127.0.0.4:" .. port, mode = "down", problem = "connection refused" } },
+      }
+      reach.review(seen, roster:endpoints(seen))
+      return seen[3].record.mode
+    end
+    assert.equal("down", third({ mode = "follower" }))
+    assert.equal("unknown", third(nil))
   end)
 
   it("query a member whose client address is 0.0.0.0 at its host", function()

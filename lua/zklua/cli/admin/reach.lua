@@ -16,9 +16,20 @@ local function is_stranger(one, id, members)
     or member_lists.are_disjoint(members, one.members)
 end
 
--- Forgets the answers of strangers. Returns whether some guess was right, which makes the others likely.
+-- Whether a named server has answered where a guess would have looked for it.
+local function is_at_guess(one, roster)
+  if not (one.member and one.has_answered) or one.record.alias_of then
+    return false
+  end
+  local place, is_guess = roster:place(one.member)
+  return is_guess and place ~= nil and place:match("%d+$") == one.record.server:match("%d+$")
+    and roster:is_same_host(place, one.record.server)
+end
+
+-- Forgets the answers of strangers. Returns whether some guess was right, or would have been for a second named member,
+-- which makes the others likely.
 local function check_guesses(seen, endpoints)
-  local is_confirmed = false
+  local is_confirmed, sharing = false, 0
   for _, one in ipairs(seen) do
     local id = endpoints.guessed[one.record.server]
     if id and one.srvr and is_stranger(one, id, endpoints.members) then
@@ -27,8 +38,9 @@ local function check_guesses(seen, endpoints)
         .. "known, and a different server responds on this port. %s"):format(id, NAME_THEM) }
     end
     is_confirmed = is_confirmed or id ~= nil and one.has_answered
+    sharing = sharing + (next(endpoints.guessed) and endpoints.roster and is_at_guess(one, endpoints.roster) and 1 or 0)
   end
-  return is_confirmed
+  return is_confirmed or sharing > 1
 end
 
 -- Returns how many members are not connected to the leader and how many connected ones did not answer us; nothing
