@@ -218,6 +218,23 @@ describe("zkServer.sh in an Apache installation #once", function()
     end
   end)
 
+  it("follows a file whose content becomes flags", function()
+    write("other/flags", DEMAND)
+    for _, text in ipairs({ 'JVMFLAGS="$JVMFLAGS $(cat %s/other/flags)"', "SERVER_JVMFLAGS=`cat %s/other/flags`",
+      'export JAVA_OPTS="$(< "%s/other/flags")"', 'JVMFLAGS=$(cat "$ZOOCFGDIR/../other/flags")' }) do
+      write("bin/zkEnv.sh", text:format(root))
+      assert.matches("/other/flags sets %-Dzookeeper.session", refused({}, "start"))
+    end
+    for _, text in ipairs({ 'PID=$(cat "$PIDFILE")', 'JVMFLAGS="-Dapp.token=$(cat %s/other/flags)"',
+      'CLIENT_JVMFLAGS="$(cat %s/other/flags)"' }) do
+      write("bin/zkEnv.sh", text:format(root))
+      local result = preflight({}, "conf")
+      assert.matches("applied +dataDir", result.stdout)
+      assert.not_matches("other/flags", result.stdout)
+      assert.not_matches("names a file", result.stdout)
+    end
+  end)
+
   it("says what it cannot search, and is silent about the usual sources", function()
     for i = 1, 5 do
       write("other/" .. i, (". %s/other/%d\n"):format(root, i + 1))

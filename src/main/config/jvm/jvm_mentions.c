@@ -77,10 +77,25 @@ static bool copy_include(struct zkl_slice line, size_t at, char name[ZKL_JVM_MEN
     return copy_shell_word(head, start, WORD_ENDS "\"'", name) > start;
 }
 
+/* Copies the name of the file whose content is substituted at `at`. false: there is none. */
+static bool copy_substituted(struct zkl_slice line, size_t at, char name[ZKL_JVM_MENTION_MAX])
+{
+    static const char *const forms[] = { "$(cat ", "`cat ", "$(<" };
+    if (line.size - at > NAME_SPAN) line.size = at + NAME_SPAN;
+    for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
+        if (!has_at(line, at, forms[i])) continue;
+        size_t start = at + strlen(forms[i]);
+        while (start < line.size && is_one_of(line.base[start], " \t")) start++;
+        return copy_shell_word(line, start, WORD_ENDS "`", name) > start;
+    }
+    return false;
+}
+
 static void search_line(struct zkl_slice line, zkl_jvm_mention_fn *each, void *user)
 {
     char name[ZKL_JVM_MENTION_MAX], value[ZKL_JVM_MENTION_MAX];
     bool is_comment = false, is_in_property = false; /* there, a password may begin with '@' */
+    bool names_flags = false; /* other lines substitute process IDs and passwords */
     size_t client_end = 0;
     for (size_t at = 0; at + 2 < line.size; at++) {
         uint8_t before = at > 0 ? line.base[at - 1] : ' ';
@@ -90,7 +105,9 @@ static void search_line(struct zkl_slice line, zkl_jvm_mention_fn *each, void *u
         if (is_comment) continue;
         if (at >= client_end && is_one_of(before, " \t\r;") && has_at(line, at, "CLIENT_JVMFLAGS"))
             client_end = copy_shell_word(line, at, WORD_ENDS, name);
-        if (!is_in_property && at >= client_end && copy_include(line, at, name))
+        names_flags = names_flags || has_at(line, at, "FLAGS") || has_at(line, at, "_OPTS");
+        if (!is_in_property && at >= client_end &&
+            (copy_include(line, at, name) || (names_flags && copy_substituted(line, at, name))))
             each(user, ZKL_JVM_INCLUDE, name, "");
         if (!has_at(line, at, "-D") || isalnum(before)) continue;
         size_t end = copy_word(line, at + 2, name);
