@@ -30,8 +30,11 @@ local function worst_of(quota)
     { "bytes", "bytes", "bytes", "byteHardLimit" } }) do
     for i = 3, 4 do
       local limit, used = quota.limits[kind[i]] or -1, quota.used[kind[2]] or 0
-      if limit > 0 and used / limit > worst.part then
-        worst = { part = used / limit, name = kind[1], used = used, limit = limit, is_hard = i == 4 }
+      local this = { part = used / limit, name = kind[1], used = used, limit = limit, is_hard = i == 4 }
+      if limit > 0 and this.is_hard and this.part >= 1 then
+        return this -- it rejects writes, however far a soft limit is exceeded
+      elseif limit > 0 and this.part > worst.part then
+        worst = this
       end
     end
   end
