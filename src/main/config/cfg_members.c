@@ -83,7 +83,8 @@ static bool share_a_port(const struct zkl_server_line *a, const struct zkl_serve
 /* Who has locked the front door may believe in the others. */
 static bool guards_clients(const struct zkl_zoo_cfg *cfg)
 {
-    return cfg->users_file[0] != '\0' || cfg->logins.schemes[0] != '\0' || zkl_cfg_has_client_tls(cfg);
+    return cfg->users_file[0] != '\0' || cfg->logins.schemes[0] != '\0' ||
+           zkl_cfg_has_client_tls(cfg);
 }
 
 void zkl_cfg_check_members(struct zkl_cfg_reader *reader)

@@ -357,8 +357,8 @@ static int installation_properties(lua_State *L)
 
 static int installation_read(lua_State *L)
 {
-    static const char *const lists[] = { "sourced", "options", "settings", "credentials",
-                                         "jmx_variables", "certificates" };
+    static const char *const lists[] = { "sourced",     "options",       "settings",
+                                         "credentials", "jmx_variables", "certificates" };
     struct reading *reading = begin_reading(L);
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         lua_newtable(L);
