@@ -74,21 +74,21 @@ describe("zklua server --ensemble #once", function()
     assert.equal(1, client.code)
     local zxid = process:says("server " .. leader .. "  PROPOSAL (0x%x+) %(create /a server 1%) to %d")
     process:says("  PROPOSAL 0x%x+ %(a rejected write%) to %d.*%(closeSession 0x%x+%) to %d.*  COMMIT")
+    -- The leader's own ACK is shown too. It follows the COMMIT if both followers' disks were faster.
+    process:says("  ACK " .. zxid .. " from [%d, ]*" .. leader)
     process:kill("sigint")
     local text = process:finish().stdout
     assert.matches("  PROPOSAL 0x100000001 %(epoch 1 begins%) to %d", text)
     assert.matches("  PROPOSAL 0x%x+ %(createSession 0x%x+%) to %d", text)
-    -- Its own disk counts, too: without it a COMMIT seems to come after one ACK of three.
     local before = text:sub(1, (text:find("COMMIT " .. zxid, 1, true)))
-    local acks = {}
+    local acks, count = {}, 0
     for list in before:gmatch("ACK " .. zxid .. " from ([%d, ]+)") do
       for number in list:gmatch("%d") do
+        count = count + (acks[number] and 0 or 1)
         acks[number] = true
       end
     end
-    assert.is_true(acks[leader], text)
-    acks[leader] = nil
-    assert.is_truthy(next(acks), text)
+    assert.is_true(count >= 2, "a COMMIT before the ACKs of a quorum:\n" .. text)
     assert.matches("server " .. leader .. "  SNAP up to zxid 0x100000000 for %d", text)
   end)
 
