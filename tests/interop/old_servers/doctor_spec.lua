@@ -7,6 +7,7 @@ local write = require("support.file").write
 
 describe("doctor on a young ZooKeeper 3.4 ensemble #once", function()
   local dir, running, addresses = nil, {}, {}
+  local leader -- has no snapshot for certain: a follower that joins late receives one
 
   setup(function()
     dir = assert(uv.fs_mkdtemp((os.getenv("TMPDIR") or "/tmp") .. "/zklua-old-XXXXXX"))
@@ -28,10 +29,13 @@ describe("doctor on a young ZooKeeper 3.4 ensemble #once", function()
         config })
     end
     for id = 1, 3 do
+      local mode
       assert(apache.wait_for(90, function()
         uv.run("nowait") -- reads the logs, so that no pipe fills up
-        return (apache.four_letter({ port = ports[id] }, "srvr") or ""):find("Mode: ")
+        mode = (apache.four_letter({ port = ports[id] }, "srvr") or ""):match("Mode: (%a+)")
+        return mode
       end))
+      leader = mode == "leader" and dir .. "/" .. id or leader
       assert.equal(0, program.run({ program.zklua(), "-s", addresses[id], "create", "/n" .. id }).code)
     end
   end)
@@ -46,9 +50,9 @@ describe("doctor on a young ZooKeeper 3.4 ensemble #once", function()
 
   for name, where in pairs({
     ["its addresses"] = function() return table.concat(addresses, ",") end,
-    ["a zoo.cfg"] = function() return dir .. "/1.cfg" end,
-    ["a dataDir"] = function() return dir .. "/2" end,
-    ["a dataLogDir"] = function() return dir .. "/3-logs" end,
+    ["a zoo.cfg"] = function() return leader .. ".cfg" end,
+    ["a dataDir"] = function() return leader end,
+    ["a dataLogDir"] = function() return leader .. "-logs" end,
   }) do
     it("finds no fault, given " .. name, function()
       local result = program.run({ program.zklua(), "doctor", where(), "--skip", "disk,space" })
