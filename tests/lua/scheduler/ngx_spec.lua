@@ -286,9 +286,10 @@ describe("a request in nginx #once", function()
       return server:get("/size"):match("^(%S+) (%d+)\n$")
     end
     local size, timers = use(300)
-    local later, timers_later = use(1000)
+    local later, timers_later = use(6000)
     assert.is_true(timers_later - timers < 10, timers_later) -- some come and go
-    assert.is_true(later - size < 100, later - size) -- KB
+    -- The size varies by over 100 KB with the timing of the collector, so the limit needs many requests.
+    assert.is_true(later - size < 300, later - size) -- KB: 50 bytes per request
   end)
 
   it("is told where nginx lets nothing wait", function()
