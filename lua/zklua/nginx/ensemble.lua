@@ -7,10 +7,9 @@ local check = require "zklua.base.check"
 local connections = require "zklua.session.connection"
 local copies = require "zklua.nginx.copies"
 local core = require "zklua.core"
-local parents = require "zklua.contender.parents"
+local discoveries = require "zklua.nginx.discoveries"
 local paths = require "zklua.base.path"
 local readers = require "zklua.nginx.reader"
-local readable = require "zklua.base.readable"
 local shelves = require "zklua.nginx.shelf"
 local sorted_keys = require "zklua.base.sorted_keys"
 local wrong = require "zklua.base.wrong"
@@ -18,10 +17,6 @@ local wrong = require "zklua.base.wrong"
 local TURN = 0.15 -- seconds between looks at who reads, and at what somebody waits for
 local PAUSE = 0.01 -- seconds between looks at whether a session has ended
 local LAST = 5 -- seconds that this may take at most
-
---- Discoveries that are kept for who asks for the same path again, and services that each of them keeps. Both names
---- may come from requests.
-local KEPT_MAX = 1000
 
 --- Options of `start` that are not those of zk.connect.
 local OPTIONS = { name = "string", cache = "table", member = "table", dictionary = "string" }
@@ -126,53 +121,12 @@ function Ensemble:live(path)
   return known and known:live(path) or not_covered("live", path)
 end
 
--- What a discovery asks of its client, answered from memory, but for registrations.
-local function client_from_memory(self, container)
-  return {
-    runtime = self.runtime,
-    keeps_parents = container == false,
-    count = 0, -- of services that its discovery keeps
-    limits = function(_, options)
-      return { deadline = self.runtime:deadline(options and options.timeout or self.options.timeout) }
-    end,
-    connection = { log = function(_, _, message)
-      ngx.log(ngx.WARN, "zklua: ", message)
-    end },
-    cache = function(client, path)
-      if client.count == KEPT_MAX then
-        client.discovery:close()
-        client.count = 0
-      end
-      client.count = client.count + 1
-      return self.copies:replica(path)
-    end,
-    names_below = function(_, path)
-      return self:cache(path):children("/") or readable.names({})
-    end,
-    member = function(_, ...)
-      return parents.client_for(self.client, container):member(...)
-    end,
-  }
-end
-
 function Ensemble:discovery(path, options)
   self:check_started()
   if not self.copies or not self.copies:covers(path) then
     not_covered("discovery", path)
   end
-  local container = options and options.container
-  local key = (container == false and "kept " or "") .. path .. " " .. (options and options.dialect or "")
-  local discovery = self.discoveries[key]
-  if not discovery then
-    local client = client_from_memory(self, container)
-    discovery = require("zklua.recipes.discovery").new(client, path, options)
-    client.discovery = discovery
-    if self.discovery_count == KEPT_MAX then
-      self.discoveries, self.discovery_count = {}, 0
-    end
-    self.discoveries[key], self.discovery_count = discovery, self.discovery_count + 1
-  end
-  return discovery
+  return discoveries.get(self, path, options)
 end
 
 -- The life of a worker -----------------------------------------------------------

@@ -1,0 +1,56 @@
+--- A worker's service registries for one ensemble. They read the caches instead of a session.
+local parents = require "zklua.contender.parents"
+local readable = require "zklua.base.readable"
+
+--- Discoveries that are kept for who asks for the same path again, and services that each of them keeps. Both names
+--- may come from requests.
+local KEPT_MAX = 1000
+
+local M = {}
+
+-- What a discovery asks of its client, answered from memory, but for registrations.
+local function client_from_memory(self, container)
+  return {
+    runtime = self.runtime,
+    keeps_parents = container == false,
+    count = 0, -- of services that its discovery keeps
+    limits = function(_, options)
+      return { deadline = self.runtime:deadline(options and options.timeout or self.options.timeout) }
+    end,
+    connection = { log = function(_, _, message)
+      ngx.log(ngx.WARN, "zklua: ", message)
+    end },
+    cache = function(client, path)
+      if client.count == KEPT_MAX then
+        client.discovery:close()
+        client.count = 0
+      end
+      client.count = client.count + 1
+      return self.copies:replica(path)
+    end,
+    names_below = function(_, path)
+      return self:cache(path):children("/") or readable.names({})
+    end,
+    member = function(_, ...)
+      return parents.client_for(self.client, container):member(...)
+    end,
+  }
+end
+
+function M.get(self, path, options)
+  local container = options and options.container
+  local key = (container == false and "kept " or "") .. path .. " " .. (options and options.dialect or "")
+  local discovery = self.discoveries[key]
+  if not discovery then
+    local client = client_from_memory(self, container)
+    discovery = require("zklua.recipes.discovery").new(client, path, options)
+    client.discovery = discovery
+    if self.discovery_count == KEPT_MAX then
+      self.discoveries, self.discovery_count = {}, 0
+    end
+    self.discoveries[key], self.discovery_count = discovery, self.discovery_count + 1
+  end
+  return discovery
+end
+
+return M
