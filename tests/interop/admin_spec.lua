@@ -61,8 +61,8 @@ describe("the AdminServer", function()
     elseif #value > 0 then
       shape(value[1], way .. "[]", found)
     else
-      for name, member in pairs(value) do
-        name = name:match("^%d+$") and "NUMBER" or name
+      for key, member in pairs(value) do
+        local name = key:match("^%d+$") and "NUMBER" or key
         shape(member, way == "" and name or way .. "." .. name, found)
       end
     end

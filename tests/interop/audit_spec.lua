@@ -40,8 +40,8 @@ end
 --- Without what differs from run to run, up to the end of the session, whose nodes go in any order.
 local function lines_of(name)
   local list, ephemerals = {}, {}
-  for line in read(name):gmatch("Slf4jAuditLogger[: -]+([^\r\n]+)") do
-    line = line:gsub("session=0x%x+", "session=S")
+  for logged in read(name):gmatch("Slf4jAuditLogger[: -]+([^\r\n]+)") do
+    local line = logged:gsub("session=0x%x+", "session=S")
     local part = line:find("ephemeralZNodeDeletion", 1, true) and ephemerals or list
     part[#part + 1] = line
   end

@@ -77,8 +77,8 @@ describe("an ensemble of Apache's servers and ours #slow #once", function()
   -- Makes one of them lead: the others' data are no newer, and of equals the last one is elected.
   local function elect(id)
     for _ = 1, 4 do
-      local leader, now = assert(ensemble:wait_leader(PATIENCE, true), ensemble:describe()), nil
-      _, now = ensemble:leader()
+      local leader = assert(ensemble:wait_leader(PATIENCE, true), ensemble:describe())
+      local _, now = ensemble:leader()
       if now == id then
         return leader
       end

@@ -31,11 +31,11 @@ end
 
 --- Where the access list at `at` ends.
 function M.skip_acl(bytes, at)
-  local count, _ = M.int(bytes, at), nil
+  local count = M.int(bytes, at)
   at = at + 4
   for _ = 1, count do
-    _, at = M.string(bytes, at + 4) -- behind the permissions: a scheme, and whom it means
-    _, at = M.string(bytes, at)
+    at = select(2, M.string(bytes, at + 4)) -- behind the permissions: a scheme, and whom it means
+    at = select(2, M.string(bytes, at))
   end
   return at
 end

@@ -43,7 +43,8 @@ end
 
 function Page:prose(text)
   local parts, fenced = {}, false
-  for line in (text .. "\n"):gmatch("(.-)\n") do
+  for written in (text .. "\n"):gmatch("(.-)\n") do
+    local line = written
     if line:find("^```") then
       fenced = not fenced
       line = line:gsub("^```lua$", "```lua fragment")

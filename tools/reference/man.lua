@@ -81,7 +81,8 @@ end
 
 local function verbatim(text)
   local lines = {}
-  for line in (plain(text) .. "\n"):gmatch("(.-)\n") do
+  for whole in (plain(text) .. "\n"):gmatch("(.-)\n") do
+    local line = whole
     while #line > WIDTH do
       local at = line:sub(1, WIDTH):match("^.*()[ ]") or #line
       lines[#lines + 1] = line:sub(1, at) .. "\\"

@@ -55,8 +55,8 @@ end
 -- Endpoints of a list of servers; or nil and what is wrong.
 local function read_list(hosts, is_secure)
   local endpoints, prefixed, plain = {}, nil, nil
-  for text in (hosts .. ","):gmatch("([^,]*),") do
-    text = trim(text)
+  for entry in (hosts .. ","):gmatch("([^,]*),") do
+    local text = trim(entry)
     local name = text:match("^tls:(.*)$")
     if text ~= "" then
       prefixed, plain = name and text or prefixed, not name and text or plain

@@ -96,8 +96,8 @@ end
 -- without a word.
 local function sentence(self, text)
   local parts = {}
-  for line in text:gmatch("[^\n]+") do
-    line = line:gsub("^%d+%-%d+%-%S+ %a+ +", ""):gsub("^zklua: ", ""):gsub("^local: ", "")
+  for logged in text:gmatch("[^\n]+") do
+    local line = logged:gsub("^%d+%-%d+%-%S+ %a+ +", ""):gsub("^zklua: ", ""):gsub("^local: ", "")
     if line:sub(1, #self.directory) == self.directory then
       line = line:sub(#self.directory + 1):gsub("^:? ", "")
     end

@@ -62,8 +62,8 @@ describe("an attacker", function()
     link:reply()
     link:close()
     local memory, size = assert(io.open("/proc/" .. server.process.pid .. "/mem", "rb")), 0
-    for from, to in files.read("/proc/" .. server.process.pid .. "/maps"):gmatch("(%x+)%-(%x+) rw%S+ %x+ %S+ 0 ") do
-      from, to = tonumber(from, 16), tonumber(to, 16)
+    for low, high in files.read("/proc/" .. server.process.pid .. "/maps"):gmatch("(%x+)%-(%x+) rw%S+ %x+ %S+ 0 ") do
+      local from, to = tonumber(low, 16), tonumber(high, 16)
       memory:seek("set", from)
       local bytes = memory:read(to - from) or ""
       size = size + #bytes

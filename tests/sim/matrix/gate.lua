@@ -22,9 +22,9 @@ local function subject(zk, run, h)
   run.passed = #run.server.log
   for _, step in ipairs({ "close", "open" }) do
     run:enter("changing")
-    ok, _, code = h.gate[step](h.gate, run:limit())
-    if not ok then
-      return code
+    local changed, _, failure = h.gate[step](h.gate, run:limit())
+    if not changed then
+      return failure
     end
     local there = histories.of(run.server).nodes[PATH] ~= nil
     if there ~= (step == "close") then

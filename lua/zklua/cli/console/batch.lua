@@ -66,7 +66,8 @@ function M.run(runtime, shell, verbs)
     end
     return line
   end
-  for line in next_line do
+  for typed in next_line do
+    local line = typed
     number = number + 1
     shell:begin_line(number)
     -- Inside a value that spans lines, text such as "<br /> a" is data, unless the command came with a prompt.
