@@ -249,6 +249,46 @@ static int command_asked(lua_State *L)
     return 2;
 }
 
+/* defer(): the next SIGTERM or SIGINT does not reach the command until `deliver`. Returns the
+ * signal by which the front reports its arrival. */
+static int command_defer(lua_State *L)
+{
+    sigset_t notice;
+    sigemptyset(&notice);
+    sigaddset(&notice, ZKL_FRONT_NOTICE);
+    sigprocmask(SIG_UNBLOCK, &notice, NULL);
+    atomic_store(&check_front(L)->defers, true);
+    lua_pushinteger(L, ZKL_FRONT_NOTICE);
+    return 1;
+}
+
+/* deferred(): nothing until that signal has arrived; then whether it is still to be delivered. */
+static int command_deferred(lua_State *L)
+{
+    struct zkl_front *front = check_front(L);
+    if (atomic_load(&front->defers)) return 0;
+    lua_pushboolean(L, atomic_load(&front->deferred) != 0);
+    return 1;
+}
+
+/* deliver(): sends the deferred signal, if there is one, to the command but not to its children.
+ * True, or nil and a message. */
+static int command_deliver(lua_State *L)
+{
+    struct zkl_front *front = check_front(L);
+    int signal = atomic_exchange(&front->deferred, 0);
+    int command = atomic_load(&front->command);
+    bool is_done = signal == 0 || command <= 0 || kill(command, signal) == 0 || errno == ESRCH;
+    return luaL_fileresult(L, is_done, NULL);
+}
+
+/* reap(): waits for the orphans that have exited, which the keeper adopts while a command runs. */
+static int command_reap(lua_State *L)
+{
+    reap(L);
+    return 0;
+}
+
 /* end_by(signal): zklua ends as the command did. */
 static int command_end_by(lua_State *L)
 {
@@ -259,11 +299,13 @@ static int command_end_by(lua_State *L)
 int luaopen_zklua_command(lua_State *L)
 {
     static const luaL_Reg functions[] = {
-        { "begin", command_begin },   { "start", command_start },
-        { "hold", command_hold },     { "release", command_release },
-        { "signal", command_signal }, { "collect", command_collect },
-        { "asked", command_asked },   { "end_by", command_end_by },
-        { "seal", command_seal },     { NULL, NULL },
+        { "begin", command_begin },     { "start", command_start },
+        { "hold", command_hold },       { "release", command_release },
+        { "signal", command_signal },   { "collect", command_collect },
+        { "asked", command_asked },     { "end_by", command_end_by },
+        { "seal", command_seal },       { "reap", command_reap },
+        { "defer", command_defer },     { "deferred", command_deferred },
+        { "deliver", command_deliver }, { NULL, NULL },
     };
     luaL_newlib(L, functions);
     lua_pushboolean(L, zkl_front() != NULL);

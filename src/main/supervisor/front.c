@@ -33,7 +33,7 @@ enum {
 #define SIGNAL_TIMER (SIGRTMIN + 1)
 
 static const char *const verbs[] = {
-    "lock", "semaphore", "elect", "once", "member", "watch", "queue",
+    "lock", "semaphore", "elect", "once", "member", "register", "watch", "queue",
 };
 
 /* The second and third are how web pages print the first. */
@@ -251,6 +251,20 @@ static void choose_signals(const struct zkl_front *front, sigset_t *set)
     }
 }
 
+/* Returns whether the keeper will deliver the signal. Ctrl-C has reached the command already, so
+ * the keeper is only notified of it. */
+static bool defer(struct zkl_front *front, const siginfo_t *about)
+{
+    int signal = about->si_signo;
+    if (signal != SIGTERM && signal != SIGINT) return false;
+    bool is_first = atomic_load(&front->defers);
+    bool is_deferred = is_first && about->si_code != SI_KERNEL;
+    atomic_store(&front->deferred, is_deferred ? signal : 0);
+    atomic_store(&front->defers, false);
+    if (is_first) kill(front->keeper, ZKL_FRONT_NOTICE);
+    return is_deferred;
+}
+
 /* What a terminal sends goes to its whole group, and the command is in it. */
 static void pass_on(struct zkl_front *front, const siginfo_t *about)
 {
@@ -262,6 +276,8 @@ static void pass_on(struct zkl_front *front, const siginfo_t *about)
     }
     if (command <= 0) {
         kill(front->keeper, signal);
+    } else if (defer(front, about)) {
+        return;
     } else if (about->si_code != SI_KERNEL && kill(command, signal) != 0 && errno == EPERM) {
         tell_refused(front, command);
     }

@@ -16,7 +16,9 @@
  * is held is kept for as long as ZooKeeper lets us.
  *
  * Signals are for the front, which passes them on. The others take none from elsewhere: who signals all
- * processes of a service means the command.
+ * processes of a service means the command. The keeper can have the first SIGTERM or SIGINT
+ * deferred: the front then stores it and sends ZKL_FRONT_NOTICE to the keeper, which delivers it
+ * later. A second one goes to the command at once, in place of the first.
  *
  * Times are of CLOCK_BOOTTIME, which goes on while the machine sleeps. */
 #ifndef ZKLUA_MAIN_FRONT_H
@@ -29,9 +31,11 @@
 #include <time.h>
 
 enum {
-    ZKL_FRONT_LOST = 70,      /* the exit status when what was held was lost meanwhile */
+    ZKL_FRONT_LOST = 70,       /* the exit status when what was held was lost meanwhile */
+    ZKL_FRONT_NOTICE = SIGURG, /* ignored by default, so a late one is harmless */
     ZKL_FRONT_WHAT_MAX = 256,
-    ZKL_FRONT_STARTING = -1,  /* a command without a process id: it has none yet, or has it no more */
+    ZKL_FRONT_STARTING =
+        -1, /* a command without a process id: it has none yet, or has it no more */
 };
 
 /* What all see. */
@@ -44,6 +48,8 @@ struct zkl_front {
     atomic_int refused;     /* the last process of which was said that we may not signal it */
     atomic_int asked;       /* the first signal that was to end all of this, or 0 */
     atomic_int ends_by;     /* the signal that the front is to end by, as the command did */
+    atomic_bool defers;     /* the next SIGTERM or SIGINT is to be deferred */
+    atomic_int deferred;    /* the signal that the keeper has yet to deliver, or 0 */
     char what[ZKL_FRONT_WHAT_MAX]; /* "lock /x" */
     pid_t pid;              /* of the front, the keeper and the guard */
     pid_t keeper;

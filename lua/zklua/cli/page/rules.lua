@@ -25,7 +25,7 @@ M.ALLOWED = set_of [[
 ]]
 
 M.TERMINAL = set_of [[
-  lock semaphore elect once member queue
+  lock semaphore elect once member register queue
   dump load edit doctor preflight
   addauth addWatch removewatches reconfig
   connect close redo printwatches quit page

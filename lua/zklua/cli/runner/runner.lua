@@ -171,7 +171,7 @@ end
 function Run:tell_who_stays()
   local runtime = self.runtime
   runtime:daemon(function()
-    runtime:sleep(TASKS_TIMEOUT)
+    runtime:sleep(TASKS_TIMEOUT + (runtime.drain_period or 0)) -- `register` waits that long on purpose
     if self.closing then
       return -- the program has ended, and closing its sessions has a time limit
     end

@@ -5,7 +5,7 @@ local verbs = require "zklua.cli.shell.verb"
 local M = {}
 
 -- The arguments and option values that are data, or that another command checks.
-local UNCHECKED = { DATA = true, TEXT = true, LINE = true, ARG = true }
+local UNCHECKED = { DATA = true, TEXT = true, LINE = true, ARG = true, ["KEY=VALUE"] = true }
 
 -- Returns how often each text is the value of an argument or option in UNCHECKED.
 local function unchecked_values(sh, verb, args)
@@ -23,7 +23,7 @@ local function unchecked_values(sh, verb, args)
   end
   for _, option in ipairs(verb.options or {}) do
     local names, kind = verbs.names_of(option)
-    add(kind, (names[#names]:gsub("^%-+", ""):gsub("%-", "_")))
+    add(kind == "COMMAND" and "LINE" or kind, (names[#names]:gsub("^%-+", ""):gsub("%-", "_")))
   end
   return counts
 end

@@ -5,7 +5,8 @@
 ---   summary    what it does, in a line that begins in lower case
 ---   arguments  { { "PATH+", "nodes to print" }, ... }: one; `?` one or none; `+` some; `*` any number.
 ---              A name tells what it is: PATH... are nodes, and completed as such
----   options    { { "-s --stat", "also the stat" }, { "-v --version N", "..." }, ... }
+---   options    { { "-s --stat", "also the stat" }, { "-v --version N", "..." }, ... }. With
+---              `repeatable = true` an option can be given several times, and its field of `args` is a list
 ---   details    more about it, with examples, for `help VERB`
 ---   writes     true: it changes what is on the servers, and --readonly refuses it; or function(args)
 ---              that says so
@@ -134,6 +135,9 @@ local function add_options(parser, options, hidden)
     if value then
       one:argname(value)
     end
+    if option.repeatable then
+      one:count("*")
+    end
     if value == "N" then
       one:convert(names[#names] == "--version" and M.version or whole)
     end
@@ -142,8 +146,8 @@ end
 
 -- "PATH+" as "path", "+".
 local function argument_of(argument)
-  local name, count = argument[1]:match("^([%w-]+)([?+*]?)$")
-  return name:lower():gsub("-", "_"), count, name
+  local name, count = argument[1]:match("^([%w:-]+)([?+*]?)$")
+  return name:lower():gsub("[:-]", "_"), count, name
 end
 M.argument_of = argument_of
 

@@ -12,6 +12,7 @@ local CHOICES = {
   semaphore = { "curator", "kazoo" },
   elect = { "curator", "curator-latch", "kazoo", "apache", PREFIX },
   queue = { "apache", "curator", "kazoo", "kazoo-locking", PREFIX },
+  register = { "curator", "spring", "dubbo" },
 }
 
 ---@param command string
@@ -22,7 +23,7 @@ local function choices_of(command)
 end
 
 --- Returns the entry for a command's `options`.
----@param command "lock"|"semaphore"|"elect"|"queue"
+---@param command "lock"|"semaphore"|"elect"|"queue"|"register"
 ---@return string[]
 function M.option(command)
   return { "--dialect NAME", "the node layout, for sharing with other libraries: " .. choices_of(command) }
@@ -58,7 +59,7 @@ local function as_option(message)
 end
 
 --- Wraps a command's `run`: --dialect is validated first, and `args.dialect` becomes the recipe's option.
----@param command "lock"|"semaphore"|"elect"|"queue"
+---@param command "lock"|"semaphore"|"elect"|"queue"|"register"
 ---@param run fun(sh: zklua.Shell, args: table): true|nil, string|nil, string|nil
 ---@return function
 function M.checked(command, run)

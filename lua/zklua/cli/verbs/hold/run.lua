@@ -46,8 +46,8 @@ end
 
 -- The client. Nobody runs a job on ten machines under a lock of each of them because a line is
 -- missing in a file: where a program is to exclude others, a server has to be named, unless a person
--- sees what is said.
-local function client_of(sh)
+-- sees what is said. With `options` for zk.connect, it is a new client with a session of its own.
+local function client_of(sh, options)
   local root = sh.root or sh
   if not root._connect.servers and not is_on_a_terminal() then
     local named, source = servers.find(sh.runtime.servers, sh.runtime.scheduler.machine)
@@ -57,7 +57,16 @@ local function client_of(sh)
         .. "-s local: to coordinate only your own processes on this host", "USAGE"
     end
   end
+  if options then
+    return sh:another_client(options)
+  end
   return sh:client()
+end
+
+--- A new client that connects in the background, for a command that must start although no server answers.
+---@return zklua.Client|nil client, string|nil message, string|nil code
+function M.background_client(sh)
+  return client_of(sh, { wait = false })
 end
 
 -- In the console, which has no process to spare, it is a program of its own with a session like ours. It has
@@ -111,7 +120,8 @@ end
 
 --- Makes the `run` of a verb that runs a command: fn(sh, args, client, command, ...), where `command`
 --- has the functions of src/main/modules/command.c.
-function M.apart(fn)
+---@param connect function|nil  returns the client; default: M.client
+function M.apart(fn, connect)
   return function(sh, args, ...)
     if args.tries and args.tries < 1 then
       return nil, ("invalid --tries %.0f: expected at least 1"):format(args.tries), "USAGE"
@@ -124,7 +134,7 @@ function M.apart(fn)
     if not ok then
       return M.finish(sh, command, nil, problem, status)
     end
-    local client, message, code = M.client(sh, args.wait)
+    local client, message, code = (connect or M.client)(sh, args.wait)
     if not client then
       return nil, message, code
     end
@@ -261,6 +271,8 @@ end
 ---@field leaves boolean|nil  it is told to end when somebody asks for what is held
 ---@field env table<string, string>|nil  beside what the caller has
 ---@field input string|nil  what it reads; default: what the caller gives
+---@field on_start fun()|nil  called when the command has started
+---@field on_exit fun()|nil  called when it has exited, before its remaining processes are terminated
 
 ---@class zklua.hold.Result
 ---@field code integer|nil    its exit status; nil: a signal ended it
@@ -324,7 +336,13 @@ function M.run(client, command, words, options)
   if held then
     runtime:daemon(self.ask, self)
   end
+  if options.on_start then
+    options.on_start()
+  end
   self:wait()
+  if options.on_exit then
+    runtime:shield(options.on_exit)
+  end
   if off_asked then
     off_asked()
   end

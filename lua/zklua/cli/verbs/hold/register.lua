@@ -1,0 +1,55 @@
+local dialect = require "zklua.cli.verbs.hold.dialect"
+local hold = require "zklua.cli.verbs.hold.run"
+local lifecycle = require "zklua.cli.verbs.hold.register.lifecycle"
+local settings = require "zklua.cli.verbs.hold.register.settings"
+
+---@type table
+return {
+  summary = "register a backend for service discovery, with a health check and graceful shutdown",
+  writes = true,
+  arguments = {
+    { "SERVICE", "the name of the service" },
+    { "HOST:PORT", "the address that clients connect to, such as 10.0.0.7:8080 or [fd00::7]:8080" },
+  },
+  command = "COMMAND?",
+  options = {
+    { "--path BASE", "the base path of all services (default: /services; /dubbo for Dubbo)" },
+    dialect.option("register"),
+    { "--scheme NAME", "Dubbo only: the protocol, such as tri (default: dubbo)" },
+    { "--weight N", "the relative share of traffic; 0 means none (default: 1; 100 for Dubbo)" },
+    { "--meta KEY=VALUE", "metadata, such as zone=a; can be repeated", repeatable = true },
+    { "--check COMMAND", "a health check, run by /bin/sh; it passes if it exits with status 0" },
+    { "--check-interval TIME", "the pause between checks (default: 2s; minimum: 100ms)" },
+    { "--check-timeout TIME", "kill a check after TIME, and count it as failed (default: 5s)" },
+    { "--drain TIME", "how long to wait after deregistering on SIGTERM (default: 5s; 0 without COMMAND)" },
+  },
+  details = [[
+register mail 10.0.0.7:25 --weight 2 --meta zone=a -- ./mail-server
+register web 10.0.0.7:80 --check 'curl -fsS localhost/health'
+
+The instance is registered while COMMAND runs, or without COMMAND until zklua is stopped. With
+--check, it is registered only while the latest check has passed. A check's process group is killed
+when the check exits or times out.
+
+On SIGTERM or SIGINT, zklua deregisters the instance, waits for the drain period, and then passes
+the signal to COMMAND. A second signal is passed on at once, as are SIGHUP, SIGQUIT, SIGUSR1 and
+SIGUSR2. Ctrl-C in a terminal reaches COMMAND directly, without a drain period. Under systemd, set
+KillMode=mixed. zklua exits with COMMAND's status. If zklua is killed, COMMAND is killed too.
+
+COMMAND starts and keeps running while ZooKeeper is unreachable, and the instance is registered when
+ZooKeeper is back. If ZooKeeper rejects the first registration, as with NOAUTH, COMMAND gets SIGTERM
+and zklua exits with an error. An ephemeral node that an earlier run has left for the same instance
+is replaced.
+
+With --weight or --meta, use --dialect spring for Spring Cloud consumers. It adds the payload class
+that they require, and that other Curator consumers cannot load.]],
+  status = hold.status,
+
+  run = dialect.checked("register", function(sh, args)
+    local wanted, problem = settings.read(args)
+    if not wanted then
+      return nil, "register: " .. problem, "USAGE"
+    end
+    return (args.command and lifecycle.with_command or lifecycle.alone)(sh, args, wanted)
+  end),
+}

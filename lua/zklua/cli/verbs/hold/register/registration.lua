@@ -1,0 +1,129 @@
+--- The node of one instance. It is created in the background, so that neither the backend nor its health check waits
+--- for ZooKeeper. `c:member` recreates it after a session expiry.
+local retry = require "zklua.contender.retry"
+
+local RETRY = 1 -- seconds between attempts
+local CONFIRM = 1 -- seconds to wait for the confirmation that the node is deleted
+
+---@class zklua.register.Hooks
+---@field log fun(text: string)
+---@field connect fun(): zklua.Client|nil  returns a client to replace one whose authentication has failed
+---@field on_rejected fun(message: string, code: string)  the server has rejected the first registration
+
+---@class zklua.register.Registration
+---@field client table
+---@field settings zklua.register.Settings
+---@field hooks zklua.register.Hooks
+---@field task zklua.Task|nil  runs while the instance is to be registered
+---@field member zklua.Member|nil
+---@field path string|nil  of the member's node
+---@field has_succeeded boolean|nil
+local Registration = {}
+Registration.__index = Registration
+
+local M = {}
+
+---@param client zklua.Client
+---@param settings zklua.register.Settings
+---@param hooks zklua.register.Hooks
+---@return zklua.register.Registration
+function M.new(client, settings, hooks)
+  return setmetatable({ client = client, settings = settings, hooks = hooks }, Registration)
+end
+
+-- A Dubbo node's name is an encoded URL, and these two parameters differ from run to run.
+---@param name string
+---@return string
+local function identity(name)
+  return (name:gsub("%%26timestamp%%3D%d+", ""):gsub("%%26pid%%3D%d+", ""))
+end
+
+-- Deletes the nodes that earlier runs have left under other names, which would double the instance's share.
+---@param name string
+function Registration:delete_duplicates(name)
+  local folder, own = self.settings.folder, identity(name)
+  for _, other in ipairs(own ~= name and self.client:children(folder) or {}) do
+    local stat = other ~= name and identity(other) == own and self.client:exists(folder .. "/" .. other)
+    if stat and stat.ephemeral_owner then
+      self.client:delete(folder .. "/" .. other, { missing_ok = true })
+    end
+  end
+end
+
+-- Creates the node. One that an earlier run has left is replaced in a transaction, so that clients see no gap.
+---@return true|nil, string|nil message, string|nil code
+function Registration:create()
+  local client, settings = self.client, self.settings
+  local name, data = settings.layout.write(settings.service, settings.instance)
+  local path = settings.folder .. "/" .. name
+  local old, message, code = client:exists(path)
+  if old == nil then
+    return nil, message, code
+  end
+  self.path = path
+  self.member, message, code = client:member(path, data, { replaces = { old and old.ephemeral_owner or nil } })
+  if not self.member then
+    return nil, message, code
+  end
+  self:delete_duplicates(name)
+  self.has_succeeded = true
+  local is_replaced = old and old.ephemeral_owner ~= client:present_session().id
+  self.hooks.log(is_replaced and "registered, replacing the node of session " .. old.ephemeral_owner or "registered")
+  return true
+end
+
+-- The body of the task.
+function Registration:keep()
+  local runtime, logged = self.client.runtime, nil
+  repeat
+    if self.has_succeeded and not self.client:present_session().alive then
+      self.member, self.client = nil, self.hooks.connect() or self.client
+    end
+    if not self.member then
+      local _, message, code = self:create()
+      local is_temporary = retry.PASSING[code] or code == "TIMEOUT" or code == "SESSIONEXPIRED"
+      if code == "CANCELLED" then
+        return
+      elseif message and code and not (is_temporary or self.has_succeeded) then
+        return self.hooks.on_rejected(message, code)
+      elseif code and code ~= logged then
+        self.hooks.log("cannot register, will retry: " .. message)
+      end
+      logged = code
+    end
+  until not runtime:sleep(RETRY)
+end
+
+--- Starts to register the instance, and returns at once.
+function Registration:start()
+  self.task = self.task or self.client.runtime:daemon(self.keep, self)
+end
+
+--- Deregisters the instance. If ZooKeeper does not respond within 1.5 s, the deletion continues in the background.
+--- Call it shielded from cancellation.
+function Registration:stop()
+  local task = self.task
+  if not task then
+    return
+  end
+  self.task = nil
+  task:cancel()
+  task:wait()
+  local client, member = self.client, self.member
+  self.member = nil
+  if not member then
+    return
+  end
+  local ok, message = member:close()
+  local stat = ok and client:exists(self.path, { timeout = CONFIRM, fail_fast = true })
+  if not ok then
+    self.hooks.log("cannot deregister: " .. message)
+  elseif stat == false or stat and stat.ephemeral_owner ~= client:present_session().id then
+    self.hooks.log("deregistered")
+  else
+    self.hooks.log("cannot deregister yet: ZooKeeper is not responding; the node is deleted when it responds, or "
+      .. "when the session expires")
+  end
+end
+
+return M

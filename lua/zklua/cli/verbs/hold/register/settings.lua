@@ -1,0 +1,167 @@
+--- Validates the arguments of `register`, and fills in their defaults.
+local duration = require "zklua.cli.display.duration"
+local layouts = require "zklua.layouts.services"
+local paths = require "zklua.base.path"
+local uv = require "luv"
+
+local M = {}
+
+local WEIGHT_MAX = 1000000
+local INTERVAL_MIN = 0.1 -- seconds
+local SPRING_PAYLOAD = "org.springframework.cloud.zookeeper.discovery.ZookeeperInstance"
+
+---@class zklua.register.Settings
+---@field service string
+---@field label string  "SERVICE HOST:PORT", for the log
+---@field layout table  one of zklua.layouts.services
+---@field folder string  the parent of the instance's node
+---@field instance zklua.InstanceFields
+---@field check string|nil
+---@field check_interval number  seconds, as are the next two
+---@field check_timeout number
+---@field drain number
+
+-- Returns the canonical form of an IPv6 address, or nil. A numeric lookup sends no query.
+---@param text string
+---@return string|nil
+local function ipv6(text)
+  local found = uv.getaddrinfo(text, nil, { family = "inet6", numerichost = true })
+  return found and found[1].addr
+end
+
+---@param text string
+---@return { host: string, port: integer, is_ipv6: boolean }|nil address, string|nil problem
+local function read_address(text)
+  local host, digits = text:match("^%[([%x.]*:[%x:.]+)%]:(%d+)$")
+  local is_ipv6 = host ~= nil
+  if is_ipv6 then
+    host = ipv6(host)
+  else
+    host, digits = text:match("^([%w_][%w_.-]*):(%d+)$")
+  end
+  local port = host and tonumber(digits)
+  if not port or port < 1 or port > 65535 then
+    return nil, ("invalid address %q: expected HOST:PORT or [IPV6]:PORT, with a port from 1 to 65535"):format(text)
+  elseif host == "0.0.0.0" or host == "::" then
+    return nil, ("invalid address %q: use an address that clients can connect to, not a wildcard"):format(text)
+  end
+  return { host = host, port = port, is_ipv6 = is_ipv6 }
+end
+
+-- The weight is a string among the metadata, which is where Spring Cloud and Dubbo have it.
+---@param args table
+---@return table<string, string>|nil metadata, string|nil problem
+local function read_metadata(args)
+  local metadata = {}
+  for _, pair in ipairs(args.meta) do
+    local key, value = pair:match("^([^=]+)=(.*)$")
+    local problem = not key and "expected KEY=VALUE" or key == "weight" and "use --weight"
+      or metadata[key] and "the key is given twice"
+      or args.dialect == "dubbo" and pair:find("&", 1, true) and 'a Dubbo URL parameter cannot contain "&"'
+    if problem then
+      return nil, ("invalid --meta %q: %s"):format(pair, problem)
+    end
+    metadata[key] = value
+  end
+  if args.weight and (args.weight < 0 or args.weight > WEIGHT_MAX) then
+    return nil, ("invalid --weight %.0f: expected 0 to %d"):format(args.weight, WEIGHT_MAX)
+  end
+  metadata.weight = args.weight and ("%d"):format(args.weight)
+  return metadata
+end
+
+---@param args table
+---@return zklua.InstanceFields|nil instance, string|nil problem
+local function read_instance(args)
+  local address, problem = read_address(args.host_port)
+  local metadata
+  if address then
+    metadata, problem = read_metadata(args)
+  end
+  if not (address and metadata) then
+    return nil, problem
+  elseif args.scheme and args.dialect ~= "dubbo" then
+    return nil, "--scheme requires --dialect dubbo"
+  elseif args.scheme and not args.scheme:find("^%a[%w+.-]*$") then
+    return nil, ("invalid --scheme %q: expected the name of a protocol, such as tri"):format(args.scheme)
+  end
+  local url_host = address.is_ipv6 and "[" .. address.host .. "]" or address.host
+  if args.dialect == "dubbo" then
+    return { address = url_host, port = address.port, scheme = args.scheme, payload = metadata }
+  end
+  -- Curator casts a payload to the consumer's class. Only an absent one suits every consumer.
+  local id, payload = url_host .. ":" .. address.port, next(metadata) and { metadata = metadata } or nil
+  if args.dialect == "spring" then
+    payload = { ["@class"] = SPRING_PAYLOAD, id = id, name = args.service, metadata = metadata }
+  end
+  return { id = id, address = address.host, port = address.port, payload = payload }
+end
+
+---@param args table
+---@return table<string, number>|nil seconds, string|nil problem
+local function read_times(args)
+  local times = { check_interval = 2, check_timeout = 5, drain = args.command and 5 or 0 }
+  for _, name in ipairs({ "check_interval", "check_timeout", "drain" }) do
+    local option = "--" .. name:gsub("_", "-")
+    if args[name] then
+      local seconds, problem = duration.read(args[name])
+      if not seconds then
+        return nil, option .. ": " .. problem
+      elseif name ~= "drain" and not args.check then
+        return nil, option .. " requires --check"
+      elseif name ~= "drain" and seconds < INTERVAL_MIN then
+        return nil, ("invalid %s %s: expected at least 100ms"):format(option, args[name])
+      end
+      times[name] = seconds
+    end
+  end
+  return times
+end
+
+---@param args table
+---@param base string
+---@return string|nil
+local function problem_of(args, base)
+  local service = args.service
+  local reserved = args.dialect == "dubbo" and "[/?&]" or "/"
+  if service == "" or service:find(reserved) or paths.problem("/" .. service) then
+    return ("invalid service %q: expected a node name%s; use --path for the base path"):format(service,
+      args.dialect == "dubbo" and ' without "?" or "&"' or "")
+  elseif paths.problem(base) then
+    return ("invalid --path %q: it %s"):format(base, paths.problem(base))
+  elseif args.check and not args.check:find("%S") then
+    return "--check is empty: give a shell command"
+  elseif args.command and not args.command[1] then
+    return "missing the command to run after --"
+  end
+end
+
+--- Returns the settings for the parsed command line, or nil and what is wrong with it.
+---@param args table
+---@return zklua.register.Settings|nil settings, string|nil problem
+function M.read(args)
+  local is_dubbo = args.dialect == "dubbo"
+  local base = args.path and args.path:gsub("(.)/$", "%1") or is_dubbo and "/dubbo" or "/services"
+  local layout = is_dubbo and layouts.dubbo or layouts.curator
+  local problem, instance, times = problem_of(args, base), nil, nil
+  if not problem then
+    instance, problem = read_instance(args)
+  end
+  if instance then
+    times, problem = read_times(args)
+  end
+  if not (instance and times) then
+    return nil, problem
+  end
+  local name, why = layout.write(args.service, instance)
+  if not name then
+    return nil, "invalid --meta: " .. why
+  end
+  return {
+    service = args.service, label = args.service .. " " .. args.host_port, layout = layout, instance = instance,
+    folder = paths.child(base, args.service) .. layout.folders.providers, check = args.check,
+    check_interval = times.check_interval, check_timeout = times.check_timeout, drain = times.drain,
+  }
+end
+
+return M
