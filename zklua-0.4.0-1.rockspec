@@ -7,11 +7,11 @@ version = "0.4.0-1"
 source = { url = "clone://zklua", dir = "zklua" }
 description = {
   summary = "ZooKeeper client with distributed locks, queues, barriers and leader election",
-  detailed = "For Lua 5.4, Lua 5.3 and LuaJIT 2.1. Outside nginx, it also needs luv.",
+  detailed = "For Lua 5.3 to 5.5 and LuaJIT 2.1. Outside nginx, it also needs luv.",
   license = "Apache-2.0",
 }
 -- LuaRocks calls LuaJIT "lua 5.1"; the build rejects stock Lua 5.1 and 5.2. luv is not listed: nginx does not use it.
-dependencies = { "lua >= 5.1, < 5.5" }
+dependencies = { "lua >= 5.1, < 5.6" }
 external_dependencies = {
   DEFLATE = { header = "libdeflate.h", library = "deflate" },
   -- OpenSSL has two names, so luarocks/openssl.sh searches for it. DEFAULT shows which variables the user has set.

@@ -21,8 +21,8 @@ jobs:
         with:
           fetch-depth: 0 # tests/package/releases builds earlier releases from the history
       - run: git config --global --add safe.directory "$PWD"
-      - if: inputs.job == 'lint'
-        uses: mamba-org/setup-micromamba@v2 # tools/setup installs lua-language-server with micromamba
+      - if: inputs.job == 'lint' || inputs.job == 'package'
+        uses: mamba-org/setup-micromamba@v2 # tools/setup installs lua-language-server and Lua 5.5 with micromamba
         with:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -1,4 +1,4 @@
-/* The few places where the C API of LuaJIT (5.1), Lua 5.3 and Lua 5.4 differ. */
+/* The few places where the C API of LuaJIT (5.1), Lua 5.3 and Lua 5.4 differ. 5.5 is as 5.4. */
 #ifndef ZKLUA_LUA_COMPAT_H
 #define ZKLUA_LUA_COMPAT_H
 

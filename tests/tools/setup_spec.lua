@@ -62,7 +62,8 @@ describe("tools/setup #once", function()
   end
 
   it("lists its groups", function()
-    assert.equal("busted utilities sasl apache luajit hosts nginx browser clickhouse prometheus clang package lint ",
+    assert.equal(
+      "busted utilities sasl apache luajit hosts nginx browser clickhouse prometheus clang package lua55 lint ",
       (setup_with({}, "--list").stdout:gsub("\n", " ")))
   end)
 
@@ -264,7 +265,7 @@ describe("tools/setup #once", function()
   it("installs only a group's npm packages, keeps the others, and then does and says nothing", function()
     copy_for("12.11")
     write(bin .. "/tools/setup_apache", "#!/bin/sh\n")
-    write(bin .. "/tools/setup_luals", "#!/bin/sh\n")
+    write(bin .. "/tools/setup_conda", "#!/bin/sh\n")
     assert.equal(0, unpack_with(NOBODY, DOWNLOAD, "browser").code)
     assert.matches("scripts axe%-core@%S+\n$", files.read(bin .. "/npm.log"))
     assert.equal(0, unpack_with(NOBODY, DOWNLOAD, "--tests").code)

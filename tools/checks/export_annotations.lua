@@ -1,6 +1,6 @@
 --- A lua-language-server plugin that widens the diagnostic `missing-local-export-doc`. The built-in one sees only
 --- `M.name = local_function`. This one also reports a module without any annotation, and each untyped parameter of any
---- other exported function. It uses internals of the version that tools/setup_luals pins.
+--- other exported function. It uses internals of the version that tools/setup pins.
 local files = require("files")
 local guide = require("parser.guide")
 local vm = require("vm")
