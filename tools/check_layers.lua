@@ -75,6 +75,7 @@ local LUA_LAYERS = {
 
   -- The executable's folders. The library's packages do not contain them, so no layer above lists one.
   ["cli.display"] = { "core", "base", "outside" },
+  ["cli.api"] = { "base", "cli.display", "outside" },
   ["cli.trees"] = { "core", "base", "task", "client", "cli.display", "outside" },
   ["cli.admin"] = { "core", "base", "task", "session", "client", "layouts", "contender", "cli.display", "outside" },
   ["cli.shell"] = { "core", "base", "task", "session", "client", "cli.display", "cli.trees", "cli.admin", "outside" },
@@ -87,7 +88,7 @@ local LUA_LAYERS = {
   },
   ["cli.verbs"] = {
     "core", "base", "task", "session", "client", "layouts", "contender", "recipes", "cli.display", "cli.trees",
-    "cli.admin", "cli.held", "cli.shell", "cli.page", "outside",
+    "cli.admin", "cli.held", "cli.shell", "cli.page", "cli.api", "outside",
   },
   ["cli.console"] = {
     "core", "base", "task", "session", "client", "layouts", "contender", "recipes", "cli.display", "cli.trees",
@@ -95,7 +96,8 @@ local LUA_LAYERS = {
   },
   ["cli.runner"] = {
     "core", "base", "scheduler", "task", "session", "client", "layouts", "contender", "recipes", "face",
-    "cli.display", "cli.trees", "cli.admin", "cli.held", "cli.shell", "cli.page", "cli.verbs", "cli.console", "outside",
+    "cli.display", "cli.trees", "cli.admin", "cli.held", "cli.shell", "cli.page", "cli.verbs", "cli.console", "cli.api",
+    "outside",
   },
 }
 local FACES = { nginx = true, testing = true }

@@ -6,7 +6,7 @@ describe("the reference #once", function()
 
   setup(function()
     package.path = "./tools/?.lua;" .. package.path
-    declarations = require("reference.declarations")
+    declarations = require("zklua.cli.api.declarations")
   end)
 
   it("has each verb with its arguments and options, as a page and for man", function()

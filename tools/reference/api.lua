@@ -1,5 +1,5 @@
 --- The library's API as a page, from lua/library/zklua.lua.
-local declarations = require "reference.declarations"
+local declarations = require "zklua.cli.api.declarations"
 
 local M = {}
 
