@@ -2,9 +2,11 @@
 ---
 --- A layout has the folders below a service, by role; `write(service, instance)`, the name and the data of a
 --- node; and `read(service, name, data)`, the instance's fields, or nil and what is wrong. Where rules in another
---- folder can disable a provider, it also has `folders.rules` and `is_enabled(instance, names_of_rules)`.
+--- folder can change a provider, it also has `folders.rules`, `is_enabled(instance, names_of_rules)` and
+--- `parameter(instance, names_of_rules, name)`.
 local core = require "zklua.core"
 local drained = require "zklua.layouts.drained"
+local dubbo_rules = require "zklua.layouts.dubbo_rules"
 local json = require "zklua.base.json"
 local known = require("zklua.layouts.layouts").known
 local sorted_keys = require "zklua.base.sorted_keys"
@@ -92,12 +94,17 @@ function dialects.dubbo.read(service, name)
     payload = parameters, enabled = not drained.dubbo(parameters) }
 end
 
-function dialects.dubbo.is_enabled(instance, names)
+function dialects.dubbo.parameter(instance, names, parameter)
   local rules = {}
   for _, name in ipairs(names) do
     rules[#rules + 1] = dialects.dubbo.read(nil, name)
   end
-  return not drained.by_rules(instance, rules)
+  return dubbo_rules.parameter(instance, rules, parameter)
+end
+
+function dialects.dubbo.is_enabled(instance, names)
+  return not drained.dubbo({ disabled = dialects.dubbo.parameter(instance, names, "disabled"),
+    enabled = instance.payload.enabled })
 end
 
 for _, layout in ipairs(known) do
