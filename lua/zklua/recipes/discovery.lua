@@ -13,8 +13,10 @@ local choices = require "zklua.recipes.discovery.choice"
 local colon = require "zklua.base.colon"
 local dialects = require "zklua.layouts.services"
 local in_order = require "zklua.base.in_order"
+local metadata = require "zklua.layouts.metadata"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
+local requests = require "zklua.recipes.discovery.request"
 local retry = require "zklua.contender.retry"
 local sorted_keys = require "zklua.base.sorted_keys"
 local states = require "zklua.contender.states"
@@ -22,7 +24,8 @@ local trackers = require "zklua.client.tracker"
 local wrong = require "zklua.base.wrong"
 
 local OPTIONS = { dialect = "string", container = "boolean" }
-local INSTANCES, PICK = check.kinds({}), check.kinds({ by = "string" })
+local INSTANCES, PICK = check.kinds({}), check.kinds(requests.kinds({}))
+local ROUND_ROBIN = requests.new({}, "round_robin")
 local FIELDS = { address = "string", port = "count", id = "string", payload = "string|table", scheme = "string",
   consumer = "boolean" }
 
@@ -40,7 +43,7 @@ function M.new(client, path, options)
   if not layout then
     wrong(('dialect must be "curator" or "dubbo", not %q'):format(options.dialect))
   end
-  return setmetatable({ _client = client, _path = path, _layout = layout, _followed = {},
+  return setmetatable({ _client = client, _path = path, _layout = layout, _followed = {}, _host = client.discovery_host,
     _surveys = setmetatable({}, { __mode = "k" }), _survey_count = 0 }, Discovery)
 end
 
@@ -69,6 +72,15 @@ end
 
 -- The instances ----------------------------------------------------------------
 
+local function set_weight(self, instance, rules)
+  local weight, is_invalid = metadata.weight(instance, rules and self._layout.parameter(instance, rules, "weight"))
+  instance.weight = weight
+  if is_invalid then
+    self._client.connection:log("warning", ("BADDATA: %s: the weight is not a number from 0 to %d; using the default")
+      :format(instance.path, metadata.WEIGHT_MAX))
+  end
+end
+
 -- Updates the view of one role of the service that the cache has at `at` ("" for all of it), given the paths that have
 -- changed. What has not changed is the same object again.
 local function read(self, cache, changed, at, service, role, view)
@@ -94,9 +106,10 @@ local function read(self, cache, changed, at, service, role, view)
         if rules then
           instance.enabled = self._layout.is_enabled(instance, rules)
         end
+        set_weight(self, instance, rules)
       end
       known[name] = { mzxid = stat.mzxid, data = data, rules = rules,
-        entry = view:replace(name, one and one.entry, instance) }
+        entry = view:replace(name, one and one.entry, instance, stat.czxid) }
       if not instance then
         self._client.connection:log("warning", ("BADDATA: %s/%s is not a valid service instance: %s")
           :format(path, name, problem))
@@ -108,18 +121,18 @@ end
 -- The cache of a service and what is made of it. One that has ended before it was read begins anew.
 local function follow(self, service)
   local followed = self._followed[service]
-  if not followed or followed.cache._state.ended and not followed.revision then
+  if not followed or not followed.revision and followed.cache._state.ended then
     local cache = self._client:cache(path_of(self, service))
-    followed = { cache = cache, tracker = trackers.new(cache), view = choices.view() }
+    followed = { cache = cache, tracker = trackers.new(cache), view = choices.view(self._host) }
     self._followed[service] = followed
   end
   return followed
 end
 
 -- What is known by now.
-local function view_of(self, service, followed)
-  if followed.revision ~= followed.cache._state.revision then
-    followed.revision = followed.cache._state.revision
+local function view_of(self, service, followed, state)
+  if followed.revision ~= state.revision then
+    followed.revision = state.revision
     followed.tracker:apply(function(changed)
       read(self, followed.cache, changed, "", service, "providers", followed.view)
     end)
@@ -135,7 +148,8 @@ local function look(self, service, options, kinds)
     return nil, message, code
   end
   local followed = follow(self, service)
-  if not followed.cache._state.loaded then
+  local state = followed.cache._state
+  if not state.loaded then
     local call, message, code = retry.begin(client, "discovery", path_of(self, service), options, kinds)
     if call then
       call, message, code = followed.cache:ready(call.deadline - client.runtime:now())
@@ -143,12 +157,22 @@ local function look(self, service, options, kinds)
     if not call then
       return nil, message, code
     end
+    state = followed.cache._state
   end
-  local state = followed.cache._state
   if state.refusal == "NOAUTH" then -- unlike an outage, this may hide every change from now on
     return nil, state.error, "NOAUTH"
   end
-  return view_of(self, service, followed)
+  return view_of(self, service, followed, state)
+end
+M.look = look
+
+--- The error of a pick that has found no instance.
+function M.empty(self, service, view, request)
+  local reason = ""
+  if view.all.count > 0 then
+    reason = view.enabled.count == 0 and " is in service" or " " .. requests.describe(request)
+  end
+  return nil, ("EMPTY: no instance of %s%s"):format(path_of(self, service), reason), "EMPTY"
 end
 
 function Discovery:instances(service, options)
@@ -161,20 +185,20 @@ function Discovery:instances(service, options)
 end
 
 function Discovery:pick(service, options)
-  local choose = choices.by[options and check.options(options, PICK).by or "round_robin"]
-  if not choose then
-    wrong(('by must be "round_robin", "random", "least" or "sticky", not %q'):format(options.by))
-  end
+  local request = options and requests.new(check.options(options, PICK), "round_robin") or ROUND_ROBIN
   local view, message, code = look(self, service, options, PICK)
   if not view then
     return nil, message, code
   end
-  local one = view:pick(choose)
-  if one then
-    return one
+  local entry = view:choose(request)
+  if not entry then
+    return M.empty(self, service, view, request)
   end
-  return nil, ("EMPTY: no instance of %s%s"):format(path_of(self, service),
-    view.all.count > 0 and " is in service" or ""), "EMPTY"
+  entry.uses = entry.uses + 1
+  if self._host then
+    self._host:await_address(entry)
+  end
+  return entry.instance
 end
 
 -- Following ----------------------------------------------------------------------
@@ -189,7 +213,7 @@ local function survey(self, cache, changed, views, last)
   end
   local services, same = {}, last ~= nil
   for _, name in ipairs(cache:children("/") or {}) do
-    views[name] = views[name] or { providers = choices.view(), consumers = choices.view() }
+    views[name] = views[name] or { providers = choices.view(self._host), consumers = choices.view() }
     services[name] = {}
     for role, view in pairs(views[name]) do
       if not changed or by_service[name] then
@@ -212,7 +236,7 @@ function Discovery:changes(service)
   if service ~= nil then
     local followed = follow(self, service)
     return states.new(self, followed.cache, function()
-      return view_of(self, service, followed):instances()
+      return view_of(self, service, followed, followed.cache._state):instances()
     end, true)
   end
   local cache, views, services = self._client:cache(self._path), {}, nil

@@ -284,7 +284,7 @@ describe("discovery", function()
     local services = c:discovery("/services")
     for message, call in pairs({
       ['dialect must be "curator" or "dubbo", not "x"'] = function() c:discovery("/", { dialect = "x" }) end,
-      ['by must be "round_robin", "random", "least" or "sticky", not "x"'] = function()
+      ['by must be "round_robin", "random", "least", "sticky", "weighted" or "hash", not "x"'] = function()
         services:pick("mail", { by = "x" })
       end,
       ['unknown option "bye"'] = function() services:pick("mail", { bye = "x" }) end,

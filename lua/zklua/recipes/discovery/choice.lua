@@ -1,15 +1,42 @@
 --- Which of several instances of a service is used next.
 ---
 --- A view is what is known of one service: an entry for each instance, in order, with its uses and failures. It
---- is the metatable of the instance, which so is a plain table to everybody else. The strategies choose among
---- the `usable`: those that are enabled and not left out; all that are enabled, where each has failed. That list
---- is made anew when an instance changes or fails, or one that was left out has had its time.
+--- is the metatable of the instance, which so is a plain table to everybody else. pool.lua has the strategies.
 local colon = require "zklua.base.colon"
 local core = require "zklua.core"
+local metadata = require "zklua.layouts.metadata"
+local pools = require "zklua.recipes.discovery.pool"
 local readable = require "zklua.base.readable"
 local sorted_set = require "zklua.base.sorted_set"
 
 local LEFT_OUT_MAX = 30 -- seconds
+local POOLS_MAX = 256 -- of one service
+
+---@class zklua.discovery.Entry
+---@field instance zklua.Instance
+---@field view table
+---@field name string  of its node
+---@field czxid integer  of its node
+---@field endpoint string  its address and port
+---@field weight number
+---@field uses integer  picks that are not over
+---@field failures integer  in a row
+---@field back number|nil  until when it is left out
+---@field key string  in nginx: that of its failures in the dictionary
+---@field address zklua.nginx.Name|nil  in nginx: its host name
+---@field is_resolving boolean|nil  in nginx: that name has no result yet
+---@field is_reachable boolean|nil  in nginx: it has an IP address and a valid port
+---@field seed integer|nil  of hashed.lua
+---@field stride integer|nil  of hashed.lua
+
+--- What nginx adds to a view: failures that all workers share, and IP addresses.
+---@class zklua.discovery.Host
+---@field add fun(self: any, entry: zklua.discovery.Entry)
+---@field remove fun(self: any, entry: zklua.discovery.Entry)
+---@field await_address fun(self: any, entry: zklua.discovery.Entry)
+---@field excluded_until fun(self: any, entry: zklua.discovery.Entry): number|nil
+---@field failures fun(self: any, entry: zklua.discovery.Entry): integer
+---@field report fun(self: any, entry: zklua.discovery.Entry)  shares `failures` and `back`
 
 local Instance = {}
 local View = {}
@@ -24,22 +51,36 @@ end
 
 -- Leaves an entry out until the time `back`, if there is one.
 local function leave_out(entry, back)
-  entry.back, entry.view.usable = back, nil
+  entry.back, entry.view.version = back, entry.view.version + 1
   entry.view.failed[entry] = back and entry.enabled or nil
+end
+
+local function count_outcome(entry, is_failure)
+  local host = entry.view.host
+  local failures = host and host:failures(entry) or entry.failures
+  entry.failures = is_failure and failures + 1 or 0
+  if is_failure then
+    leave_out(entry, core.now() + math.min(2 ^ failures, LEFT_OUT_MAX))
+  end
+  if host and entry.failures ~= failures then
+    host:report(entry)
+  end
+end
+
+local function finish_use(entry, is_failure)
+  entry.uses = math.max(0, entry.uses - 1)
+  entry.view.fewest = math.min(entry.view.fewest, entry.uses)
+  count_outcome(entry, is_failure)
+  return true
 end
 
 -- A use is over. Who fails is left out, the longer the more often in a row.
 function Instance:done()
-  local entry = getmetatable(self)
-  entry.uses, entry.failures = math.max(0, entry.uses - 1), 0
-  return true
+  return finish_use(getmetatable(self), false)
 end
 
 function Instance:fail()
-  local entry = getmetatable(self)
-  entry.uses, entry.failures = math.max(0, entry.uses - 1), entry.failures + 1
-  leave_out(entry, core.now() + math.min(2 ^ (entry.failures - 1), LEFT_OUT_MAX))
-  return true
+  return finish_use(getmetatable(self), true)
 end
 
 colon(Instance, "instance")
@@ -48,28 +89,35 @@ local function by_name(a, b)
   return a.name < b.name
 end
 
-function M.view()
+---@param host zklua.discovery.Host|nil
+function M.view(host)
   local names = {} -- instance -> the name of its node; a program may modify the instance itself
   return setmetatable({ known = {}, names = names, enabled = sorted_set.new(by_name), failed = {},
     all = sorted_set.new(function(a, b) return names[a] < names[b] end),
-    turn = 0, chance = tonumber(core.random_hex(3), 16) + 1 }, View)
+    host = host, pools = {}, pool_count = 0, version = 0, fewest = 0,
+    chance = tonumber(core.random_hex(3), 16) + 1 }, View)
 end
 
 --- Replaces `before`, the entry of the node `name`, by one for `instance`, and returns that. Either may be nil.
-function View:replace(name, before, instance)
+function View:replace(name, before, instance, czxid)
   if before then
     self.all:remove(before.instance)
     self.names[before.instance] = nil
     if before.enabled then
       self.enabled:remove(before)
     end
-    self.failed[before], before.enabled, self.usable, self.listed = nil, false, nil, nil
+    self.failed[before], before.enabled, self.version, self.listed = nil, false, self.version + 1, nil
+    if self.host then
+      self.host:remove(before)
+    end
   end
   if not instance then
     return nil
   end
   local entry = { __index = Instance, __tostring = describe, view = self, instance = instance, name = name,
-    enabled = instance.enabled, uses = before and before.uses or 0, failures = before and before.failures or 0 }
+    enabled = instance.enabled, uses = before and before.uses or 0, failures = before and before.failures or 0,
+    weight = instance.weight or metadata.default_weight(instance), czxid = czxid,
+    endpoint = ("%s:%s"):format(instance.address or instance.id, metadata.text(instance.port) or "") }
   setmetatable(instance, entry)
   self.names[instance] = name
   self.all:add(instance)
@@ -77,7 +125,10 @@ function View:replace(name, before, instance)
     self.enabled:add(entry)
   end
   leave_out(entry, before and before.back)
-  self.usable, self.listed = nil, nil
+  self.listed = nil
+  if self.host then
+    self.host:add(entry)
+  end
   return entry
 end
 
@@ -87,81 +138,45 @@ function View:instances()
   return self.listed
 end
 
-local function find_usable(self)
-  local now, usable, back = core.now(), self.enabled:list(), math.huge
-  for entry in pairs(self.failed) do
-    if entry.back <= now then
-      self.failed[entry] = nil
-    else
-      back = math.min(back, entry.back)
+-- The pool of a filter. Its values may come from requests, so the number of pools has a limit.
+function View:pool(key, filter)
+  local pool = self.pools[key]
+  if not pool then
+    if self.pool_count == POOLS_MAX then
+      self.pools, self.pool_count = {}, 0
     end
+    pool = pools.new(self, filter)
+    self.pools[key], self.pool_count = pool, self.pool_count + 1
   end
-  if back < math.huge then
-    local working, failed = {}, self.failed
-    for i = 1, #usable do
-      if not failed[usable[i]] then
-        working[#working + 1] = usable[i]
-      end
-    end
-    usable = working[1] and working or usable
-  end
-  self.usable, self.back = usable, back < math.huge and back or nil
-  return usable
+  return pool
 end
 
-local by = {}
-M.by = by
-
-function by.round_robin(self, usable)
-  self.turn = self.turn % #usable + 1
-  return usable[self.turn]
+--- Counts a failure of an entry that was chosen without being picked.
+function View.fail(_, entry)
+  count_outcome(entry, true)
 end
 
--- Each process has its own chance, which math.random does not give on every Lua.
-function by.random(self, usable)
-  self.chance = self.chance * 16807 % 2147483647
-  return usable[self.chance % #usable + 1]
+-- Takes over a failure that another process has reported. Returns whether there was a new one.
+local function adopt_failure(entry)
+  local back = not entry.view.failed[entry] and entry.view.host:excluded_until(entry)
+  if back then
+    leave_out(entry, back)
+  end
+  return back
 end
 
--- Among equals it goes on behind the last one.
-function by.least(self, usable)
-  local count, turn, best = #usable, self.turn, nil
-  for i = turn, turn + count - 1 do
-    local entry = usable[i % count + 1]
-    if not best or entry.uses < best.uses then
-      best, self.turn = entry, i % count + 1
+--- The next entry for a request of request.lua, and its pool; no entry when the pool is empty.
+function View:choose(request)
+  local pool = self:pool(request.pool, request.filter)
+  local usable = pool:list()
+  local entry = usable[1] and request.choose(pool, usable, request.key)
+  if entry and self.host and adopt_failure(entry) then
+    for _, other in ipairs(pool.members) do -- all at once, or each would cause another update of the pool
+      adopt_failure(other)
     end
-    if best.uses == 0 then
-      break
-    end
+    entry = request.choose(pool, pool:list(), request.key)
   end
-  return best
-end
-
-function by.sticky(self, usable)
-  if self.stuck_in ~= usable then
-    local known = self.stuck and self.known[self.stuck.name]
-    local same = known and known.entry
-    if same and (not same.enabled or self.failed[same] and #usable < self.enabled.count) then
-      same = nil
-    end
-    self.stuck, self.stuck_in = same or by.random(self, usable), usable
-  end
-  return self.stuck
-end
-
---- The next instance; nil when there is none.
----@param choose function  of `by`
-function View:pick(choose)
-  local usable = self.usable
-  if not usable or self.back and core.now() >= self.back then
-    usable = find_usable(self)
-  end
-  if usable[1] then
-    local entry = choose(self, usable)
-    entry.uses = entry.uses + 1
-    return entry.instance
-  end
+  return entry, pool
 end
 
 return M
