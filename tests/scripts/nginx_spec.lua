@@ -92,7 +92,7 @@ describe("scripts/nginx/ #once", function()
     end))
     servers.c.node:close()
     assert(zkserver.wait_for(20, function()
-      return select(2, ask("/")) == 503
+      return select(2, ask("/")) == 502
     end))
     servers.b.server:close()
     servers.c.server:close()

@@ -92,8 +92,10 @@ end
 ---@field main string|nil    lines before events {}
 ---@field level string|nil   of the log; default "notice"
 ---@field workers integer|nil  default 1
+---@field env table|nil      changes to the environment, as for program.start
 ---@field path string|nil    lua_package_path; default: this clone's library and tests
 ---@field cpath string|nil   lua_package_cpath; default: this build's module for LuaJIT
+---@field wrapper string[]|nil  a command that ends by executing its further arguments, which start nginx
 
 local function write_configuration(self)
   local root, options, folders = assert(uv.cwd()), self.options, {}
@@ -308,8 +310,12 @@ function nginx.start(options)
     }, Server)
     write_configuration(self)
     -- Whatever becomes of this process, nginx ends with it.
-    self.process = program.start({ "/usr/bin/setpriv", "--pdeathsig", "TERM", nginx.EXECUTABLE,
-      "-p", self.dir, "-c", self.dir .. "/nginx.conf", "-e", "stderr" }, { env = { LD_PRELOAD = false } })
+    local argv = { "/usr/bin/setpriv", "--pdeathsig", "TERM", nginx.EXECUTABLE,
+      "-p", self.dir, "-c", self.dir .. "/nginx.conf", "-e", "stderr" }
+    for i, word in ipairs(self.options.wrapper or {}) do
+      table.insert(argv, i, word)
+    end
+    self.process = program.start(argv, { env = self.options.env or { LD_PRELOAD = false } })
     wait_until(self, "nginx is to start", function()
       return self.process.open == 0 or self:log():find("start worker process %d")
     end)

@@ -1,4 +1,7 @@
 --- A worker's service registries for one ensemble. They read the caches instead of a session.
+local balancer = require "zklua.nginx.balancer"
+local discovery = require "zklua.recipes.discovery"
+local instances = require "zklua.nginx.instances"
 local parents = require "zklua.contender.parents"
 local readable = require "zklua.base.readable"
 
@@ -13,6 +16,7 @@ local function client_from_memory(self, container)
   return {
     runtime = self.runtime,
     keeps_parents = container == false,
+    discovery_host = self.instances,
     count = 0, -- of services that its discovery keeps
     limits = function(_, options)
       return { deadline = self.runtime:deadline(options and options.timeout or self.options.timeout) }
@@ -29,7 +33,11 @@ local function client_from_memory(self, container)
       return self.copies:replica(path)
     end,
     names_below = function(_, path)
-      return self:cache(path):children("/") or readable.names({})
+      local names, message, code = self:cache(path):children("/")
+      if code then
+        return nil, message, code
+      end
+      return names or readable.names({})
     end,
     member = function(_, ...)
       return parents.client_for(self.client, container):member(...)
@@ -37,20 +45,26 @@ local function client_from_memory(self, container)
   }
 end
 
+--- The registry at a cached path.
+---@param self table  a zklua.nginx.Ensemble
+---@param path string
+---@param options zklua.DiscoveryOptions|nil
+---@return table
 function M.get(self, path, options)
   local container = options and options.container
   local key = (container == false and "kept " or "") .. path .. " " .. (options and options.dialect or "")
-  local discovery = self.discoveries[key]
-  if not discovery then
+  local registry = self.discoveries[key]
+  if not registry then
+    self.instances = self.instances or instances.new(self.runtime, self.shelf)
     local client = client_from_memory(self, container)
-    discovery = require("zklua.recipes.discovery").new(client, path, options)
-    client.discovery = discovery
+    registry = discovery.new(client, path, options)
+    client.discovery, registry.balance = registry, balancer.balance
     if self.discovery_count == KEPT_MAX then
       self.discoveries, self.discovery_count = {}, 0
     end
-    self.discoveries[key], self.discovery_count = discovery, self.discovery_count + 1
+    self.discoveries[key], self.discovery_count = registry, self.discovery_count + 1
   end
-  return discovery
+  return registry
 end
 
 return M

@@ -1,0 +1,213 @@
+--- Keeps the field `ip` of service instances up to date: nginx's balancer accepts no host names.
+---
+--- Names are looked up by the system's resolver, on threads. The workers share the results, so that one of them repeats
+--- a lookup for all, and the workers after a reload start with the addresses of those before.
+local core = require "zklua.core"
+local ffi = require "ffi"
+
+local POLL = 0.05 -- seconds between checks for results
+local REFRESH, RETRY = 30, 2 -- seconds until the next lookup, after a success and after a failure
+local SHARED = 3600 -- seconds for which other workers may start with a result
+local RUNNING_MAX = 32 -- lookups at a time
+local NAME_MAX = 253 -- bytes
+
+ffi.cdef "int zklua_nginx_usleep(unsigned int microseconds) __asm__(\"usleep\");"
+
+---@class zklua.nginx.Name
+---@field name string
+---@field key string
+---@field entries table<zklua.discovery.Entry, true>
+---@field ip string|nil  the last address, which outlasts failed lookups
+---@field pending number|nil  since when it has been waiting for its first result
+---@field due number|nil  when to look it up again; nil during a lookup
+
+---@class zklua.nginx.Addresses
+---@field private scheduler table
+---@field private notes zklua.nginx.Notes
+---@field private names table<string, zklua.nginx.Name>
+---@field private queue zklua.nginx.Name[]
+---@field private running table<zklua.nginx.Name, function>
+---@field private running_count integer
+---@field private scanned number  when `names` was last searched for due lookups
+---@field private blocked_in_vain number  when the worker was last blocked without a result
+---@field private timer any
+local Addresses = {}
+Addresses.__index = Addresses
+
+local M = {}
+
+--- Seconds for which requests wait for the first lookup of a name: where they can yield, and where they block the worker.
+M.WAIT, M.BLOCK = 1, 0.1
+
+---@param scheduler table
+---@param notes zklua.nginx.Notes
+---@return zklua.nginx.Addresses
+function M.new(scheduler, notes)
+  return setmetatable({ scheduler = scheduler, notes = notes, names = {}, queue = {}, running = {}, running_count = 0,
+    scanned = -math.huge, blocked_in_vain = -math.huge }, Addresses)
+end
+
+local function is_ipv4(text)
+  local count = 0
+  for part in text:gmatch("%d+") do
+    count = count + (tonumber(part) <= 255 and 1 or 0)
+  end
+  return count == 4 and text:find("^%d+%.%d+%.%d+%.%d+$") ~= nil
+end
+
+local function is_ipv6(text)
+  local head, tail = text:match("^(.*:)([^:]*)$")
+  local groups = head and is_ipv4(tail) and head .. "0:0" or text
+  local rest, gaps = groups:gsub("::", ":", 1)
+  rest = (groups:find("^::") and "" or ":") .. (groups:find("::$") and rest:sub(1, -2) or rest)
+  local left, count = rest:gsub(":%x%x?%x?%x?", "")
+  return left == "" and (gaps == 1 and count < 8 or gaps == 0 and count == 8)
+end
+
+-- An IP address as nginx takes it; nil for any other text.
+local function literal(address)
+  local bare = address:match("^%[(.*)%]$") or address
+  return is_ipv4(address) and address or is_ipv6(bare) and "[" .. bare .. "]" or nil
+end
+
+local function assign(entry, ip)
+  local port = entry.instance.port
+  local is_reachable = ip ~= nil and port ~= nil and port >= 1 and port <= 65535 and port % 1 == 0
+  if entry.is_resolving or is_reachable ~= entry.is_reachable then
+    entry.view.version = entry.view.version + 1
+  end
+  entry.instance.ip, entry.is_reachable, entry.is_resolving = ip, is_reachable, nil
+end
+
+local function settle(record, ip)
+  record.ip, record.pending = ip or record.ip, nil
+  for entry in pairs(record.entries) do
+    assign(entry, record.ip)
+  end
+end
+
+-- The current address while the name has it. Otherwise IPv4 comes first: many servers listen on nothing else.
+local function best_of(addresses, current)
+  local v4, v6
+  for _, address in ipairs(addresses) do
+    local ip = literal(address)
+    if ip and ip == current then
+      return ip
+    end
+    v4, v6 = v4 or ip == address and ip or nil, v6 or ip
+  end
+  return v4 or v6
+end
+
+local function finish(self, record, addresses)
+  local ip = best_of(addresses, record.ip)
+  if ip then
+    self.notes:set(record.key, ip, SHARED)
+  end
+  record.due = core.now() + (ip and REFRESH or RETRY)
+  settle(record, ip)
+end
+
+local function poll(self)
+  for record, result in pairs(self.running) do
+    local addresses = result()
+    if addresses then
+      self.running[record], self.running_count = nil, self.running_count - 1
+      finish(self, record, addresses)
+    end
+  end
+  while self.queue[1] and self.running_count < RUNNING_MAX do
+    local record = table.remove(self.queue)
+    local result = core.lookup(record.name)
+    if result then
+      self.running[record], self.running_count = result, self.running_count + 1
+    else
+      finish(self, record, {})
+    end
+  end
+end
+
+local function look_up(self, record)
+  if record.due then
+    self.queue[#self.queue + 1], record.due = record, nil
+  end
+end
+
+local function scan(self, now)
+  for name, record in pairs(self.names) do
+    local shared = self.notes:get(record.key)
+    if shared and shared ~= record.ip then
+      settle(record, shared)
+    end
+    if record.due and record.due <= now then
+      if not next(record.entries) then
+        self.names[name] = nil
+      elseif not shared or self.notes:claim(record.key .. "/", REFRESH - 1) then
+        look_up(self, record)
+      else
+        record.due = now + REFRESH
+      end
+    end
+  end
+end
+
+local function turn(_, self)
+  if core.now() >= self.scanned + 1 then
+    self.scanned = core.now()
+    scan(self, self.scanned)
+  end
+  poll(self)
+end
+
+--- Sets the `ip` of a new entry, now or later. Its name is looked up again, because a server that restarts may move.
+---@param entry zklua.discovery.Entry
+function Addresses:add(entry)
+  local name = entry.instance.address or ""
+  if literal(name) or #name > NAME_MAX or not name:find("^[%w_.-]+$") then
+    return assign(entry, literal(name))
+  end
+  local record = self.names[name]
+  if not record then
+    record = { name = name, key = self.notes:key("address", name), due = 0,
+      entries = setmetatable({}, { __mode = "k" }) } -- a view may be dropped as a whole
+    record.ip = self.notes:get(record.key)
+    self.names[name] = record
+  end
+  record.entries[entry], record.pending = true, not record.ip and (record.pending or core.now()) or nil
+  assign(entry, record.ip)
+  entry.is_resolving, entry.address = record.pending and true, record
+  look_up(self, record)
+  poll(self)
+  self.timer = self.timer or ngx.timer.every(POLL, turn, self)
+end
+
+---@param entry zklua.discovery.Entry
+function Addresses.remove(_, entry)
+  if entry.address then
+    entry.address.entries[entry] = nil
+  end
+end
+
+--- Waits for the first lookup of an entry's name, if it is recent. A phase that cannot yield blocks the worker instead
+--- of failing its request; if that does not help, it is not tried again for a while.
+---@param entry zklua.discovery.Entry
+function Addresses:await(entry)
+  local record, can_yield = entry.address, self.scheduler.waiting()
+  local may_block = core.now() > self.blocked_in_vain + REFRESH
+  local seconds = can_yield and M.WAIT or may_block and M.BLOCK or 0
+  local deadline = record and record.pending and record.pending + seconds or 0
+  poll(self)
+  while record and record.pending and core.now() < deadline do
+    if can_yield then
+      self.scheduler.sleep(0.002)
+    else
+      ffi.C.zklua_nginx_usleep(200)
+    end
+    poll(self)
+    if not can_yield and record.pending and core.now() >= deadline then
+      self.blocked_in_vain = core.now()
+    end
+  end
+end
+
+return M

@@ -1,0 +1,67 @@
+--- What nginx adds to service instances: failures that count for all workers, and IP addresses.
+local addresses = require "zklua.nginx.addresses"
+local core = require "zklua.core"
+local notes = require "zklua.nginx.notes"
+
+--- Seconds after the end of an exclusion at which an instance's failures are forgotten. `balance` reports no successes.
+local REMEMBERED = 30
+
+---@class zklua.nginx.Instances: zklua.discovery.Host
+---@field private notes zklua.nginx.Notes
+---@field private addresses zklua.nginx.Addresses
+local Instances = {}
+Instances.__index = Instances
+
+local M = {}
+
+---@param runtime table
+---@param shelf table
+---@return zklua.nginx.Instances
+function M.new(runtime, shelf)
+  local shared = notes.new(shelf)
+  return setmetatable({ notes = shared, addresses = addresses.new(runtime.scheduler, shared) }, Instances)
+end
+
+---@param entry zklua.discovery.Entry
+function Instances:add(entry)
+  entry.key = self.notes:key("failed", ("%.0f%s"):format(entry.czxid, entry.instance.path))
+  self.addresses:add(entry)
+end
+
+---@param entry zklua.discovery.Entry
+function Instances:remove(entry)
+  self.addresses:remove(entry)
+end
+
+---@param entry zklua.discovery.Entry
+function Instances:await_address(entry)
+  if entry.is_resolving then
+    self.addresses:await(entry)
+  end
+end
+
+---@param entry zklua.discovery.Entry
+---@return number|nil
+function Instances:excluded_until(entry)
+  local back = self.notes:get(entry.key)
+  return back and back > core.now() and back or nil
+end
+
+-- The worker's own count applies if the dictionary had no room.
+---@param entry zklua.discovery.Entry
+---@return integer
+function Instances:failures(entry)
+  local back, count = self.notes:get(entry.key)
+  if back then
+    return count or 0
+  end
+  return entry.back and core.now() < entry.back + REMEMBERED and entry.failures or 0
+end
+
+---@param entry zklua.discovery.Entry
+function Instances:report(entry)
+  local back = math.max(entry.back or 0, self.notes:get(entry.key) or 0)
+  self.notes:set(entry.key, back, math.max(0, back - core.now()) + REMEMBERED, entry.failures)
+end
+
+return M

@@ -1,0 +1,362 @@
+-- `services:balance` and `pick` in a real nginx: retries, failures that all workers share, and host names.
+local capabilities = require("support.capabilities")
+local files = require("support.file")
+local http = dofile("scripts/http.lua")
+local nginx = require("support.nginx")
+local ports = require("support.ports")
+local uv = require("luv")
+local zk = require("zklua")
+local zkserver = require("support.zkserver")
+
+local START = [[
+  lua_shared_dict %s 1m;
+  init_worker_by_lua_block {
+    services = function() return require("resty.zklua").discovery("/services") end
+    require("resty.zklua").start{ servers = "%s", cache = { "/services" }, timeout = 20 }
+  }
+  upstream backend {
+    server 0.0.0.1:1;
+    balancer_by_lua_block { %s }
+  }]]
+
+local BALANCE = [[
+  services():balance("%s", { by = ngx.var.arg_by, key = ngx.var.arg_key, tries = tonumber(ngx.var.arg_tries),
+    metadata = { zone = ngx.var.arg_zone } })]]
+
+local LOCATIONS = [[
+  location / {
+    proxy_pass http://backend;
+    proxy_read_timeout 20s;
+    proxy_next_upstream error timeout http_404;
+    add_header X-Tried "$upstream_addr" always;
+    add_header X-Worker $pid always;
+  }
+  location /lua/ { content_by_lua_block {
+    local ok, result = pcall(loadstring("return " .. ngx.unescape_uri(ngx.var.args)))
+    ngx.header["X-Worker"] = ngx.worker.pid()
+    ngx.print(ok and "" or "error: ", tostring(result))
+  } }]]
+
+describe("load balancing in nginx #once", function()
+  local zookeeper, client, server, service, backends, members, dead
+  local count = 0
+
+  lazy_setup(function()
+    zookeeper = zkserver.start()
+    client = assert(zk.connect(zookeeper.connect_string))
+    dead = ports.reserve(4)
+  end)
+
+  before_each(function()
+    count = count + 1
+    service, backends, members = "s" .. count, {}, {}
+  end)
+
+  after_each(function()
+    server:stop()
+    for _, backend in ipairs(backends) do
+      backend:close()
+    end
+  end)
+
+  lazy_teardown(function()
+    client:close()
+    zookeeper:stop()
+  end)
+
+  -- Registers an instance. Without a `port`, it gets a backend that answers with its id.
+  local function add(id, fields)
+    fields = fields or {}
+    if fields.port == nil then
+      backends[#backends + 1] = http.serve((fields.listen or "127.0.0.1") .. ":0", function() return id end)
+      fields.port = backends[#backends]:getsockname().port
+    end
+    members[id] = assert(client:discovery("/services"):register(service,
+      { id = id, address = fields.address or "127.0.0.1", port = fields.port or nil, payload = fields.payload }))
+    return fields.port
+  end
+
+  -- The body, the status, the addresses that were tried, and the worker.
+  local function ask(path)
+    local request = server:request(path)
+    local body, status = request:finish()
+    return body, status, request.bytes:match("X%-Tried: ([^\r]*)"), request.bytes:match("X%-Worker: (%d+)")
+  end
+
+  local function eval(code)
+    return ask("/lua/?" .. code:gsub("SERVICE", '"' .. service .. '"'):gsub("%W", function(byte)
+      return ("%%%02X"):format(byte:byte())
+    end))
+  end
+
+  local function eventually(condition)
+    assert(zkserver.wait_for(30, condition), server:log())
+  end
+
+  local function start(options)
+    options = options or {}
+    options.http = START:format("zklua", zookeeper.connect_string, BALANCE:format(service))
+    options.server = LOCATIONS
+    server = nginx.start(options)
+    assert.equal("true", (eval('require("resty.zklua").cache("/services"):ready(20)')))
+  end
+
+  -- Calls fn once for each worker, while the others are stopped.
+  local function in_each_worker(fn)
+    eventually(function() return #server:workers() == server.options.workers end)
+    for _, pid in ipairs(server:workers()) do
+      for _, other in ipairs(server:workers()) do
+        if other ~= pid then
+          server:stop_worker(other)
+        end
+      end
+      local ok, problem = pcall(fn)
+      for _, other in ipairs(server:workers()) do
+        uv.kill(other, "sigcont")
+      end
+      assert(ok, problem)
+    end
+  end
+
+  local function bodies(number, path)
+    local list = {}
+    for i = 1, number do
+      list[i] = ask((path:gsub("#", i)))
+    end
+    return table.concat(list, " ")
+  end
+
+  it("follows the weights, in the order of nginx's own upstream", function()
+    local lines = {}
+    for i, weight in ipairs({ 5, 1, 3, 1, 2 }) do
+      lines[i] = ("server 127.0.0.1:%d weight=%d;"):format(add("i" .. i, { payload = { weight = weight } }), weight)
+    end
+    start()
+    local ours = bodies(24, "/")
+    server:stop()
+    server = nginx.start({ http = "upstream backend {" .. table.concat(lines) .. "}", server = LOCATIONS })
+    assert.equal(bodies(24, "/"), ours)
+  end)
+
+  it("maps a key to the instance that another program finds, and filters by metadata", function()
+    for _, id in ipairs({ "a1", "a2", "a3", "b1" }) do
+      add(id, { payload = { metadata = { zone = id:sub(1, 1) } } })
+    end
+    start()
+    local expected = {}
+    for key = 1, 20 do
+      expected[key] = client:discovery("/services"):pick(service, { by = "hash", key = key, metadata = { zone = "a" } }).id
+    end
+    assert.equal(table.concat(expected, " "), bodies(20, "/?by=hash&zone=a&key=#"))
+    assert.equal("b1 b1", bodies(2, "/?zone=b"))
+    assert.equal(502, (select(2, ask("/?zone=c"))))
+    server:logs("zklua: EMPTY: no instance of /services/s%d+ is in service with zone = c")
+  end)
+
+  it("retries on other instances, and then leaves the failed ones out", function()
+    add("a", { port = dead[1] })
+    add("b", { port = dead[2] })
+    local port = add("c")
+    start()
+    assert.same({ "c", 200, ("127.0.0.1:%d, 127.0.0.1:%d, 127.0.0.1:%d"):format(dead[1], dead[2], port) },
+      { table.unpack({ ask("/") }, 1, 3) })
+    assert.equal("true", (eval("services():instances(SERVICE)[1]:fail()")))
+    assert.equal("true", (eval([[(function()
+      local one = services():instances(SERVICE)[2]
+      return one:fail() and one:fail() and one:fail() and one:fail()
+    end)()]])))
+    for _ = 1, 3 do
+      assert.not_matches(":" .. dead[2], (select(3, ask("/"))))
+    end
+  end)
+
+  it("tries each address once and at most `tries`, also when all have failed", function()
+    for i = 1, 4 do
+      add("i" .. i, { port = dead[i] })
+    end
+    start()
+    for _, case in ipairs({ { "", 3 }, { "tries=1", 1 }, { "tries=9", 4 }, { "tries=9&by=hash&key=k", 4 },
+      { "tries=9&by=sticky", 4 } }) do
+      local _, status, tried = ask("/?" .. case[1])
+      local seen, distinct = {}, 0
+      for port in tried:gmatch(":(%d+)") do
+        assert.is_nil(seen[port], tried)
+        seen[port], distinct = true, distinct + 1
+      end
+      assert.same({ 502, case[2] }, { status, distinct })
+    end
+  end)
+
+  it("does not blame an instance for a status that nginx does not count as a failure", function()
+    local other = nginx.start({ server = "location / { return 404; }" })
+    finally(function() other:stop() end)
+    add("a", { port = other.port, payload = { weight = 1000 } })
+    add("b")
+    start()
+    for _ = 1, 3 do
+      local body, _, tried = ask("/")
+      assert.equal("b", body)
+      assert.matches("^127.0.0.1:" .. other.port .. ", ", tried)
+    end
+  end)
+
+  it("counts a failure for all workers and through a reload, but not for a new node of that name", function()
+    add("a")
+    add("b")
+    start({ workers = 3 })
+    local PICKS = "services():pick(SERVICE).id .. services():pick(SERVICE).id"
+    in_each_worker(function()
+      assert.equal("ab", (eval(PICKS)))
+    end)
+    in_each_worker(function() -- 1, 2, 4, 8, 16 and 30 seconds
+      assert.equal("true", (eval("services():instances(SERVICE)[1]:fail() and services():instances(SERVICE)[1]:fail()")))
+    end)
+    local old = server:workers()
+    server:reload()
+    for _, pid in ipairs(old) do
+      server:worker_ends(pid)
+    end
+    zk.sleep(2.1) -- the longest exclusion that one worker's own failures would give
+    in_each_worker(function()
+      assert.equal("bb", (eval(PICKS)))
+      assert.equal("b b", bodies(2, "/"))
+    end)
+    assert(members.a:close())
+    add("a")
+    eventually(function() return eval(PICKS):find("a") end)
+  end)
+
+  it("skips instances that nginx cannot connect to, with one warning for each", function()
+    add("a")
+    add("no-port", { port = false })
+    add("big-port", { port = 70000 })
+    for i, address in ipairs({ "", "unix:/tmp/x", "127.0.0.1:80", "a\nb", ":::", "1::2::3" }) do
+      add("bad" .. i, { address = address, port = 80 })
+    end
+    start()
+    for _ = 1, 10 do
+      local body, _, tried = ask("/")
+      assert.same({ "a", false }, { body, tried:find(",") ~= nil })
+    end
+    server:logs("no%-port gets no traffic: it has no port from 1 to 65535")
+    assert.equal(8, select(2, server:log():gsub("gets no traffic", "")))
+    assert.matches([[bad4 gets no traffic: cannot resolve its host name "a\x0Ab"]], server:log(), 1, true)
+  end)
+
+  capabilities.guard("ipv6")("connects to IPv6 addresses", function()
+    add("a", { address = "::1", listen = "::1" })
+    add("b", { address = "[::1]", listen = "::1" })
+    add("c", { address = "0:0:0:0:0:0:0:1", listen = "::1" })
+    add("d", { address = "::ffff:127.0.0.1" })
+    start()
+    assert.equal("a b c d", bodies(4, "/"))
+    assert.equal("[::1]", (eval("services():pick(SERVICE).ip")))
+  end)
+
+  it("explains wrong use", function()
+    add("a")
+    start()
+    assert.matches("balance must be called in balancer_by_lua_block, not in the phase content",
+      (eval("services():balance(SERVICE)")))
+    for query, message in pairs({ ["by=least"] = 'balance does not support by = "least"',
+      ["tries=0"] = "tries must be from 1 to 1000, not 0", ["by=hash"] = 'by = "hash" requires a key' }) do
+      assert.equal(500, (select(2, ask("/?" .. query))))
+      server:logs("balancer_by_lua[^\n]-:%d+: " .. message:gsub("%p", "%%%0"))
+    end
+  end)
+
+  describe("with host names", function()
+    local it = capabilities.guard("mount_namespace")
+    local directory
+
+    before_each(function()
+      directory = assert(uv.fs_mkdtemp((os.getenv("TMPDIR") or "/tmp") .. "/zklua-hosts-XXXXXX"))
+      files.write(directory .. "/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n")
+    end)
+
+    after_each(function()
+      os.execute("rm -rf '" .. directory .. "'")
+    end)
+
+    -- nginx gets its own /etc/hosts, and no name server.
+    local function start_with_hosts()
+      start({ wrapper = { "unshare", "--mount", "sh", "-ec",
+        'for name in hosts nsswitch.conf; do mount --bind "$0/$name" "/etc/$name"; done; exec "$@"', directory } })
+    end
+
+    local function write_hosts(text)
+      files.write(directory .. "/hosts", text)
+    end
+
+    it("resolves them into `ip` for the first request, and prefers IPv4", function()
+      write_hosts("::1 one\n127.0.0.1 one\n")
+      add("a", { address = "one" })
+      for _, first in ipairs({ "balance", "pick" }) do
+        start_with_hosts()
+        eval('rawset(rawset(require "zklua.nginx.addresses", "WAIT", 20), "BLOCK", 20)') -- for a busy machine
+        if first == "balance" then
+          assert.equal("a", (ask("/")))
+        end
+        assert.equal("127.0.0.1", (eval("services():pick(SERVICE).ip")))
+        assert.equal("one", (eval("services():pick(SERVICE).address")))
+        server:stop()
+      end
+    end)
+
+    it("uses a name from when it resolves, follows a server that moves, and keeps the last address", function()
+      write_hosts("")
+      add("a", { address = "one" })
+      start_with_hosts()
+      assert.equal(502, (select(2, ask("/"))))
+      eventually(function() return ask("/") and server:log():find('cannot resolve its host name "one"', 1, true) end)
+      assert.equal("one nil", (eval("services():pick(SERVICE).address .. ' ' .. tostring(services():pick(SERVICE).ip)")))
+      write_hosts("127.0.0.1 one\n")
+      eventually(function() return ask("/") == "a" end)
+
+      write_hosts("127.0.0.2 one\n")
+      assert(members.a:close())
+      add("moved", { address = "one", listen = "127.0.0.2" })
+      eventually(function() return ask("/") == "moved" end)
+
+      write_hosts("")
+      local old = server:workers()
+      server:reload()
+      server:worker_ends(old[1])
+      assert.equal("moved moved", bodies(2, "/"))
+    end)
+
+    it("serves the other instances while a lookup hangs", function()
+      assert(os.execute("mkfifo '" .. directory .. "/hosts'"))
+      add("a", { address = "one" })
+      start_with_hosts()
+      assert.equal(502, (select(2, ask("/"))))
+      add("b")
+      eventually(function() return ask("/") == "b" end)
+      assert.equal("b b b", bodies(3, "/"))
+      assert.equal(0, server:quit().code)
+    end)
+  end)
+
+  capabilities.guard("nginx_stream")("retries in stream {}, where it also resolves names", function()
+    add("a", { port = dead[1] })
+    add("b", { address = "localhost" })
+    server = nginx.start({ stream = START:format("zklua_stream", zookeeper.connect_string,
+      ('services():balance("%s", { by = "hash", key = ngx.var.remote_port })'):format(service)) .. ([[
+      server {
+        listen 127.0.0.1:%d;
+        preread_by_lua_block { require("resty.zklua").cache("/services"):ready(20) }
+        proxy_pass backend;
+      }]]):format(dead[4]) })
+    local function connect()
+      return (server:request("/", nil, dead[4]):finish())
+    end
+    eventually(function() return connect() == "b" end)
+    for _ = 1, 20 do
+      assert.equal("b", connect())
+    end
+    assert(members.a:close())
+    assert(members.b:close())
+    eventually(function() return not connect() end)
+    server:logs("no live upstreams")
+  end)
+end)
