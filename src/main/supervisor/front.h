@@ -31,12 +31,12 @@
 #include <time.h>
 
 enum {
-    ZKL_FRONT_LOST = 70,       /* the exit status when what was held was lost meanwhile */
-    ZKL_FRONT_NOTICE = SIGURG, /* ignored by default, so a late one is harmless */
+    ZKL_FRONT_LOST = 70,      /* the exit status when what was held was lost meanwhile */
     ZKL_FRONT_WHAT_MAX = 256,
-    ZKL_FRONT_STARTING =
-        -1, /* a command without a process id: it has none yet, or has it no more */
+    ZKL_FRONT_STARTING = -1,  /* a command without a process id: it has none yet, or has it no more */
 };
+
+#define ZKL_FRONT_NOTICE SIGURG /* ignored by default, so a late one is harmless */
 
 /* What all see. */
 struct zkl_front {

@@ -1,10 +1,11 @@
-// CuratorServices SERVERS PATH: an instance of a service beside ours. Curator's ServiceDiscovery is no package of
-// Debian's; its nodes are what its JSON library makes of these fields, and unknown ones are refused, as by its
+// CuratorServices SERVERS PATH: an instance of a service beside ours. The tests do not install Curator's
+// ServiceDiscovery; its nodes are what its JSON library makes of these fields, and unknown ones are refused, as by its
 // older versions. Ends without a word to the server when /said/go is there.
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.nodes.PersistentNode;
@@ -28,7 +29,7 @@ public class CuratorServices {
         CuratorFramework c = CuratorFrameworkFactory.newClient(args[0], 6000, 60000, new RetryOneTime(100));
         c.start();
         ObjectMapper json = new ObjectMapper();
-        for (String name : c.getChildren().forPath(args[1])) {
+        for (String name : new TreeSet<>(c.getChildren().forPath(args[1]))) {
             Instance one = json.readValue(c.getData().forPath(args[1] + "/" + name), Instance.class);
             boolean recent = Math.abs(System.currentTimeMillis() - one.registrationTimeUTC) < 60000;
             System.out.println(String.join(" ", one.name, one.id, one.address, "" + one.port, "" + one.serviceType,

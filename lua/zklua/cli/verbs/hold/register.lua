@@ -25,7 +25,7 @@ return {
   },
   details = [[
 register mail 10.0.0.7:25 --weight 2 --meta zone=a -- ./mail-server
-register web 10.0.0.7:80 --check 'curl -fsS localhost/health'
+register web 10.0.0.7:80 --check 'test -e /run/web/ready'
 
 The instance is registered while COMMAND runs, or without COMMAND until zklua is stopped. With
 --check, it is registered only while the latest check has passed. A check's process group is killed

@@ -151,7 +151,8 @@ local function supervise(sh, args, client, command, settings)
     command.signal(TERM)
     command.signal(CONT)
   end)
-  local noticed, notice, shutdown = runtime:event(), uv.new_signal(), nil
+  local noticed, notice = runtime:event(), uv.new_signal()
+  local shutdown ---@type zklua.Task
   uv.signal_start(notice, command.defer(), function()
     noticed:set()
   end)

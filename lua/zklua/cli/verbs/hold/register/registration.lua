@@ -1,9 +1,12 @@
 --- The node of one instance. It is created in the background, so that neither the backend nor its health check waits
 --- for ZooKeeper. `c:member` recreates it after a session expiry.
-local retry = require "zklua.contender.retry"
 
 local RETRY = 1 -- seconds between attempts
 local CONFIRM = 1 -- seconds to wait for the confirmation that the node is deleted
+
+-- Failures that waiting does not cure. Any other may be part of an outage, which must not stop the backend.
+local REJECTIONS = { NOAUTH = true, INVALIDACL = true, NODEEXISTS = true, NOCHILDRENFOREPHEMERALS = true,
+  BADARGUMENTS = true, LIMIT = true }
 
 ---@class zklua.register.Hooks
 ---@field log fun(text: string)
@@ -81,10 +84,10 @@ function Registration:keep()
     end
     if not self.member then
       local _, message, code = self:create()
-      local is_temporary = retry.PASSING[code] or code == "TIMEOUT" or code == "SESSIONEXPIRED"
+      local is_rejected = REJECTIONS[code] or not self.client:present_session().alive -- authentication has failed
       if code == "CANCELLED" then
         return
-      elseif message and code and not (is_temporary or self.has_succeeded) then
+      elseif message and code and is_rejected and not self.has_succeeded then
         return self.hooks.on_rejected(message, code)
       elseif code and code ~= logged then
         self.hooks.log("cannot register, will retry: " .. message)
