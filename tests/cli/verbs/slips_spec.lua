@@ -79,7 +79,7 @@ describe("a slip #once", function()
 
   it("in what watch is to do is told, and not passed over", function()
     for _, case in ipairs({
-      { 64, "watch: -R cannot be used with a command; it only prints changes", "-R", "/app", "--", "echo", "has run" },
+      { 2, "watch: -i requires a command after --", "-R", "-i", "/app" },
       { 2, "watch: -i requires a command after --", "-i", "/app" },
     }) do
       local result = program.run({ "timeout", "50", ZKLUA, "-s", address, "watch",

@@ -1,14 +1,55 @@
---- What `watch PATH -- COMMAND` does: runs the command at each change of a node.
+--- What `watch PATH -- COMMAND` does: runs the command at each change of a node, or with -R of a subtree.
 local hold = require "zklua.cli.verbs.hold.run"
+local json = require "zklua.cli.display.json"
 
-return hold.apart(function(sh, args, client, command)
-  local path = sh:path(args.path)
+-- Calls fn(data, stat) with the node's state, now and after each change, until fn returns a value.
+local function each_value(client, path, fn)
   local live, message, why = client:live(path)
   if not live then
     return nil, message, why
   end
+  return live:each(fn)
+end
+
+local function as_json_lines(path, nodes)
+  local lines = {}
+  for i, node in ipairs(nodes) do
+    local full = node.path == "/" and path or path == "/" and node.path or path .. node.path
+    lines[i] = json.encode({ path = full, data = node.data }) .. "\n"
+  end
+  return table.concat(lines)
+end
+
+-- The same for a subtree, whose data is a line of JSON for each node. Each call has a new stream, which starts with
+-- a snapshot: so any number of changes during a call cause one more call.
+local function each_subtree(client, path, fn)
+  local cache = client:cache(path)
+  local ok, message, code = cache:ready()
+  while ok do
+    local changes = cache:changes()
+    local snapshot, why, what = changes:next()
+    if not snapshot then
+      return nil, why, what
+    end
+    local root = snapshot.nodes[1]
+    local result = fn(as_json_lines(path, snapshot.nodes), root and root.stat)
+    if result then
+      return result
+    end
+    ok, message, code = changes:next()
+    changes:close()
+    if ok and ok.type == "closed" then
+      return nil, ("%s: the session has ended"):format(ok.code), ok.code
+    end
+  end
+  return nil, message, code
+end
+
+return hold.apart(function(sh, args, client, command)
+  local path = sh:path(args.path)
+  local each = args.recursive and each_subtree or each_value
   local skip = not args.initial
-  local ended, problem, what = live:each(function(data, stat)
+  local ended, problem, what = each(client, path, function(data, stat)
     if skip then
       skip = false
       return nil

@@ -138,7 +138,7 @@ return {
   arguments = { { "PATH", "the node; it need not exist" } },
   command = "COMMAND?",
   options = {
-    { "-R --recursive", "watch the whole subtree; cannot be used with COMMAND" },
+    { "-R --recursive", "watch the whole subtree" },
     { "-i --initial", "also run COMMAND once at startup" },
   },
   details = [[
@@ -153,7 +153,12 @@ watch -i /app/config -- sh -c 'cat > app.conf && systemctl reload app'
 COMMAND receives the data on standard input. ZKLUA_PATH is set to the node's path, and ZKLUA_VERSION
 to its data version (empty if the node does not exist). Changes that arrive while COMMAND runs cause
 one more run, with the latest data. If a run fails, the failure is reported, and the next change
-runs COMMAND again.]],
+runs COMMAND again.
+
+watch -R -i /services -- sh -c 'cat > services.jsonl'
+
+With -R, COMMAND runs when any node of the subtree changes. Its standard input has one line of JSON
+for each node, sorted by path: {"data":...,"path":...}, with "data_base64" for binary data.]],
 
   status = function(words)
     for _, word in ipairs(words) do
@@ -164,9 +169,7 @@ runs COMMAND again.]],
   end,
 
   run = function(sh, args)
-    if args.command and args.recursive then
-      return nil, "watch: -R cannot be used with a command; it only prints changes", "USAGE"
-    elseif args.initial and not args.command then
+    if args.initial and not args.command then
       return nil, "watch: -i requires a command after --", "USAGE"
     elseif args.command then
       return each_change(sh, args)
