@@ -1,0 +1,99 @@
+-- scripts/nginx_upstream.lua with a real nginx, whose configuration uses no Lua.
+local file = require("support.file")
+local nginx = require("support.nginx")
+local patience = require("support.patience")
+local ports = require("support.ports")
+local program = require("support.program")
+local uv = require("luv")
+local zk = require("zklua")
+local zkserver = require("support.zkserver")
+
+local EMPTY = "upstream web {\n  server 127.0.0.1:1 down;\n}\n"
+
+describe("nginx_upstream.lua #once", function()
+  local c, folder, conf, backends, server, script
+
+  before_each(function()
+    local servers = zkserver.shared().connect_string .. zkserver.fresh_path("upstream")
+    c = assert(zk.connect(servers))
+    assert(c:ensure("/services/web"))
+    folder, backends = assert(uv.fs_mkdtemp(uv.os_tmpdir() .. "/zklua-upstream-XXXXXX")), ports.reserve(2)
+    conf = file.write(folder .. "/web.conf", EMPTY)
+    server = nginx.start({
+      http = ("include %s; server { listen 127.0.0.1:%d; listen 127.0.0.1:%d; return 200 $server_port; }")
+        :format(conf, backends[1], backends[2]),
+      server = "location / { proxy_pass http://web; }",
+    })
+    script = program.start({ program.zklua(), "-s", servers, "scripts/nginx_upstream.lua", "web", conf,
+      nginx.EXECUTABLE, "-e", "stderr", "-c", server.dir .. "/nginx.conf" }, { env = { LD_PRELOAD = false } })
+    script:says("updated", "stderr")
+  end)
+
+  after_each(function()
+    script:kill("sigkill")
+    script:finish()
+    server:stop()
+    c:close()
+    program.run({ "rm", "-rf", folder })
+  end)
+
+  local function register(id, address, port, metadata)
+    return assert(c:discovery("/services"):register("web",
+      { id = id, address = address, port = port, payload = { metadata = metadata } }))
+  end
+
+  local function renders(text)
+    patience.eventually(zk, function()
+      return file.read(conf) == text
+    end)
+  end
+
+  local function answers(wanted)
+    patience.eventually(zk, function()
+      local body, status = server:get("/")
+      return (status == 200 and tonumber(body) or status) == wanted
+    end)
+  end
+
+  it("sends traffic to the instances in service, and answers 502 without any", function()
+    answers(502)
+    register("drained", "127.0.0.1", 2, { instance_status = "OUT_OF_SERVICE" })
+    register("idle", "127.0.0.1", 3, { weight = "0" })
+    local a, b = register("a", "127.0.0.1", backends[1]), register("b", "127.0.0.1", backends[2], { weight = "3" })
+    renders(("upstream web {\n  server 127.0.0.1:%d weight=1;\n  server 127.0.0.1:%d weight=3;\n}\n")
+      :format(backends[1], backends[2]))
+    answers(backends[1])
+    answers(backends[2])
+    a:close()
+    b:close()
+    renders(EMPTY)
+    answers(502)
+  end)
+
+  it("lets no name or data add anything to the file", function()
+    for i, address in ipairs({ "1.2.3.4:80; }", "127.0.0.1\n", "127.0.0.1; include /x", "$host", "unix", "UNIX:/x",
+      "::1]:80; #", "a b", '"a"', "" }) do
+      register("bad" .. i, address, 80)
+    end
+    register("port", "127.0.0.1", 70000)
+    assert(c:create("/services/web/text", "}\nserver { listen 1; }"))
+    assert(c:create("/services/web/fraction", '{"id":"f","address":"127.0.0.1","port":1.5}'))
+    register("x; } $y #", "127.0.0.1", 4, { weight = "2; }" })
+    register("z", "::1", 5)
+    renders("upstream web {\n  server 127.0.0.1:4 weight=1;\n  server [::1]:5 weight=1;\n}\n")
+    script:says('ignored "/services/web/bad1": invalid address or port', "stderr")
+  end)
+
+  it("keeps the old file if validation fails, and recovers", function()
+    register("a", "127.0.0.1", backends[1])
+    answers(backends[1])
+    local before = file.read(conf)
+    local invalid = register("b", "1:::2", 80)
+    script:says("invalid IPv6 address.*kept the old", "stderr")
+    assert.equal(before, file.read(conf))
+    assert.equal("web.conf\n", program.run({ "ls", "-A", folder }).stdout)
+    invalid:close()
+    register("c", "127.0.0.1", backends[2])
+    answers(backends[2])
+  end)
+end)
