@@ -81,7 +81,8 @@ function Page:lead(code)
       return option .. self.address
     end)
   end
-  return (code:gsub("(localhost:)(80%d%d)%f[%D]", self.ports):gsub("(listen )(80%d%d)%f[%D]", self.ports))
+  return (code:gsub("(localhost:)(80%d%d)%f[%D]", self.ports):gsub("(listen )(80%d%d)%f[%D]", self.ports)
+    :gsub("(http%.server )(80%d%d)%f[%D]", self.ports))
 end
 
 -- Until `done(output)` is true: a reader takes longer than what was begun in a terminal before.
