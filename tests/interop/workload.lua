@@ -182,6 +182,10 @@ workload.COMMANDS = {
   elect = runs("elect", "PATH/election", "--", "true"),
   once = runs("once", "PATH/once", "--", "true"),
   member = runs("member", "PATH/member", "data", "--", "true"),
+  register = function(place)
+    place.run("register", "web", "h:80", "--path", place.path, "--",
+      program.zklua(), "-s", place.server.connect_string, "wait", place.path .. "/web/h:80")
+  end,
   queue = function(place)
     place.run("queue", "put", place.path .. "/queue", "one", "two")
     place.run("queue", "take", place.path .. "/queue", "--", "true")

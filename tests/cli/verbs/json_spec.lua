@@ -42,7 +42,8 @@ local LINES = { "tree /", "find /", "grep x /", "du /", "count /", "pwd", "wait 
 
 -- What cannot be tried here, or has nothing to print but what others say.
 local ELSEWHERE = {}
-for name in ("reconfig cd watch edit load lock elect semaphore member history redo connect close quit"):gmatch("%a+") do
+for name in ("reconfig cd watch edit load lock elect semaphore member register history redo connect close quit")
+  :gmatch("%a+") do
   ELSEWHERE[name] = true
 end
 
