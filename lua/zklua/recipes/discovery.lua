@@ -129,13 +129,18 @@ local function follow(self, service)
   return followed
 end
 
+-- Apart from view_of, because LuaJIT does not compile a function that contains a closure.
+local function read_changes(self, service, followed)
+  followed.tracker:apply(function(changed)
+    read(self, followed.cache, changed, "", service, "providers", followed.view)
+  end)
+end
+
 -- What is known by now.
 local function view_of(self, service, followed, state)
   if followed.revision ~= state.revision then
     followed.revision = state.revision
-    followed.tracker:apply(function(changed)
-      read(self, followed.cache, changed, "", service, "providers", followed.view)
-    end)
+    read_changes(self, service, followed)
   end
   return followed.view
 end
