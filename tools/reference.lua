@@ -1,5 +1,5 @@
 --- Writes the pages that follow from definitions in the code: docs/reference/commands.md and docs/zklua.1 from the
---- commands of the executable, docs/reference/api.md from lua/library/zklua.lua, and
+--- commands of the executable, docs/reference/api.md, api-resty.md and api-sim.md from lua/library, and
 --- docs/reference/configuration.md from the options, zoo.cfg keys and settings.
 ---
 ---   lua5.4 tools/reference.lua        rewrites the outdated pages and prints their names
@@ -16,15 +16,20 @@ local function write_file(name, text)
   assert(file:close())
 end
 
+local function api_page(file, main)
+  local form = "lua/library/%s.lua"
+  return require("reference.api").page(read_file(form:format(file)), main and read_file(form:format(main)))
+end
+
 --- The pages by name. What `page` returns may hang on the text that is there: a date stays as long as
 --- nothing else has changed.
 local PAGES = {
   { name = "docs/reference/commands.md", page = function() return require("reference.verbs").page() end },
   { name = "docs/zklua.1", page = function(old) return require("reference.man").page(old) end },
   { name = "docs/reference/configuration.md", page = function() return require("reference.configuration").page() end },
-  { name = "docs/reference/api.md", page = function()
-    return require("reference.api").page(read_file("lua/library/zklua.lua"))
-  end },
+  { name = "docs/reference/api.md", page = function() return api_page("zklua") end },
+  { name = "docs/reference/api-resty.md", page = function() return api_page("resty", "zklua") end },
+  { name = "docs/reference/api-sim.md", page = function() return api_page("sim", "zklua") end },
 }
 
 --- What is out of date: { name, text that it should have }.

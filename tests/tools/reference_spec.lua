@@ -60,7 +60,32 @@ describe("the reference #once", function()
   end)
 
   it("describes every declaration, parameter, field and result of the library", function()
-    assert.same({}, declarations.undescribed(declarations.read(check.read_file("lua/library/zklua.lua"))))
+    for _, name in ipairs({ "zklua", "resty", "sim" }) do
+      assert.same({}, declarations.undescribed(declarations.read(check.read_file("lua/library/" .. name .. ".lua"))))
+    end
+  end)
+
+  it("has pages for resty.zklua and zklua.sim, which link to the types of the main page", function()
+    local page = check.read_file("docs/reference/api-resty.md")
+    assert.matches("\n### zk.start(options)\n", page, 1, true)
+    assert.matches("[StartOptions](#restyzkluastartoptions)", page, 1, true)
+    assert.matches("[Client](api.md#zkluaclient)", page, 1, true)
+    assert.matches("\n### sim.run(options)\n", check.read_file("docs/reference/api-sim.md"), 1, true)
+  end)
+
+  it("has all that zklua.sim has", function()
+    local sim, page = require("zklua.sim"), check.read_file("docs/reference/api-sim.md")
+    local _, _, run = sim.run({ main = function() end, faults = false })
+    for name in pairs(sim) do
+      assert.matches("\n### sim." .. name, page, 1, true)
+    end
+    for name in pairs(getmetatable(run)) do
+      assert.truthy(name == "__index" or page:find("\n### Run:" .. name .. "(", 1, true), name)
+    end
+    local options = check.read_file("lua/zklua/sim/init.lua"):match("\nlocal KNOWN = (%b{})"):gsub('= "%a+"', "")
+    for name in (options .. table.concat(sim.ALL_FAULTS, " ")):gmatch("[%w_]+") do
+      assert.matches("\n| `" .. name .. "` |", page, 1, true)
+    end
   end)
 
   it("leaves no annotation of an alias value on the page", function()

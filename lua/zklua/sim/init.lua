@@ -2,7 +2,7 @@
 --- each other, in virtual time, with a server whose disk and network are simulated, too. What goes
 --- wrong and when follows from a seed, so that a failure can be had again.
 ---
---- `docs/developing/fault-injection.md` shows it at work.
+--- `docs/developing/fault-injection.md` shows it at work, and lua/library/sim.lua declares its API.
 local check = require "zklua.base.check"
 local paths = require "zklua.base.path"
 local processes = require "zklua.sim.process"
@@ -13,23 +13,6 @@ local M = {}
 
 local Run = {}
 Run.__index = Run
-
----@class zklua.sim.Options
----@field file string|nil       the program: a Lua file, run as `zklua FILE` would
----@field main fun(zk: table, name: string)|nil  or a function, which shares your globals
----@field arguments string[]|nil  of a file
----@field processes integer|string[]|nil  how many, or their names; default 3
----@field seed integer|nil      default 1
----@field seeds integer|nil     so many seeds from that one on, until one fails; default 1
----@field faults boolean|string[]|nil  what goes wrong, see M.ALL_FAULTS; default true: M.FAULTS.
----  false: nothing
----@field seconds number|nil    how long things go wrong, in virtual time; default 20
----@field patience number|nil   until every process must have ended after that; default 60
----@field session_timeout number|nil  default 6
----@field container_interval number|nil  seconds between the server's checks for empty containers; default 60
----@field operator string[]|nil  paths at and below which an operator deletes random nodes while faults are injected
----@field check (fun(c: zklua.Client): boolean|nil, string|nil)|nil  looks at what the server holds
----  when all have ended: true, or nil and what is wrong
 
 --- The default kinds of mishaps: connections that break, at once or inside of a message, that lose what
 --- they are given, processes that are cut off, stand still or are killed, a server that crashes,
@@ -152,9 +135,6 @@ function M.run(options)
   end
   return ok, message, run
 end
-
----@class zklua.sim.Run
----@field seed integer
 
 --- What a process has printed.
 ---@param name string

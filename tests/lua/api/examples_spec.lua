@@ -4,7 +4,12 @@ local check = dofile("tools/check_docs.lua")
 local patience = require("support.patience")
 local zk = require("zklua")
 
-local PAGE = "docs/reference/api.md"
+local blocks = {}
+for _, page in ipairs({ "docs/reference/api.md", "docs/reference/api-sim.md" }) do
+  for _, block in ipairs(check.blocks(page, check.read_file(page))) do
+    blocks[#blocks + 1] = block
+  end
+end
 
 -- The globals of an example. Every connection goes to `server`, and printed lines are appended to `printed`.
 local function environment(server, printed)
@@ -30,11 +35,11 @@ describe("the example at", function()
     table.remove(zk.layouts) -- one example adds a layout
   end)
 
-  for _, block in ipairs(check.blocks(PAGE, check.read_file(PAGE))) do
-    it(("%s:%d runs"):format(PAGE, block.line), patience.test(function()
+  for _, block in ipairs(blocks) do
+    it(("%s:%d runs"):format(block.page, block.line), patience.test(function()
       local printed, expected = {}, {}
       local code = ("\n"):rep(block.line - 1) .. block.code
-      assert(load(code, "=" .. PAGE, "t", environment(zk.server(), printed)))()
+      assert(load(code, "=" .. block.page, "t", environment(zk.server(), printed)))()
       for line in block.code:gmatch("%-%-> ([^\n]*)") do
         expected[#expected + 1] = line
       end

@@ -1,4 +1,4 @@
---- Reads lua/library/zklua.lua, which declares the API for editors: sections, classes with their
+--- Reads a file of lua/library, which declares the API for editors: sections, classes with their
 --- fields, functions with arguments and results, in the order in which they stand there.
 local M = {}
 
@@ -40,12 +40,12 @@ READ["return"] = function(text)
 end
 
 function READ.class(text)
-  local name, parent = text:match("^zklua%.?(%w*):?%s*(%S*)$")
+  local name, parent = text:match("^([%w_.]+):?%s*(.-)%s*$")
   return { name = name, parent = parent ~= "" and parent or nil }
 end
 
 function READ.alias(text)
-  local name, rest = text:match("^zklua%.(%w+)%s*(.*)$")
+  local name, rest = text:match("^([%w_.]+)%s*(.*)$")
   return { name = name, type = rest ~= "" and rest or nil, values = {} }
 end
 
@@ -82,11 +82,13 @@ local function read_comment(lines)
 end
 
 --- All that the file declares: { kind = "head" | "section" | "class" | "alias" | "function" | "value",
---- name =, parameters =, comment = }.
+--- name =, parameters =, comment = }. A type also has `full_name`, with its module.
 ---@param text string
----@return table[]
+---@return table[] found
+---@return string module  such as "resty.zklua"
 function M.read(text)
   local found, lines = {}, {}
+  local module = text:match("^%-%-%-@meta (%S+)") or "zklua"
   local function add(kind, name, parameters)
     local comment = read_comment(lines)
     found[#found + 1] = { kind = kind, name = name, parameters = parameters, comment = comment }
@@ -94,17 +96,18 @@ function M.read(text)
   end
   local function end_comment()
     local comment = lines[1] and read_comment(lines)
-    if comment and comment.class then
-      add(comment.class.name == "" and "head" or "class", comment.class.name)
-    elseif comment and comment.alias then
-      add("alias", comment.alias.name)
+    local declared = comment and (comment.class or comment.alias)
+    if declared then
+      local kind = declared.name == module and "head" or comment.class and "class" or "alias"
+      found[#found + 1] =
+        { kind = kind, name = declared.name:match("[%w_]+$"), full_name = declared.name, comment = comment }
     end
     lines = {}
   end
   for line in (text .. "\n"):gmatch("(.-)\n") do
     local section = line:match("^%-%- (.-) %-%-%-%-+$")
     local name, parameters = line:match("^function ([%w_.:]+)(%b()) end$")
-    local value = line:match("^(zk%.[%w_.]+) =")
+    local value = line:match("^(%l+%.[%w_.]+) =")
     if line:sub(1, 3) == "---" then
       -- Two classes may stand in one comment, as `zk.null` and its type do.
       if line:find("^%-%-%-@class") and table.concat(lines, "\n"):find("%-%-%-@class") then
@@ -122,7 +125,7 @@ function M.read(text)
       end
     end
   end
-  return found
+  return found, module
 end
 
 --- Lists the declarations, parameters, fields and results that have no description.

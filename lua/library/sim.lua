@@ -1,0 +1,98 @@
+---@meta zklua.sim
+--- Runs a program as several simulated processes in one Lua state, in virtual time, and injects faults. The processes
+--- share only the server, which is the real server code on a simulated disk and network. A number, the seed, determines
+--- all faults, so every run can be reproduced. The simulator does not need luv.
+---@class zklua.sim
+local sim = {}
+
+--- The default faults: "cut", "cut_inside", "lose", "part", "pause", "kill", "crash" and "expire".
+sim.FAULTS = {} ---@type zklua.sim.Fault[]
+
+--- All faults: those of `sim.FAULTS`, and "hang", "slow" and "one_way".
+sim.ALL_FAULTS = {} ---@type zklua.sim.Fault[]
+
+--- Runs a program with one seed or several, and stops at the first that fails. A run fails if a process raises an error,
+--- if a process has not exited `patience` seconds after the faults stop, or if `check` fails. Raises an error if an
+--- option is invalid.
+---
+--- ```lua
+--- local sim = require "zklua.sim"
+--- local ok, message, run = sim.run({
+---   seeds = 3,
+---   main = function(zk)
+---     local client = assert(zk.connect({ timeout = 100 }))
+---     repeat until client:ensure("/ready")
+---   end,
+---   check = function(client)
+---     return client:exists("/ready") and true, "/ready is missing"
+---   end,
+--- })
+--- assert(ok, message)
+--- print(run.seed) --> 3
+--- ```
+---@param options zklua.sim.Options  the program, the faults and the check
+---@return true|nil ok  true if every seed passed
+---@return string|nil failure  the seed that failed, and why
+---@return zklua.sim.Run run  the run that failed, or else the last one
+function sim.run(options) end
+
+--- Options of `sim.run`. Give either `file` or `main`. Times are seconds of virtual time.
+---@class zklua.sim.Options
+---@field file string|nil  the program, as for `zklua FILE`
+---@field arguments string[]|nil  the arguments of `file`
+---@field main (fun(zk: zklua, name: string))|nil  the program as a function, which shares its caller's globals
+---@field processes integer|string[]|nil  the number of processes, or their names; default 3. Unnamed processes are
+---  "process-1", "process-2" and so on
+---@field seed integer|nil  the first seed; default 1
+---@field seeds integer|nil  the number of seeds; default 1
+---@field faults zklua.sim.Fault[]|boolean|nil  the faults, of which each seed uses some, or false for none; default
+---  `sim.FAULTS`
+---@field seconds number|nil  how long faults are injected; default 20
+---@field patience number|nil  the recovery timeout: how long the processes may run after the faults stop; default 60
+---@field session_timeout number|nil  the default session timeout of clients; default 6
+---@field container_interval number|nil  time between the server's checks for empty container nodes, from 0.001 to 86400;
+---  default 60
+---@field operator string[]|nil  paths at and below which an operator deletes random nodes while faults are injected
+---@field check (fun(c: zklua.Client): boolean|nil, string|nil)|nil  the invariant check, called when all processes have
+---  exited. It returns true, or nil and a message
+
+--- A fault that the simulator can inject.
+---@alias zklua.sim.Fault
+---| "cut" # a connection breaks
+---| "cut_inside" # a connection breaks in the middle of a request or reply
+---| "lose" # a connection stays open, but drops all data in one direction
+---| "part" # a process is partitioned from the network for a while
+---| "pause" # a process is paused for a while, as by SIGSTOP
+---| "kill" # a process is killed, as by SIGKILL; one always survives
+---| "crash" # the server loses power and all data that was not fsynced, and then restarts
+---| "expire" # the server expires a session
+---| "hang" # the server is paused for a while. It still accepts connections, and handles their requests when it continues
+---| "slow" # for a while, the server runs only briefly between pauses of up to a third of `session_timeout`
+---| "one_way" # for a while, nothing passes between a process and the server in one direction; no new connection opens
+
+--- The simulation of one seed, as returned by `sim.run`.
+---@class zklua.sim.Run
+---@field seed integer  the seed
+local Run = {}
+
+--- Returns what a process has printed. Raises an error if no process has that name.
+---
+--- ```lua
+--- local _, _, run = require("zklua.sim").run({ file = "scripts/lock.lua", arguments = { "0.5", "1" }, faults = false })
+--- assert(run:text("process-1"):find("lock acquired"))
+--- ```
+---@param name string  name of the process
+---@param stream "stdout"|"stderr"|nil  default "stdout"
+---@return string text  the output
+function Run:text(name, stream) end
+
+--- Returns the trace of a run that failed: each request (`>`), reply (`<`), fault and printed line, with its time. A run
+--- that passed has no trace.
+---@return string trace  one event per line
+function Run:story() end
+
+--- Returns the duration of the run.
+---@return number seconds  seconds of virtual time
+function Run:seconds() end
+
+return sim
