@@ -4,7 +4,8 @@
 ---
 --- What the row of a Lua file holds is a *factory*, as in lua/zklua/sim/code.lua: given globals, it
 --- returns the module's function. Line numbers are kept, names are those of `require`. Other files
---- are for a browser: compressed, by their path.
+--- are for a browser: compressed, by their path. A file of lua/library, which only declares the API,
+--- becomes the module _zklua_library.NAME, whose value is the file's text.
 local BYTES_PER_LINE = 32
 local TYPES = "html|css|js|svg|txt" -- beside Lua: those that src/main/modules/http.c knows
 local PAGE_SIZE_MAX = 150 * 1024 -- compressed, all that a browser could get
@@ -18,8 +19,11 @@ local function find_modules(place, into)
     :format(folder, top, TYPES, dated and "-printf '%p %T@\\n'" or "")))
   for line in pipe:lines() do
     local path, seconds, fraction = line:match("^(%S+) ?(%d*)%.?(%d*)$")
+    local is_text = folder:find("/lua/library$") ~= nil
+    local name = path:find("%.lua$") and path:gsub("%.lua$", ""):gsub("/init$", ""):gsub("/", ".") or path
     into[#into + 1] = {
-      name = path:find("%.lua$") and path:gsub("%.lua$", ""):gsub("/init$", ""):gsub("/", ".") or path,
+      name = is_text and "_zklua_library." .. name or name,
+      is_text = is_text,
       path = path,
       file = folder .. "/" .. path,
       modified_ns = dated and seconds .. fraction:sub(1, 9) or "0",
@@ -32,6 +36,7 @@ local function compile(module)
   local file = assert(io.open(module.file, "rb"))
   local text = file:read("a"):gsub("^#[^\n]*", "")
   file:close()
+  text = module.is_text and ("return %q"):format(text) or text
   local name = "=" .. module.path
   assert(load(text, name, "t")) -- what is wrong with it shows as it always does
   return string.dump(assert(load("local _ENV = ... return function(...) " .. text .. "\nend", name)))

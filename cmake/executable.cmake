@@ -30,11 +30,13 @@ target_link_libraries(zklua_uv PUBLIC zklua_store zklua_http zklua_core zklua::u
 # All Lua files, compiled by the Lua that is linked, and what `zklua page` gives to browsers.
 include(cmake/foreign.cmake)
 file(GLOB_RECURSE LUA_FILES CONFIGURE_DEPENDS lua/zklua/*.lua page/* ${FOREIGN}/*)
+set(DECLARATIONS zklua.lua resty.lua sim.lua) # for `zklua help c:lock`
+list(TRANSFORM DECLARATIONS PREPEND ${PROJECT_SOURCE_DIR}/lua/library/)
 set(EMBEDDED ${PROJECT_BINARY_DIR}/library_files.c)
 add_custom_command(OUTPUT ${EMBEDDED}
   COMMAND ${ZKLUA_INTERPRETER} cmake/embed.lua ${EMBEDDED} $<$<BOOL:${ZKLUA_DEVELOPER}>:--dated>
-    ${PROJECT_SOURCE_DIR}/lua/zklua ${ZKLUA_ARGPARSE} ${PROJECT_SOURCE_DIR}/page ${FOREIGN}
-  DEPENDS cmake/embed.lua ${LUA_FILES} ${ZKLUA_ARGPARSE}
+    ${PROJECT_SOURCE_DIR}/lua/zklua ${DECLARATIONS} ${ZKLUA_ARGPARSE} ${PROJECT_SOURCE_DIR}/page ${FOREIGN}
+  DEPENDS cmake/embed.lua ${LUA_FILES} ${DECLARATIONS} ${ZKLUA_ARGPARSE}
   WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM COMMAND_EXPAND_LISTS)
 
 file(GLOB_RECURSE MAIN_SOURCES CONFIGURE_DEPENDS src/main/*.c)

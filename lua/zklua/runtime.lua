@@ -34,6 +34,7 @@ local M = {}
 ---@field scheduler table|nil  default: one that is made here
 ---@field schedulers table|nil  the module that makes it; default: the one over libuv
 ---@field on_error fun(message: any, traceback: string, task: table|nil)|nil
+---@field explain (fun(error: any): string|nil)|nil  called where an error is raised; returns the text for its report
 ---@field log fun(level: string, message: string)|nil  "info", "warning", "error"
 ---@field servers string|nil  where zk.connect() goes when it names no server
 ---@field connect table|nil  defaults for the options of zk.connect
@@ -44,6 +45,8 @@ function M.new(options)
   options = options or {}
   local self = setmetatable({
     on_error = options.on_error,
+    explain = options.explain,
+    typed = nil, -- for `explain`: the source of the running code, if it is in no file
     log_hook = options.log,
     servers = options.servers,
     connect_defaults = options.connect or {},

@@ -289,7 +289,8 @@ end
 -- An error in a handler is the client's error news, else the runtime's.
 local function run_handler(self, event, fn, ...)
   local ok, failure = xpcall(fn, function(message)
-    return { message, debug.traceback(tostring(message), 2) }
+    local text = self.runtime.explain and self.runtime.explain(message)
+    return { message, debug.traceback(text or tostring(message), 2) }
   end, ...)
   if ok then
     return

@@ -148,7 +148,8 @@ end
 local function keep_trace(task)
   task.keep_trace = task.keep_trace or function(message)
     if not task.trace or task.trace_of ~= message then
-      task.trace_of, task.trace = message, traceback(tostring(message), 2)
+      local explain = task.runtime and task.runtime.explain
+      task.trace_of, task.trace = message, traceback(explain and explain(message) or tostring(message), 2)
     end
     return message
   end

@@ -3,6 +3,7 @@ local escapes = require "zklua.cli.console.escapes"
 local invisible = require "zklua.cli.shell.invisible"
 local language = require "zklua.cli.console.language"
 local show = require "zklua.cli.console.show"
+local tasks = require "zklua.task.task"
 local zkcli_syntax = require "zklua.cli.shell.zkcli_syntax"
 
 local Interpreter = {}
@@ -23,6 +24,7 @@ function M.new(shell, verbs)
       return _G[name]
     end,
   })
+  shell.variables = self.variables
   self.is_verb = function(name)
     return (verbs.find(name))
   end
@@ -41,9 +43,22 @@ local function pack(...)
   return { n = select("#", ...), ... }
 end
 
+-- Returns the results of a line, or raises its error with the text that the task has kept for the report.
+local function results_of(task, ok, ...)
+  if ok then
+    return pack(...)
+  end
+  local failure = ...
+  error(type(failure) == "string" and task.trace_of == failure and task.trace:match("^(.*)\nstack traceback:")
+    or failure, 0)
+end
+
 -- Runs Lua, which may wait, and shows what it returns: true, or nil, message, CODE.
-local function run_lua(self, chunk)
-  local results = pack(chunk())
+local function run_lua(self, chunk, source)
+  local runtime = self.shell.runtime
+  local task = runtime:current() or {}
+  runtime.typed, task.trace, task.trace_of = source, nil, nil -- an earlier line may have failed with the same text
+  local results = results_of(task, xpcall(chunk, tasks.keep_trace(task)))
   if results.n > 0 then
     local text, message = show.text(results, self.shell.screen)
     if not text then
@@ -90,7 +105,7 @@ function Interpreter:understand(line)
   local chunk, problem = language.compile(text, self.variables)
   if chunk then
     return function()
-      return run_lua(self, chunk)
+      return run_lua(self, chunk, text)
     end
   end
   local warning = problem and invisible.warning("the line", text)

@@ -47,7 +47,8 @@ M.words = typed_line.words
 ---@param variables table
 ---@return function|nil, string|false|nil
 function M.compile(text, variables)
-  local chunk = load("return " .. text, "=line", "t", variables)
+  -- A <close> variable prevents a tail call, so an error handler can still see the line's variables.
+  local chunk = load("local _zklua_ <close> = nil return " .. text, "=line", "t", variables)
   if chunk then
     return chunk
   end

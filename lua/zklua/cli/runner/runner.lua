@@ -40,7 +40,8 @@ local function warn(message)
 end
 
 -- A file that cannot be read is a mistake in the command, not in the program.
-local function load_script(name)
+local function load_script(plan)
+  local name = plan.file
   local file, message = io.stdin, nil
   if name ~= "-" then
     file, message = io.open(name, "rb")
@@ -59,6 +60,7 @@ local function load_script(name)
   if not text then
     return nil, message, statuses.USAGE
   end
+  plan.code = name == "-" and text or nil
   local program
   program, message = load(text, name == "-" and "=stdin" or "@" .. name)
   return program, message, statuses.FAILURE
@@ -79,7 +81,7 @@ local function load_program(plan)
     local program, message = load('local zk = require "zklua" ' .. plan.code, "=(-e)")
     return program, message, statuses.FAILURE
   end
-  return load_script(plan.file)
+  return load_script(plan)
 end
 
 -- The frames that run a task or a queue's item, below the program's own: of no use to its author.
@@ -137,8 +139,23 @@ local function new_run(host, plan, auth)
     on_error = function(message, trace, task)
       self:task_failed(message, trace, task)
     end,
+    explain = function(failure)
+      return self:explain(failure)
+    end,
   })
+  self.runtime.typed = plan.code
   return self
+end
+
+-- The message of a call to an unknown method, with a suggestion; nil for other errors. It runs in error handlers, so it
+-- must not wait or fail.
+function Run:explain(failure)
+  if type(failure) == "string" and failure:find("attempt to call a nil value", 1, true) then
+    local ok, advice = pcall(function()
+      return require("zklua.cli.api.unknown_call").advice(failure, self.runtime.typed)
+    end)
+    return ok and advice and failure .. "; " .. advice or nil
+  end
 end
 
 -- Errors that nobody waited for: told at once, remembered for the exit status. A task that is
@@ -260,7 +277,8 @@ function Run:program(program, arguments)
     -- An error that has come through a task or a scope has its first traceback there.
     local main = self.main
     failure = message
-    trace = main.trace_of == message and main.trace or debug.traceback(describe(message), 2)
+    trace = main.trace_of == message and main.trace
+      or debug.traceback(self:explain(message) or describe(message), 2)
     return message
   end
   local succeeded, status = false, nil

@@ -34,6 +34,7 @@ local M = {}
 ---@field dry_run boolean
 ---@field readonly boolean   verbs that write are refused
 ---@field interactive boolean  a person sits at it: the console
+---@field variables table|nil  the Lua variables of the console or batch
 ---@field screen zklua.display.Screen  where results go
 ---@field status integer|nil  what the program ends with, where a verb has run another program
 ---@field exact boolean|nil   paths have no wildcards or escapes: --literal

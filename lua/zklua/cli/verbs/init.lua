@@ -45,26 +45,6 @@ function M.find(name)
   return nil
 end
 
--- How many letters have to be changed, added, dropped or exchanged with their neighbour.
-local function distance(a, b)
-  local before, row = {}, {}
-  for j = 0, #b do
-    row[j] = j
-  end
-  for i = 1, #a do
-    local last = before
-    before, row = row, { [0] = i }
-    for j = 1, #b do
-      local same = a:byte(i) == b:byte(j)
-      row[j] = math.min(before[j] + 1, row[j - 1] + 1, before[j - 1] + (same and 0 or 1))
-      if i > 1 and j > 1 and a:byte(i) == b:byte(j - 1) and a:byte(i - 1) == b:byte(j) then
-        row[j] = math.min(row[j], last[j - 2] + 1)
-      end
-    end
-  end
-  return row[#b]
-end
-
 -- What people type who look for something that has another name here, or is a part of something: letters that are
 -- alike would lead from "undelete" to "delete".
 local MEANT = {
@@ -89,6 +69,7 @@ function M.near(name)
   if meant then
     return meant
   end
+  local distance = require "zklua.cli.display.distance"
   local near, far = {}, math.max(1, math.floor(#name / 3))
   for _, group in ipairs(M.groups()) do
     for _, one in ipairs(group.names) do

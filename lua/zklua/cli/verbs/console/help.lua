@@ -14,19 +14,41 @@ local function overview(sh)
     parts[#parts + 1] = group.title .. "\n" .. columns.table(rows, sh.screen.tty and sh.screen:size() or nil)
   end
   parts[#parts + 1] = "Use `help COMMAND` for details of a command, and `help NONODE` to explain an error code."
+    .. (sh.zkcli and "" or "\nUse `help zk`, `help c` or `help c:lock` for the Lua library.")
     .. (sh.interactive and not sh.zkcli and "\nAny other input is evaluated as Lua: `zk` is the library and `c` is "
       .. "the client.\nA line that starts with = is always Lua." or "")
   return table.concat(parts, "\n\n")
 end
 
+local WIDTH_MAX = 100 -- columns
+
+-- Help on the Lua library: true, or nil, message, CODE. Its modules are loaded only here, to keep other commands fast.
+local function library_help(sh, typed)
+  local catalog = require("zklua.cli.api.catalog").read()
+  local topic, near, class = require("zklua.cli.api.topics").find(catalog, typed, sh.variables)
+  if topic then
+    local width = math.min(sh.screen.tty and sh.screen:size() or WIDTH_MAX, WIDTH_MAX)
+    sh:emit({ topic = topic.member and topic.member.label or topic.class.name,
+      text = require("zklua.cli.api.text").of(catalog, topic, width) })
+    return true
+  end
+  local commands = not class and table.concat(sh.near(typed), ", ") or ""
+  local meant = commands .. (commands ~= "" and near[1] and ", " or "") .. table.concat(near, ", ")
+  return nil, ("no help for '%s'%s; run %s"):format(typed, meant ~= "" and " (did you mean " .. meant .. "?)" or "",
+    class and ("`help %s` to list its members"):format(class.name) or "`help` to list the commands"), "USAGE"
+end
+
 return {
-  summary = "show help for a command or an error code",
-  arguments = { { "TOPIC?", "a command, or an error code such as NONODE" } },
+  summary = "show help for a command, an error code or a Lua function",
+  arguments = { { "TOPIC?", "a command, an error code such as NONODE, or a Lua name such as c:lock or zk.connect" } },
 
   complete = function(sh)
     local topics = completion.verb_names(sh.groups())
     for code in pairs(codes) do
       topics[#topics + 1] = code
+    end
+    for _, label in ipairs(require("zklua.cli.api.topics").all(require("zklua.cli.api.catalog").read())) do
+      topics[#topics + 1] = label
     end
     table.sort(topics)
     return topics
@@ -47,9 +69,7 @@ return {
     elseif topic == "server" then -- which needs no shell
       return nil, "for help on the server, run `zklua server --help`", "USAGE"
     else
-      local near = sh.near(topic)
-      return nil, ("no help for '%s'%s; run `help` to list the commands"):format(topic,
-        near[1] and " (did you mean " .. table.concat(near, ", ") .. "?)" or ""), "USAGE"
+      return library_help(sh, topic)
     end
     return true
   end,
