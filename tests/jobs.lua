@@ -193,7 +193,7 @@ local FILES = {
   { "package/releases", "*", "releases" },
   { "scripts", "*", "core" },
   { "scripts", "scripts", "core apache" },
-  { "scripts", "apisix nginx_upstream", "hosts" },
+  { "scripts", "apisix gateway nginx_upstream", "hosts" },
   { "scripts", "nginx", "hosts", "prometheus" },
   { "sim", "*", "core luajit" },
   { "sim", "behind endless ensemble process quorums read_only reconfig", "core luajit sanitize" },

@@ -46,6 +46,7 @@ describe("scripts/nginx/ #once", function()
     options.http = ((options.http or files.read("scripts/nginx/" .. name .. ".conf")) .. (options.more or ""))
       :gsub("listen 8080", "listen unix:" .. socket)
       :gsub("127%.0%.0%.1:2181", zookeeper.connect_string)
+      :gsub("/var/lib/zklua%-nginx", place)
       :gsub("127%.0%.0%.1:9001", "unix:" .. place .. "/backend:")
     options.workers = options.workers or 2
     running[#running + 1] = nginx.start(options)
