@@ -10,7 +10,7 @@ set(ZKLUA_MODULE_LUA_FOLDER share/lua CACHE STRING "For its Lua files")
 install(TARGETS binding LIBRARY DESTINATION ${ZKLUA_MODULE_FOLDER}/zklua)
 install(DIRECTORY lua/zklua DESTINATION ${ZKLUA_MODULE_LUA_FOLDER} ${ZKLUA_LUA_FILES})
 if(EXISTS ${ZKLUA_MODULE_FOR}/luajit.h) # that of nginx
-  install(DIRECTORY lua/resty DESTINATION ${ZKLUA_MODULE_LUA_FOLDER} ${ZKLUA_LUA_FILES})
+  install(DIRECTORY lua/resty scripts/nginx/apisix DESTINATION ${ZKLUA_MODULE_LUA_FOLDER} ${ZKLUA_LUA_FILES})
 endif()
 install(CODE "
   include(\"${PROJECT_SOURCE_DIR}/cmake/lua_paths.cmake\")

@@ -39,7 +39,8 @@ if(NOT ZKLUA_C_LIBRARY_ONLY)
   zklua_shared_dependencies(MODULES crypto deflate)
   zklua_package(modules lua-zklua interpreters "${ZKLUA_LIBC}, lua-luv"
     "lua5.4 | luajit2 | luajit, zklua, ${libssl}" "ZooKeeper client, locks, queues and leader election for Lua"
-"The zklua library for programs that run on Lua 5.4 or LuaJIT.")
+"The zklua library for programs that run on Lua 5.4 or LuaJIT, with modules for
+OpenResty and Apache APISIX.")
 endif()
 if(ZKLUA_EXECUTABLE)
   zklua_shared_dependencies(ZKLUA ${ZKLUA_LINKED})

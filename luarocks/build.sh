@@ -65,5 +65,5 @@ link "$@" "$CRYPTO_LIBDIR/libcrypto.a" "$DEFLATE_LIBDIR/libdeflate.a" 2>/dev/nul
 cp -R lua/zklua $out/lua
 rm -r $out/lua/zklua/cli
 if [ -e "$LUA_INCDIR/luajit.h" ]; then
-    cp -R lua/resty $out/lua
+    cp -R lua/resty scripts/nginx/apisix $out/lua
 fi

@@ -5,7 +5,7 @@
 local fs = require "luarocks.fs"
 local util = require "luarocks.util"
 
-local NEEDED = { "LICENSE", "README.md", "lua", "luarocks", "src" }
+local NEEDED = { "LICENSE", "README.md", "lua", "luarocks", "scripts/nginx/apisix", "src" }
 
 local M = {}
 
@@ -25,9 +25,10 @@ function M.get_sources(rockspec, _, destination)
     util.schedule_function(fs.delete, directory)
   end
   local copy = directory .. "/" .. rockspec.source.dir
-  fs.make_dir(copy)
   for _, name in ipairs(NEEDED) do
-    if not fs.execute("cp -R", root .. "/" .. name, copy) then
+    local parent = (copy .. "/" .. name):match("^(.*)/")
+    fs.make_dir(parent)
+    if not fs.execute("cp -R", root .. "/" .. name, parent) then
       return nil, ("cannot copy %s/%s to %s"):format(root, name, copy)
     end
   end

@@ -37,6 +37,13 @@ describe("an installed zklua #once", function()
     assert.truthy(result.stdout:find("^%d+%.%d+%.%d+\tzklua/facade.lua\n$"), result.stderr)
   end)
 
+  it("has the help on the Lua library inside the executable", function()
+    local alone = prefix .. "/alone"
+    assert(os.execute(("cp '%s/bin/zklua' '%s'"):format(prefix, alone)))
+    finally(function() os.remove(alone) end)
+    assert.matches("^c:lock%(path", program.run({ alone, "help", "c:lock" }, { cwd = "/", env = BARE }).stdout)
+  end)
+
   -- The names of the modules installed for a Lua version that `wanted` accepts.
   local function modules(version, wanted)
     local found = program.run({ "find", ".", "-name", "*.lua" }, { cwd = prefix .. "/share/lua/" .. version })
@@ -60,7 +67,7 @@ describe("an installed zklua #once", function()
 
   for interpreter, version in pairs({ ["lua5.4"] = "5.4", luajit = "5.1" }) do
     it("serves a stock " .. interpreter .. ", which can require every module that is not for nginx", function()
-      local names = modules(version, function(name) return not needs_nginx(name) end)
+      local names = modules(version, function(name) return not needs_nginx(name) and not name:find("^apisix%.") end)
       assert.is_true(#names > 100)
       local result = program.run({ interpreter, "-e", require_all(names), "-e",
         "print(require('zklua').format_zxid(255), package.loaded['zklua.core'] ~= nil)" }, {
@@ -124,6 +131,32 @@ describe("an installed zklua #once", function()
         :format(require_all(names)),
     }, function(server)
       assert.matches("^zklua %d", (server:get("/")))
+    end)
+  end)
+
+  it("serves APISIX, whose command loads the schema outside nginx", function()
+    local path = ("%s/share/lua/5.1/?.lua;%s/share/lua/5.1/?/init.lua"):format(prefix, prefix)
+    local result = program.run({ "luajit", "-e", "print(require('apisix.discovery.zklua.schema').type)" },
+      { cwd = "/", env = { LUA_PATH = path } })
+    assert.equal("object\n", result.stdout, result.stderr)
+    nginx.with({
+      path = path .. ";/usr/share/lua/5.1/?.lua",
+      cpath = ("%s/lib/lua/5.1/?.so"):format(prefix),
+      http = [[
+        lua_shared_dict zklua 1m;
+        init_by_lua_block {
+          package.loaded["apisix.core.config_local"] = { local_conf = function()
+            return { discovery = { zklua = { servers = "memory:", path = "/services" } } }
+          end }
+          discovery = require "apisix.discovery.zklua"
+        }
+        init_worker_by_lua_block { discovery.init_worker() }]],
+      server = [[ location / { content_by_lua_block {
+        assert(require("resty.zklua").cache("/services"):ready(20))
+        ngx.print(#assert(discovery.nodes("shop")), " nodes")
+      } } ]],
+    }, function(server)
+      assert.equal("0 nodes", (server:get("/")))
     end)
   end)
 end)

@@ -79,6 +79,11 @@ describe("the package #once", function()
     end)
   end
 
+  it("lua-zklua has the discovery module for APISIX", function()
+    install("lua-zklua")
+    sh('diff -r scripts/nginx/apisix "$1/usr/share/lua/5.1/apisix"', root.path)
+  end)
+
   it("libzklua-dev has what a program in C is built with, and libzklua0 what it runs with", function()
     install("libzklua-dev")
     install("libzklua0")

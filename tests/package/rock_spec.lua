@@ -47,7 +47,7 @@ describe("the rock #once", function()
     home = assert(uv.fs_mkdtemp((os.getenv("TMPDIR") or "/tmp") .. "/zklua-rock-XXXXXX"))
     local result = program.run({ "sh", "-euc", [[
       mkdir -p "$1/programs" "$1/source/tools"
-      cp -R LICENSE README.md lua luarocks src *.rockspec "$1/source"
+      cp -R --parents LICENSE README.md lua luarocks scripts/nginx src *.rockspec "$1/source"
       cp tools/source_rock tools/git_rockspec "$1/source/tools"
       cp tools/share_check.lua "$1"
       cp "$2" tests/support/caching_cc.sh "$1/programs"
@@ -71,9 +71,13 @@ describe("the rock #once", function()
       cp -R source clone
       rock=$(clone/tools/source_rock out)
       rm -r clone
+      luarocks --lua-version=5.4 unpack "$rock"
+      diff -r source/scripts/nginx/apisix zklua-*-1/zklua/scripts/nginx/apisix
+      rm -r zklua-*-1
       install_for 5.4 install "$rock"
       rm -r out
-      test ! -e .luarocks/share/lua/5.4/zklua/cli]])
+      test ! -e .luarocks/share/lua/5.4/zklua/cli
+      test ! -e .luarocks/share/lua/5.4/apisix]])
     assert_shares("5.4", "lua5.4")
     local text = run([[use 5.4; LUA_CPATH="$HOME/.luarocks/lib/lua/5.4/?.so" lua5.4 -l zklua -e '']])
     assert.matches("install it with `luarocks --lua-version=5.4 install luv`", text, 1, true)
@@ -109,7 +113,8 @@ describe("the rock #once", function()
       (cd clone && install_for 5.1 make LUA_INCDIR="$HOME/luajit-2.1" DEFLATE_DIR="$HOME/deflate" \
         LDFLAGS=-Wl,-soname,from-ldflags)
       rm -r clone
-      test -e .luarocks/share/lua/5.1/resty/zklua.lua]])
+      test -e .luarocks/share/lua/5.1/resty/zklua.lua
+      diff -r source/scripts/nginx/apisix .luarocks/share/lua/5.1/apisix]])
     assert.matches(home .. "/deflate/lib/libdeflate.so.0", succeed("ldd .luarocks/lib/lua/5.1/zklua/core.so"), 1, true)
     assert.matches("[from-ldflags]", succeed("readelf -d .luarocks/lib/lua/5.1/zklua/core.so"), 1, true)
     assert_shares("5.1", "luajit")
