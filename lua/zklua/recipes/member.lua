@@ -110,13 +110,19 @@ local function make(self, deadline)
   return closed(self)
 end
 
+-- In nginx, another worker takes the node over on purpose: see nginx/reader.lua.
+local function is_handed_over(client, code)
+  local has_successor = client.connection.has_successor
+  return code == "NODEEXISTS" and has_successor and has_successor()
+end
+
 -- How long to leave it after a failure. An expiry is no refusal: a new session comes, and everybody
 -- sees us gone until then.
 local function pause(self, message, code)
   local client, passes = self._client, retry.PASSING[code] or code == "SESSIONEXPIRED"
   if not client:present_session().alive then
     return
-  elseif not passes and code ~= "CLOSED" and code ~= self._refused then
+  elseif not passes and code ~= "CLOSED" and code ~= self._refused and not is_handed_over(client, code) then
     self._refused = code
     client.connection:log("warning", ("cannot recreate member %s, will retry: %s"):format(self._path,
       message))
