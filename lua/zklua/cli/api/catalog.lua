@@ -77,7 +77,7 @@ local function add(self, found, module)
   end
 end
 
---- Parses the declarations, which takes some milliseconds.
+--- Parses the declarations, which takes tens of milliseconds.
 ---@return zklua.api.Catalog
 function M.read()
   local self = setmetatable({ list = {}, classes = {} }, Catalog)
@@ -112,7 +112,7 @@ end
 ---@param word string
 ---@return zklua.api.Class|nil
 function Catalog:find(word)
-  local found = self.classes[OTHER_VARIABLES[word] or word]
+  local found = self.classes[OTHER_VARIABLES[word] or word] ---@type zklua.api.Class|nil
   for _, class in ipairs(self.list) do
     found = found or class.variable == word and class or nil
   end
