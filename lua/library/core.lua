@@ -109,6 +109,29 @@ function core.isolate_loop(of_luv) end
 ---  be none; nil if no thread can be started
 function core.lookup(name) end
 
+--- Returns an object that reads or replaces a file once, on a thread that does not delay the exit of the process.
+---@param path string
+---@param limit integer  bytes that the file may have
+---@return zklua.core.PrivateFile
+function core.private_file(path, limit) end
+
+---@class zklua.core.PrivateFile
+local PrivateFile = {}
+--- Starts to read. Fails unless it is a regular file of this user or of root that is not world-writable.
+function PrivateFile:read() end
+--- Appends to the content for `write`, in memory.
+---@param bytes string
+---@return boolean ok  after false, `write` fails
+function PrivateFile:add(bytes) end
+--- Starts to write PATH.tmp with mode 0600, to fsync it and to rename it. Only a regular file is replaced.
+function PrivateFile:write() end
+---@return string|false|nil content  nil while the thread runs; "" after a write; false after a failure
+---@return string|nil reason
+---@return "ENOENT"|"EACCES"|"EFBIG"|nil code
+function PrivateFile:result() end
+--- Frees the memory once the thread has finished.
+function PrivateFile:close() end
+
 --- Returns a copy of this module for a simulated system. Its clock stays at 0 until set_time advances it, and the
 --- clients and servers that it creates use only that clock. Its random numbers (core.random_hex, back-off, passwords,
 --- hash table order) are derived from the seed. It has no `drain`.

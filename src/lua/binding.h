@@ -259,6 +259,10 @@ int zkl_read_input(lua_State *L);
 int zkl_output_file(lua_State *L);
 void zkl_register_output_file(lua_State *L);
 
+/* private_file.c: core.private_file, and the class of what it returns */
+int zkl_private_file(lua_State *L);
+void zkl_register_private_file(lua_State *L);
+
 /* listing.c: the names of children as one object, and its class */
 void zkl_push_listing(lua_State *L, struct zkl_vector names);
 void zkl_register_listing(lua_State *L, const luaL_Reg *scans); /* more methods */

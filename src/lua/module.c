@@ -254,6 +254,7 @@ static const luaL_Reg functions[] = {
     { "is_trusted", core_is_trusted },
     { "lock", core_lock },
     { "output_file", zkl_output_file },
+    { "private_file", zkl_private_file },
     { "forks", core_forks },
     { "isolate_socket", zkl_isolate_socket },
     { "isolate_loop", zkl_isolate_loop },
@@ -523,6 +524,7 @@ int luaopen_zklua_core(lua_State *L)
     };
     zkl_register_listing(L, scans);
     zkl_register_output_file(L);
+    zkl_register_private_file(L);
     lua_newtable(L);
     int metatable = lua_gettop(L);
     push_words(L);

@@ -158,7 +158,7 @@ local function add_io(env, process)
   end
   env.io.stdin = stream("stdin")
   refuse(env.io, "io.", { "open", "lines", "input", "output", "tmpfile" }, FILES)
-  refuse(process.core, "core.", { "output_file" }, FILES)
+  refuse(process.core, "core.", { "output_file", "private_file" }, FILES)
   refuse(env.io, "io.", { "popen" }, "commands cannot be run, with zk.run either")
   refuse(env.io, "io.", { "read" }, NO_INPUT)
   refuse(env.io.stdin, "io.stdin:", { "read", "lines", "write" }, NO_INPUT)
