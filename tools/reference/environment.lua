@@ -110,7 +110,8 @@ M.SET = {
   { "ZKLUA_PATH", "the path of the node, for a command run by `watch` or for a queue item" },
   { "ZKLUA_VERSION", "the version of the node's data, for a command run by `watch`; empty if the node does not exist" },
   { "ZKLUA_TASK", "the name of the task, for a command run by a worker of the tasks recipe" },
-  { "ZKLUA_NGINX_*", "an internal marker in nginx workers, to detect `lua_code_cache off`" },
+  { "ZKLUA_NGINX_*",
+    "internal markers in nginx workers, to detect `lua_code_cache off` and a `cache_file` used twice" },
 }
 
 return M

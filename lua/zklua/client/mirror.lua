@@ -139,7 +139,7 @@ updater.attach(Mirror)
 local function describe(handle)
   local state = handle._state
   return ("%s %s: %s%s"):format(state.what, state.path, state:describe(), state.ended and ", closed"
-    or handle.stale and (", stale for %.0f s"):format(handle:age()) or "")
+    or handle.stale and (", stale for %.0f s"):format(core.now() - state.stale_since) or "")
 end
 
 --- What the user holds: `methods`, and of the state what `shown` names, which is read only: a field

@@ -5,6 +5,7 @@
 --- is not enough, a background task does the rest, and meanwhile `get` and `children` read the dictionary itself.
 local cached = require "zklua.client.cached"
 local core = require "zklua.core"
+local first_loads = require "zklua.nginx.first_load"
 local live = require "zklua.client.live"
 local mirrors = require "zklua.client.mirror"
 local new_copy = require("zklua.nginx.copy").new
@@ -19,15 +20,23 @@ local FRESH = 1
 --- Handles that are kept for who asks for the same path again. Paths may come from requests: then all are made anew.
 local HANDLES_MAX = 1000
 
+--- Where a strict live value finds `exists` before the first load: it is neither true nor false.
+local UNKNOWN = {}
+
 local Copies = {}
 Copies.__index = Copies
 
 local M = {}
 
 ---@param roots string[]  the subtrees that are followed
-function M.new(runtime, shelf, roots)
+---@param is_strict boolean|nil  reads fail until their subtree is loaded
+function M.new(runtime, shelf, roots, is_strict)
+  local firsts = {}
+  for _, root in ipairs(roots) do
+    firsts[root] = first_loads.new(runtime, shelf, root, is_strict)
+  end
   return setmetatable({ runtime = runtime, shelf = shelf, roots = roots, caches = {}, replicas = {}, values = {},
-    count = 0,
+    count = 0, firsts = firsts, is_strict = is_strict,
     copies = setmetatable({}, { __mode = "v" }), -- by path, for as long as there is a handle
     finders = setmetatable({}, { __mode = "k" }), -- of live values
     queue = {}, queued = {}, -- the copies that the background task updates in turn: a list, and a set
@@ -124,6 +133,14 @@ function Copies:covers(path)
   return covering(self, path) ~= nil
 end
 
+--- For a discovery, whose calls wait for the first load themselves, but would be content with restored data.
+function Copies:await_newer(path)
+  local first = self.firsts[covering(self, path)]
+  if not first.is_over then
+    first:await_newer()
+  end
+end
+
 -- When it was last known to be the newest.
 local function freshen(self, state, root, behind_since)
   local known = self.shelf:get("known" .. root)
@@ -145,6 +162,30 @@ local function keep(self, kind, path, handle)
   self[kind][path], self.count = handle, self.count + 1
   rawset(handle, "close", stay_open)
   return handle
+end
+
+-- Has these methods wait for the first load, or fail without it.
+local function guard(first, path, handle, names)
+  for _, name in ipairs(names) do
+    local method = handle[name]
+    rawset(handle, name, function(this, argument)
+      if not first.is_over and this == handle then
+        local ok, message, code = first:await(path)
+        if not ok then
+          return nil, message, code
+        end
+      end
+      return method(this, argument)
+    end)
+  end
+end
+
+-- The same for a field, which cannot fail: `error` has the message. Returns whether the read can go on.
+local function guard_field(first, state, key)
+  if key ~= "_state" and (not first.is_over or state.error) then
+    state.error = select(2, first:await(state.path))
+  end
+  return not state.error
 end
 
 -- The methods that never wait for the copy. `as_is` is a handle of the copy as it is.
@@ -180,7 +221,7 @@ local function add_ready(self, copy, handle, as_is)
     if code == "TIMEOUT" and copy:is_available() then
       return true
     elseif code == "TIMEOUT" or code == "NOTCONNECTED" then
-      message = ("%s: %s has not been loaded since nginx started"):format(code, copy.state.path)
+      message = first_loads.message(code, copy.state.path)
     end
     return ok, message, code
   end)
@@ -192,7 +233,7 @@ local function new_cache(self, kind, path)
     return nil
   end
   local copy = self.copies[path] or new_copy(self.runtime, self.shelf, root, path)
-  local state = copy.state
+  local state, first = copy.state, self.firsts[root]
   self.copies[path] = copy
   local function find(key)
     if key == "_state" then
@@ -204,7 +245,10 @@ local function new_cache(self, kind, path)
     end
     return state
   end
-  local handle = cached.handle(state, find)
+  local handle = cached.handle(state, kind == "replicas" and find or function(key)
+    guard_field(first, state, key)
+    return find(key)
+  end)
   local as_is = cached.handle(state, function(key)
     return key == "stale" and find(key) or state
   end)
@@ -214,9 +258,43 @@ local function new_cache(self, kind, path)
   end)
   if kind == "caches" then
     add_reads(self, copy, handle, as_is)
+    guard(first, path, handle, { "age", "changes", "children", "get", "list", "pairs", "skipped" })
   end
   add_ready(self, copy, handle, as_is)
   return keep(self, kind, path, handle)
+end
+
+-- Before a live value's function is called with "no such node", the load is awaited. With `strict`, for as long as the
+-- call may take.
+local function add_waits(first, value, handle)
+  local wait, each = handle.wait, handle.each
+  local function await(deadline)
+    local ok, message, code = first:await(value.path, deadline)
+    if not ok and code == "NOTCONNECTED" and value.runtime.scheduler.waiting() then
+      return value:wait_change(0, deadline, handle)
+    end
+    return ok, message, code
+  end
+  rawset(handle, "wait", function(this, predicate, timeout)
+    if not first.is_over and this == handle and type(predicate) == "function" then
+      local deadline = value.runtime:deadline(timeout)
+      local ok, message, code = await(deadline)
+      if not ok then
+        return nil, message, code
+      end
+      timeout = deadline and deadline - value.runtime:now()
+    end
+    return wait(this, predicate, timeout)
+  end)
+  rawset(handle, "each", function(this, fn)
+    if not first.is_over and this == handle and type(fn) == "function" then
+      local ok, message, code = await()
+      if not ok then
+        return nil, message, code
+      end
+    end
+    return each(this, fn)
+  end)
 end
 
 local function new_live(self, path)
@@ -240,7 +318,15 @@ local function new_live(self, path)
     return value
   end
   self.finders[find] = value
-  return keep(self, "values", path, live.handle(value, find))
+  local first = self.firsts[root]
+  local handle = live.handle(value, function(key)
+    local is_readable = guard_field(first, value, key)
+    find(key)
+    return not is_readable and key == "exists" and UNKNOWN or value
+  end)
+  guard(first, path, handle, { "age" })
+  add_waits(first, value, handle)
+  return keep(self, "values", path, handle)
 end
 
 -- What each request calls has no closure in it: LuaJIT would not compile it.
@@ -260,8 +346,23 @@ function Copies:live(path)
   return self.values[path] or new_live(self, path)
 end
 
+local function end_first_second(self)
+  local deadline = 0
+  for _, first in pairs(self.firsts) do
+    first:begin()
+    deadline = math.max(deadline, first.deadline)
+  end
+  if core.now() >= deadline then
+    self.has_waited = true
+    first_loads.warn(self.shelf, self.roots, self.is_strict)
+  end
+end
+
 --- Has those copies updated that no request has looked at, and wakes the tasks that wait for a change.
 function Copies:refresh()
+  if not self.has_waited then
+    end_first_second(self)
+  end
   if self.queue[1] and self.steps == self.steps_seen then -- a worker that exits may have ended the background task
     step_next(self)
   end

@@ -3,6 +3,7 @@
 --- The session begins with the first call that needs one. When nginx ends the worker, it lasts until the last
 --- request that has used it is over; a request that comes to need one after that has a new one.
 local Client = require "zklua.client.client"
+local cache_files = require "zklua.nginx.cache_file"
 local check = require "zklua.base.check"
 local connections = require "zklua.session.connection"
 local copies = require "zklua.nginx.copies"
@@ -10,6 +11,7 @@ local core = require "zklua.core"
 local discoveries = require "zklua.nginx.discoveries"
 local paths = require "zklua.base.path"
 local readers = require "zklua.nginx.reader"
+local restore = require "zklua.nginx.restore"
 local shelves = require "zklua.nginx.shelf"
 local sorted_keys = require "zklua.base.sorted_keys"
 local wrong = require "zklua.base.wrong"
@@ -19,7 +21,8 @@ local PAUSE = 0.01 -- seconds between looks at whether a session has ended
 local LAST = 5 -- seconds that this may take at most
 
 --- Options of `start` that are not those of zk.connect.
-local OPTIONS = { name = "string", cache = "table", member = "table", dictionary = "string" }
+local OPTIONS = { name = "string", cache = "table", member = "table", dictionary = "string", strict = "boolean",
+  cache_file = "string" }
 
 ---@class zklua.nginx.Ensemble
 local Ensemble = {}
@@ -126,6 +129,7 @@ function Ensemble:discovery(path, options)
   if not self.copies or not self.copies:covers(path) then
     not_covered("discovery", path)
   end
+  self.copies:await_newer(path)
   return discoveries.get(self, path, options)
 end
 
@@ -179,6 +183,12 @@ local function turn(premature, self)
   end
 end
 
+local function first_turn(premature, self)
+  if not premature then
+    turn(false, self)
+  end
+end
+
 -- The subtrees to follow: none lies in another.
 local function check_roots(list)
   local roots = {}
@@ -211,6 +221,9 @@ function Ensemble:start(given)
   check.options(own, OPTIONS)
   local roots, members = check_roots(own.cache), check_members(own.member or {})
   options = Client.options(self.runtime, options)
+  if own.cache_file and not roots[1] then
+    wrong("cache_file has nothing to keep: add the subtrees with start{ cache = { ... } }")
+  end
   if roots[1] or next(members) then
     local called = own.dictionary or M.DICTIONARY
     local dictionary = ngx.shared[called]
@@ -223,7 +236,10 @@ function Ensemble:start(given)
       wrong(problem)
     end
     self.shelf, self.roots, self.members = shelf, roots, members
-    self.copies, self.reader = copies.new(self.runtime, shelf, roots), readers.new(self)
+    self.file = own.cache_file and cache_files.new(own.cache_file, self.name, options)
+    restore(shelf, roots, self.file)
+    self.copies, self.reader = copies.new(self.runtime, shelf, roots, own.strict), readers.new(self)
+    assert(ngx.timer.at(0, first_turn, self))
     assert(ngx.timer.every(TURN, turn, self))
   end
   self.options = options

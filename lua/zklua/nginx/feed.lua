@@ -243,16 +243,13 @@ end
 -- A subtree that was cached on its own before a reload may have no parent in the dictionary, so no scan reaches it.
 local function remove_former_roots(feed)
   local shelf, root = feed.shelf, feed.path
-  local known = shelf:get("roots") or ""
-  for other in known:gmatch("[^\n]+") do
+  for other in shelf:each_root() do
     if other ~= root and shelves.covers(root, other) and not shelf:has(paths.parent(other))
       and not remove(feed, other) then
       return false
     end
   end
-  if not known:find("\n" .. root .. "\n", 1, true) then
-    shelf:set("roots", known .. "\n" .. root .. "\n")
-  end
+  shelf:add_root(root)
   return true
 end
 

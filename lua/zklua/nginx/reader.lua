@@ -7,6 +7,7 @@
 local core = require "zklua.core"
 local feeds = require "zklua.nginx.feed"
 local ffi = require "ffi"
+local savers = require "zklua.nginx.saver"
 local sorted_keys = require "zklua.base.sorted_keys"
 
 local TERM = 3 -- seconds that the part is held without being renewed: by a worker that is busy, or stands still
@@ -27,7 +28,8 @@ function M.new(ensemble)
   ensemble.shelf:delete("left/" .. core.pid()) -- who had this number before
   return setmetatable({ ensemble = ensemble, shelf = ensemble.shelf, runtime = ensemble.runtime,
     name = tostring(core.pid()), client = nil, since = nil, leaving = false, followed = {}, revision = nil,
-    told = {} }, Reader)
+    told = {}, denied = {},
+    saver = ensemble.file and savers.new(ensemble.runtime, ensemble.shelf, ensemble.file) }, Reader)
 end
 
 -- What goes wrong is told once, and not at each attempt.
@@ -45,17 +47,46 @@ end
 
 -- The nodes ------------------------------------------------------------------
 
-local function note(self, path)
-  self.revision = self.shelf:note(path)
-end
-
 -- Whether the part is still ours. Who stood still has not noticed yet that it is not, and what he knows is old.
 local function has_part(self, client)
   return self.client == client and self.shelf:get("reader") == self.name
 end
 
+-- The subtrees for the cache file; nil while one is incomplete. One that an ACL denies does not hold up the others.
+local function complete_roots(self)
+  local roots = {}
+  for _, root in ipairs(self.ensemble.roots) do
+    local feed = self.followed[root]
+    if feed and (feed.full or feed.ended) or not feed and not self.denied[root] then
+      return nil
+    end
+    roots[#roots + 1] = (feed or self.shelf:get("restored" .. root)) and root or nil
+  end
+  return self.client and has_part(self, self.client) and next(self.followed) and roots or nil
+end
+
+local function save(self)
+  if self.saver then
+    self.saver:turn(complete_roots, self)
+  end
+end
+
+local function note(self, path)
+  self.revision = self.shelf:note(path)
+  save(self)
+end
+
+local function mark_current(self, root)
+  self.shelf:set("known" .. root, core.now())
+  self.shelf:delete("restored" .. root)
+end
+
 local function mark_followed(self, feed, root)
   self.followed[root], self.told[root] = feed, nil
+  if not feed.stale then
+    mark_current(self, root)
+    save(self)
+  end
   for _, other in ipairs(self.ensemble.roots) do
     if not self.followed[other] then
       return
@@ -79,7 +110,8 @@ local function follow(self, client, root)
   }
   while self.client == client do
     local feed = feeds.start(client, self.shelf, root, owner)
-    local ok, message = feed:wait_change(0)
+    local ok, message, code = feed:wait_change(0)
+    self.denied[root] = code == "NOAUTH"
     if ok and has_part(self, client) then
       mark_followed(self, feed, root)
       message = select(2, feed:wait_change(feed.revision))
@@ -160,6 +192,9 @@ local function begin(self, client)
   elseif not ok then
     return tell(self, "session", message)
   end
+  function client.connection.has_successor() -- which replaces the members
+    return not has_part(self, client)
+  end
   local before = sessions_of(self)
   sign(self, client)
   client:on("state", function()
@@ -212,7 +247,16 @@ end
 --- The same, and this worker never takes it again: it is to end.
 function Reader:leave()
   self.shelf:set("left/" .. self.name, true, HOUR)
+  local roots = self.saver and complete_roots(self)
+  if roots then
+    self.saver:finish(function() -- a successor writes the file itself, and may read another ensemble
+      return (self.shelf:get("reader") or self.name) == self.name and roots or nil
+    end)
+  end
   self:give_up()
+  if self.saver then
+    self.saver:wait()
+  end
 end
 
 -- Who has the part. One who is no more is struck off, by one of us.
@@ -258,9 +302,10 @@ function Reader:turn()
       feeds.mend(feed)
     end
     if not feed.stale then
-      shelf:set("known" .. root, core.now())
+      mark_current(self, root)
     end
   end
+  save(self)
 end
 
 return M

@@ -95,6 +95,27 @@ local function decode(text)
   return text:sub(fields[#NUMBERS + 3]), stat
 end
 
+--- Data and stat of a record.
+M.decode = decode
+
+--- A node as one string; nil when there is none. The cache file has these too: see its VERSION before changing them.
+function Shelf:record(path)
+  return (self.dictionary:get(self.nodes .. path))
+end
+
+--- Remembers that a subtree is cached on its own.
+function Shelf:add_root(root)
+  local known = self:get("roots") or ""
+  if not known:find("\n" .. root .. "\n", 1, true) then
+    self:set("roots", known .. "\n" .. root .. "\n")
+  end
+end
+
+--- An iterator over the subtrees that are or were cached on their own.
+function Shelf:each_root()
+  return (self:get("roots") or ""):gmatch("[^\n]+")
+end
+
 --- Data and stat of a node; nil when there is none.
 function Shelf:node(path)
   local text = self.dictionary:get(self.nodes .. path)

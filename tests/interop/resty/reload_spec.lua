@@ -117,6 +117,13 @@ for _, kind in ipairs({ zkserver, apache }) do
       end))
       assert.are_not.equal(before, owner())
       assert.equal(3, #server:workers())
+      assert.is_nil(server:log():match("cannot recreate member[^\n]*"))
+    end)
+
+    it("still warn when another client has taken the member's node", function()
+      assert(client:transaction():delete(NODE):create(NODE, "", { ephemeral = true }):commit())
+      finally(function() client:delete(NODE) end)
+      server:logs("cannot recreate member /web/10.0.0.7:80, will retry: NODEEXISTS")
     end)
 
     it("hand it on at a reload that comes while they take it over", function()

@@ -1,0 +1,117 @@
+-- What the readers of a cache return in nginx before its first load.
+local nginx = require("support.nginx")
+local zk = require("zklua")
+local zkserver = require("support.zkserver")
+
+-- By name: an expression, and its results once loaded, before that, and before that with `strict`.
+local FAILS = "nil NOTCONNECTED"
+local READERS = {
+  get = { 'cache:get("/closed")', "yes nil", "nil nil", FAILS },
+  children = { 'cache:children("/")', "1 nil", "nil nil", FAILS },
+  list = { "cache:list()", "2 nil", "0 nil", FAILS },
+  pairs = { "(function(next, _, code) return next and next(), nil, code end)(cache:pairs())", "/ nil", "nil nil",
+    FAILS },
+  changes = { "(function(all, _, code) return all and all:next().nodes, nil, code end)(cache:changes())", "2 nil",
+    "0 nil", FAILS },
+  skipped = { "cache:skipped()", "0 nil", "0 nil", FAILS },
+  age = { "(function(age, _, code) return age and type(age), nil, code end)(cache:age())", "number nil", "number nil",
+    FAILS },
+  error = { "cache.error and cache.error:match('%u+')", "nil nil", "nil nil", "NOTCONNECTED nil" },
+  data = { "live.data", "yes nil", "nil nil", "nil nil" },
+  exists = { "live.exists", "true nil", "false nil", "nil nil" },
+  live_error = { "live.error and live.error:match('%u+')", "nil nil", "nil nil", "NOTCONNECTED nil" },
+  wait = { "live:wait(function() return true end, 1.5)", "yes nil", "false nil", "nil TIMEOUT" },
+  each = { [[(function(ok, data, code) return ok and data, nil, code end)(
+    zk.timeout(1.5, live.each, live, function(data) return data or false end))]], "yes nil", "false nil",
+    "nil TIMEOUT" },
+}
+
+local HTTP = [[
+  lua_shared_dict zklua 1m;
+  init_worker_by_lua_block {
+    local zk = require "resty.zklua"
+    zk.start{ servers = "%s", cache = { "/flags", "/services" }, strict = %s }
+    local began, cache, live = zk.now(), zk.cache("/flags"), zk.live("/flags/closed")
+    local readers = { %s }
+    function package.loaded.read(name)
+      local value, _, code = readers[name]()
+      return tostring(type(value) == "table" and #value or value) .. " " .. tostring(code)
+    end
+    for name in pairs(readers) do
+      ngx.timer.at(0, function()
+        local result = package.loaded.read(name)
+        ngx.log(ngx.NOTICE, "first ", name, ": ", result, zk.now() - began < 1 and ", early" or ", late")
+      end)
+    end
+  }]]
+
+local SERVER = [[
+  location /read { content_by_lua_block { ngx.print(package.loaded.read(ngx.var.arg_name)) } }
+  location /set {
+    set_by_lua_block $result {
+      local zk = require "resty.zklua"
+      return package.loaded.read("get") .. " " .. tostring(select(3, zk.discovery("/services"):pick("mail")))
+        .. " " .. tostring(zk.cache("/flags"))
+    }
+    return 200 $result;
+  }]]
+
+describe("the readers of a cache in a new nginx worker #once", function()
+  local zookeeper
+
+  setup(function()
+    zookeeper = zkserver.start({ tick_time = 200, session_min = 400 })
+    local client = assert(zk.connect(zookeeper.connect_string))
+    assert(client:set("/flags/closed", "yes", { create = true }))
+    client:close()
+  end)
+
+  after_each(function()
+    zookeeper:resume()
+  end)
+
+  teardown(function()
+    zookeeper:stop()
+  end)
+
+  local function with(is_strict, workers, fn)
+    local list = {}
+    for name, reader in pairs(READERS) do
+      list[#list + 1] = ("%s = function() return %s end"):format(name, reader[1])
+    end
+    nginx.with({ workers = workers, server = SERVER,
+      http = HTTP:format(zookeeper.connect_string, is_strict, table.concat(list, ",\n")) }, fn)
+  end
+
+  local function first(server, name)
+    return server:logs("first " .. name .. ": ([^,]*), (%a+)")
+  end
+
+  it("wait for the first load", function()
+    with(false, 1, function(server)
+      for name, reader in pairs(READERS) do
+        local result, when = first(server, name)
+        assert(result == reader[2] or when == "late", name .. ": " .. result) -- late: the machine is busy
+      end
+    end)
+  end)
+
+  for column, is_strict in pairs({ [3] = false, [4] = true }) do
+    it((is_strict and "fail" or "find no nodes") .. " after a second, with one warning, until the load", function()
+      zookeeper:pause()
+      with(is_strict, 3, function(server)
+        assert.matches((is_strict and FAILS or "nil nil") .. " NOTCONNECTED cache /flags: not loaded yet, stale for",
+          (server:get("/set")), 1, true)
+        for name, reader in pairs(READERS) do
+          assert.same({ name, reader[column], "late" }, { name, first(server, name) })
+        end
+        server:logs("%[warn%][^\n]*not been loaded from ZooKeeper within 1 s[^\n]* /flags, /services ")
+        zookeeper:resume()
+        for name, reader in pairs(READERS) do
+          assert(zkserver.wait_for(20, function() return server:get("/read?name=" .. name) == reader[2] end), name)
+        end
+        assert.equal(1, select(2, server:log():gsub("not been loaded from ZooKeeper", "")))
+      end)
+    end)
+  end
+end)
