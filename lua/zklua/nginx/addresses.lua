@@ -36,7 +36,7 @@ Addresses.__index = Addresses
 
 local M = {}
 
---- Seconds for which requests wait for the first lookup of a name: where they can yield, and where they block the worker.
+--- Seconds that a request waits for the first lookup of a name: where it can yield, and where it blocks the worker.
 M.WAIT, M.BLOCK = 1, 0.1
 
 ---@param scheduler table
@@ -164,7 +164,8 @@ end
 function Addresses:add(entry)
   local name = entry.instance.address or ""
   if literal(name) or #name > NAME_MAX or not name:find("^[%w_.-]+$") then
-    return assign(entry, literal(name))
+    assign(entry, literal(name))
+    return
   end
   local record = self.names[name]
   if not record then

@@ -143,9 +143,9 @@ describe("load balancing in nginx #once", function()
       add(id, { payload = { metadata = { zone = id:sub(1, 1) } } })
     end
     start()
-    local expected = {}
+    local expected, services = {}, client:discovery("/services")
     for key = 1, 20 do
-      expected[key] = client:discovery("/services"):pick(service, { by = "hash", key = key, metadata = { zone = "a" } }).id
+      expected[key] = services:pick(service, { by = "hash", key = key, metadata = { zone = "a" } }).id
     end
     assert.equal(table.concat(expected, " "), bodies(20, "/?by=hash&zone=a&key=#"))
     assert.equal("b1 b1", bodies(2, "/?zone=b"))
@@ -209,7 +209,9 @@ describe("load balancing in nginx #once", function()
       assert.equal("ab", (eval(PICKS)))
     end)
     in_each_worker(function() -- 1, 2, 4, 8, 16 and 30 seconds
-      assert.equal("true", (eval("services():instances(SERVICE)[1]:fail() and services():instances(SERVICE)[1]:fail()")))
+      for _ = 1, 2 do
+        assert.equal("true", (eval("services():instances(SERVICE)[1]:fail()")))
+      end
     end)
     local old = server:workers()
     server:reload()
@@ -309,7 +311,7 @@ describe("load balancing in nginx #once", function()
       start_with_hosts()
       assert.equal(502, (select(2, ask("/"))))
       eventually(function() return ask("/") and server:log():find('cannot resolve its host name "one"', 1, true) end)
-      assert.equal("one nil", (eval("services():pick(SERVICE).address .. ' ' .. tostring(services():pick(SERVICE).ip)")))
+      assert.equal("nil", (eval("assert(services():pick(SERVICE)).ip")))
       write_hosts("127.0.0.1 one\n")
       eventually(function() return ask("/") == "a" end)
 

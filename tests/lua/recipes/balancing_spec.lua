@@ -132,13 +132,13 @@ describe("a weighted pick", function()
     assert.same({ 1, 2, 3, 1 }, ports(services, 4))
   end))
 
-  it("reads the weights of Curator and Spring Cloud, and warns of invalid ones", with_services(function(services, _, log)
+  it("reads the weights of Curator and Spring Cloud, unless invalid", with_services(function(services, _, log)
     register_all(services, { { weight = 2 }, { ["@class"] = SPRING, metadata = { weight = "3" } }, "text",
       { weight = -1 }, { metadata = { weight = "heavy" } }, { weight = {} }, { weight = 0.5 },
       { ["@class"] = "org.apache.dubbo.registry.zookeeper.ZookeeperInstance" } })
     assert.same({ 4, 6, 2, 2, 2, 2, 1, 200 }, tally(ports(services, 219, WEIGHTED)))
     local all = services:instances("shop")
-    assert.same({ 2, 3, false, false }, { all[1].weight, all[2].weight, all[3].weight or false, all[4].weight or false })
+    assert.same({ 2, 3 }, { all[1].weight, all[2].weight, all[3].weight, all[4].weight })
     zk.pause()
     assert.equal(3, #log)
     assert.equal("BADDATA: /services/shop/i0004: the weight is not a number from 0 to 2147483647; using the default",

@@ -1,8 +1,8 @@
 --- The instances of a service that one kind of pick may return, and the strategies that choose among them.
 ---
 --- The *members* of a pool are the enabled instances that pass its filter. The strategies choose among the *usable*
---- members: those that have not failed recently, or all if each has failed. Both lists are made again after the view has
---- changed, and when a failed instance is due again.
+--- members: those that have not failed recently, or all if each has failed. Both lists are made again after the view
+--- has changed, and when a failed instance is due again.
 local core = require "zklua.core"
 local hashed = require "zklua.recipes.discovery.hashed"
 local metadata = require "zklua.layouts.metadata"
@@ -107,61 +107,61 @@ end
 local by = {}
 M.by = by
 
-function by.round_robin(self, usable)
-  self.turn = self.turn % #usable + 1
-  return usable[self.turn]
+function by.round_robin(pool, usable)
+  pool.turn = pool.turn % #usable + 1
+  return usable[pool.turn]
 end
 
 -- math.random would give every process the same sequence on some Lua versions.
-function by.random(self, usable)
-  local view = self.view
+function by.random(pool, usable)
+  local view = pool.view
   view.chance = view.chance * 16807 % 2147483647
   return usable[view.chance % #usable + 1]
 end
 
 -- Among equals, it continues after the last choice. No member has fewer uses than `fewest`, so the search can stop at
 -- one that has this many.
-function by.least(self, usable)
-  local count, turn, best = #usable, self.turn, nil
-  local fewest = self.view.fewest_in == usable and self.view.fewest or 0
+function by.least(pool, usable)
+  local count, turn, best = #usable, pool.turn, nil
+  local fewest = pool.view.fewest_in == usable and pool.view.fewest or 0
   for i = turn, turn + count - 1 do
     local entry = usable[i % count + 1]
     if not best or entry.uses < best.uses then
-      best, self.turn = entry, i % count + 1
+      best, pool.turn = entry, i % count + 1
     end
     if best.uses <= fewest then
       break
     end
   end
-  self.view.fewest, self.view.fewest_in = best.uses, usable
+  pool.view.fewest, pool.view.fewest_in = best.uses, usable
   return best
 end
 
-function by.sticky(self, usable)
-  if self.stuck_in ~= usable then
+function by.sticky(pool, usable)
+  if pool.stuck_in ~= usable then
     local same
-    for i = 1, self.stuck and #usable or 0 do
-      same = usable[i].name == self.stuck.name and usable[i] or same
+    for i = 1, pool.stuck and #usable or 0 do
+      same = usable[i].name == pool.stuck.name and usable[i] or same
     end
-    self.stuck, self.stuck_in = same or by.random(self, usable), usable
+    pool.stuck, pool.stuck_in = same or by.random(pool, usable), usable
   end
-  return self.stuck
+  return pool.stuck
 end
 
-function by.weighted(self, usable)
-  if self.schedule_of ~= usable then
-    self.schedule, self.schedule_of = weighted.new(usable, self.schedule), usable
+function by.weighted(pool, usable)
+  if pool.schedule_of ~= usable then
+    pool.schedule, pool.schedule_of = weighted.new(usable, pool.schedule), usable
   end
-  return self.schedule:next()
+  return pool.schedule:next()
 end
 
 -- An empty key selects round robin, as in nginx.
-function by.hash(self, usable, key)
+function by.hash(pool, usable, key)
   if key == "" or not usable[2] then
-    return by.weighted(self, usable)
+    return by.weighted(pool, usable)
   end
-  self.slots = self.slots or hashed.new(usable)
-  return self.slots:find(key --[[@as string]])
+  pool.slots = pool.slots or hashed.new(usable)
+  return pool.slots:find(key --[[@as string]])
 end
 
 --- A member whose endpoint is not in `tried`: a usable one if possible. Nil if there is none.

@@ -1,13 +1,22 @@
 --- Smooth weighted round robin. At each pick every candidate gains its weight as credit; the one with the most credit
---- is chosen, and pays the sum of the weights. Up to FAN_OUT instances, that gives the order of nginx's upstream module.
+--- is chosen, and pays the sum of the weights. Up to FAN_OUT instances, the order is that of nginx's upstream module.
 ---
 --- A pass over all instances would make a pick's cost grow with their number. So they are the leaves of a tree, and
 --- each level chooses among at most FAN_OUT groups: 1,000 instances need three levels.
 local FAN_OUT = 10
 
+--- An instance, or a list of further nodes.
+---@class zklua.discovery.Node
+---@field name string|nil
+---@field weight number
+---@field credit number
+---@field entry zklua.discovery.Entry|nil
+---@field parent zklua.discovery.Node|nil
+---@field [integer] zklua.discovery.Node
+
 ---@class zklua.discovery.Weighted
----@field private root table
----@field private nodes table<string, table>  all but the root, by a name that outlasts a change of the instances
+---@field root zklua.discovery.Node
+---@field nodes table<string, zklua.discovery.Node>  all but the root, by a name that outlasts a change of the instances
 local Weighted = {}
 Weighted.__index = Weighted
 
@@ -16,7 +25,8 @@ local M = {}
 -- A node starts with the share of credit that it had before. Starting at zero would favour the first instances
 -- whenever changes are frequent.
 local function group(self, children, from, previous)
-  local node, total = { weight = 0, credit = 0 }, 0
+  local node = { weight = 0, credit = 0 } ---@type zklua.discovery.Node
+  local total = 0
   for i = from, math.min(from + FAN_OUT - 1, #children) do
     node[#node + 1], node.weight = children[i], node.weight + children[i].weight
   end
