@@ -63,9 +63,14 @@ function zk.live(path) end
 
 --- Returns a service registry that is read from the cache, so `pick` works in `balancer_by_lua_block`. `register`
 --- contacts the server.
+---
+--- Host names of instances are resolved into the field `ip` by the system's resolver, in the background: at each
+--- registration, and every 30 s. IPv4 is preferred, and the last address is kept while lookups fail. `pick` waits up
+--- to 1 s for the first lookup of a name. In a phase that cannot wait, it blocks the worker for up to 0.1 s instead;
+--- after such a timeout it does not block for 30 s.
 ---@param path string  root of the registry, in one of the subtrees in the `cache` option of `start`
 ---@param options zklua.DiscoveryOptions|nil  node format
----@return zklua.Discovery services  the registry
+---@return resty.zklua.Discovery services  the registry
 function zk.discovery(path, options) end
 
 --- Returns the metrics of all workers, distinguished by a label. The metrics of other workers are up to 5 seconds old,
@@ -78,5 +83,36 @@ function zk.prometheus() end
 ---@return { client: fun(), cache: fun(path: string), live: fun(path: string), discovery: fun(path: string) } ensemble
 ---  the functions above, for that ensemble
 function zk.ensemble(name) end
+
+--- A service registry in nginx, as returned by `zk.discovery`.
+---@class resty.zklua.Discovery: zklua.Discovery
+local Discovery = {}
+
+--- Options of `services:balance`.
+---@class resty.zklua.BalanceOptions
+---@field by "weighted"|"hash"|"round_robin"|"random"|"sticky"|nil  load balancing strategy, as for `pick`; default
+---  "weighted"
+---@field key string|number|nil  as for `pick`
+---@field metadata table<string, string|number|boolean>|nil  as for `pick`
+---@field tries integer|nil  the most instances to try for one request, from 1 to 1,000; default 3
+
+--- Sends the request to an instance of a service. Call it in `balancer_by_lua_block`, in `http {}` or `stream {}`.
+---
+--- ```lua
+--- -- balancer_by_lua_block
+--- require("resty.zklua").discovery("/services"):balance("shop", { by = "hash", key = ngx.var.remote_addr })
+--- ```
+---
+--- * `proxy_next_upstream` decides which failures are retried. A retry goes to another instance, and excludes the
+---   failed one as `instance:fail()` does. nginx does not run the balancer after a request's last attempt. To count that
+---   failure too, keep the returned instance in `ngx.ctx` and call `fail` in `log_by_lua_block`.
+--- * An instance without a valid port, or whose host name does not resolve, is skipped with a warning. The worker is
+---   blocked for a first lookup only if no other instance is available.
+--- * If there is no instance, or the cache is not loaded, the call logs why and does not return. nginx then acts as for
+---   an upstream without live servers: status 502, or a closed connection in `stream {}`.
+---@param service string  name of the service
+---@param options resty.zklua.BalanceOptions|nil  strategy, filter and retries
+---@return zklua.Instance instance  the instance of this attempt
+function Discovery:balance(service, options) end
 
 return zk

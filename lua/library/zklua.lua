@@ -3308,9 +3308,13 @@ function Discovery:instances(service, options) end
 
 --- Options of `services:pick`.
 ---@class zklua.PickOptions: zklua.CallOptions
----@field by "round_robin"|"random"|"least"|"sticky"|nil  load balancing strategy. "round_robin" (default): each in
----  turn. "random": at random. "least": the instance with the fewest picks not yet marked `done`. "sticky": the same
----  instance until it leaves or fails
+---@field by "round_robin"|"random"|"least"|"sticky"|"weighted"|"hash"|nil  load balancing strategy. "round_robin"
+---  (default): each in turn. "random": at random. "least": the instance with the fewest picks not yet marked `done`.
+---  "sticky": the same instance until it leaves or fails. "weighted": smooth weighted round robin. "hash": consistent
+---  hashing of `key`. Only the last two use weights, and they never return an instance of weight 0
+---@field key string|number|nil  required with "hash", and not allowed otherwise. "" gives a "weighted" pick
+---@field metadata table<string, string|number|boolean>|nil  choose only among instances with all these values, compared
+---  as text. A value is read from `payload.metadata`, or else from `payload`, which has Dubbo's URL parameters
 
 --- Chooses an instance for a request (client-side load balancing), from memory as `instances` does. Instances that
 --- failed recently are excluded, unless all have failed.
@@ -3322,9 +3326,14 @@ function Discovery:instances(service, options) end
 --- instance:done() -- or instance:fail() if the request failed
 --- ```
 ---
---- Errors: EMPTY (the service has no instance), and the common errors.
+--- "weighted" has the order of nginx's upstream module for up to 10 instances, and exact shares for any number.
+--- "hash" maps a key to the same instance in every process that sees the same addresses, ports and weights; IDs do not
+--- matter. When an instance joins, leaves or fails, only its own keys move. Keys hash to 65,536 slots, so the shares
+--- of 1,000 equal instances vary by about 12%. The mapping is not that of nginx's `hash` directive.
+---
+--- Errors: EMPTY (the service has no matching instance), and the common errors.
 ---@param service string  name of the service
----@param options zklua.PickOptions|nil  load balancing strategy
+---@param options zklua.PickOptions|nil  load balancing strategy and filter
 ---@return zklua.Instance|nil instance  the chosen instance
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
@@ -3353,7 +3362,12 @@ function Discovery:close() end
 ---@field service string  name of the service
 ---@field id string  ID of the instance
 ---@field address string|nil  host name or IP address
+---@field ip string|nil  only in nginx: `address` as an IP address for `set_current_peer`, with brackets for IPv6; nil
+---  until a host name has been resolved
 ---@field port integer|nil  port of the service
+---@field weight number|nil  the registered weight, up to 2,147,483,647: `payload.weight` or else
+---  `payload.metadata.weight`, or in Dubbo what a rule in `SERVICE/configurators` sets. Without a valid one, `pick`
+---  assumes 100 for Dubbo and 1 otherwise. Dubbo's warm-up is not applied
 ---@field ssl_port integer|nil  TLS port, if one is registered
 ---@field payload string|table|nil  additional information that the instance registered
 ---@field scheme string|nil  Dubbo only: the protocol
@@ -3368,7 +3382,8 @@ local Instance = {}
 function Instance:done() end
 
 --- Reports that the instance did not respond, or responded incorrectly. It is excluded for 1 second, doubling with each
---- further failure up to 30 seconds.
+--- further failure up to 30 seconds. In nginx this counts for all workers, and failures are forgotten 30 seconds after
+--- the exclusion has ended.
 ---@return true ok  always true
 function Instance:fail() end
 
