@@ -4,10 +4,11 @@
 --- ```lua
 --- -- init_worker_by_lua_block
 --- require("resty.zklua").start{ servers = "zk1,zk2,zk3/shop", cache = { "/services", "/flags" },
----                               member = { ["/web"] = "10.0.0.7:80" } }
+---                               strict = true, member = { ["/web"] = "10.0.0.7:80" } }
 --- -- access_by_lua_block
 --- local zk = require "resty.zklua"
---- if zk.cache("/flags"):get("/closed") then return ngx.exit(503) end
+--- local closed, _, code = zk.cache("/flags"):get("/closed")
+--- if closed or code then return ngx.exit(503) end
 --- ```
 ---
 --- * **Cached reads.** The objects from `cache`, `live` and `discovery` are read from memory, so they work in every
@@ -27,6 +28,15 @@ local zk = {}
 --- Options of `zk.start`.
 ---@class resty.zklua.StartOptions: zklua.ConnectOptions
 ---@field cache string[]|nil  paths of the subtrees that all workers keep in memory; they need not exist
+---@field strict boolean|nil  until a subtree has been loaded, reads of it return `nil, message, "NOTCONNECTED"` instead
+---  of finding no nodes; default false. See `zk.cache` and `zk.live`
+---@field cache_file string|nil  a file that keeps the cached subtrees, so that an nginx that starts while ZooKeeper is
+---  unreachable serves them as `stale`; default: none. A relative path starts at nginx's prefix. The workers' user must
+---  be able to create files in its directory, and each `start` needs its own file. It has mode 0600 and at most 64 MiB.
+---  A thread replaces it after changes, on average at most once per second and 1 MiB per second, and at a graceful exit;
+---  `nginx -s stop` can lose the latest changes. Without changes it is rewritten every minute (less often above 1 MiB),
+---  so `age` can be that much too high. It is ignored with a warning if it is corrupt, has another chroot or none of
+---  `servers`, is world-writable or another user's, or cannot be read within 2 s
 ---@field member table<string, string|zklua.InstanceFields>|nil  registrations of this host by path, made once for all
 ---  workers. A string joins the group at that path under that name, like `c:group(path):join`. A table registers an
 ---  instance of the service at that path, like `Discovery:register`
@@ -52,11 +62,18 @@ function zk.client() end
 
 --- Returns a cached subtree. `close` has no effect, because the cache is shared. In a phase that cannot wait, `ready`
 --- returns immediately and reports whether the cache is loaded.
+---
+--- During a worker's first second, reads wait for the first load in phases that can wait. Without that load they find
+--- no nodes, and one warning is logged. With `strict`, `get`, `children`, `list`, `pairs`, `changes`, `skipped` and
+--- `age` return `nil, message, "NOTCONNECTED"` instead, and `error` has the message. Write `assert(cache:pairs())` in
+--- a loop.
 ---@param path string  a path in the `cache` option of `start`, or a descendant of one; any other raises an error
 ---@return zklua.Cache cache  the shared cache
 function zk.cache(path) end
 
---- Returns the cached value of one node.
+--- Returns the cached value of one node. Its fields wait for the first load as a cache does. With `strict`, until that
+--- load `exists` is nil, `error` has the message, `age` fails with NOTCONNECTED, and `wait` and `each` do not call their
+--- function.
 ---@param path string  a node in one of the subtrees in the `cache` option of `start`
 ---@return zklua.Live live  the live value
 function zk.live(path) end
