@@ -2,15 +2,18 @@
 -- resolver are replaced here; its own checks of nodes are in its schema_def.lua.
 local json = require("zklua.base.json")
 local capabilities = require("support.capabilities")
+local certificates = require("support.certificates")
+local files = require("support.file")
 local nginx = require("support.nginx")
+local ports = require("support.ports")
+local yaml = require("lyaml") -- APISIX's own parser
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
 
-local LUA = [[
+local LUA = [==[
   init_by_lua_block {
-    package.loaded["apisix.core.config_local"] = { local_conf = function()
-      return { discovery = { zklua = { servers = "%s", path = "/services" } } }
-    end }
+    local config = { discovery = { zklua = require("zklua.base.json").decode([=[%s]=]) } }
+    package.loaded["apisix.core.config_local"] = { local_conf = function() return config end }
     hosts = { ["shop.test"] = "10.0.0.1" }
     package.loaded["apisix.core.resolver"] = { parse_domain = function(name) return hosts[name] end }
     discovery = require "apisix.discovery.zklua"
@@ -20,7 +23,7 @@ local LUA = [[
     end
   }
   init_worker_by_lua_block { discovery.init_worker() initialized = true }
-]]
+]==]
 
 local LOCATIONS = [[
   location /nodes { content_by_lua_block { ngx.print(nodes(ngx.var.args)) } }
@@ -28,14 +31,51 @@ local LOCATIONS = [[
   location /same { content_by_lua_block { ngx.print(discovery.nodes("names") == discovery.nodes("names")) } }
   location /ready { content_by_lua_block { ngx.print(initialized, " ", discovery.check_discovery_ready()) } }
   location /problem { content_by_lua_block { ngx.print(select(2, discovery.nodes("names"))) } }
+  location /dump { content_by_lua_block { ngx.print(require("cjson").encode(discovery.dump_data())) } }
+  location /timeout { content_by_lua_block {
+    local client = require("resty.zklua").client()
+    assert(client:sync("/", { timeout = 20 }))
+    ngx.print(client:session().timeout)
+  } }
+
+  # The privileged agent needs a patched nginx. A second copy of the module, in a worker, takes its place.
+  location /agent { content_by_lua_block {
+    local process = require "ngx.process"
+    package.loaded["ngx.process"] = { type = function() return "privileged agent" end }
+    package.loaded["apisix.discovery.zklua"] = nil
+    local agent = require "apisix.discovery.zklua"
+    package.loaded["ngx.process"] = process
+    agent.init_worker()
+    ngx.print(agent.check_discovery_ready())
+  } }
 ]]
+
+local DICTIONARY = "lua_shared_dict zklua 1m;"
+
+-- The manual's YAML examples, after `changes` to their text.
+local function examples(changes)
+  local list = {}
+  for _, block in ipairs(dofile("tools/check_docs.lua").fences(files.read("docs/developing/apisix.md"))) do
+    for pattern, replacement in pairs(changes) do
+      block.code = block.code:gsub(pattern, replacement)
+    end
+    list[#list + 1] = block.fence == "yaml" and yaml.load(block.code) or nil
+  end
+  return list
+end
 
 describe("scripts/nginx/apisix #once", function()
   local zookeeper, client, server
 
-  local function start(options)
+  local function lua(settings)
+    settings = settings or {}
+    settings.servers, settings.path = settings.servers or zookeeper.connect_string, "/services"
+    return LUA:format(json.encode(settings))
+  end
+
+  local function start(options, settings)
     options.path = "scripts/nginx/?.lua;scripts/nginx/?/init.lua;lua/?.lua;lua/?/init.lua;" .. nginx.SYSTEM_PATH
-    options.http, options.server = (options.http or "") .. LUA:format(zookeeper.connect_string), LOCATIONS
+    options.http, options.server = (options.http or "") .. lua(settings), LOCATIONS
     server = nginx.start(options)
   end
 
@@ -79,13 +119,13 @@ describe("scripts/nginx/apisix #once", function()
       instances[i] = { address = "10.0.0.7", port = i, payload = payload }
     end
     register("weights", instances)
-    start({ http = "lua_shared_dict zklua 1m;" })
+    start({ http = DICTIONARY })
     assert.same({ 7, 3, 3, 1, 0, 100, 100, 100, 100, 100 }, column("weights", "weight"))
     server:logs("/services/weights/06: the weight is not a number from 0 to")
   end)
 
   it("resolves host names, follows their addresses, and skips what APISIX cannot use", function()
-    start({ http = "lua_shared_dict zklua 1m;" })
+    start({ http = DICTIONARY })
     assert.same({ "10.0.0.1", "::1" }, column("names", "host"))
     assert.same({ "shop.test", false }, column("names", "domain"))
     assert.equal("true", (server:get("/same")))
@@ -96,7 +136,7 @@ describe("scripts/nginx/apisix #once", function()
 
   it("is ready once the services are loaded", function()
     zookeeper:pause()
-    start({ http = "lua_shared_dict zklua 1m;" })
+    start({ http = DICTIONARY })
     assert.matches("^true false.* /services has not been loaded", (server:get("/ready")))
     zookeeper:resume()
     server:get("/nodes?names")
@@ -110,17 +150,130 @@ describe("scripts/nginx/apisix #once", function()
     server:logs("zklua discovery cannot start")
   end)
 
+  it("gives the privileged agent the workers' readiness, and does not start there", function()
+    zookeeper:pause()
+    start({ http = DICTIONARY })
+    local function agent_answers(pattern)
+      assert(zkserver.wait_for(20, function() return server:get("/agent"):find(pattern) end), server:log())
+    end
+    agent_answers("^false.* /services has not been loaded")
+    zookeeper:resume()
+    agent_answers("^true")
+    assert.not_matches("cannot start", server:log())
+    server:reload({ http = DICTIONARY .. lua({ tls = 1 }) })
+    agent_answers("^false.*tls must be")
+  end)
+
+  it("warns once of an unknown key, without its value", function()
+    start({ http = DICTIONARY, workers = 2 }, { pasword = "planted" })
+    assert.same({ 1, 3 }, column("names", "port"))
+    assert.same({ servers = zookeeper.connect_string, path = "/services", pasword = "(hidden)" },
+      json.decode((server:get("/dump"))).config)
+    local log = server:quit().stderr
+    assert.equal(1, select(2, log:gsub("unknown key", "")))
+    assert.matches('%[warn%][^\n]* unknown key "pasword" in discovery.zklua; valid keys: auth, cache_file, ', log)
+    assert.not_matches("planted", log)
+  end)
+
+  it("reports an invalid value, without its secrets", function()
+    for text, problem in pairs({
+      ["auth: digest:a:planted"] = "auth must be a list of",
+      ["auth: [digest, 'a:planted']"] = "auth must be a list of",
+      ["auth: { digest: 'a:planted' }"] = "auth must be a list of",
+      ["auth: [{ scheme: digest, id: 'a:planted' }]"] = "auth must be a list of",
+      ["sasl: a:planted"] = "sasl must be a boolean or a table",
+      ["sasl: { user: a, pasword: planted }"] = 'unknown option "pasword"',
+      ["tls: { key: k.pem, password: planted }"] = "tls.key requires tls.cert",
+      ["session_timeout: 10s"] = "session_timeout must be a number",
+    }) do
+      start({ http = DICTIONARY }, yaml.load(text))
+      local dump = server:get("/dump")
+      assert.matches(problem, json.decode(dump).error, 1, true)
+      server:logs(problem)
+      assert.not_matches("planted", dump .. server:log())
+      server:stop()
+    end
+  end)
+
+  describe("with a secured ensemble", function()
+    local PASSWORD = "80412975361" -- APISIX makes a number of such a variable
+    local made, secured, settings
+
+    lazy_setup(function()
+      made = certificates.new():issue("server", { hosts = "IP:127.0.0.1" })
+      made:pkcs12("server", "store")
+      made:write("jaas", ('Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_gateway="%s"; };')
+        :format(PASSWORD))
+      assert(os.execute(("cd '%s' && chmod 600 jaas server.p12"):format(made.directory)))
+      local port = ports.reserve(1)[1]
+      secured = zkserver.start({ tick_time = 2000, config = {
+        secureClientPort = port, secureClientPortAddress = "127.0.0.1", ["ssl.clientAuth"] = "none",
+        ["ssl.keyStore.location"] = made:file("server.p12"), ["ssl.keyStore.password"] = "store",
+        ["java.security.auth.login.config"] = made:file("jaas"),
+        ["authProvider.1"] = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+      } })
+      settings = examples({ ["zk1:2281[^\"]*"] = "127.0.0.1:" .. port, ["/etc/zookeeper"] = made.directory,
+        ["/var/cache/apisix"] = made.directory, ['"${{ZK_PASSWORD}}"'] = PASSWORD,
+        [":${{ZK_PASSWORD}}"] = ":" .. PASSWORD })[3].discovery.zklua
+      for name, login in pairs({
+        auth = { auth = { { "digest", "gateway:" .. PASSWORD } } },
+        sasl = { sasl = { user = "gateway", password = PASSWORD } },
+      }) do -- each service can be read with only one of the two
+        local owner = assert(zk.connect(secured.connect_string, login))
+        assert(owner:ensure("/services"))
+        assert(owner:create("/services/" .. name, "", { acl = "creator" }))
+        assert(owner:create("/services/" .. name .. "/a", '{"id": "a", "address": "10.0.0.7", "port": 80}',
+          { acl = "creator" }))
+        owner:close()
+      end
+    end)
+
+    lazy_teardown(function()
+      secured:stop()
+      made:remove()
+    end)
+
+    it("passes on the manual's settings, hides the secrets, and starts during an outage", function()
+      start({ http = DICTIONARY, level = "info" }, settings)
+      assert.same({ { 80 }, { 80 } }, { column("auth", "port"), column("sasl", "port") })
+      assert.equal("6", (server:get("/timeout")))
+      local dump = server:get("/dump")
+      assert.same({ servers = settings.servers, path = "/services", session_timeout = 6,
+        cache_file = made:file("zklua"), auth = "(hidden)", sasl = "(hidden)", tls = "(hidden)" },
+        json.decode(dump).config)
+      assert.not_matches(PASSWORD, dump .. server:log())
+      assert.not_matches("unknown key", server:log())
+
+      assert(zkserver.wait_for(20, function() return files.names(made.directory, "^zklua$")[1] end), server:log())
+      server:stop()
+      secured:stop()
+      start({ http = DICTIONARY }, settings)
+      assert.same({ 80 }, column("sasl", "port"))
+      assert.matches("^true true", (server:get("/ready")))
+    end)
+  end)
+
+  it("works with the manual's setup", function()
+    local config = examples({ ["zk1:2181[^\"]*"] = zookeeper.connect_string })[2]
+    local name, size = next(config.nginx_config.http.custom_lua_shared_dict)
+    start({ http = ("lua_shared_dict %s %s;"):format(name, size) }, config.discovery.zklua)
+    assert.same({ 1, 3 }, column("names", "port"))
+  end)
+
   local it_in_stream = capabilities.guard("nginx_stream")
 
-  it_in_stream("works in stream {} too", function()
-    local port = require("support.ports").reserve(1)[1]
-    start({ http = "lua_shared_dict zklua 1m;", stream = "lua_shared_dict zklua_stream 1m;"
-      .. LUA:format(zookeeper.connect_string) .. ([[
+  it_in_stream("works in stream {} too, with a cache file of its own", function()
+    local port, settings = ports.reserve(1)[1], { cache_file = "copy" }
+    start({ http = DICTIONARY, stream = examples({})[2].nginx_config.stream_configuration_snippet
+      .. lua(settings) .. ([[
       server {
         listen 127.0.0.1:%d;
         preread_by_lua_block { ngx.ctx.nodes = nodes("names") }
         content_by_lua_block { ngx.req.socket():receiveuntil("\r\n\r\n")() ngx.say(ngx.ctx.nodes) }
-      }]]):format(port) })
+      }]]):format(port) }, settings)
     assert.same(json.decode((server:get("/nodes?names"))), json.decode(server:request("/", nil, port):says("(.*)\n")))
+    assert(zkserver.wait_for(20, function()
+      return files.names(server.dir, "^copy$")[1] and files.names(server.dir, "^copy%.stream$")[1]
+    end), server:log())
   end)
 end)

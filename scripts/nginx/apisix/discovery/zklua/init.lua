@@ -1,27 +1,12 @@
 --- ZooKeeper service discovery for Apache APISIX. It runs in the gateway and needs no sidecar process.
----
---- Add this to APISIX's conf/config.yaml, where DIR is the directory that contains this `apisix` directory:
----
----     apisix:
----       extra_lua_path: "DIR/?.lua;DIR/?/init.lua"
----     nginx_config:
----       http:
----         custom_lua_shared_dict: { zklua: 10m }
----       stream_configuration_snippet: "lua_shared_dict zklua_stream 10m;"   # only with stream_proxy
----     discovery:
----       zklua: { servers: "zk1:2181,zk2:2181", path: /services }
----
---- The upstream of a route or a stream route can then name a service instead of listing nodes. The instances are read
---- from memory:
----
----     { "type": "roundrobin", "discovery_type": "zklua", "service_name": "shop" }
----
---- The module reads the format of Curator and Spring Cloud, or Dubbo's with `dialect: dubbo`. An instance's weight is
---- `payload.weight` or else `payload.metadata.weight` (default 100), rounded to a whole number; a positive weight is at
---- least 1. Host names are resolved by APISIX's resolver. An instance is skipped if it is out of service, if its port
---- is invalid, or if its name cannot be resolved.
+--- docs/developing/apisix.md has the setup. The packages install this directory as the module `apisix.discovery.zklua`.
 local config = require "apisix.core.config_local"
 local nodes = require "apisix.discovery.zklua.nodes"
+local process = require "ngx.process"
+local settings = require "apisix.discovery.zklua.settings"
+
+local READINESS = "apisix readiness" -- a key in the shared dictionary: true, or why the workers are not ready
+local READINESS_PAUSE = 0.1 -- seconds between its updates, until it is true
 
 local M = {}
 
@@ -40,16 +25,49 @@ end
 
 local function start()
   local module = require "resty.zklua"
-  module.start({ servers = options().servers, cache = { options().path } })
+  module.start(settings.start_options(options()))
   zk = module
+end
+
+-- APISIX's privileged agent runs as root, so it must not become the process that reads from ZooKeeper: the workers
+-- could not read its cache file. It serves /status/ready, so a worker publishes the answer to that.
+local function is_agent()
+  return process.type() == "privileged agent"
+end
+
+local function publish_readiness(premature)
+  if not premature then
+    local ok, message = M.check_discovery_ready()
+    ngx.shared.zklua:safe_set(READINESS, ok or message)
+    if zk and not ok then
+      ngx.timer.at(READINESS_PAUSE, publish_readiness)
+    end
+  end
+end
+
+local function published_readiness()
+  if not ngx.shared.zklua then
+    return false, "zklua discovery needs the shared dictionary zklua: add it to custom_lua_shared_dict"
+  end
+  local state = ngx.shared.zklua:get(READINESS) or problem
+  return state == true, state ~= true and state or nil
 end
 
 --- Does not raise: an error would abort APISIX's own initialization, and with it the routes that do not use zklua.
 function M.init_worker()
+  if is_agent() then
+    return
+  end
   local ok, message = pcall(start)
   if not ok then
     problem = ("zklua discovery cannot start in %s {}: %s"):format(ngx.config.subsystem, tostring(message))
     ngx.log(ngx.ERR, problem)
+  end
+  if ngx.worker.id() == 0 then
+    settings.warn_of_unknown(options())
+    if ngx.shared.zklua then -- only in http {}
+      ngx.timer.at(0, publish_readiness)
+    end
   end
 end
 
@@ -67,7 +85,9 @@ end
 
 --- APISIX's /status/ready fails until the services have been loaded.
 function M.check_discovery_ready()
-  if not zk then
+  if is_agent() then
+    return published_readiness()
+  elseif not zk then
     return false, problem
   end
   local ok, message = zk.cache(options().path):ready(0)
@@ -77,13 +97,13 @@ end
 --- What the control API shows at /v1/discovery/zklua/dump.
 function M.dump_data()
   if not zk then
-    return { config = options(), services = {}, error = problem }
+    return { config = settings.redacted(options()), services = {}, error = problem }
   end
   local known = {}
   for _, service in ipairs(services():services() or {}) do
     known[service] = M.nodes(service)
   end
-  return { config = options(), services = known }
+  return { config = settings.redacted(options()), services = known }
 end
 
 return M

@@ -5,6 +5,12 @@ return {
     servers = { type = "string", minLength = 1 },
     path = { type = "string", pattern = "^/" },
     dialect = { enum = { "curator", "dubbo" } },
+    -- No patterns here: the error for one would quote the secret. The module checks the rest when it starts.
+    auth = { type = "array", items = { type = "array", items = { type = "string" }, minItems = 2, maxItems = 2 } },
+    sasl = { type = { "boolean", "object" } },
+    tls = { type = { "boolean", "object" } },
+    session_timeout = { type = "number", minimum = 0.001 },
+    cache_file = { type = "string", minLength = 1 },
   },
   required = { "servers", "path" },
 }
