@@ -177,10 +177,11 @@ end
 local function turn(premature, self)
   if premature then
     self.runtime:daemon(end_slowly, self)
-  else
+    return
+  elseif not self.is_passive then
     self.reader:turn()
-    self.copies:refresh()
   end
+  self.copies:refresh()
 end
 
 local function first_turn(premature, self)
@@ -237,7 +238,9 @@ function Ensemble:start(given)
     end
     self.shelf, self.roots, self.members = shelf, roots, members
     self.file = own.cache_file and cache_files.new(own.cache_file, self.name, options)
-    restore(shelf, roots, self.file)
+    -- A privileged agent has no worker id. It runs as root, so the workers could not read a file that it has written.
+    self.is_passive = self.file and not ngx.worker.id()
+    restore(shelf, roots, not self.is_passive and self.file or nil)
     self.copies, self.reader = copies.new(self.runtime, shelf, roots, own.strict), readers.new(self)
     assert(ngx.timer.at(0, first_turn, self))
     assert(ngx.timer.every(TURN, turn, self))

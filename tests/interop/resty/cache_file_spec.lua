@@ -107,6 +107,15 @@ describe("nginx's cache_file #once", function()
     zookeeper:stop()
   end)
 
+  it("is left to the workers by a privileged agent", function()
+    prepare()
+    way:refuse(false)
+    -- The agent needs a patched nginx. Here the only worker has no id instead, as the agent has none.
+    server = nginx.start({ http = "init_by_lua_block { ngx.worker.id = function() end }" .. http({}), server = SERVER })
+    server:logs("first read: nil, late")
+    assert.equal("NOTCONNECTED", (server:get("/flags")))
+  end)
+
   it("serves stale flags and instances from the first request, until ZooKeeper is back", function()
     local binary, began = "\0\255\r\nend 1 2\n", zk.now()
     assert(client:create("/flags/b", binary))
