@@ -3,7 +3,6 @@
 --- APISIX rejects a whole list for one invalid port or weight, and passes each host to nginx's balancer, which accepts
 --- only IP addresses.
 local DEFAULT_WEIGHT = 100
-local WEIGHT_MAX = 2 ^ 31 - 1
 
 ---@class apisix.zklua.Node
 ---@field host string
@@ -27,15 +26,8 @@ local function warn(instance, ...)
 end
 
 local function weight_of(instance)
-  local payload = type(instance.payload) == "table" and instance.payload or {}
-  local given = payload.weight or type(payload.metadata) == "table" and payload.metadata.weight
-  local weight = tonumber(given)
-  if weight and weight >= 0 and weight <= WEIGHT_MAX then
-    return weight > 0 and math.max(1, math.floor(weight + 0.5)) or 0
-  elseif given then
-    warn(instance, "the weight is not a number from 0 to ", WEIGHT_MAX, "; using ", DEFAULT_WEIGHT)
-  end
-  return DEFAULT_WEIGHT
+  local weight = instance.weight or DEFAULT_WEIGHT
+  return weight > 0 and math.max(1, math.floor(weight + 0.5)) or 0
 end
 
 local function has_valid_port(instance)
