@@ -7,6 +7,7 @@ local FOREIGN = {
   ["`connect() failed (111: Connection refused), context: ngx.timer`"] = "nginx",
   ["`module 'resty.zklua' not found`"] = "Lua",
   ["`no host allowed`"] = "nginx",
+  ["`no live upstreams`"] = "nginx",
   ["No Kerberos credentials available"] = "Kerberos",
   ["Server zookeeper/... not found"] = "Kerberos",
 }
