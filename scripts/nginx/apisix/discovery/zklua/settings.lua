@@ -1,6 +1,11 @@
 --- Converts `discovery.zklua` in APISIX's config.yaml to the options of resty.zklua's `start`, which checks them.
 local schema = require "apisix.discovery.zklua.schema"
-local sorted_keys = require "zklua.base.sorted_keys"
+
+local VALID_KEYS = {}
+for key in pairs(schema.properties) do
+  VALID_KEYS[#VALID_KEYS + 1] = key
+end
+table.sort(VALID_KEYS)
 
 --- The keys whose values the control API shows. Any other may hold a secret, even a misspelled one.
 local PUBLIC = { servers = true, path = true, dialect = true, session_timeout = true, cache_file = true }
@@ -62,7 +67,7 @@ function M.warn_of_unknown(given)
   for key in pairs(given) do
     if not schema.properties[key] then
       ngx.log(ngx.WARN, ("zklua: ignoring the unknown key %q in discovery.zklua; valid keys: %s"):format(tostring(key),
-        table.concat(sorted_keys(schema.properties), ", ")))
+        table.concat(VALID_KEYS, ", ")))
     end
   end
 end
