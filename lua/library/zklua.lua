@@ -3314,7 +3314,8 @@ function Discovery:instances(service, options) end
 ---  hashing of `key`. Only the last two use weights, and they never return an instance of weight 0
 ---@field key string|number|nil  required with "hash", and not allowed otherwise. "" gives a "weighted" pick
 ---@field metadata table<string, string|number|boolean>|nil  choose only among instances with all these values, compared
----  as text. A value is read from `payload.metadata`, or else from `payload`, which has Dubbo's URL parameters
+---  as text. A value is read from `payload.metadata`, or else from `payload`, which has Dubbo's URL parameters.
+---  `scheme` selects a Dubbo protocol
 
 --- Chooses an instance for a request (client-side load balancing), from memory as `instances` does. Instances that
 --- failed recently are excluded, unless all have failed.
@@ -3367,7 +3368,8 @@ function Discovery:close() end
 ---@field port integer|nil  port of the service
 ---@field weight number|nil  the registered weight, up to 2,147,483,647: `payload.weight` or else
 ---  `payload.metadata.weight`, or in Dubbo what a rule in `SERVICE/configurators` sets. Without a valid one, `pick`
----  assumes 100 for Dubbo and 1 otherwise. Dubbo's warm-up is not applied
+---  assumes 100 for Dubbo and 1 otherwise. Dubbo's warm-up, and the weights in Dubbo 3's metadata service, are not
+---  applied
 ---@field ssl_port integer|nil  TLS port, if one is registered
 ---@field payload string|table|nil  additional information that the instance registered
 ---@field scheme string|nil  Dubbo only: the protocol

@@ -13,6 +13,11 @@ local function tables_of(instance)
   return payload, type(payload.metadata) == "table" and payload.metadata or NONE
 end
 
+-- Up to release 2.7.0, Dubbo registers the settings of <dubbo:provider> with a prefix.
+local function from_dubbo_url(instance, payload, name)
+  return instance.scheme and (payload["default." .. name] or name == "scheme" and instance.scheme) or nil
+end
+
 --- A scalar as text that is the same on every Lua version; nil for any other value.
 ---@param value any
 ---@return string|nil
@@ -29,7 +34,7 @@ end
 ---@return string|nil
 function M.get(instance, name)
   local payload, metadata = tables_of(instance)
-  return M.text(metadata[name]) or M.text(payload[name])
+  return M.text(metadata[name]) or M.text(payload[name]) or from_dubbo_url(instance, payload, name)
 end
 
 --- The registered weight; nil if there is none, and nil and true if it is invalid.
@@ -38,9 +43,9 @@ end
 ---@return number|nil, boolean|nil
 function M.weight(instance, override)
   local payload, metadata = tables_of(instance)
-  local given = override or payload.weight or metadata.weight
+  local given = override or payload.weight or metadata.weight or from_dubbo_url(instance, payload, "weight")
   local weight = tonumber(given or "")
-  if weight and weight >= 0 and weight <= M.WEIGHT_MAX then
+  if weight and (weight >= 0 or instance.scheme) and weight <= M.WEIGHT_MAX then
     return weight > 0 and math.max(weight, WEIGHT_MIN) or 0
   end
   return nil, given and true
