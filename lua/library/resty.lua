@@ -82,7 +82,8 @@ function zk.live(path) end
 --- contacts the server.
 ---
 --- Host names of instances are resolved into the field `ip` by the system's resolver, in the background: at each
---- registration, and every 30 s. IPv4 is preferred, and the last address is kept while lookups fail. `pick` waits up
+--- registration, and every 30 s. Up to 16 addresses are kept, also while lookups fail. `ip` is the first, IPv4 before
+--- IPv6, and moves to the next after a failure. `pick` waits up
 --- to 1 s for the first lookup of a name. In a phase that cannot wait, it blocks the worker for up to 0.1 s instead;
 --- after such a timeout it does not block for 30 s.
 ---@param path string  root of the registry, in one of the subtrees in the `cache` option of `start`
@@ -111,7 +112,8 @@ local Discovery = {}
 ---  "weighted"
 ---@field key string|number|nil  as for `pick`
 ---@field metadata table<string, string|number|boolean>|nil  as for `pick`
----@field tries integer|nil  the most instances to try for one request, from 1 to 1,000; default 3
+---@field tries integer|nil  the most instances to try for one request, from 1 to 1,000; default 3.
+---  `proxy_next_upstream_tries` lowers it, except in `stream {}` of an nginx without OpenResty's patches
 
 --- Sends the request to an instance of a service. Call it in `balancer_by_lua_block`, in `http {}` or `stream {}`.
 ---
@@ -121,8 +123,8 @@ local Discovery = {}
 --- ```
 ---
 --- * `proxy_next_upstream` decides which failures are retried. A retry goes to another instance, and excludes the
----   failed one as `instance:fail()` does. nginx does not run the balancer after a request's last attempt. To count that
----   failure too, keep the returned instance in `ngx.ctx` and call `fail` in `log_by_lua_block`.
+---   failed one as `instance:fail()` does. A failure that is not retried counts only through `report`.
+--- * It connects to `ip` and `port`, or `ssl_port` if there is no `port`.
 --- * An instance without a valid port, or whose host name does not resolve, is skipped with a warning. The worker is
 ---   blocked for a first lookup only if no other instance is available.
 --- * If there is no instance, or the cache is not loaded, the call logs why and does not return. nginx then acts as for
@@ -131,5 +133,10 @@ local Discovery = {}
 ---@param options resty.zklua.BalanceOptions|nil  strategy, filter and retries
 ---@return zklua.Instance instance  the instance of this attempt
 function Discovery:balance(service, options) end
+
+--- Counts the outcome of a request's last attempt, which `balance` cannot see. Call it in `log_by_lua_block` of the
+--- `server`. Without it, an instance is not excluded for failures that nginx does not retry, such as a POST that times
+--- out. A status that the instance itself has sent is no failure. In `stream {}`, only a failed connect is one.
+function Discovery:report() end
 
 return zk

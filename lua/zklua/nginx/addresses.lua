@@ -4,11 +4,13 @@
 --- a lookup for all, and the workers after a reload start with the addresses of those before.
 local core = require "zklua.core"
 local ffi = require "ffi"
+local sorted_keys = require "zklua.base.sorted_keys"
 
 local POLL = 0.05 -- seconds between checks for results
 local REFRESH, RETRY = 30, 2 -- seconds until the next lookup, after a success and after a failure
 local SHARED = 3600 -- seconds for which other workers may start with a result
 local RUNNING_MAX = 32 -- lookups at a time
+local ADDRESSES_MAX = 16 -- of one name
 local NAME_MAX = 253 -- bytes
 
 ffi.cdef "int zklua_nginx_usleep(unsigned int microseconds) __asm__(\"usleep\");"
@@ -17,7 +19,7 @@ ffi.cdef "int zklua_nginx_usleep(unsigned int microseconds) __asm__(\"usleep\");
 ---@field name string
 ---@field key string
 ---@field entries table<zklua.discovery.Entry, true>
----@field ip string|nil  the last address, which outlasts failed lookups
+---@field ips string|nil  the last addresses, each followed by a space; they outlast failed lookups
 ---@field pending number|nil  since when it has been waiting for its first result
 ---@field due number|nil  when to look it up again; nil during a lookup
 
@@ -71,41 +73,41 @@ local function literal(address)
 end
 
 local function assign(entry, ip)
-  local port = entry.instance.port
-  local is_reachable = ip ~= nil and port ~= nil and port >= 1 and port <= 65535 and port % 1 == 0
+  local port = entry.instance.port or entry.instance.ssl_port
+  local is_reachable = ip ~= nil and type(port) == "number" and port >= 1 and port <= 65535 and port % 1 == 0
   if entry.is_resolving or is_reachable ~= entry.is_reachable then
     entry.view.version = entry.view.version + 1
   end
   entry.instance.ip, entry.is_reachable, entry.is_resolving = ip, is_reachable, nil
 end
 
-local function settle(record, ip)
-  record.ip, record.pending = ip or record.ip, nil
+-- An instance keeps its address while its name has it.
+local function assign_from(entry, record)
+  local ips, current = record.ips or "", entry.instance.ip
+  assign(entry, current and (" " .. ips):find(" " .. current .. " ", 1, true) and current or ips:match("%S+"))
+end
+
+local function settle(record, ips)
+  record.ips, record.pending = ips or record.ips, nil
   for entry in pairs(record.entries) do
-    assign(entry, record.ip)
+    assign_from(entry, record)
   end
 end
 
--- The current address while the name has it. Otherwise IPv4 comes first: many servers listen on nothing else.
-local function best_of(addresses, current)
-  local v4, v6
-  for _, address in ipairs(addresses) do
-    local ip = literal(address)
-    if ip and ip == current then
-      return ip
-    end
-    v4, v6 = v4 or ip == address and ip or nil, v6 or ip
-  end
-  return v4 or v6
-end
-
+-- IPv4 comes first, because many servers listen on nothing else.
 local function finish(self, record, addresses)
-  local ip = best_of(addresses, record.ip)
-  if ip then
-    self.notes:set(record.key, ip, SHARED)
+  local set = {}
+  for _, address in ipairs(addresses) do
+    set[literal(address) or ""] = true
   end
-  record.due = core.now() + (ip and REFRESH or RETRY)
-  settle(record, ip)
+  set[""] = nil
+  local list = sorted_keys(set)
+  local ips = list[1] and table.concat(list, " ", 1, math.min(#list, ADDRESSES_MAX)) .. " "
+  if ips then
+    self.notes:set(record.key, ips, SHARED)
+  end
+  record.due = core.now() + (ips and REFRESH or RETRY)
+  settle(record, ips)
 end
 
 local function poll(self)
@@ -136,7 +138,7 @@ end
 local function scan(self, now)
   for name, record in pairs(self.names) do
     local shared = self.notes:get(record.key)
-    if shared and shared ~= record.ip then
+    if shared and shared ~= record.ips then
       settle(record, shared)
     end
     if record.due and record.due <= now then
@@ -171,11 +173,11 @@ function Addresses:add(entry)
   if not record then
     record = { name = name, key = self.notes:key("address", name), due = 0,
       entries = setmetatable({}, { __mode = "k" }) } -- a view may be dropped as a whole
-    record.ip = self.notes:get(record.key)
+    record.ips = self.notes:get(record.key)
     self.names[name] = record
   end
-  record.entries[entry], record.pending = true, not record.ip and (record.pending or core.now()) or nil
-  assign(entry, record.ip)
+  record.entries[entry], record.pending = true, not record.ips and (record.pending or core.now()) or nil
+  assign_from(entry, record)
   entry.is_resolving, entry.address = record.pending and true, record
   look_up(self, record)
   poll(self)
@@ -187,6 +189,27 @@ function Addresses.remove(_, entry)
   if entry.address then
     entry.address.entries[entry] = nil
   end
+end
+
+--- Moves an entry to the next address of its name. False if it is back at the first: then all of them have failed.
+---@param entry zklua.discovery.Entry
+---@return boolean
+function M.advance(entry)
+  local ips = entry.address and entry.address.ips
+  if not ips then
+    return false
+  end
+  local _, last = (" " .. ips):find(" " .. entry.instance.ip .. " ", 1, true)
+  local following = last and ips:match("%S+", last)
+  entry.instance.ip = following or ips:match("%S+")
+  return following ~= nil
+end
+
+--- The number of addresses of an entry's name.
+---@param entry zklua.discovery.Entry
+---@return integer
+function M.count(entry)
+  return entry.address and select(2, (entry.address.ips or ""):gsub(" ", " ")) or 1
 end
 
 --- Waits for the first lookup of an entry's name, if it is recent. A phase that cannot yield blocks the worker instead

@@ -1,6 +1,8 @@
---- `services:balance`: all that `balancer_by_lua_block` has to do, in http {} and in stream {}.
+--- `services:balance`: all that `balancer_by_lua_block` has to do, in http {} and in stream {}. `services:report` counts
+--- the last attempt of a request, after which nginx does not run that block.
 ---
 --- nginx runs that block once for each attempt, so the instances that a request has tried are kept in ngx.ctx.
+local addresses = require "zklua.nginx.addresses"
 local check = require "zklua.base.check"
 local discovery = require "zklua.recipes.discovery"
 local readable = require "zklua.base.readable"
@@ -9,6 +11,7 @@ local wrong = require "zklua.base.wrong"
 
 local OPTIONS = requests.kinds({ tries = "count" })
 local TRIES = 3
+local REHASHES_MAX = 20
 local NONE = {}
 local WEIGHTED = requests.new(NONE, "weighted", true)
 
@@ -19,6 +22,14 @@ local NO_LIVE_UPSTREAMS = -3
 local STATE = {} -- the key in ngx.ctx
 
 local M = {}
+
+local function check_call(self, method, phase)
+  if type(self) ~= "table" then
+    wrong(("%s is a method: call it with a colon, as in services:%s()"):format(method, method))
+  elseif ngx.get_phase() ~= phase then
+    wrong(("%s must be called in %s_by_lua_block, not in the phase %s"):format(method, phase, ngx.get_phase()))
+  end
+end
 
 local function check_request(options)
   if options == nil then
@@ -61,11 +72,27 @@ local function choose(view, request)
   return entry, pool
 end
 
--- Requests that were in flight together fail together; that counts as one failure.
-local function count_failure(entry)
-  if not entry.view.host:excluded_until(entry) then
-    entry.view:fail(entry)
+-- Requests that were in flight together fail together; that counts as one failure. An instance has failed only when each
+-- of its addresses has.
+local function count_failure(entry, ip, is_in_a_row)
+  local view = entry.view
+  if ip == entry.instance.ip and not addresses.advance(entry) and not view.host:excluded_until(entry) then
+    if not is_in_a_row then
+      view:count(entry, false)
+    end
+    view:count(entry, true)
   end
+end
+
+-- A hashed request has its own order of instances, so that all requests with its key try the same ones.
+local function choose_another(pool, request, tried)
+  for number = 1, request.key and request.key ~= "" and REHASHES_MAX or 0 do
+    local entry = request.choose(pool, pool:list(), number .. " " .. request.key)
+    if not tried[entry.endpoint] then
+      return entry
+    end
+  end
+  return pool:other(tried)
 end
 
 local function give_up(message)
@@ -79,18 +106,13 @@ end
 ---@param options resty.zklua.BalanceOptions|nil
 ---@return zklua.Instance|nil
 function M.balance(self, service, options)
-  if type(self) ~= "table" then
-    wrong("balance is a method: call it with a colon, as in services:balance()")
-  elseif ngx.get_phase() ~= "balancer" then
-    wrong(("balance must be called in balancer_by_lua_block, not in the phase %s: use pick there"):format(
-      ngx.get_phase()))
-  end
+  check_call(self, "balance", "balancer")
   local request, tries = check_request(options)
   local nginx, context = require "ngx.balancer", ngx.ctx
   local failure = nginx.get_last_failure()
   local state = failure and context[STATE]
   if state and failure == "failed" then -- "next" is a status such as 404, for which nginx blames no server
-    count_failure(state.entry)
+    count_failure(state.entry, state.ip, state.is_in_a_row)
   end
   local view, message = discovery.look(self, service, nil, NONE)
   if not view then
@@ -102,19 +124,46 @@ function M.balance(self, service, options)
   elseif state then
     state.tried = state.tried or {}
     state.tried[state.entry.endpoint] = true
-    entry = state.tried[entry.endpoint] and pool:other(state.tried) or entry
-    state.entry = entry
+    entry = state.tried[entry.endpoint] and choose_another(pool, request, state.tried) or entry
   else
-    context[STATE], tries = { entry = entry }, math.min(tries, #pool.members)
+    state, tries = {}, math.min(tries, #pool.members + addresses.count(entry) - 1)
+    context[STATE] = state
     if tries > 1 then
       nginx.set_more_tries(tries - 1)
     end
   end
-  local ok, problem = nginx.set_current_peer(entry.instance.ip, entry.instance.port)
+  local one = entry.instance
+  local port = one.port or one.ssl_port
+  -- No success is reported here. But if an earlier attempt since the exclusion had failed, the instance would be excluded.
+  state.entry, state.ip, state.is_in_a_row, entry.probed = entry, one.ip, entry.probed ~= entry.back, entry.back
+  view.host.attempts[one.ip .. ":" .. port] = entry
+  local ok, problem = nginx.set_current_peer(one.ip, port)
   if not ok then
-    return give_up(("cannot connect to %s: %s"):format(tostring(entry.instance), problem))
+    return give_up(("cannot connect to %s: %s"):format(tostring(one), problem))
   end
-  return entry.instance
+  return one
+end
+
+-- An iterator over the last attempt of each upstream in a variable such as $upstream_addr: "a, b : c" gives b and c.
+local function last_attempts(list)
+  return ((list or ""):gsub("[^ ]+, ", ""):gsub(" : ", " ")):gmatch("%S+")
+end
+
+--- The method `report` of a registry. It reads nginx's variables, because an internal redirect clears ngx.ctx.
+---@param self table
+function M.report(self)
+  check_call(self, "report", "log")
+  local var, is_http = ngx.var, ngx.config.subsystem == "http"
+  local statuses = last_attempts(is_http and var.upstream_status or var.status)
+  local header_times = last_attempts(is_http and var.upstream_header_time or nil)
+  for address in last_attempts(var.upstream_addr) do
+    local entry, status, header_time = self._host.attempts[address], statuses(), header_times()
+    if entry and (status == "502" or status == "504") and not tonumber(header_time) then -- not the backend's own 502
+      count_failure(entry, address:match("^(.*):"), true)
+    elseif entry and tonumber(status) then
+      entry.view:count(entry, false)
+    end
+  end
 end
 
 return M

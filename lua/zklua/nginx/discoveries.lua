@@ -58,7 +58,7 @@ function M.get(self, path, options)
     self.instances = self.instances or instances.new(self.runtime, self.shelf)
     local client = client_from_memory(self, container)
     registry = discovery.new(client, path, options)
-    client.discovery, registry.balance = registry, balancer.balance
+    client.discovery, registry.balance, registry.report = registry, balancer.balance, balancer.report
     if self.discovery_count == KEPT_MAX then
       self.discoveries, self.discovery_count = {}, 0
     end

@@ -3,10 +3,11 @@ local addresses = require "zklua.nginx.addresses"
 local core = require "zklua.core"
 local notes = require "zklua.nginx.notes"
 
---- Seconds after the end of an exclusion at which an instance's failures are forgotten. `balance` reports no successes.
+--- Seconds after the end of an exclusion at which an instance's failures are forgotten.
 local REMEMBERED = 30
 
 ---@class zklua.nginx.Instances: zklua.discovery.Host
+---@field attempts table<string, zklua.discovery.Entry>  by IP address and port, where `balance` has sent requests
 ---@field private notes zklua.nginx.Notes
 ---@field private addresses zklua.nginx.Addresses
 local Instances = {}
@@ -19,7 +20,8 @@ local M = {}
 ---@return zklua.nginx.Instances
 function M.new(runtime, shelf)
   local shared = notes.new(shelf)
-  return setmetatable({ notes = shared, addresses = addresses.new(runtime.scheduler, shared) }, Instances)
+  return setmetatable({ notes = shared, addresses = addresses.new(runtime.scheduler, shared),
+    attempts = setmetatable({}, { __mode = "v" }) }, Instances)
 end
 
 ---@param entry zklua.discovery.Entry
@@ -38,6 +40,11 @@ function Instances:await_address(entry)
   if entry.is_resolving then
     self.addresses:await(entry)
   end
+end
+
+---@param entry zklua.discovery.Entry
+function Instances.next_address(_, entry)
+  addresses.advance(entry)
 end
 
 ---@param entry zklua.discovery.Entry

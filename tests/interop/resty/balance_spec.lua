@@ -31,6 +31,13 @@ local LOCATIONS = [[
     add_header X-Tried "$upstream_addr" always;
     add_header X-Worker $pid always;
   }
+  log_by_lua_block { if ngx.var.uri == "/error" or ngx.var.arg_report then services():report() end }
+  location /once {
+    proxy_pass http://backend;
+    proxy_next_upstream off;
+    error_page 502 /error;
+  }
+  location /error { return 502; }
   location /lua/ { content_by_lua_block {
     local ok, result = pcall(loadstring("return " .. ngx.unescape_uri(ngx.var.args)))
     ngx.header["X-Worker"] = ngx.worker.pid()
@@ -200,6 +207,49 @@ describe("load balancing in nginx #once", function()
     end
   end)
 
+  it("tries the same instances for each request with one key", function()
+    local other = nginx.start({ server = "location / { return 404; }",
+      http = ("server { listen 127.0.0.1:%d; listen 127.0.0.1:%d; listen 127.0.0.1:%d; return 404; }")
+        :format(dead[1], dead[2], dead[3]) })
+    finally(function() other:stop() end)
+    for i, port in ipairs({ other.port, dead[1], dead[2], dead[3] }) do
+      add("i" .. i, { port = port })
+    end
+    start()
+    local first = select(3, ask("/?by=hash&key=k&tries=2"))
+    for _ = 1, 4 do
+      assert.equal(first, (select(3, ask("/?by=hash&key=k&tries=2"))))
+    end
+  end)
+
+  -- The failures in a row of the first instance.
+  local FAILURES = "services()._host:failures(getmetatable(services():instances(SERVICE)[1]))"
+
+  it("counts a failure that is not retried with `report`, also after a redirect", function()
+    add("a", { port = dead[1], payload = { weight = 1000 } })
+    add("b")
+    start()
+    assert.same({ 502, "1" }, { (select(2, ask("/once"))), (eval(FAILURES)) })
+    local other = nginx.start({ http = ("server { listen 127.0.0.1:%d; return 502 own; }"):format(dead[1]) })
+    finally(function() other:stop() end)
+    eventually(function() return ask("/?report=1") == "own" end)
+    assert.equal("0", (eval(FAILURES)))
+  end)
+
+  it("does not add up failures with successes between them", function()
+    local other = nginx.start({ server = "location / { return 200 a; } location /drop { return 444; }" })
+    finally(function() other:stop() end)
+    add("a", { port = other.port, payload = { weight = 1e6 } })
+    add("b")
+    start()
+    for _ = 1, 2 do
+      eventually(function() return ask("/") == "a" end)
+      assert.same({ "b", "1" }, { (ask("/drop")), (eval(FAILURES)) })
+    end
+    eventually(function() return select(3, ask("/drop")):find(",") end)
+    assert.equal("2", (eval(FAILURES)))
+  end)
+
   it("counts a failure for all workers and through a reload, but not for a new node of that name", function()
     add("a")
     add("b")
@@ -327,6 +377,17 @@ describe("load balancing in nginx #once", function()
       assert.equal("moved moved", bodies(2, "/"))
     end)
 
+    it("tries the next address of a name, for that instance alone", function()
+      write_hosts("127.0.0.1 one\n127.0.0.2 one\n")
+      add("a", { address = "one", listen = "127.0.0.2", payload = { zone = "a" } })
+      add("b", { address = "one" })
+      start_with_hosts()
+      eventually(function() return eval("services():instances(SERVICE)[1].ip") == "127.0.0.1" end)
+      assert.equal("a", (ask("/?zone=a")))
+      assert.equal("a b a b", bodies(4, "/"))
+      assert.equal(1, select(2, server:log():gsub("connect%(%) failed", "")))
+    end)
+
     it("serves the other instances while a lookup hangs", function()
       assert(os.execute("mkfifo '" .. directory .. "/hosts'"))
       add("a", { address = "one" })
@@ -347,6 +408,7 @@ describe("load balancing in nginx #once", function()
       server {
         listen 127.0.0.1:%d;
         preread_by_lua_block { require("resty.zklua").cache("/services"):ready(20) }
+        log_by_lua_block { services():report() }
         proxy_pass backend;
       }]]):format(dead[4]) })
     local function connect()
@@ -360,5 +422,6 @@ describe("load balancing in nginx #once", function()
     assert(members.b:close())
     eventually(function() return not connect() end)
     server:logs("no live upstreams")
+    assert.not_matches("failed to run log_by_lua", server:log())
   end)
 end)

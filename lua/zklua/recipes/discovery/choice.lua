@@ -26,6 +26,8 @@ local POOLS_MAX = 256 -- of one service
 ---@field address zklua.nginx.Name|nil  in nginx: its host name
 ---@field is_resolving boolean|nil  in nginx: that name has no result yet
 ---@field is_reachable boolean|nil  in nginx: it has an IP address and a valid port
+---@field is_reported boolean|nil  in nginx: a warning has said that it is not reachable
+---@field probed number|nil  in nginx: the `back` after which it has had an attempt
 ---@field seed integer|nil  of hashed.lua
 ---@field stride integer|nil  of hashed.lua
 
@@ -34,6 +36,7 @@ local POOLS_MAX = 256 -- of one service
 ---@field add fun(self: any, entry: zklua.discovery.Entry)
 ---@field remove fun(self: any, entry: zklua.discovery.Entry)
 ---@field await_address fun(self: any, entry: zklua.discovery.Entry)
+---@field next_address fun(self: any, entry: zklua.discovery.Entry)
 ---@field excluded_until fun(self: any, entry: zklua.discovery.Entry): number|nil
 ---@field failures fun(self: any, entry: zklua.discovery.Entry): integer
 ---@field report fun(self: any, entry: zklua.discovery.Entry)  shares `failures` and `back`
@@ -71,6 +74,9 @@ local function finish_use(entry, is_failure)
   entry.uses = math.max(0, entry.uses - 1)
   entry.view.fewest = math.min(entry.view.fewest, entry.uses)
   count_outcome(entry, is_failure)
+  if is_failure and entry.view.host then
+    entry.view.host:next_address(entry)
+  end
   return true
 end
 
@@ -151,9 +157,9 @@ function View:pool(key, filter)
   return pool
 end
 
---- Counts a failure of an entry that was chosen without being picked.
-function View.fail(_, entry)
-  count_outcome(entry, true)
+--- Counts a success or failure of an entry that was chosen without being picked.
+function View.count(_, entry, is_failure)
+  count_outcome(entry, is_failure)
 end
 
 -- Takes over a failure that another process has reported. Returns whether there was a new one.
