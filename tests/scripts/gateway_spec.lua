@@ -32,7 +32,7 @@ describe("a gateway #once", function()
     gateway = nginx.start({ workers = WORKERS, http = files.read("scripts/nginx/upstreams.conf")
       :gsub("listen 8080", "listen 127.0.0.1:" .. port):gsub("127%.0%.0%.1:2181", zookeeper.connect_string)
       :gsub("/var/lib/zklua%-nginx", directory)
-      :gsub("ready%(1%)", "ready(20)"):gsub("timeout 1s", "timeout 20s") }) -- for a busy machine
+      :gsub("ready%(1%)", "ready(20)"):gsub("timeout %d+s", "timeout 20s") }) -- for a busy machine
   end
 
   -- A request without a response is excused if nginx was stopped at some time during it.
@@ -122,6 +122,7 @@ describe("a gateway #once", function()
     end
     expect("weights 1, 1 and 8", { a = 100, b = 100, c = 800 })
 
+    local logged = #gateway:log() -- a slow first load has its own warning
     backends.b:kill("sigterm")
     wait_until(function() return backends.b.code end)
     assert.matches("deregistered.*draining", backends.b.stderr)
@@ -140,7 +141,7 @@ describe("a gateway #once", function()
     end
     expect("nginx is reloaded", { a = 50, b = 0, c = 400 })
     assert.not_matches("%[error%]", gateway:log()) -- not even a retry
-    assert.not_matches("%[warn%]", gateway:log())
+    assert.not_matches("%[warn%]", gateway:log():sub(logged + 1))
 
     zookeeper:kill()
     expect("ZooKeeper is down", { a = 50, b = 0, c = 400 })

@@ -302,7 +302,7 @@ local function lose(held, reason)
     name = "instances-stay-old", trial = "discovery",
     what = "a service's instances are never read again",
     { file = "lua/zklua/recipes/discovery.lua",
-      from = "if followed.revision ~= followed.cache._state.revision then", to = "if not followed.revision then" },
+      from = "if followed.revision ~= state.revision then", to = "if not followed.revision then" },
   },
   {
     name = "result-overlooked", trial = "share",

@@ -16,7 +16,7 @@ local SAMPLES = {
   session_timeout = 5, readonly = true, auth = { { "digest", "a:b" } }, on_expire = "stop",
   on_error = print, log = function() end, reply_max = 100000, request_max = "2M", parents_acl = true,
   watch = function() end, tasks = 2, tries = 2, pause = 0, repeatable = true, every = 60,
-  check = tostring, file = "settings", author = "me", note = "why", by = "least", keep = 60,
+  check = tostring, file = "settings", author = "me", note = "why", by = "least", metadata = { zone = "a" }, keep = 60,
   permits = 1, count = 1, follow_config = true, state = "ready",
   encoding = "int32", block = 10, failover_delay = 2, max_block = 0,
   priority = 7, delay = 0.01, fallback = "web-1",
@@ -38,6 +38,7 @@ local SKIPPED = {
     repeatable = true },
   ["Held:create"] = { parents = true, parents_acl = true },
   ["Held:delete"] = { recursive = true },
+  ["Discovery:pick"] = { key = true }, -- only with by = "hash"
   ["Server:client"] = { servers = true, tls = true, sasl = true, session = true },
 }
 
