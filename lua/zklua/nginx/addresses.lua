@@ -7,7 +7,8 @@ local ffi = require "ffi"
 local sorted_keys = require "zklua.base.sorted_keys"
 
 local POLL = 0.05 -- seconds between checks for results
-local REFRESH, RETRY = 30, 2 -- seconds until the next lookup, after a success and after a failure
+local RETRY = 2 -- seconds until the next lookup after a failure
+local HUNG = 3 -- seconds after which a name without a first result counts as not resolvable
 local SHARED = 3600 -- seconds for which other workers may start with a result
 local RUNNING_MAX = 32 -- lookups at a time
 local ADDRESSES_MAX = 16 -- of one name
@@ -31,7 +32,7 @@ ffi.cdef "int zklua_nginx_usleep(unsigned int microseconds) __asm__(\"usleep\");
 ---@field private running table<zklua.nginx.Name, function>
 ---@field private running_count integer
 ---@field private scanned number  when `names` was last searched for due lookups
----@field private blocked_in_vain number  when the worker was last blocked without a result
+---@field private last_block_timeout number  when the worker was last blocked without a result
 ---@field private timer any
 local Addresses = {}
 Addresses.__index = Addresses
@@ -41,12 +42,15 @@ local M = {}
 --- Seconds that a request waits for the first lookup of a name: where it can yield, and where it blocks the worker.
 M.WAIT, M.BLOCK = 1, 0.1
 
+--- Seconds until the next lookup after a success.
+M.REFRESH = 30
+
 ---@param scheduler table
 ---@param notes zklua.nginx.Notes
 ---@return zklua.nginx.Addresses
 function M.new(scheduler, notes)
   return setmetatable({ scheduler = scheduler, notes = notes, names = {}, queue = {}, running = {}, running_count = 0,
-    scanned = -math.huge, blocked_in_vain = -math.huge }, Addresses)
+    scanned = -math.huge, last_block_timeout = -math.huge }, Addresses)
 end
 
 local function is_ipv4(text)
@@ -106,7 +110,7 @@ local function finish(self, record, addresses)
   if ips then
     self.notes:set(record.key, ips, SHARED)
   end
-  record.due = core.now() + (ips and REFRESH or RETRY)
+  record.due = core.now() + (ips and M.REFRESH or RETRY)
   settle(record, ips)
 end
 
@@ -141,13 +145,16 @@ local function scan(self, now)
     if shared and shared ~= record.ips then
       settle(record, shared)
     end
+    if record.pending and now > record.pending + HUNG then
+      settle(record)
+    end
     if record.due and record.due <= now then
       if not next(record.entries) then
         self.names[name] = nil
-      elseif not shared or self.notes:claim(record.key .. "/", REFRESH - 1) then
+      elseif not shared or self.notes:claim(record.key .. "/", M.REFRESH - 1) then
         look_up(self, record)
       else
-        record.due = now + REFRESH
+        record.due = now + M.REFRESH
       end
     end
   end
@@ -178,7 +185,7 @@ function Addresses:add(entry)
   end
   record.entries[entry], record.pending = true, not record.ips and (record.pending or core.now()) or nil
   assign_from(entry, record)
-  entry.is_resolving, entry.address = record.pending and true, record
+  entry.is_resolving, entry.lookup = record.pending and true, record
   look_up(self, record)
   poll(self)
   self.timer = self.timer or ngx.timer.every(POLL, turn, self)
@@ -186,8 +193,8 @@ end
 
 ---@param entry zklua.discovery.Entry
 function Addresses.remove(_, entry)
-  if entry.address then
-    entry.address.entries[entry] = nil
+  if entry.lookup then
+    entry.lookup.entries[entry] = nil
   end
 end
 
@@ -195,7 +202,7 @@ end
 ---@param entry zklua.discovery.Entry
 ---@return boolean
 function M.advance(entry)
-  local ips = entry.address and entry.address.ips
+  local ips = entry.lookup and entry.lookup.ips
   if not ips then
     return false
   end
@@ -209,15 +216,15 @@ end
 ---@param entry zklua.discovery.Entry
 ---@return integer
 function M.count(entry)
-  return entry.address and select(2, (entry.address.ips or ""):gsub(" ", " ")) or 1
+  return entry.lookup and select(2, (entry.lookup.ips or ""):gsub(" ", " ")) or 1
 end
 
 --- Waits for the first lookup of an entry's name, if it is recent. A phase that cannot yield blocks the worker instead
 --- of failing its request; if that does not help, it is not tried again for a while.
 ---@param entry zklua.discovery.Entry
 function Addresses:await(entry)
-  local record, can_yield = entry.address, self.scheduler.waiting()
-  local may_block = core.now() > self.blocked_in_vain + REFRESH
+  local record, can_yield = entry.lookup, self.scheduler.waiting()
+  local may_block = core.now() > self.last_block_timeout + M.REFRESH
   local seconds = can_yield and M.WAIT or may_block and M.BLOCK or 0
   local deadline = record and record.pending and record.pending + seconds or 0
   poll(self)
@@ -229,7 +236,7 @@ function Addresses:await(entry)
     end
     poll(self)
     if not can_yield and record.pending and core.now() >= deadline then
-      self.blocked_in_vain = core.now()
+      self.last_block_timeout = core.now()
     end
   end
 end

@@ -1,5 +1,5 @@
---- `services:balance`: all that `balancer_by_lua_block` has to do, in http {} and in stream {}. `services:report` counts
---- the last attempt of a request, after which nginx does not run that block.
+--- `services:balance`: all that `balancer_by_lua_block` has to do, in http {} and in stream {}. `services:report`
+--- counts the last attempt of a request, after which nginx does not run that block.
 ---
 --- nginx runs that block once for each attempt, so the instances that a request has tried are kept in ngx.ctx.
 local addresses = require "zklua.nginx.addresses"
@@ -72,8 +72,8 @@ local function choose(view, request)
   return entry, pool
 end
 
--- Requests that were in flight together fail together; that counts as one failure. An instance has failed only when each
--- of its addresses has.
+-- Requests that were in flight together fail together; that counts as one failure. An instance has failed only when
+-- each of its addresses has.
 local function count_failure(entry, ip, is_in_a_row)
   local view = entry.view
   if ip == entry.instance.ip and not addresses.advance(entry) and not view.host:excluded_until(entry) then
@@ -87,7 +87,7 @@ end
 -- A hashed request has its own order of instances, so that all requests with its key try the same ones.
 local function choose_another(pool, request, tried)
   for number = 1, request.key and request.key ~= "" and REHASHES_MAX or 0 do
-    local entry = request.choose(pool, pool:list(), number .. " " .. request.key)
+    local entry = request.choose(pool, number .. " " .. request.key)
     if not tried[entry.endpoint] then
       return entry
     end
@@ -120,7 +120,7 @@ function M.balance(self, service, options)
   end
   local entry, pool = choose(view, request)
   if not entry then
-    return give_up((select(2, discovery.empty(self, service, view, request))))
+    return give_up((select(2, discovery.empty_error(self, service, view, request))))
   elseif state then
     state.tried = state.tried or {}
     state.tried[state.entry.endpoint] = true
@@ -134,12 +134,12 @@ function M.balance(self, service, options)
   end
   local one = entry.instance
   local port = one.port or one.ssl_port
-  -- No success is reported here. But if an earlier attempt since the exclusion had failed, the instance would be excluded.
+  -- Successes are not seen here. So failures are in a row only if the first attempt after an exclusion fails.
   state.entry, state.ip, state.is_in_a_row, entry.probed = entry, one.ip, entry.probed ~= entry.back, entry.back
   view.host.attempts[one.ip .. ":" .. port] = entry
   local ok, problem = nginx.set_current_peer(one.ip, port)
   if not ok then
-    return give_up(("cannot connect to %s: %s"):format(tostring(one), problem))
+    return give_up(("nginx rejects the address of %s: %s"):format(tostring(one), problem))
   end
   return one
 end

@@ -26,7 +26,7 @@ end
 
 ---@param entry zklua.discovery.Entry
 function Instances:add(entry)
-  entry.key = self.notes:key("failed", ("%.0f%s"):format(entry.czxid, entry.instance.path))
+  entry.failures_key = self.notes:key("failed", ("%.0f%s"):format(entry.czxid, entry.instance.path))
   self.addresses:add(entry)
 end
 
@@ -50,7 +50,7 @@ end
 ---@param entry zklua.discovery.Entry
 ---@return number|nil
 function Instances:excluded_until(entry)
-  local back = self.notes:get(entry.key)
+  local back = self.notes:get(entry.failures_key)
   return back and back > core.now() and back or nil
 end
 
@@ -58,7 +58,7 @@ end
 ---@param entry zklua.discovery.Entry
 ---@return integer
 function Instances:failures(entry)
-  local back, count = self.notes:get(entry.key)
+  local back, count = self.notes:get(entry.failures_key)
   if back then
     return count or 0
   end
@@ -67,8 +67,8 @@ end
 
 ---@param entry zklua.discovery.Entry
 function Instances:report(entry)
-  local back = math.max(entry.back or 0, self.notes:get(entry.key) or 0)
-  self.notes:set(entry.key, back, math.max(0, back - core.now()) + REMEMBERED, entry.failures)
+  local back = math.max(entry.back or 0, self.notes:get(entry.failures_key) or 0)
+  self.notes:set(entry.failures_key, back, math.max(0, back - core.now()) + REMEMBERED, entry.failures)
 end
 
 return M

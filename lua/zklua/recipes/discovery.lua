@@ -172,7 +172,7 @@ end
 M.look = look
 
 --- The error of a pick that has found no instance.
-function M.empty(self, service, view, request)
+function M.empty_error(self, service, view, request)
   local reason = ""
   if view.all.count > 0 then
     reason = view.enabled.count == 0 and " is in service" or " " .. requests.describe(request)
@@ -197,7 +197,7 @@ function Discovery:pick(service, options)
   end
   local entry = view:choose(request)
   if not entry then
-    return M.empty(self, service, view, request)
+    return M.empty_error(self, service, view, request)
   end
   entry.uses = entry.uses + 1
   if self._host then

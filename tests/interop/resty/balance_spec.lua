@@ -236,6 +236,31 @@ describe("load balancing in nginx #once", function()
     assert.equal("0", (eval(FAILURES)))
   end)
 
+  it("counts requests that fail together as one failure", function()
+    local other = nginx.start({ http = "lua_shared_dict seen 1m;", server = [[ location / { content_by_lua_block {
+      ngx.shared.seen:incr("count", 1, 0)
+      while ngx.shared.seen:get("count") < 5 do ngx.sleep(0.01) end
+      ngx.exit(444)
+    } } ]] })
+    finally(function() other:stop() end)
+    add("a", { port = other.port, payload = { weight = 1e6 } })
+    add("b")
+    start()
+    assert.equal("true", (eval([[(function()
+      local entry = getmetatable(services():instances(SERVICE)[1])
+      entry.failures, entry.back = 3, require("zklua.core").now() -- so that the exclusion lasts 8 s
+      return true
+    end)()]])))
+    local requests = {}
+    for i = 1, 5 do
+      requests[i] = server:request("/?report=1&tries=1")
+    end
+    for _, request in ipairs(requests) do
+      assert.equal(502, (select(2, request:finish())))
+    end
+    assert.equal("4", (eval(FAILURES)))
+  end)
+
   it("does not add up failures with successes between them", function()
     local other = nginx.start({ server = "location / { return 200 a; } location /drop { return 444; }" })
     finally(function() other:stop() end)
@@ -377,6 +402,16 @@ describe("load balancing in nginx #once", function()
       assert.equal("moved moved", bodies(2, "/"))
     end)
 
+    it("follows a name that moves without a new registration", function()
+      write_hosts("127.0.0.1 one\n")
+      add("a", { address = "one" })
+      start_with_hosts()
+      eval('rawset(require "zklua.nginx.addresses", "REFRESH", 1.5)')
+      eventually(function() return eval("services():pick(SERVICE).ip") == "127.0.0.1" end)
+      write_hosts("127.0.0.2 one\n")
+      eventually(function() return eval("services():pick(SERVICE).ip") == "127.0.0.2" end)
+    end)
+
     it("tries the next address of a name, for that instance alone", function()
       write_hosts("127.0.0.1 one\n127.0.0.2 one\n")
       add("a", { address = "one", listen = "127.0.0.2", payload = { zone = "a" } })
@@ -396,6 +431,7 @@ describe("load balancing in nginx #once", function()
       add("b")
       eventually(function() return ask("/") == "b" end)
       assert.equal("b b b", bodies(3, "/"))
+      eventually(function() return ask("/") and server:log():find('cannot resolve its host name "one"', 1, true) end)
       assert.equal(0, server:quit().code)
     end)
   end)

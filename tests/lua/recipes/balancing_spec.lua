@@ -204,7 +204,9 @@ describe("a pick by hash", function()
     for _ = 1, 6 do
       other:instances("shop")[1]:fail()
     end
-    assert.same(without, owners(other, 10000))
+    local failed = owners(other, 10000)
+    assert.equal(moved(before, without, 7), moved(before, failed, 7))
+    assert.same(failed, owners(other, 10000))
   end))
 
   it("copes with extreme weights", with_services(function(services)
@@ -264,8 +266,40 @@ describe("a pick with metadata", function()
       collectgarbage()
       return collectgarbage("count")
     end
+    services:pick("shop")
     local before = memory_after(1, 1000)
     assert.is_true(memory_after(1001, 21000) - before < 2000)
+    assert.equal(2, services:pick("shop").port)
+  end))
+end)
+
+describe("the cost of a pick #once", function()
+  it("in Lua instructions is at most twice as high with 1,000 instances as with 10", with_services(function(_, c)
+    local function cost(size, by)
+      local services, count = c:discovery("/" .. size), 0
+      local function pick(i)
+        local one = services:pick("shop", { by = by, key = by == "hash" and i or nil })
+        return i % 500 == 0 and by:find("h") and one:fail() -- "weighted" and "hash" do not pay for a failure
+      end
+      for i = 1, 3000 do
+        pick(i)
+      end
+      debug.sethook(function() count = count + 1 end, "", 100)
+      for i = 1, 2000 do
+        pick(i)
+      end
+      debug.sethook()
+      return count
+    end
+    for _, size in ipairs({ 10, 1000 }) do
+      for port = 1, size do
+        register(c:discovery("/" .. size), port, port)
+      end
+    end
+    for _, by in ipairs({ "round_robin", "random", "least", "sticky", "weighted", "hash" }) do
+      local few, many = cost(10, by), cost(1000, by)
+      assert.is_true(few > 0 and many <= 2 * few, ("%s: %d, %d"):format(by, few, many))
+    end
   end))
 end)
 

@@ -10,7 +10,8 @@ local readable = require "zklua.base.readable"
 local sorted_set = require "zklua.base.sorted_set"
 
 local LEFT_OUT_MAX = 30 -- seconds
-local POOLS_MAX = 256 -- of one service
+local POOLS_MAX = 256 -- of one service, with a metadata filter
+local ADOPTED_SINGLY = 3 -- failures of other processes that one pick finds before it looks for all of them
 
 ---@class zklua.discovery.Entry
 ---@field instance zklua.Instance
@@ -22,8 +23,8 @@ local POOLS_MAX = 256 -- of one service
 ---@field uses integer  picks that are not over
 ---@field failures integer  in a row
 ---@field back number|nil  until when it is left out
----@field key string  in nginx: that of its failures in the dictionary
----@field address zklua.nginx.Name|nil  in nginx: its host name
+---@field failures_key string  in nginx: that of its failures in the dictionary
+---@field lookup zklua.nginx.Name|nil  in nginx: its host name
 ---@field is_resolving boolean|nil  in nginx: that name has no result yet
 ---@field is_reachable boolean|nil  in nginx: it has an IP address and a valid port
 ---@field is_reported boolean|nil  in nginx: a warning has said that it is not reachable
@@ -54,7 +55,7 @@ end
 
 -- Leaves an entry out until the time `back`, if there is one.
 local function leave_out(entry, back)
-  entry.back, entry.view.version = back, entry.view.version + 1
+  entry.back, entry.view.failure_count = back, entry.view.failure_count + 1
   entry.view.failed[entry] = back and entry.enabled or nil
 end
 
@@ -72,7 +73,9 @@ end
 
 local function finish_use(entry, is_failure)
   entry.uses = math.max(0, entry.uses - 1)
-  entry.view.fewest = math.min(entry.view.fewest, entry.uses)
+  for pool in pairs(entry.view.counting) do
+    pool.fewest = math.min(pool.fewest, entry.uses)
+  end
   count_outcome(entry, is_failure)
   if is_failure and entry.view.host then
     entry.view.host:next_address(entry)
@@ -100,7 +103,8 @@ function M.view(host)
   local names = {} -- instance -> the name of its node; a program may modify the instance itself
   return setmetatable({ known = {}, names = names, enabled = sorted_set.new(by_name), failed = {},
     all = sorted_set.new(function(a, b) return names[a] < names[b] end),
-    host = host, pools = {}, pool_count = 0, version = 0, fewest = 0,
+    host = host, pools = {}, pool_count = 0, version = 0, failure_count = 0,
+    counting = setmetatable({}, { __mode = "k" }), -- the pools that pick the least used
     chance = tonumber(core.random_hex(3), 16) + 1 }, View)
 end
 
@@ -131,7 +135,7 @@ function View:replace(name, before, instance, czxid)
     self.enabled:add(entry)
   end
   leave_out(entry, before and before.back)
-  self.listed = nil
+  self.version, self.listed = self.version + 1, nil
   if self.host then
     self.host:add(entry)
   end
@@ -149,10 +153,13 @@ function View:pool(key, filter)
   local pool = self.pools[key]
   if not pool then
     if self.pool_count == POOLS_MAX then
-      self.pools, self.pool_count = {}, 0
+      for other, old in pairs(self.pools) do
+        self.pools[other] = not old.filter.metadata and old or nil
+      end
+      self.pool_count = 0
     end
     pool = pools.new(self, filter)
-    self.pools[key], self.pool_count = pool, self.pool_count + 1
+    self.pools[key], self.pool_count = pool, self.pool_count + (filter.metadata and 1 or 0)
   end
   return pool
 end
@@ -164,23 +171,24 @@ end
 
 -- Takes over a failure that another process has reported. Returns whether there was a new one.
 local function adopt_failure(entry)
-  local back = not entry.view.failed[entry] and entry.view.host:excluded_until(entry)
-  if back then
+  local back = entry.view.host:excluded_until(entry)
+  if back and back > (entry.back or 0) then
     leave_out(entry, back)
+    return true
   end
-  return back
+  return false
 end
 
 --- The next entry for a request of request.lua, and its pool; no entry when the pool is empty.
 function View:choose(request)
-  local pool = self:pool(request.pool, request.filter)
-  local usable = pool:list()
-  local entry = usable[1] and request.choose(pool, usable, request.key)
-  if entry and self.host and adopt_failure(entry) then
-    for _, other in ipairs(pool.members) do -- all at once, or each would cause another update of the pool
-      adopt_failure(other)
+  local pool = self:pool(request.pool_key, request.filter)
+  local entry, count = pool:list()[1] and request.choose(pool, request.key), 0
+  while entry and self.host and adopt_failure(entry) do
+    count = count + 1
+    for i = 1, count == ADOPTED_SINGLY and #pool.members or 0 do
+      adopt_failure(pool.members[i])
     end
-    entry = request.choose(pool, pool:list(), request.key)
+    entry = request.choose(pool, request.key)
   end
   return entry, pool
 end

@@ -25,8 +25,8 @@ Hashed.__index = Hashed
 
 local M = {}
 
-local function hash(text, limit)
-  return floor(core.mix(0, text, 0) % limit)
+local function hash(text, limit, seed)
+  return floor(core.mix(seed or 0, text, 0) % limit)
 end
 
 ---@param entries zklua.discovery.Entry[]  at least one; their weights are positive
@@ -70,9 +70,10 @@ end
 
 --- The instance that owns a key.
 ---@param key string
+---@param attempt integer  0 for its own instance; others give its substitutes
 ---@return zklua.discovery.Entry
-function Hashed:find(key)
-  local number = hash(key, BLOCKS * SLOTS)
+function Hashed:find(key, attempt)
+  local number = hash(key, BLOCKS * SLOTS, attempt)
   local block, claims = number % BLOCKS, CLAIMS
   while not self.blocks[block] do
     self.blocks[block], claims = claim(self.entries, block, claims / self.total), 2 * claims

@@ -1,12 +1,14 @@
 --- The instances of a service that one kind of pick may return, and the strategies that choose among them.
 ---
 --- The *members* of a pool are the enabled instances that pass its filter. The strategies choose among the *usable*
---- members: those that have not failed recently, or all if each has failed. Both lists are made again after the view
---- has changed, and when a failed instance is due again.
+--- members: those that have not failed recently, or all if each has failed. Each list is made again when it is
+--- needed after a change.
 local core = require "zklua.core"
 local hashed = require "zklua.recipes.discovery.hashed"
 local metadata = require "zklua.layouts.metadata"
 local weighted = require "zklua.recipes.discovery.weighted"
+
+local SKIPS_MAX = 10 -- failed members in one pick
 
 --- Which instances belong to a pool.
 ---@class zklua.discovery.Filter
@@ -17,16 +19,17 @@ local weighted = require "zklua.recipes.discovery.weighted"
 ---@class zklua.discovery.Pool
 ---@field view table
 ---@field filter zklua.discovery.Filter
----@field version integer|nil  that of the view when the lists were made
+---@field version integer|nil  that of the view when `members` was made
+---@field failure_count integer|nil  that of the view when `usable` was made
 ---@field members zklua.discovery.Entry[]
 ---@field usable zklua.discovery.Entry[]
 ---@field back number|nil  when the first failed member is due again
 ---@field turn integer  the position in `usable` of the last choice
 ---@field stuck zklua.discovery.Entry|nil
 ---@field stuck_in table|nil  the list in which `stuck` was found
----@field schedule zklua.discovery.Weighted|nil
----@field schedule_of table|nil  the list that `schedule` was made of
----@field slots zklua.discovery.Hashed|nil
+---@field fewest integer  no member of the list `fewest_in` has fewer uses
+---@field fewest_in table|nil
+---@field derived table<string, { list: table, value: any }>
 local Pool = {}
 Pool.__index = Pool
 
@@ -36,7 +39,8 @@ local M = {}
 ---@param filter zklua.discovery.Filter
 ---@return zklua.discovery.Pool
 function M.new(view, filter)
-  return setmetatable({ view = view, filter = filter, members = {}, usable = {}, turn = 0 }, Pool)
+  return setmetatable({ view = view, filter = filter, members = {}, usable = {}, turn = 0, fewest = 0,
+    derived = {} }, Pool)
 end
 
 local function passes(filter, entry)
@@ -74,56 +78,81 @@ local function is_same(a, b)
   return true
 end
 
-local function update(self)
-  local view, now, back = self.view, core.now(), math.huge
-  local members = view.enabled:list()
-  members = next(self.filter) and select_from(members, passes, self.filter) or members
-  for entry in pairs(view.failed) do
-    if entry.back <= now then
-      view.failed[entry] = nil
-    else
-      back = math.min(back, entry.back)
-    end
-  end
-  local working = back < math.huge and select_from(members, is_working, view.failed) or members
-  local usable = working[1] and working or members
-  if not is_same(usable, self.usable) then
-    self.usable, self.slots = usable, nil
-  end
-  self.members, self.version, self.back = members, view.version, back < math.huge and back or nil
-end
-
---- The usable members. The list is the same table until it changes.
+--- The members. The list is the same table until it changes.
 ---@return zklua.discovery.Entry[]
 function Pool:list()
-  if self.version ~= self.view.version or self.back and core.now() >= self.back then
-    update(self)
+  local view = self.view
+  if self.version ~= view.version then
+    local members = view.enabled:list()
+    members = next(self.filter) and select_from(members, passes, self.filter) or members
+    self.version = view.version
+    if not is_same(members, self.members) then
+      self.members, self.failure_count = members, nil
+    end
   end
-  return self.usable
+  return self.members
 end
 
---- The strategies. Each returns one of `usable`, which is not empty.
----@type table<string, fun(pool: zklua.discovery.Pool, usable: zklua.discovery.Entry[], key: string|nil): table>
+local function usable_of(pool)
+  local view = pool.view
+  if pool.failure_count ~= view.failure_count or pool.back and core.now() >= pool.back then
+    local now, back = core.now(), math.huge
+    for entry in pairs(view.failed) do
+      if entry.back <= now then
+        view.failed[entry] = nil
+      else
+        back = math.min(back, entry.back)
+      end
+    end
+    local working = back < math.huge and select_from(pool.members, is_working, view.failed) or pool.members
+    working = working[1] and working or pool.members
+    pool.usable = is_same(working, pool.usable) and pool.usable or working
+    pool.failure_count, pool.back = view.failure_count, back < math.huge and back or nil
+  end
+  return pool.usable
+end
+
+local function is_left_out(entry)
+  return entry.back ~= nil and entry.back > core.now()
+end
+
+-- The pool's schedule or slots of a list, which are made again when the list has changed.
+local function derived(pool, name, list, new)
+  local kept = pool.derived[name]
+  if not kept or kept.list ~= list then
+    kept = { list = list, value = new(list, kept and kept.value) }
+    pool.derived[name] = kept
+  end
+  return kept.value
+end
+
+--- The strategies. The pool has at least one member.
+---@type table<string, fun(pool: zklua.discovery.Pool, key: string|nil): table>
 local by = {}
 M.by = by
 
-function by.round_robin(pool, usable)
-  pool.turn = pool.turn % #usable + 1
-  return usable[pool.turn]
+local function next_in(pool, list)
+  pool.turn = pool.turn % #list + 1
+  return list[pool.turn]
+end
+
+function by.round_robin(pool)
+  return next_in(pool, usable_of(pool))
 end
 
 -- math.random would give every process the same sequence on some Lua versions.
-function by.random(pool, usable)
-  local view = pool.view
+function by.random(pool)
+  local view, usable = pool.view, usable_of(pool)
   view.chance = view.chance * 16807 % 2147483647
   return usable[view.chance % #usable + 1]
 end
 
 -- Among equals, it continues after the last choice. No member has fewer uses than `fewest`, so the search can stop at
 -- one that has this many.
-function by.least(pool, usable)
+function by.least(pool)
+  local usable = usable_of(pool)
   local count, turn, best = #usable, pool.turn, nil
-  local fewest = pool.view.fewest_in == usable and pool.view.fewest or 0
+  local fewest = pool.fewest_in == usable and pool.fewest or 0
   for i = turn, turn + count - 1 do
     local entry = usable[i % count + 1]
     if not best or entry.uses < best.uses then
@@ -133,44 +162,57 @@ function by.least(pool, usable)
       break
     end
   end
-  pool.view.fewest, pool.view.fewest_in = best.uses, usable
+  pool.fewest, pool.fewest_in, pool.view.counting[pool] = best.uses, usable, true
   return best
 end
 
-function by.sticky(pool, usable)
+function by.sticky(pool)
+  local usable = usable_of(pool)
   if pool.stuck_in ~= usable then
     local same
     for i = 1, pool.stuck and #usable or 0 do
       same = usable[i].name == pool.stuck.name and usable[i] or same
     end
-    pool.stuck, pool.stuck_in = same or by.random(pool, usable), usable
+    pool.stuck, pool.stuck_in = same or by.random(pool), usable
   end
   return pool.stuck
 end
 
-function by.weighted(pool, usable)
-  if pool.schedule_of ~= usable then
-    pool.schedule, pool.schedule_of = weighted.new(usable, pool.schedule), usable
+-- The next two skip failed members, so that a failure does not cost a new schedule or new slots. Only if most of the
+-- weight has failed do they need those of the usable members.
+function by.weighted(pool)
+  local schedule = derived(pool, "schedule", pool.members, weighted.new)
+  for _ = 1, SKIPS_MAX do
+    local entry = schedule:next()
+    if not is_left_out(entry) then
+      return entry
+    end
   end
-  return pool.schedule:next()
+  return derived(pool, "usable schedule", usable_of(pool), weighted.new):next()
 end
 
 -- An empty key selects round robin, as in nginx.
-function by.hash(pool, usable, key)
-  if key == "" or not usable[2] then
-    return by.weighted(pool, usable)
+function by.hash(pool, key)
+  if not key or key == "" or not pool.members[2] then
+    return by.weighted(pool)
   end
-  pool.slots = pool.slots or hashed.new(usable)
-  return pool.slots:find(key --[[@as string]])
+  local slots = derived(pool, "slots", pool.members, hashed.new)
+  for number = 0, SKIPS_MAX do
+    local entry = slots:find(key, number)
+    if not is_left_out(entry) then
+      return entry
+    end
+  end
+  return derived(pool, "usable slots", usable_of(pool), hashed.new):find(key, 0)
 end
 
 --- A member whose endpoint is not in `tried`: a usable one if possible. Nil if there is none.
 ---@param tried table<string, true>
 ---@return zklua.discovery.Entry|nil
 function Pool:other(tried)
-  for _, list in ipairs({ self:list(), self.members }) do
+  for _, list in ipairs({ usable_of(self), self.members }) do
     for _ = 1, #list do
-      local entry = by.round_robin(self, list)
+      local entry = next_in(self, list)
       if not tried[entry.endpoint] then
         return entry
       end

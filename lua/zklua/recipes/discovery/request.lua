@@ -12,7 +12,7 @@ local USES_WEIGHTS = { weighted = true, hash = true }
 ---@field choose function  of pool.lua's `by`
 ---@field key string|nil
 ---@field filter zklua.discovery.Filter
----@field pool string  the same text for equal filters
+---@field pool_key string  the same text for equal filters
 
 local M = {}
 
@@ -33,7 +33,7 @@ local function add_metadata(request, given)
     wanted[name] = metadata.text(value) or check.value(value, "string|number|boolean", "metadata." .. name)
   end
   for _, name in ipairs(sorted_keys(wanted)) do
-    request.pool = ("%s %d %d %s"):format(request.pool, #name, #wanted[name], name) .. wanted[name]
+    request.pool_key = ("%s %d %d %s"):format(request.pool_key, #name, #wanted[name], name) .. wanted[name]
   end
   request.filter.metadata = next(wanted) and wanted or nil
 end
@@ -53,7 +53,7 @@ function M.new(options, default, reachable)
   end
   local request = { choose = pools.by[by], key = key and metadata.text(key),
     filter = { weighted = USES_WEIGHTS[by], reachable = reachable },
-    pool = USES_WEIGHTS[by] and (reachable and "wr" or "w") or reachable and "r" or "" }
+    pool_key = USES_WEIGHTS[by] and (reachable and "wr" or "w") or reachable and "r" or "" }
   if options.metadata then
     add_metadata(request, options.metadata)
   end
