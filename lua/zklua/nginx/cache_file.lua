@@ -8,6 +8,7 @@
 ---   node      its path; its record, as in shelf.lua. A parent comes before its children
 local core = require "zklua.core"
 local ffi = require "ffi"
+local shelves = require "zklua.nginx.shelf"
 local wrong = require "zklua.base.wrong"
 
 ffi.cdef [[int zklua_file_setenv(const char *name, const char *value, int overwrite) __asm__("setenv");]]
@@ -111,18 +112,6 @@ end
 
 -- Reading ----------------------------------------------------------------------
 
--- Why the file belongs to another ensemble, or nil. One server in common is enough: members get replaced.
-local function mismatch(self, servers, chroot)
-  local is_shared = false
-  for _, server in ipairs(self.servers) do
-    is_shared = is_shared or ("," .. servers .. ","):find("," .. server .. ",", 1, true) ~= nil
-  end
-  if not is_shared then
-    return ("it is from another ensemble (%s, not %s)"):format(servers, table.concat(self.servers, ","))
-  end
-  return chroot ~= self.chroot and ("it is from another chroot (%s, not %s)"):format(chroot, self.chroot) or nil
-end
-
 --- What the file's bytes hold, or nil and why they cannot be used.
 ---@param text string
 ---@return zklua.nginx.CacheFileContent|nil, string|nil
@@ -153,8 +142,8 @@ function CacheFile:parse(text)
   if text:sub(at) ~= "end " .. sum .. "\n" or not servers then
     return nil, "it is corrupt"
   end
-  local problem = mismatch(self, servers, chroot)
-  return not problem and content or nil, problem
+  local other = shelves.mismatch(self, servers, chroot)
+  return not other and content or nil, other and "it is from " .. other
 end
 
 return M

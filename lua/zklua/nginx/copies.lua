@@ -143,7 +143,7 @@ end
 
 -- When it was last known to be the newest.
 local function freshen(self, state, root, behind_since)
-  local known = self.shelf:get("known" .. root)
+  local known = self.shelf:known(root)
   known = known and math.min(known, behind_since or known)
   state.stale_since = known or state.stale_since
   state.stale = core.now() - state.stale_since > FRESH or not known
@@ -306,7 +306,7 @@ local function new_live(self, path)
   live.begin(value)
   local function find(key)
     local revision = shelf:revision()
-    if revision ~= seen and (seen or shelf:get("known" .. root)) then
+    if revision ~= seen and (seen or shelf:known(root)) then
       seen = revision
       if live.put(value, shelf:node(path)) then
         value:announce()

@@ -142,7 +142,7 @@ end
 --- Whether the dictionary has had the whole subtree.
 ---@return boolean
 function Copy:is_available()
-  return self.state.loaded or self.shelf:get("known" .. self.root) ~= nil
+  return self.state.loaded or self.shelf:known(self.root) ~= nil
 end
 
 --- Whether the first load is put off until a call needs the copy.

@@ -236,6 +236,7 @@ function Ensemble:start(given)
     if not shelf then
       wrong(problem)
     end
+    shelf:set_source(options, own.strict)
     self.shelf, self.roots, self.members = shelf, roots, members
     self.file = own.cache_file and cache_files.new(own.cache_file, self.name, options)
     -- A privileged agent has no worker id. It runs as root, so the workers could not read a file that it has written.

@@ -41,7 +41,7 @@ end
 -- Whether there is data, and whether to wait for ZooKeeper's.
 local function inspect(self)
   local now, shelf = core.now(), self.shelf
-  local has_data = shelf:get("known" .. self.root) ~= nil
+  local has_data = shelf:known(self.root) ~= nil
   local awaited_until = has_data and (shelf:get("restored" .. self.root) or now) or math.huge
   local is_awaited = now < math.min(awaited_until, self.deadline or math.huge)
   self.is_over = has_data and not is_awaited
@@ -88,7 +88,7 @@ end
 function M.warn(shelf, roots, is_strict)
   local late, missing, restored = {}, {}, {}
   for _, root in ipairs(roots) do
-    local known = shelf:get("known" .. root)
+    local known = shelf:known(root)
     if not known then
       late[#late + 1], missing[#missing + 1] = root, root
     elseif shelf:get("restored" .. root) then

@@ -60,7 +60,9 @@ local function complete_roots(self)
     if feed and (feed.full or feed.ended) or not feed and not self.denied[root] then
       return nil
     end
-    roots[#roots + 1] = (feed or self.shelf:get("restored" .. root)) and root or nil
+    local is_restored = self.shelf:get("restored" .. root) and self.shelf:get("source" .. root)
+      and not self.shelf:other_source(root)
+    roots[#roots + 1] = (feed and not self.shelf:other_source(root) or is_restored) and root or nil
   end
   return self.client and has_part(self, self.client) and next(self.followed) and roots or nil
 end
@@ -78,6 +80,7 @@ end
 
 local function mark_current(self, root)
   self.shelf:set("known" .. root, core.now())
+  self.shelf:set("source" .. root, self.shelf.source)
   self.shelf:delete("restored" .. root)
 end
 
@@ -109,6 +112,9 @@ local function follow(self, client, root)
     end,
   }
   while self.client == client do
+    if has_part(self, client) then
+      self.shelf:disown_others()
+    end
     local feed = feeds.start(client, self.shelf, root, owner)
     local ok, message, code = feed:wait_change(0)
     self.denied[root] = code == "NOAUTH"
@@ -250,6 +256,11 @@ function Reader:leave()
   local roots = self.saver and complete_roots(self)
   if roots then
     self.saver:finish(function() -- a successor writes the file itself, and may read another ensemble
+      for _, root in ipairs(roots) do
+        if self.shelf:other_source(root) then
+          return nil
+        end
+      end
       return (self.shelf:get("reader") or self.name) == self.name and roots or nil
     end)
   end

@@ -1,6 +1,6 @@
 --- Gives the cached subtrees their last known data before a worker's first request, so that it is there in phases that
---- cannot wait too. It comes from the cache file when nginx starts, or from a wider subtree that was cached before a
---- reload. The key "restored" of such a subtree holds the time until which reads wait for ZooKeeper's data instead.
+--- cannot wait too. It comes from the cache file, or from a wider subtree that was cached before a reload. The key
+--- "restored" of such a subtree holds the time until which reads wait for ZooKeeper's data instead.
 local cache_files = require "zklua.nginx.cache_file"
 local core = require "zklua.core"
 local ffi = require "ffi"
@@ -11,18 +11,39 @@ local shelves = require "zklua.nginx.shelf"
 ffi.cdef [[int zklua_restore_usleep(unsigned microseconds) __asm__("usleep");]]
 
 local READ_MAX = 2 -- seconds that the disk may take
+local READER_MAX = 5 -- seconds that the old reader may take to leave at a reload
+local QUIET = 5 -- seconds for which other workers do not repeat a warning
 local WAIT_MAX = 10 -- seconds that the other workers wait for the one that restores
 local AGE_MIN = 1.001 -- seconds: with less, copies.lua would not report the data as stale
 
 -- Blocks: nothing can yield in init_worker.
 local function pause()
   ffi.C.zklua_restore_usleep(1000)
+  ngx.update_time() -- keys expire by nginx's clock
 end
 
-local function mark(shelf, root, known)
+local function warn(shelf, text)
+  if shelf:add("logged/" .. ngx.md5(text), true, QUIET) ~= false then
+    ngx.log(ngx.WARN, "zklua: ", text)
+  end
+end
+
+-- When the subtree was last up to date, if it is from this worker's ensemble and chroot.
+local function own_time(shelf, root)
+  return not shelf:other_source(root) and shelf:get("known" .. root) or nil
+end
+
+local function mark(shelf, root, known, source)
+  local write = shelf:other_source(root) and shelf.set or shelf.add -- `add` keeps what a reader has just written
   shelf:add_root(root)
   shelf:set("restored" .. root, core.now() + first_loads.WAIT)
-  return shelf:add("known" .. root, math.min(known, core.now() - AGE_MIN))
+  if source then
+    local ok, problem = write(shelf, "source" .. root, source)
+    if ok == nil then
+      return nil, problem
+    end
+  end
+  return write(shelf, "known" .. root, math.min(known, core.now() - AGE_MIN))
 end
 
 -- The content; or nil, and a reason unless there is no file yet.
@@ -52,9 +73,39 @@ local function time_of(content, root)
   end
 end
 
-local function put_nodes(shelf, root, content)
+-- Removes a subtree, children first, except for the subtrees in the set `kept`.
+local function remove(shelf, path, kept, page)
+  if not kept[path] then
+    for child, number in shelf:each_child(path) do
+      remove(shelf, child, kept, number)
+    end
+    shelf:remove(path, page)
+  end
+end
+
+local function is_within(set, path)
+  for root in pairs(set) do
+    if shelves.covers(root, path) then
+      return true
+    end
+  end
+  return false
+end
+
+-- Replaces a subtree with the file's. Parts that were cached on their own and are newer than `known` stay.
+local function put_nodes(shelf, root, content, known)
+  local kept = {}
+  for other in shelf:each_root() do
+    kept[other] = shelves.covers(root, other) and (own_time(shelf, other) or known) > known or nil
+  end
+  remove(shelf, root, kept)
+  for other in shelf:each_root() do -- these may have no parent in the dictionary
+    if shelves.covers(root, other) and not is_within(kept, other) then
+      remove(shelf, other, kept)
+    end
+  end
   for i, path in ipairs(content.paths) do
-    if path == root or shelves.covers(root, path) and shelf:has(paths.parent(path)) then
+    if (path == root or shelves.covers(root, path) and shelf:has(paths.parent(path))) and not is_within(kept, path) then
       local ok, problem = shelf:put(path, shelves.decode(content.records[i]))
       if not ok then
         return problem
@@ -63,60 +114,104 @@ local function put_nodes(shelf, root, content)
   end
 end
 
--- Returns why the file cannot be used, if so.
+-- The subtrees that the dictionary lacks. With `content`, only those in it that have not been found too large.
+local function missing(shelf, roots, content)
+  local list = {}
+  for _, root in ipairs(roots) do
+    local time = content and time_of(content, root)
+    if not own_time(shelf, root) and (not content or time and time ~= shelf:get("tried" .. root)) then
+      list[#list + 1] = root
+    end
+  end
+  return list
+end
+
+local function put_roots(shelf, roots, content)
+  shelf:disown_others()
+  local list = missing(shelf, roots, content)
+  for _, root in ipairs(list) do
+    shelf:set("tried" .. root, time_of(content, root))
+  end
+  for _, root in ipairs(list) do
+    ngx.update_time()
+    local known = core.now() - (ngx.now() - time_of(content, root))
+    local problem = put_nodes(shelf, root, content, known)
+    shelf:note()
+    problem = problem or select(2, mark(shelf, root, known, shelf.source))
+    if problem then
+      return problem
+    end
+    shelf:delete("tried" .. root)
+  end
+end
+
+-- Returns why the file cannot be used, if so. The dictionary has one writer, so this takes the reader's role. At a
+-- reload an old worker has that until nginx tells it to exit, 0.1 s after it has started the new ones.
 local function load(shelf, roots, file)
   local content, problem = read(file)
-  for _, root in ipairs(content and roots or {}) do
-    local time = time_of(content, root)
-    if time and not problem and not shelf:has(root) then
-      problem = put_nodes(shelf, root, content)
-      shelf:note()
-      if not problem then
-        ngx.update_time()
-        problem = select(2, mark(shelf, root, core.now() - (ngx.now() - time)))
-      end
+  local deadline = core.now() + READER_MAX
+  while content and not problem and missing(shelf, roots, content)[1] do
+    local is_taken, full = shelf:add("reader", tostring(core.pid()))
+    if is_taken then
+      problem = select(2, pcall(put_roots, shelf, roots, content))
+      shelf:delete("reader")
+      break
     end
+    problem = full or core.now() > deadline and "another worker still writes to the cache; reload nginx" or nil
+    pause()
   end
   return problem
 end
 
--- One worker does it, once in the life of the dictionary, and only if that has nothing newer. It takes the reader's
--- part meanwhile, because the dictionary has one writer.
+-- One worker does it, and those that start meanwhile wait for it.
 local function from_file(shelf, roots, file)
-  if shelf:add("restoring", core.now() + WAIT_MAX) then
-    if shelf:revision() == 0 and shelf:add("reader", tostring(core.pid())) then
-      local _, problem = pcall(load, shelf, roots, file)
-      shelf:delete("reader")
-      if problem then
-        ngx.log(ngx.WARN, ("zklua: ignoring cache_file %s: %s"):format(file.path, problem))
-      end
+  ngx.update_time()
+  if missing(shelf, roots)[1] and shelf:add("restoring", true, WAIT_MAX) then
+    local _, problem = pcall(load, shelf, roots, file)
+    if problem then
+      warn(shelf, ("ignoring cache_file %s: %s"):format(file.path, problem))
     end
-    shelf:set("restoring", 0)
+    shelf:delete("restoring")
   end
-  while core.now() < (shelf:get("restoring") or 0) do
+  while shelf:get("restoring") do
     pause()
   end
 end
 
-local function from_wider_root(shelf, root)
-  local newest
+-- `time(shelf, root)` returns when a subtree was last up to date, or nil if it does not count.
+local function from_wider_root(shelf, root, time)
+  local newest, source
   for other in shelf:each_root() do
-    local known = shelves.covers(other, root) and shelf:get("known" .. other)
-    newest = known and math.max(known, newest or known) or newest
+    local known = shelves.covers(other, root) and time(shelf, other)
+    if known and known >= (newest or known) then
+      newest, source = known, shelf:get("source" .. other)
+    end
   end
-  if newest and not shelf:get("known" .. root) then
-    mark(shelf, root, newest)
+  if newest and not time(shelf, root) then
+    mark(shelf, root, newest, source)
   end
+end
+
+local function any_time(shelf, root)
+  return shelf:get("known" .. root)
 end
 
 ---@param shelf table
 ---@param roots string[]
 ---@param file zklua.nginx.CacheFile|nil
 return function(shelf, roots, file)
+  for _, root in ipairs(roots) do
+    from_wider_root(shelf, root, own_time)
+  end
   if file then
     from_file(shelf, roots, file)
   end
   for _, root in ipairs(roots) do
-    from_wider_root(shelf, root)
+    from_wider_root(shelf, root, any_time)
+    local other = shelf:other_source(root)
+    if other then
+      warn(shelf, ("the cached data of %s is from %s; until the new data is loaded, %s"):format(root, other,
+        shelf.is_strict and "reads fail with NOTCONNECTED" or "the old values are served"))
+    end
   end
 end

@@ -6,7 +6,6 @@ local pace = require "zklua.base.pace"
 
 local BYTES_PER_SECOND = 1024 * 1024 -- on average; a write counts as at least this many bytes
 local BURST = 5 -- seconds' worth of writes that need no pause
-local REFRESH = 60 -- without changes, the file is written this many times less often, to keep its age right
 local OUTAGE = 1 -- seconds without news from ZooKeeper after which the file gets the exact time of the last
 local RETRY = 5 -- seconds after a failure
 local HUNG = 10 -- seconds after which a write is reported
@@ -32,6 +31,9 @@ local Saver = {}
 Saver.__index = Saver
 
 local M = {}
+
+--- Without changes, the file is written this many times less often, to keep its age right.
+M.REFRESH = 60
 
 ---@param runtime table
 ---@param shelf table
@@ -133,7 +135,7 @@ local function is_due(self, roots)
   if not known or self.revision ~= self.shelf:revision() then
     return known ~= nil
   end
-  return known ~= self.known and (core.now() - known > OUTAGE or known - self.known > REFRESH * self.cost)
+  return known ~= self.known and (core.now() - known > OUTAGE or known - self.known > M.REFRESH * self.cost)
 end
 
 --- Starts a write if one is due. Does not wait.

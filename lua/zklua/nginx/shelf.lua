@@ -71,6 +71,60 @@ function Shelf:delete(key)
   self.dictionary:delete(self.prefix .. key)
 end
 
+-- Sources: a reload may change the ensemble or the chroot, and the dictionary outlasts it ---
+
+--- What differs between two sources of data, or nil. One server in common is enough: members get replaced.
+---@param own { servers: string[], chroot: string }
+---@param servers string  separated by commas
+---@param chroot string
+---@return string|nil
+function M.mismatch(own, servers, chroot)
+  local is_shared = false
+  for _, server in ipairs(own.servers) do
+    is_shared = is_shared or ("," .. servers .. ","):find("," .. server .. ",", 1, true) ~= nil
+  end
+  if not is_shared then
+    return ("another ensemble (%s, not %s)"):format(servers, table.concat(own.servers, ","))
+  end
+  return chroot ~= own.chroot and ("another chroot (%s, not %s)"):format(chroot, own.chroot) or nil
+end
+
+--- Sets this worker's source. The key "source" of a subtree holds that of its nodes.
+---@param options { endpoints: string[], chroot: string|nil }
+---@param is_strict boolean|nil  data from another source counts as not loaded
+function Shelf:set_source(options, is_strict)
+  self.servers, self.chroot, self.is_strict = options.endpoints, options.chroot or "/", is_strict
+  self.source = table.concat(self.servers, ",") .. "\n" .. self.chroot
+end
+
+--- Where a subtree's nodes are from, if not from this worker's source. Release 0.4 recorded none.
+---@param root string
+---@return string|nil
+function Shelf:other_source(root)
+  local source = self:get("source" .. root)
+  if not source or source == self.source then
+    return nil
+  end
+  local servers, chroot = source:match("^(.*)\n(.*)$")
+  return not servers and "an earlier ensemble or chroot" or M.mismatch(self, servers, chroot)
+end
+
+--- Call before writing nodes: the subtrees from other sources may be mixed from then on, and belong to none.
+function Shelf:disown_others()
+  for root in self:each_root() do
+    if self:other_source(root) then -- a value of the same size needs no free memory
+      self:set("source" .. root, ("-"):rep(#self:get("source" .. root)))
+    end
+  end
+end
+
+--- When a subtree was last known to be up to date; nil if it has not been loaded.
+---@param root string
+---@return number|nil
+function Shelf:known(root)
+  return not (self.is_strict and self:other_source(root)) and self:get("known" .. root) or nil
+end
+
 -- Nodes ----------------------------------------------------------------------
 
 local function encode(data, stat)

@@ -11,8 +11,9 @@ local HTTP = [[
   lua_shared_dict zklua %s;
   init_worker_by_lua_block {
     local zk = require "resty.zklua"
-    zk.start{ servers = "%s", cache = { %s }, cache_file = "%s", strict = true }
     local began = zk.now()
+    %s
+    zk.start{ servers = "%s", cache = { %s }, cache_file = %s, strict = %s }
     ngx.timer.at(0, function()
       local data = zk.live("/flags/deep/a").data
       ngx.log(ngx.NOTICE, "first read: ", data, zk.now() - began < 0.9 and ", early" or ", late")
@@ -43,8 +44,8 @@ describe("nginx's cache_file #once", function()
   local zookeeper, client, way, dir, path, server
 
   local function http(options)
-    return HTTP:format(options.size or "1m", options.servers or way.connect_string,
-      options.cache or '"/flags", "/services"', options.path or path)
+    return HTTP:format(options.size or "1m", options.code or "", options.servers or way.connect_string,
+      options.cache or '"/flags", "/services"', options.no_file and "nil" or ("%q"):format(path), not options.lenient)
   end
 
   local function start(options)
@@ -54,6 +55,14 @@ describe("nginx's cache_file #once", function()
     end
     server = nginx.start({ workers = options.workers or 2, http = http(options), server = SERVER, env = options.env,
       main = "env SLOW_DISK;" })
+  end
+
+  local function reload(options)
+    local workers = server:workers()
+    server:reload({ http = http(options) })
+    for _, pid in ipairs(workers) do
+      server:worker_ends(pid)
+    end
   end
 
   -- Keeps the loop running, which the proxy needs.
@@ -203,13 +212,118 @@ describe("nginx's cache_file #once", function()
     way:cut()
     for _, cache in ipairs({ '"/flags"', '"/flags/deep"' }) do
       files.write(path, old)
-      local workers = server:workers()
-      server:reload({ http = http({ cache = cache }) })
-      for _, pid in ipairs(workers) do
-        server:worker_ends(pid)
-      end
+      reload({ cache = cache })
       assert.matches(" a=two$", (server:get("/flags?path=/flags/deep")))
     end
+  end)
+
+  it("is read at a reload that repairs it, adds it, or adds a subtree", function()
+    prepare()
+    for _, case in ipairs({ { mode = "666" }, { no_file = true }, { cache = '"/services"' } }) do
+      assert(uv.fs_chmod(path, tonumber(case.mode or "600", 8)))
+      start(case)
+      server:logs("has not been loaded from ZooKeeper") -- by now a worker is the reader
+      assert(uv.fs_chmod(path, tonumber("600", 8)))
+      reload({})
+      assert.equal("stale a=one", (server:get("/flags")))
+      assert.equal("25", (server:get("/pick")))
+    end
+  end)
+
+  it("fills in a wider subtree around the dictionary's newer data", function()
+    assert(client:create("/flags/b", "old"))
+    assert(client:create("/flags/deep/gone", "old"))
+    prepare()
+    way:refuse(false)
+    assert(client:set("/flags/deep/a", "two"))
+    assert(client:delete("/flags/deep/gone"))
+    start({ cache = '"/flags/deep"', no_file = true })
+    eventually(function() return server:get("/flags?path=/flags/deep") == "fresh a=two" end)
+    way:refuse(true)
+    way:cut()
+    reload({})
+    assert.equal("stale b=old a=two", (server:get("/flags")))
+  end)
+
+  describe("at a reload to another chroot", function()
+    local other
+
+    before_each(function()
+      other = way.connect_string .. "/other"
+      assert(client:delete("/other", { recursive = true, missing_ok = true }))
+      assert(client:create("/other/services", "theirs", { parents = true }))
+    end)
+
+    it("is not needed for strict reads to fail until the load, unlike lenient ones", function()
+      assert(client:create("/other/flags/b", "new", { parents = true }))
+      start({ no_file = true })
+      shows("fresh a=one")
+      eventually(function() return server:get("/pick") == "25" end)
+      way:refuse(true)
+      way:cut()
+      reload({ no_file = true, servers = other, lenient = true })
+      assert.matches(" a=one$", (server:get("/flags")))
+      for _, cache in ipairs({ '"/flags/deep"', '"/flags", "/services"' }) do
+        reload({ no_file = true, servers = other, cache = cache })
+        assert.equal("NOTCONNECTED", (server:get("/flags?path=/flags/deep")))
+      end
+      assert.equal(500, select(2, server:get("/pick")))
+      server:logs("%[warn%][^\n]*/flags is from another chroot[^\n]*old values are served")
+      server:logs("%[warn%][^\n]*/flags is from another chroot[^\n]*reads fail")
+      way:refuse(false)
+      shows("fresh b=new")
+    end)
+
+    it("never gets the old chroot's data", function()
+      assert(client:create("/other/flags", "", { acl = "creator" }))
+      prepare()
+      start()
+      reload({ servers = other, lenient = true })
+      way:refuse(false)
+      saves("\ntheirs\n")
+      assert.is_nil(files.read(path):find("/flags", 1, true))
+    end)
+
+    it("replaces the old chroot's data", function()
+      assert(client:create("/other/flags/b", "new", { parents = true }))
+      prepare()
+      way:refuse(false)
+      start({ servers = other, no_file = true })
+      shows("fresh b=new")
+      way:refuse(true)
+      way:cut()
+      reload({})
+      assert.equal("stale a=one", (server:get("/flags")))
+    end)
+  end)
+
+  it("is written once a second after a burst of five", function()
+    local began = zk.now()
+    start()
+    for i = 1, 8 do
+      assert(client:set("/flags/deep/a", "value" .. i))
+      saves("\nvalue" .. i .. "\n")
+    end
+    assert(zk.now() - began >= 2)
+  end)
+
+  it("is rewritten without changes, to keep its age right", function()
+    start({ code = 'require("zklua.nginx.saver").REFRESH = 0.1' })
+    saves("\none\n")
+    local function time()
+      return tonumber(files.read(path):match("\nroot %d+ %d+\n/flags([%d.]+)\n"))
+    end
+    local first = time()
+    eventually(function() return time() > first + 1 end)
+  end)
+
+  it("gives a discovery its instances only after ZooKeeper's first second", function()
+    prepare()
+    start({ workers = 1, code = [[ngx.timer.at(0, function()
+      local port = zk.discovery("/services"):pick("mail").port
+      ngx.log(ngx.NOTICE, "first pick: ", port, zk.now() - began < 1 and ", early" or ", late")
+    end)]] })
+    assert.same({ "25", "late" }, { server:logs("first pick: (%d+), (%a+)") })
   end)
 
   it("is neither restored nor overwritten in part if the dictionary is too small", function()
