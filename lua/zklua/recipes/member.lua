@@ -1,8 +1,9 @@
 --- An ephemeral node that heals: there for as long as its owner wants it, over all of its sessions.
 ---
 --- Guarantees: after an expiry the node is made again on the client's new session, with the data
---- last set; one that an older session of this client has left behind, or one of `replaces`, is
---- replaced, and nobody sees it gone. `close` deletes the node, whichever of the member's sessions owns it. Does not
+--- last set; one that an older session of this client has left behind is replaced, and nobody sees it gone.
+--- The same holds for a node of one of `replaces`, at the first creation only.
+--- `close` deletes the node, whichever of the member's sessions owns it. Does not
 --- guarantee presence at any moment: between an expiry and the new session it is not there, and others see it go.
 ---
 --- ZooKeeper has no write that depends on a node's owner. So each write follows a read of the owner, names the version
@@ -239,6 +240,7 @@ function M.new(client, path, data, options)
     self:close()
     return nil, message, code
   end
+  self._replaces = {} -- or two members that name each other would replace each other without end
   self._keeper = client.runtime:daemon(keep, self)
   return self
 end

@@ -43,6 +43,20 @@ describe("a member", function()
     assert.equal("2", (assert(us.observer:get("/g/m"))))
   end)
 
+  it("applies `replaces` only to the first creation", function()
+    local first, second = us:client(), us:client()
+    local refused = false
+    function first.connection.log(_, _, text)
+      refused = refused or text:find("cannot recreate member /g/m", 1, true) ~= nil
+    end
+    assert(first:member("/g/m", "1", { replaces = { second:session().id } }))
+    local member = assert(second:member("/g/m", "2", { replaces = { first:session().id } }))
+    us:eventually(function() return refused end, "the first member's warning")
+    assert.equal(second:session().id, owner())
+    assert(member:close())
+    us:eventually(function() return owner() == first:session().id end, "the first member's node")
+  end)
+
   it("is made again after an expiry, with the data last set", function()
     local c = us:client()
     local member = assert(c:member("/g/m", "1"))
