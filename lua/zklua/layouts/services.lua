@@ -25,6 +25,7 @@ function dialects.curator.write(service, instance)
   local text, problem = json.encode({
     name = service, id = id, address = instance.address or core.hostname(), port = instance.port,
     payload = instance.payload, registrationTimeUTC = os.time() * 1000, serviceType = "DYNAMIC",
+    uriSpec = instance.uri_spec, -- only `zklua register` sets it
   })
   return text and id, text or problem
 end

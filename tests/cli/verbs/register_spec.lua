@@ -1,6 +1,7 @@
 -- `zklua register`, as a process beside a real server.
 local commands = require("support.commands")
 local file = require("support.file")
+local json = require("zklua.base.json")
 local patience = require("support.patience")
 local proxies = require("support.proxy")
 local terminals = require("support.terminal")
@@ -100,9 +101,33 @@ describe("register #once", function()
   end)
 
   it("writes the payload class for Spring Cloud", function()
-    start({ "register", "web", "h:80", "--dialect", "spring", "--weight", "0" }):says("registered", "stderr")
+    start({ "register", "web", "h:80", "--dialect", "spring", "--weight", "2" }):says("registered", "stderr")
     assert.same({ ["@class"] = "org.springframework.cloud.zookeeper.discovery.ZookeeperInstance", id = "h:80",
-      name = "web", metadata = { weight = "0" } }, instance().payload)
+      name = "web", metadata = { weight = "2" } }, instance().payload)
+  end)
+
+  local function spring_node(address, ...)
+    start({ "register", "web", address, "--dialect", "spring", ... }):says("registered", "stderr")
+    return assert(json.decode((assert(c:get("/services/web/" .. address)))))
+  end
+
+  it("writes the uriSpec from which Spring Cloud builds the URI", function()
+    for address, expected in pairs({ ["h:80"] = "{scheme}://{address}:{port}",
+      ["[::1]:80"] = "{scheme}://[{address}]:{port}" }) do
+      local spec = ""
+      for _, part in ipairs(spring_node(address).uriSpec.parts) do
+        assert.is_boolean(part.variable)
+        spec = spec .. (part.variable and "{" .. part.value .. "}" or part.value)
+      end
+      assert.equal(expected, spec)
+    end
+  end)
+
+  it("takes an instance of weight 0 out of service for Spring Cloud, unless it has a status", function()
+    assert.same({ weight = "0", instance_status = "OUT_OF_SERVICE" },
+      spring_node("h:80", "--weight", "0").payload.metadata)
+    assert.same({ weight = "0", instance_status = "UP" },
+      spring_node("h:81", "--weight", "0", "--meta", "instance_status=UP").payload.metadata)
   end)
 
   it("writes a Dubbo URL, and deletes only the one of an earlier run", function()
@@ -183,6 +208,19 @@ describe("register #once", function()
     exits(tonumber(file.read(shell.folder .. "/children"):match("%d+")))
   end)
 
+  it("leaves no check running when a signal kills it", function()
+    for _, signal in ipairs({ "sigquit", "sigkill" }) do
+      local one = start({ "register", "web", "h:80", "--check-timeout", "1h", "--check",
+        "echo $$ >" .. signal .. "; exec sleep 100" })
+      local name = shell.folder .. "/" .. signal
+      patience.eventually(zk, function()
+        return (uv.fs_stat(name) or { size = 0 }).size > 0
+      end)
+      one:kill(signal)
+      exits(tonumber(file.read(name):match("%d+")))
+    end
+  end)
+
   it("deregisters, drains and then signals the command, whose status it returns", function()
     local one = backend("register", "web", "h:80", "--drain", "300ms")
     one:says(": registered", "stderr")
@@ -253,6 +291,24 @@ describe("register #once", function()
     assert.matches("NODEEXISTS", result.stderr)
   end)
 
+  it("leaves the node to the process that has registered last, while that one runs", function()
+    shell:file("healthy", "")
+    local first = start({ "register", "web", "h:80", "--weight", "1", "--check", "test -e healthy",
+      "--check-interval", "100ms" })
+    first:says(": registered", "stderr")
+    local second = start({ "register", "web", "h:80", "--weight", "2" })
+    second:says("registered, replacing", "stderr")
+    os.remove(shell.folder .. "/healthy")
+    first:says("deregistered", "stderr")
+    shell:file("healthy", "")
+    second:says("cannot recreate member", "stderr")
+    assert.equal(1, instance().weight)
+    first:kill("sigterm")
+    first:finish()
+    has_instances(1)
+    assert.equal(2, instance().weight)
+  end)
+
   it("stops the command if the first registration is rejected", function()
     assert(c:create("/services", "", { acl = "read" }))
     local result = shell:run({ "register", "web", "h:80", "--", "sleep", "600" })
@@ -307,5 +363,16 @@ describe("register #once", function()
     one:says("cannot deregister yet", "stderr")
     proxy:resume()
     assert.equal(7, one:finish().code)
+  end)
+
+  it("exits without a command although ZooKeeper hangs", function()
+    local one = start({ "-s", proxied(), "register", "web", "h:80" })
+    one:says(": registered", "stderr")
+    proxy:pause()
+    one:kill("sigterm")
+    local result = one:finish()
+    assert.equal(15, result.signal)
+    assert.matches("cannot deregister yet", result.stderr)
+    assert.not_matches("still waiting", result.stderr)
   end)
 end)

@@ -29,7 +29,7 @@ register web 10.0.0.7:80 --check 'test -e /run/web/ready'
 
 The instance is registered while COMMAND runs, or without COMMAND until zklua is stopped. With
 --check, it is registered only while the latest check has passed. A check's process group is killed
-when the check exits or times out.
+when the check exits or times out, or when zklua is killed.
 
 On SIGTERM or SIGINT, zklua deregisters the instance, waits for the drain period, and then passes
 the signal to COMMAND. A second signal is passed on at once, as are SIGHUP, SIGQUIT, SIGUSR1 and
@@ -39,10 +39,13 @@ KillMode=mixed. zklua exits with COMMAND's status. If zklua is killed, COMMAND i
 COMMAND starts and keeps running while ZooKeeper is unreachable, and the instance is registered when
 ZooKeeper is back. If ZooKeeper rejects the first registration, as with NOAUTH, COMMAND gets SIGTERM
 and zklua exits with an error. An ephemeral node that an earlier run has left for the same instance
-is replaced.
+is replaced. If that run is still alive, it registers again when the node is deleted. With Dubbo it
+does so at once, under another name, and the address gets a double share until one run is stopped.
 
 With --weight or --meta, use --dialect spring for Spring Cloud consumers. It adds the payload class
-that they require, and that other Curator consumers cannot load.]],
+that they require, and that other Curator consumers cannot load. It also writes the uriSpec that
+Spring's getUri() needs. Spring reads the weight 0 as 1, so --weight 0 also sets the metadata
+instance_status=OUT_OF_SERVICE, unless --meta sets that key.]],
   status = hold.status,
 
   run = dialect.checked("register", function(sh, args)

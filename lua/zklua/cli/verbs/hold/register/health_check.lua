@@ -13,6 +13,30 @@ local function last_line(output)
   return line and ": " .. visible.line(line) or ""
 end
 
+-- Starts a shell that kills the check's process group if this process dies, which closes the shell's input.
+-- Returns the function that stops the shell. If the shell cannot start, the check runs without it.
+---@param runtime table
+---@param group integer
+---@return fun()
+local function start_watchdog(runtime, group)
+  local input, exited = uv.new_pipe(false), runtime:event()
+  local process = uv.spawn("/bin/sh", {
+    args = { "-c", ("read line; kill -9 -%d"):format(group) }, stdio = { input }, detached = true,
+  }, function()
+    exited:set()
+  end)
+  return function()
+    if process then
+      if uv.is_active(process) then
+        uv.process_kill(process, "sigkill")
+        runtime:shield(exited.wait, exited)
+      end
+      uv.close(process)
+    end
+    uv.close(input)
+  end
+end
+
 --- Returns true if the check passed, false and the reason if it failed, and nil if the task was cancelled.
 --- In each case the check's process group has been killed.
 ---@param runtime table
@@ -36,6 +60,7 @@ function M.run(runtime, command, timeout)
     uv.fs_close(ends.read)
     return false, "cannot start it: " .. pid
   end
+  local stop_watchdog = start_watchdog(runtime, pid)
   local pipe = uv.new_pipe(false)
   uv.pipe_open(pipe, ends.read)
   uv.read_start(pipe, function(_, chunk)
@@ -43,6 +68,7 @@ function M.run(runtime, command, timeout)
   end)
   local has_exited = exited:wait(timeout)
   uv.kill(-pid, "sigkill")
+  stop_watchdog()
   if not has_exited then
     runtime:shield(exited.wait, exited, timeout) -- a process that waits for a hung disk does not even die
     failure = ("timed out after %g s"):format(timeout)

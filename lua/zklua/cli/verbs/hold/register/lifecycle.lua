@@ -115,7 +115,7 @@ function M.alone(sh, _, settings)
     else
       backend:drain()
     end
-    backend.registration.client:close()
+    backend.registration:close()
   end)
   return nil, message, code
 end
@@ -169,6 +169,7 @@ local function supervise(sh, args, client, command, settings)
     end,
   })
   uv.close(notice)
+  backend.registration:close()
   if backend.rejection then
     return nil, backend.rejection.message, backend.rejection.code
   end

@@ -3,6 +3,7 @@
 
 local RETRY = 1 -- seconds between attempts
 local CONFIRM = 1 -- seconds to wait for the confirmation that the node is deleted
+local CLOSE = 1 -- seconds to wait for the end of the session
 
 -- Failures that waiting does not cure. Any other may be part of an outage, which must not stop the backend.
 local REJECTIONS = { NOAUTH = true, INVALIDACL = true, NODEEXISTS = true, NOCHILDRENFOREPHEMERALS = true,
@@ -127,6 +128,11 @@ function Registration:stop()
     self.hooks.log("cannot deregister yet: ZooKeeper is not responding; the node is deleted when it responds, or "
       .. "when the session expires")
   end
+end
+
+--- Closes the session. The wait is short, since a supervisor allows little time after the drain period.
+function Registration:close()
+  self.client:close(CLOSE)
 end
 
 return M

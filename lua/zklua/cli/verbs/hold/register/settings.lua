@@ -10,12 +10,15 @@ local WEIGHT_MAX = 1000000
 local INTERVAL_MIN = 0.1 -- seconds
 local SPRING_PAYLOAD = "org.springframework.cloud.zookeeper.discovery.ZookeeperInstance"
 
+---@class zklua.register.Instance: zklua.InstanceFields
+---@field uri_spec table|nil  Curator's `uriSpec`
+
 ---@class zklua.register.Settings
 ---@field service string
 ---@field label string  "SERVICE HOST:PORT", for the log
 ---@field layout table  one of zklua.layouts.services
 ---@field folder string  the parent of the instance's node
----@field instance zklua.InstanceFields
+---@field instance zklua.register.Instance
 ---@field check string|nil
 ---@field check_interval number  seconds, as are the next two
 ---@field check_timeout number
@@ -70,8 +73,19 @@ local function read_metadata(args)
   return metadata
 end
 
+-- Curator's form of "{scheme}://{address}:{port}". Spring Cloud builds an instance's URI from it.
+---@param is_ipv6 boolean
+---@return table
+local function uri_spec(is_ipv6)
+  return { parts = {
+    { value = "scheme", variable = true }, { value = is_ipv6 and "://[" or "://", variable = false },
+    { value = "address", variable = true }, { value = is_ipv6 and "]:" or ":", variable = false },
+    { value = "port", variable = true },
+  } }
+end
+
 ---@param args table
----@return zklua.InstanceFields|nil instance, string|nil problem
+---@return zklua.register.Instance|nil instance, string|nil problem
 local function read_instance(args)
   local address, problem = read_address(args.host_port)
   local metadata
@@ -91,10 +105,15 @@ local function read_instance(args)
   end
   -- Curator casts a payload to the consumer's class. Only an absent one suits every consumer.
   local id, payload = url_host .. ":" .. address.port, next(metadata) and { metadata = metadata } or nil
-  if args.dialect == "spring" then
+  local is_spring = args.dialect == "spring"
+  if is_spring then
+    if args.weight == 0 then -- Spring Cloud would use the weight 1
+      metadata.instance_status = metadata.instance_status or "OUT_OF_SERVICE"
+    end
     payload = { ["@class"] = SPRING_PAYLOAD, id = id, name = args.service, metadata = metadata }
   end
-  return { id = id, address = address.host, port = address.port, payload = payload }
+  return { id = id, address = address.host, port = address.port, payload = payload,
+    uri_spec = is_spring and uri_spec(address.is_ipv6) or nil }
 end
 
 ---@param args table
