@@ -7,10 +7,10 @@ local ffi = require "ffi"
 local sorted_keys = require "zklua.base.sorted_keys"
 
 local POLL = 0.05 -- seconds between checks for results
-local RETRY = 2 -- seconds until the next lookup after a failure
+local RETRY = 2 -- seconds until the next lookup after a failure; it doubles up to REFRESH
 local HUNG = 3 -- seconds after which a name without a first result counts as not resolvable
-local SHARED = 3600 -- seconds for which other workers may start with a result
-local RUNNING_MAX = 32 -- lookups at a time
+local SHARED = 120 -- seconds for which other workers may start with a result
+local RUNNING_MAX, REPEATED_MAX = 64, 32 -- lookups at a time; of those, for names that have had a result or failure
 local ADDRESSES_MAX = 16 -- of one name
 local NAME_MAX = 253 -- bytes
 
@@ -22,6 +22,7 @@ ffi.cdef "int zklua_nginx_usleep(unsigned int microseconds) __asm__(\"usleep\");
 ---@field entries table<zklua.discovery.Entry, true>
 ---@field ips string|nil  the last addresses, each followed by a space; they outlast failed lookups
 ---@field pending number|nil  since when it has been waiting for its first result
+---@field retry number|nil  the pause after its last lookup, if that failed
 ---@field due number|nil  when to look it up again; nil during a lookup
 
 ---@class zklua.nginx.Addresses
@@ -107,10 +108,11 @@ local function finish(self, record, addresses)
   set[""] = nil
   local list = sorted_keys(set)
   local ips = list[1] and table.concat(list, " ", 1, math.min(#list, ADDRESSES_MAX)) .. " "
-  if ips then
+  if ips and next(record.entries) then
     self.notes:set(record.key, ips, SHARED)
   end
-  record.due = core.now() + (ips and M.REFRESH or RETRY)
+  record.retry = not ips and math.min(record.retry and 2 * record.retry or RETRY, M.REFRESH) or nil
+  record.due = core.now() + (record.retry or M.REFRESH)
   settle(record, ips)
 end
 
@@ -122,7 +124,7 @@ local function poll(self)
       finish(self, record, addresses)
     end
   end
-  while self.queue[1] and self.running_count < RUNNING_MAX do
+  while self.queue[1] and self.running_count < (self.queue[#self.queue].pending and RUNNING_MAX or REPEATED_MAX) do
     local record = table.remove(self.queue)
     local result = core.lookup(record.name)
     if result then
@@ -192,9 +194,14 @@ function Addresses:add(entry)
 end
 
 ---@param entry zklua.discovery.Entry
-function Addresses.remove(_, entry)
-  if entry.lookup then
-    entry.lookup.entries[entry] = nil
+function Addresses:remove(entry)
+  local record = entry.lookup
+  if record then
+    record.entries[entry] = nil
+    if not next(record.entries) then -- the names of departed instances would take the room of nodes
+      self.notes:delete(record.key)
+      self.notes:delete(record.key .. "/")
+    end
   end
 end
 

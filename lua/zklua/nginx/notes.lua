@@ -2,7 +2,7 @@
 --- They only spare a worker from finding out by itself, so a full dictionary is not an error.
 
 --- Seconds between removals of expired values. nginx would never reach them behind the nodes, which do not expire.
-local SWEEP = 600
+local SWEEP = 60
 
 ---@class zklua.nginx.Notes
 ---@field private dictionary table
@@ -42,6 +42,11 @@ function Notes:set(key, value, seconds, count)
     self.dictionary:flush_expired()
   end
   self.dictionary:safe_set(key, value, seconds, count)
+end
+
+---@param key string
+function Notes:delete(key)
+  self.dictionary:delete(key)
 end
 
 --- True, unless a worker has claimed this key in the last `seconds`.

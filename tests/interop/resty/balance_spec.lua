@@ -402,6 +402,18 @@ describe("load balancing in nginx #once", function()
       assert.equal("moved moved", bodies(2, "/"))
     end)
 
+    it("leaves no address of a departed instance in the dictionary", function()
+      write_hosts("127.0.0.1 one\n")
+      add("a", { address = "one" })
+      start_with_hosts()
+      local HAS_ADDRESS = "services():instances(SERVICE) and "
+        .. "table.concat(ngx.shared.zklua:get_keys(0)):match('address/')"
+      eventually(function() return eval(HAS_ADDRESS) == "address/" end)
+      assert(members.a:close())
+      eventually(function() return eval("#services():instances(SERVICE)") == "0" end)
+      assert.equal("nil", (eval(HAS_ADDRESS)))
+    end)
+
     it("follows a name that moves without a new registration", function()
       write_hosts("127.0.0.1 one\n")
       add("a", { address = "one" })
