@@ -142,7 +142,7 @@ function CacheFile:parse(text)
   if text:sub(at) ~= "end " .. sum .. "\n" or not servers then
     return nil, "it is corrupt"
   end
-  local other = shelves.mismatch(self, servers, chroot)
+  local other = shelves.mismatch(self, servers, chroot or "")
   return not other and content or nil, other and "it is from " .. other
 end
 

@@ -127,7 +127,8 @@ local function follow(self, client, root)
       local full = message and message:find("^LIMIT") and not self.followed[root]
       pause = full and math.min(2 * pause, PAUSE_MAX) or PAUSE
       self.followed[root] = nil
-      tell(self, root, message)
+      local is_unsaved = self.saver and message and message:find("^LIMIT")
+      tell(self, root, is_unsaved and message .. "; cache_file is not updated meanwhile" or message)
       self.runtime:sleep(pause)
     end
   end
