@@ -75,6 +75,7 @@ describe("nginx_upstream.lua #once", function()
       "::1]:80; #", "a b", '"a"', "" }) do
       register("bad" .. i, address, 80)
     end
+    register("name", ("x"):rep(64) .. ".invalid", 80) -- too long a label, so no name server is asked
     register("port", "127.0.0.1", 70000)
     assert(c:create("/services/web/text", "}\nserver { listen 1; }"))
     assert(c:create("/services/web/fraction", '{"id":"f","address":"127.0.0.1","port":1.5}'))
@@ -82,6 +83,13 @@ describe("nginx_upstream.lua #once", function()
     register("z", "::1", 5)
     renders("upstream web {\n  server 127.0.0.1:4 weight=1;\n  server [::1]:5 weight=1;\n}\n")
     script:says('ignored "/services/web/bad1": invalid address or port', "stderr")
+  end)
+
+  it("keeps the old file if the whole configuration is rejected", function()
+    file.write(server.dir .. "/nginx.conf", file.read(server.dir .. "/nginx.conf") .. "nonsense;")
+    register("a", "127.0.0.1", backends[1])
+    script:says("nonsense.*kept the old", "stderr")
+    assert.equal(EMPTY, file.read(conf))
   end)
 
   it("keeps the old file if validation fails, and recovers", function()
