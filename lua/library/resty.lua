@@ -29,14 +29,16 @@ local zk = {}
 ---@class resty.zklua.StartOptions: zklua.ConnectOptions
 ---@field cache string[]|nil  paths of the subtrees that all workers keep in memory; they need not exist
 ---@field strict boolean|nil  until a subtree has been loaded, reads of it return `nil, message, "NOTCONNECTED"` instead
----  of finding no nodes; default false. See `zk.cache` and `zk.live`
+---  of finding no nodes; default false. See `zk.cache` and `zk.live`. It also applies after a reload to another ensemble
+---  or chroot. With or without it, a discovery waits for its `timeout` and then fails with TIMEOUT
 ---@field cache_file string|nil  a file that keeps the cached subtrees, so that an nginx that starts while ZooKeeper is
 ---  unreachable serves them as `stale`; default: none. A relative path starts at nginx's prefix. The workers' user must
 ---  be able to create files in its directory, and each `start` needs its own file. It has mode 0600 and at most 64 MiB.
 ---  A thread replaces it after changes, on average at most once per second and 1 MiB per second, and at a graceful exit;
 ---  `nginx -s stop` can lose the latest changes. Without changes it is rewritten every minute (less often above 1 MiB),
 ---  so `age` can be that much too high. It is ignored with a warning if it is corrupt, has another chroot or none of
----  `servers`, is world-writable or another user's, or cannot be read within 2 s
+---  `servers`, is world-writable or another user's, or cannot be read within 2 s. Any file at this path is replaced.
+---  It is read when nginx starts or reloads, for the subtrees that are not loaded yet
 ---@field member table<string, string|zklua.InstanceFields>|nil  registrations of this host by path, made once for all
 ---  workers. A string joins the group at that path under that name, like `c:group(path):join`. A table registers an
 ---  instance of the service at that path, like `Discovery:register`

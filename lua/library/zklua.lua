@@ -3260,7 +3260,8 @@ local Discovery = {}
 ---@field id string|nil  node name, unique within the service; default: generated. Dubbo instances have no ID other than
 ---  their URL
 ---@field payload string|table|nil  additional information, stored as JSON. For Java to read an object, put its class in
----  `["@class"]`. For Dubbo: the URL parameters, as a table of strings
+---  `["@class"]`. For Dubbo: the URL parameters, as a table of strings. `pick` reads the weight and metadata here:
+---  `{ weight = 3, zone = "a" }`
 ---@field scheme string|nil  Dubbo only: the protocol; default "dubbo"
 ---@field consumer boolean|nil  Dubbo only: true registers a consumer of the service, for monitoring tools
 

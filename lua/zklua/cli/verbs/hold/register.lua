@@ -16,7 +16,7 @@ return {
     { "--path BASE", "the base path of all services (default: /services; /dubbo for Dubbo)" },
     dialect.option("register"),
     { "--scheme NAME", "Dubbo only: the protocol, such as tri (default: dubbo)" },
-    { "--weight N", "the relative share of traffic; 0 means none (default: 1; 100 for Dubbo)" },
+    { "--weight N", "the share in weighted balancing; 0 means none (default: 1; 100 for Dubbo and in APISIX)" },
     { "--meta KEY=VALUE", "metadata, such as zone=a; can be repeated", repeatable = true },
     { "--check COMMAND", "a health check, run by /bin/sh; it passes if it exits with status 0" },
     { "--check-interval TIME", "the pause between checks (default: 2s; minimum: 100ms)" },
