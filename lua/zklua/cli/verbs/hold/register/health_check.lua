@@ -16,12 +16,12 @@ end
 -- Starts a shell that kills the check's process group if this process dies, which closes the shell's input.
 -- Returns the function that stops the shell. If the shell cannot start, the check runs without it.
 ---@param runtime table
----@param group integer
+---@param input { read: integer, write: integer }  a pipe, to which the check writes its process id before it begins
 ---@return fun()
-local function start_watchdog(runtime, group)
-  local input, exited = uv.new_pipe(false), runtime:event()
+local function start_watchdog(runtime, input)
+  local exited = runtime:event()
   local process = uv.spawn("/bin/sh", {
-    args = { "-c", ("read line; kill -9 -%d"):format(group) }, stdio = { input }, detached = true,
+    args = { "-c", 'read group && { read line; kill -9 "-$group"; }' }, stdio = { input.read }, detached = true,
   }, function()
     exited:set()
   end)
@@ -33,7 +33,8 @@ local function start_watchdog(runtime, group)
       end
       uv.close(process)
     end
-    uv.close(input)
+    uv.fs_close(input.read)
+    uv.fs_close(input.write)
   end
 end
 
@@ -48,9 +49,17 @@ function M.run(runtime, command, timeout)
   if not ends then
     return false, "cannot start it: " .. problem
   end
+  local input, why = uv.pipe({ nonblock = false }, { nonblock = false })
+  if not input then
+    uv.fs_close(ends.read)
+    uv.fs_close(ends.write)
+    return false, "cannot start it: " .. why
+  end
+  local stop_watchdog = start_watchdog(runtime, input)
   local exited, output, failure = runtime:event(), "", nil
   local process, pid = uv.spawn("/bin/sh", {
-    args = { "-c", command }, stdio = { nil, ends.write, ends.write }, detached = true,
+    args = { "-c", 'echo $$; exec /bin/sh -c "$0" >&2', command }, stdio = { nil, input.write, ends.write },
+    detached = true,
   }, function(code, signal)
     failure = signal ~= 0 and "killed by signal " .. signal or code ~= 0 and "exit status " .. code or nil
     exited:set()
@@ -58,9 +67,9 @@ function M.run(runtime, command, timeout)
   uv.fs_close(ends.write)
   if not process then
     uv.fs_close(ends.read)
+    stop_watchdog()
     return false, "cannot start it: " .. pid
   end
-  local stop_watchdog = start_watchdog(runtime, pid)
   local pipe = uv.new_pipe(false)
   uv.pipe_open(pipe, ends.read)
   uv.read_start(pipe, function(_, chunk)
