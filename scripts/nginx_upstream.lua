@@ -1,9 +1,8 @@
 -- Keeps an upstream block in step with a service, for an nginx without Lua.
 --
--- Run `zklua -s SERVERS scripts/nginx_upstream.lua web /etc/nginx/conf.d/web.conf`, and use `proxy_pass http://web`.
--- Further arguments replace the command `nginx`. Try `zklua register web 127.0.0.1:8001 --weight 2`.
+-- Run `zklua -s SERVERS scripts/nginx_upstream.lua web /etc/nginx/conf.d/web.conf`, for `proxy_pass
+-- http://web`. Further arguments replace the command `nginx`. Instances are read from /services.
 local uv, zk = require "luv", require "zklua"
-
 local service, file = arg[1], arg[2]
 assert(file and service:find("^[%w_.-]+$"), "usage: nginx_upstream.lua SERVICE FILE [NGINX [OPTION...]]")
 local CHECK = [[pid pid; error_log stderr; events {} http { access_log off; include new; scgi_temp_path t;
@@ -16,10 +15,8 @@ local function render(instances)
     local address, port, weight = one.address or "", one.port or 0, math.min(math.ceil(one.weight or 1), 1e6)
     local ipv6 = address:match("^%[?([%x.]*:[%x.]*:[%x:.]*)%]?$")
     local host = ipv6 and "[" .. ipv6 .. "]" or address:lower() ~= "unix" and address:match("^%w[%w_.-]*$")
-    if not host or port % 1 ~= 0 or port < 1 or port > 65535 then
-      io.stderr:write(("ignored %q: invalid address or port\n"):format(one.path))
-    elseif not ipv6 and not uv.getaddrinfo(host) then -- nginx would reject the whole file
-      io.stderr:write(("ignored %q: cannot resolve its host name\n"):format(one.path))
+    if not host or port % 1 ~= 0 or port < 1 or port > 65535 or not (ipv6 or uv.getaddrinfo(host)) then
+      io.stderr:write(("ignored %q: invalid address or port, or unknown host\n"):format(one.path))
     elseif one.enabled and weight > 0 then
       lines[#lines + 1] = ("  server %s:%d weight=%d;\n"):format(host, port, weight)
     end
@@ -40,16 +37,13 @@ local function write(name, text)
   return assert(output:write(text)) and assert(output:close())
 end
 
--- Validates the text in a new folder beside the file, renames it into place, and reloads. If it conflicts with the rest
--- of the configuration, the old file is put back.
+-- Validates the text alone, renames it into place, validates the whole configuration, and reloads.
 local function install(text)
   local folder = assert(uv.fs_mkdtemp(file:match("^(.-)[^/]*$") .. ".upstream-XXXXXX"))
   local has_old = uv.fs_link(file, folder .. "/old")
   local is_valid = write(folder .. "/new", text) and write(folder .. "/check", CHECK)
     and nginx("-tq", "-p", folder, "-c", "check") and assert(os.rename(folder .. "/new", file))
-  if is_valid and not nginx("-tq") then
-    is_valid = not assert(has_old and os.rename(folder .. "/old", file) or os.remove(file))
-  end
+    and (nginx("-tq") or not assert(has_old and os.rename(folder .. "/old", file) or os.remove(file)))
   assert(zk.run({ "rm", "-r", "--", folder }))
   local is_done = is_valid and nginx("-s", "reload")
   io.stderr:write(is_done and "updated " or is_valid and "cannot reload " or "kept the old ", file, "\n")
