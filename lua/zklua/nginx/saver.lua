@@ -9,7 +9,6 @@ local BURST = 5 -- seconds' worth of writes that need no pause
 local OUTAGE = 1 -- seconds without news from ZooKeeper after which the file gets the exact time of the last
 local RETRY = 5 -- seconds after a failure
 local HUNG = 10 -- seconds after which a write is reported
-local EXIT = 2 -- seconds that an exiting worker waits for the last write
 local PAUSE = 0.005 -- seconds between checks; also lets the changes of one transaction arrive
 
 --- Returns the subtrees to save, or nil if the dictionary must not be saved now.
@@ -34,6 +33,9 @@ local M = {}
 
 --- Without changes, the file is written this many times less often, to keep its age right.
 M.REFRESH = 60
+
+--- Seconds that an exiting worker waits for the last write.
+M.EXIT = 2
 
 ---@param runtime table
 ---@param shelf table
@@ -155,7 +157,7 @@ function Saver:finish(find_roots)
   if self.exit then
     return
   end
-  self.exit, self.is_finishing = core.now() + EXIT, true
+  self.exit, self.is_finishing = core.now() + M.EXIT, true
   self.runtime:daemon(function()
     while self.is_busy and self.runtime:sleep(PAUSE) do end
     save(self, find_roots)
@@ -166,6 +168,10 @@ end
 --- Waits for that write, if there is one, but not for a hung disk.
 function Saver:wait()
   while self.is_finishing and core.now() < self.exit and self.runtime:sleep(PAUSE) do end
+  if self.is_finishing then
+    ngx.log(ngx.WARN, ("zklua: cache_file %s may lack the last changes: the disk has not responded within %d s"):format(
+      self.file.path, M.EXIT))
+  end
 end
 
 return M

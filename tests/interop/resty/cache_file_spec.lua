@@ -346,7 +346,7 @@ describe("nginx's cache_file #once", function()
   end)
 
   it("has the last of many changes after nginx -s quit", function()
-    start()
+    start({ code = 'require("zklua.nginx.saver").EXIT = 30' }) -- for a busy disk
     for i = 1, 10 do
       assert(client:set("/flags/deep/a", "value" .. i))
       shows("fresh a=value" .. i)
@@ -365,6 +365,7 @@ describe("nginx's cache_file #once", function()
     assert(client:set("/flags/deep/a", "two"))
     shows("fresh a=two")
     assert.equal(0, server:quit().code)
+    assert.matches("may lack the last changes", server:log())
     assert.equal(good, files.read(path))
     start()
     saves("\ntwo\n")
