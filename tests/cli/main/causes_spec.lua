@@ -179,12 +179,11 @@ describe("the cause in the server's log #once", function()
 
   it("is the disk when an fsync hangs through one pause after another", function()
     local disk = slow_disk(dir)
-    members = Processes.new("syncLimit=6")
-    for id = 1, 3 do
-      members:start(id, { 1, 2, 3 }, { env = id == 3 and disk.env or nil })
-    end
-    members:leader({ 1, 2, 3 })
-    local member, link = members.running[3], talk.open(members.ports[3])
+    -- One member, because another could end its role first: a leader does not discount a follower's pauses.
+    members = Processes.new("standaloneEnabled=false\nsyncLimit=6")
+    local member = members:start(1, { 1 }, { env = disk.env })
+    members:leader({ 1 })
+    local link = talk.open(members.ports[1])
     link:handshake()
     disk:hold("/log.")
     link:send(1, CREATE, talk.create_record("/a", ""))
