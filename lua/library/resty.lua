@@ -139,6 +139,9 @@ function Discovery:balance(service, options) end
 --- Counts the outcome of a request's last attempt, which `balance` cannot see. Call it in `log_by_lua_block` of the
 --- `server`. Without it, an instance is not excluded for failures that nginx does not retry, such as a POST that times
 --- out. A status that the instance itself has sent is no failure. In `stream {}`, only a failed connect is one.
+---
+--- With `report`, an instance whose exclusion has ended gets one request per second until one succeeds, as long as
+--- there are other instances. Without it, a hung instance gets its full share again until the next timeout.
 function Discovery:report() end
 
 return zk

@@ -3386,7 +3386,7 @@ local Instance = {}
 function Instance:done() end
 
 --- Reports that the instance did not respond, or responded incorrectly. It is excluded for 1 second, doubling with each
---- further failure up to 30 seconds. In nginx this counts for all workers, and failures are forgotten 30 seconds after
+--- further failure up to 30 seconds. In nginx this counts for all workers, and failures are forgotten 90 seconds after
 --- the exclusion has ended.
 ---@return true ok  always true
 function Instance:fail() end

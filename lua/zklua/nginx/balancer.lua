@@ -12,6 +12,7 @@ local wrong = require "zklua.base.wrong"
 local OPTIONS = requests.kinds({ tries = "count" })
 local TRIES = 3
 local REHASHES_MAX = 20
+local SKIPS_MAX = 10 -- instances that wait for a probe's outcome, in one attempt
 local NONE = {}
 local WEIGHTED = requests.new(NONE, "weighted", true)
 
@@ -95,6 +96,20 @@ local function choose_another(pool, request, tried)
   return pool:other(tried)
 end
 
+-- A hung instance fails only after a timeout, and must not get its full share of requests until then.
+local function choose_admitted(entry, pool, request, tried)
+  local host, other, skipped = entry.view.host, entry, nil
+  for _ = 1, SKIPS_MAX do
+    if not other or host:admits(other) then
+      return other or entry
+    end
+    skipped = skipped or setmetatable({}, { __index = tried })
+    skipped[other.endpoint] = true
+    other = choose_another(pool, request, skipped)
+  end
+  return entry
+end
+
 local function give_up(message)
   ngx.log(ngx.ERR, "zklua: ", message)
   return ngx.exit(NO_LIVE_UPSTREAMS)
@@ -125,7 +140,11 @@ function M.balance(self, service, options)
     state.tried = state.tried or {}
     state.tried[state.entry.endpoint] = true
     entry = state.tried[entry.endpoint] and choose_another(pool, request, state.tried) or entry
-  else
+  end
+  if view.sees_successes then
+    entry = choose_admitted(entry, pool, request, state and state.tried)
+  end
+  if not state then
     state, tries = {}, math.min(tries, #pool.members + addresses.count(entry) - 1)
     context[STATE] = state
     if tries > 1 then
@@ -134,8 +153,9 @@ function M.balance(self, service, options)
   end
   local one = entry.instance
   local port = one.port or one.ssl_port
-  -- Successes are not seen here. So failures are in a row only if the first attempt after an exclusion fails.
-  state.entry, state.ip, state.is_in_a_row, entry.probed = entry, one.ip, entry.probed ~= entry.back, entry.back
+  -- Unless `report` sees the successes, failures are in a row only if the first attempt after an exclusion fails.
+  state.is_in_a_row = view.sees_successes or entry.probed ~= entry.back
+  state.entry, state.ip, entry.probed = entry, one.ip, entry.back
   view.host.attempts[one.ip .. ":" .. port] = entry
   local ok, problem = nginx.set_current_peer(one.ip, port)
   if not ok then
@@ -161,6 +181,7 @@ function M.report(self)
     if entry and (status == "502" or status == "504") and not tonumber(header_time) then -- not the backend's own 502
       count_failure(entry, address:match("^(.*):"), true)
     elseif entry and tonumber(status) then
+      entry.view.sees_successes = true
       entry.view:count(entry, false)
     end
   end

@@ -3,8 +3,9 @@ local addresses = require "zklua.nginx.addresses"
 local core = require "zklua.core"
 local notes = require "zklua.nginx.notes"
 
---- Seconds after the end of an exclusion at which an instance's failures are forgotten.
-local REMEMBERED = 30
+--- Seconds after the end of an exclusion at which an instance's failures are forgotten. A probe must be able to time
+--- out before that, and nginx's default timeouts are 60 s.
+local REMEMBERED = 90
 
 ---@class zklua.nginx.Instances: zklua.discovery.Host
 ---@field attempts table<string, zklua.discovery.Entry>  by IP address and port, where `balance` has sent requests
@@ -14,6 +15,9 @@ local Instances = {}
 Instances.__index = Instances
 
 local M = {}
+
+--- Seconds between probes.
+M.PROBE = 1
 
 ---@param runtime table
 ---@param shelf table
@@ -52,6 +56,15 @@ end
 function Instances:excluded_until(entry)
   local back = self.notes:get(entry.failures_key)
   return back and back > core.now() and back or nil
+end
+
+--- Whether an instance may get a request now. One whose last attempt has failed gets only probes, after its exclusion;
+--- true then means that the caller sends the next one.
+---@param entry zklua.discovery.Entry
+---@return boolean
+function Instances:admits(entry)
+  local back, count = self.notes:get(entry.failures_key)
+  return (count or 0) == 0 or back <= core.now() and self.notes:claim(entry.failures_key .. "/probe", M.PROBE)
 end
 
 -- The worker's own count applies if the dictionary had no room.

@@ -275,6 +275,43 @@ describe("load balancing in nginx #once", function()
     assert.equal("2", (eval(FAILURES)))
   end)
 
+  it("sends only probes to an instance that has failed, from all workers, until `report` sees a success", function()
+    local other = nginx.start({ http = "lua_shared_dict state 1m;", server = [[
+      location / { return 200 a; }
+      location /drop { return 444; }
+      location /hang { content_by_lua_block {
+        ngx.log(ngx.WARN, "hangs")
+        while not ngx.shared.state:get("released") do ngx.sleep(0.01) end
+        ngx.print("a")
+      } }
+      location /release { content_by_lua_block { ngx.shared.state:set("released", true) } }]] })
+    finally(function() other:stop() end)
+    add("a", { port = other.port, payload = { weight = 1e6, zone = "a" } })
+    add("b")
+    start({ workers = 2 })
+    in_each_worker(function()
+      assert.equal("a", (ask("/?report=1")))
+      eval('rawset(require "zklua.nginx.instances", "PROBE", 1000)') -- after the log phase of that request
+    end)
+    assert.equal("b", (ask("/drop?report=1")))
+    eventually(function()
+      return eval("services()._host:excluded_until(getmetatable(services():instances(SERVICE)[1]))") == "nil"
+    end)
+    local probe = server:request("/hang?report=1")
+    other:logs("hangs")
+    in_each_worker(function()
+      assert.equal("b b b", bodies(3, "/?report=1"))
+      assert.equal("b b b b b b", bodies(6, "/?report=1&by=hash&key=#"))
+      assert.equal("a", (ask("/?zone=a"))) -- there is no other
+    end)
+    other:get("/release")
+    assert.equal("a", (probe:finish()))
+    eventually(function() return eval(FAILURES) == "0" end)
+    in_each_worker(function()
+      assert.equal("a a a", bodies(3, "/?report=1"))
+    end)
+  end)
+
   it("counts a failure for all workers and through a reload, but not for a new node of that name", function()
     add("a")
     add("b")
