@@ -224,6 +224,8 @@ function Ensemble:start(given)
   options = Client.options(self.runtime, options)
   if own.cache_file and not roots[1] then
     wrong("cache_file has nothing to keep: add the subtrees with start{ cache = { ... } }")
+  elseif own.strict and not roots[1] then
+    wrong("strict applies only to cached subtrees: add them with start{ cache = { ... } }")
   end
   if roots[1] or next(members) then
     local called = own.dictionary or M.DICTIONARY

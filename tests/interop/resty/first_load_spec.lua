@@ -87,6 +87,14 @@ describe("the readers of a cache in a new nginx worker #once", function()
     return server:logs("first " .. name .. ": ([^,]*), (%a+)")
   end
 
+  it("are required for `strict`", function()
+    nginx.with({ http = [[init_worker_by_lua_block {
+      require("resty.zklua").start{ servers = "]] .. zookeeper.connect_string .. [[", strict = true }
+    }]] }, function(server)
+      server:logs("strict applies only to cached subtrees")
+    end)
+  end)
+
   it("wait for the first load", function()
     with(false, 1, function(server)
       for name, reader in pairs(READERS) do
