@@ -184,6 +184,7 @@ describe("scripts/nginx/apisix #once", function()
       ["sasl: a:planted"] = "sasl must be a boolean or a table",
       ["sasl: { user: a, pasword: planted }"] = 'unknown option "pasword"',
       ["tls: { key: k.pem, password: planted }"] = "tls.key requires tls.cert",
+      ["dialect: spring"] = 'dialect must be "curator" or "dubbo"',
       ["session_timeout: 10s"] = "session_timeout must be a number",
     }) do
       start({ http = DICTIONARY }, yaml.load(text))

@@ -43,12 +43,15 @@ local function check_auth(auth)
   end
 end
 
---- Raises for an invalid `auth`.
+--- Raises for an invalid `auth` or `dialect`.
 ---@param given table<string, any>
 ---@return resty.zklua.StartOptions
 function M.start_options(given)
   if given.auth ~= nil then
     check_auth(given.auth)
+  end
+  if given.dialect ~= nil and given.dialect ~= "curator" and given.dialect ~= "dubbo" then
+    error(('dialect must be "curator" or "dubbo", not %q'):format(tostring(given.dialect)), 0)
   end
   local file = given.cache_file
   if ngx.config.subsystem == "stream" and type(file) == "string" and file:find("[^/]$") then
