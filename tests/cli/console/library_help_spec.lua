@@ -87,6 +87,7 @@ describe("the Lua library #once", function()
       check_lines(PRELUDE, {
         { "help c:lokc", "c:lock" }, { "help lokc:with", "lock:with" }, { "help zk.conect", "zk.connect" },
         { "help a:unlock", "held:release" }, { "help campaign", "election:campaign" }, { "help craete", "create" },
+        { "help getChildren", "c:children" }, { "help ensure_path", "c:ensure" }, { "help unlock", "held:release" },
       }, "stderr", "?)")
       for _, topic in ipairs({ "c:nothing", ":", "%", "c:get:x", "", ("c"):rep(10000) }) do
         local result = cli:run({ "help", topic })

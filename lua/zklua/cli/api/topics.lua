@@ -39,7 +39,8 @@ local function functions_named(catalog, word)
   return labels
 end
 
--- What a path with an unknown object may stand for: the member of a misspelled object, or any function of that name.
+-- What a path with an unknown object may stand for: the member of a misspelled object, any function of that name,
+-- or a method of the client.
 ---@param catalog zklua.api.Catalog
 ---@param path string
 ---@return string[]
@@ -53,7 +54,9 @@ local function without_class(catalog, path)
     local _, by_name = catalog:members(assert(catalog:find(variable)))
     near[#near + 1] = by_name[rest:sub(2)] and by_name[rest:sub(2)].label
   end
-  return near[1] and near or functions_named(catalog, path:match("[%w_]*$"))
+  local name = path:match("[%w_]*$")
+  near = near[1] and near or functions_named(catalog, name)
+  return near[1] and near or suggestions.of(catalog, catalog.classes["zklua.Client"], name)
 end
 
 --- Returns the topic; or nil, what may have been meant, and the class that lacks the member.
