@@ -3,7 +3,7 @@
 --- Names are looked up by the system's resolver, on threads. The workers share the results, so that one of them repeats
 --- a lookup for all, and the workers after a reload start with the addresses of those before.
 local core = require "zklua.core"
-local ffi = require "ffi"
+local libc = require "zklua.scheduler.ngx_libc"
 local sorted_keys = require "zklua.base.sorted_keys"
 
 local POLL = 0.05 -- seconds between checks for results
@@ -13,8 +13,6 @@ local SHARED = 120 -- seconds for which other workers may start with a result
 local RUNNING_MAX, REPEATED_MAX = 64, 32 -- lookups at a time; of those, for names that have had a result or failure
 local ADDRESSES_MAX = 16 -- of one name
 local NAME_MAX = 253 -- bytes
-
-ffi.cdef "int zklua_nginx_usleep(unsigned int microseconds) __asm__(\"usleep\");"
 
 ---@class zklua.nginx.Name
 ---@field name string
@@ -239,7 +237,7 @@ function Addresses:await(entry)
     if can_yield then
       self.scheduler.sleep(0.002)
     else
-      ffi.C.zklua_nginx_usleep(200)
+      libc.usleep(200)
     end
     poll(self)
     if not can_yield and record.pending and core.now() >= deadline then

@@ -7,11 +7,9 @@
 ---   root      the path of a cached subtree; the Unix time at which it was last known to be up to date
 ---   node      its path; its record, as in shelf.lua. A parent comes before its children
 local core = require "zklua.core"
-local ffi = require "ffi"
+local libc = require "zklua.scheduler.ngx_libc"
 local shelves = require "zklua.nginx.shelf"
 local wrong = require "zklua.base.wrong"
-
-ffi.cdef [[int zklua_file_setenv(const char *name, const char *value, int overwrite) __asm__("setenv");]]
 
 local VERSION = 1
 local HEAD = ("zklua cache %d\n"):format(VERSION)
@@ -46,7 +44,7 @@ local function claim(path, name)
   if other and other ~= user then
     wrong(("cache_file %s is already used by %s: give each start its own file"):format(path, other))
   end
-  ffi.C.zklua_file_setenv(variable, user, 1)
+  libc.setenv(variable, user)
 end
 
 --- Raises for a path that cannot be used. Does not touch the disk.

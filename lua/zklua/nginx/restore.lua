@@ -3,12 +3,10 @@
 --- "restored" of such a subtree holds the time until which reads wait for ZooKeeper's data instead.
 local cache_files = require "zklua.nginx.cache_file"
 local core = require "zklua.core"
-local ffi = require "ffi"
 local first_loads = require "zklua.nginx.first_load"
+local libc = require "zklua.scheduler.ngx_libc"
 local paths = require "zklua.base.path"
 local shelves = require "zklua.nginx.shelf"
-
-ffi.cdef [[int zklua_restore_usleep(unsigned microseconds) __asm__("usleep");]]
 
 local READ_MAX = 2 -- seconds that the disk may take
 local READER_MAX = 5 -- seconds that the old reader may take to leave at a reload
@@ -18,7 +16,7 @@ local AGE_MIN = 1.001 -- seconds: with less, copies.lua would not report the dat
 
 -- Blocks: nothing can yield in init_worker.
 local function pause()
-  ffi.C.zklua_restore_usleep(1000)
+  libc.usleep(1000)
   ngx.update_time() -- keys expire by nginx's clock
 end
 

@@ -4,14 +4,12 @@
 --- request, and tasks may call whatever else nginx offers.
 local core = require "zklua.scheduler.ngx_core"
 local crews = require "zklua.scheduler.ngx_crew"
+local libc = require "zklua.scheduler.ngx_libc"
 local net = require "zklua.scheduler.ngx_net"
-local ffi = require "ffi"
 local passing = require "zklua.scheduler.ngx_coroutines"
 local reasons = require "zklua.base.reasons"
 local semaphores = require "ngx.semaphore"
 local visits = require "zklua.scheduler.ngx_visitors"
-
-ffi.cdef [[int zklua_ngx_setenv(const char *name, const char *value, int overwrite) __asm__("setenv");]]
 
 local now, running = core.now, coroutine.running
 local phase_now = ngx.get_phase
@@ -52,7 +50,7 @@ local function check_state()
   local name = "ZKLUA_NGINX_" .. ngx.config.subsystem
   local pid, state = (os.getenv(name) or ""):match("^(%d+) (%x+)$")
   if pid ~= tostring(core.pid()) then
-    ffi.C.zklua_ngx_setenv(name, ("%d %s"):format(core.pid(), STATE), 1)
+    libc.setenv(name, ("%d %s"):format(core.pid(), STATE))
   elseif state ~= STATE then
     error("zklua requires nginx's Lua code cache, or each request would open its own session: remove "
       .. "`lua_code_cache off`", 0)
