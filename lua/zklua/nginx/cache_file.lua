@@ -69,7 +69,7 @@ function M.explain(reason, code)
   if code == "EFBIG" then
     return ("it exceeds the limit of %d MiB; cache smaller subtrees"):format(MIB_MAX)
   elseif code == "ENOENT" or code == "EACCES" then
-    return reason .. "; put it in a directory that belongs to the user of nginx's workers"
+    return reason .. "; put it in a directory that belongs to the user of nginx's workers, who must own the file too"
   end
   return reason
 end
