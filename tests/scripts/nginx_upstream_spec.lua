@@ -1,4 +1,5 @@
 -- scripts/nginx_upstream.lua with a real nginx, whose configuration uses no Lua.
+local capabilities = require("support.capabilities")
 local file = require("support.file")
 local nginx = require("support.nginx")
 local patience = require("support.patience")
@@ -11,21 +12,30 @@ local zkserver = require("support.zkserver")
 local EMPTY = "upstream web {\n  server 127.0.0.1:1 down;\n}\n"
 
 describe("nginx_upstream.lua #once", function()
-  local c, folder, conf, backends, server, script
+  local c, servers, folder, conf, backends, server, script
+
+  -- Starts the script for a file, under an optional wrapper command.
+  local function follow(name, ...)
+    local command = { ... }
+    for _, word in ipairs({ program.zklua(), "-s", servers, "scripts/nginx_upstream.lua", "web", name,
+      nginx.EXECUTABLE, "-e", "stderr", "-c", server.dir .. "/nginx.conf" }) do
+      command[#command + 1] = word
+    end
+    return program.start(command, { env = { LD_PRELOAD = false } })
+  end
 
   before_each(function()
-    local servers = zkserver.shared().connect_string .. zkserver.fresh_path("upstream")
+    servers = zkserver.shared().connect_string .. zkserver.fresh_path("upstream")
     c = assert(zk.connect(servers))
     assert(c:ensure("/services/web"))
     folder, backends = assert(uv.fs_mkdtemp(uv.os_tmpdir() .. "/zklua-upstream-XXXXXX")), ports.reserve(2)
     conf = file.write(folder .. "/web.conf", EMPTY)
     server = nginx.start({
-      http = ("include %s; server { listen 127.0.0.1:%d; listen 127.0.0.1:%d; return 200 $server_port; }")
-        :format(conf, backends[1], backends[2]),
+      http = ("include %s/*.conf; server { listen 127.0.0.1:%d; listen 127.0.0.1:%d; return 200 $server_port; }")
+        :format(folder, backends[1], backends[2]),
       server = "location / { proxy_pass http://web; }",
     })
-    script = program.start({ program.zklua(), "-s", servers, "scripts/nginx_upstream.lua", "web", conf,
-      nginx.EXECUTABLE, "-e", "stderr", "-c", server.dir .. "/nginx.conf" }, { env = { LD_PRELOAD = false } })
+    script = follow(conf)
     script:says("updated", "stderr")
   end)
 
@@ -85,23 +95,52 @@ describe("nginx_upstream.lua #once", function()
     script:says('ignored "/services/web/bad1": invalid address or port', "stderr")
   end)
 
-  it("keeps the old file if the whole configuration is rejected", function()
-    file.write(server.dir .. "/nginx.conf", file.read(server.dir .. "/nginx.conf") .. "nonsense;")
-    register("a", "127.0.0.1", backends[1])
-    script:says("nonsense.*kept the old", "stderr")
-    assert.equal(EMPTY, file.read(conf))
+  it("restores the old file if the new one makes the whole configuration invalid", function()
+    script:kill("sigkill")
+    script:finish()
+    for _, old in ipairs({ "# old\n", false }) do
+      local other = folder .. "/other.conf" -- a second upstream of that name
+      local _ = old and file.write(other, old) or os.remove(other)
+      script = follow(other)
+      script:says("duplicate upstream.*did not update", "stderr")
+      script:kill("sigterm")
+      script:finish()
+      assert.equal(old and "other.conf\nweb.conf\n" or "web.conf\n", program.run({ "ls", folder }).stdout)
+      assert.equal(old, old and file.read(other))
+    end
+    script = follow(conf)
   end)
 
-  it("keeps the old file if validation fails, and recovers", function()
+  it("installs its file while the rest of the configuration is invalid, as when another upstream is missing", function()
+    file.write(folder .. "/rest.conf", "nonsense;")
     register("a", "127.0.0.1", backends[1])
+    script:says("cannot reload", "stderr")
+    assert.matches(":" .. backends[1], file.read(conf), 1, true)
+  end)
+
+  it("leaves out an address that nginx rejects, and keeps the old file if that leaves none", function()
+    local a = register("a", "127.0.0.1", backends[1])
     answers(backends[1])
     local before = file.read(conf)
-    local invalid = register("b", "1:::2", 80)
-    script:says("invalid IPv6 address.*kept the old", "stderr")
+    register("b", "1:::2", 80)
+    a:close()
+    script:says("invalid IPv6 address.*did not update", "stderr")
     assert.equal(before, file.read(conf))
-    assert.equal("web.conf\n", program.run({ "ls", "-A", folder }).stdout)
-    invalid:close()
     register("c", "127.0.0.1", backends[2])
     answers(backends[2])
+  end)
+
+  capabilities.guard("mount_namespace")("adds a host name once it resolves #extra", function()
+    script:kill("sigkill")
+    script:finish()
+    file.write(folder .. "/hosts", "")
+    file.write(folder .. "/nsswitch", "passwd: files\ngroup: files\nhosts: files\n")
+    register("a", "127.0.0.1", 1)
+    register("b", "one", 2)
+    script = follow(conf, "unshare", "--mount", "sh", "-ec",
+      'mount --bind "$0/hosts" /etc/hosts; mount --bind "$0/nsswitch" /etc/nsswitch.conf; exec "$@"', folder)
+    renders("upstream web {\n  server 127.0.0.1:1 weight=1;\n}\n")
+    file.write(folder .. "/hosts", "127.0.0.1 one\n")
+    renders("upstream web {\n  server 127.0.0.1:1 weight=1;\n  server one:2 weight=1;\n}\n")
   end)
 end)
