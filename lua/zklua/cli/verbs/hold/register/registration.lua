@@ -19,6 +19,7 @@ local REJECTIONS = { NOAUTH = true, INVALIDACL = true, NODEEXISTS = true, NOCHIL
 ---@field settings zklua.register.Settings
 ---@field hooks zklua.register.Hooks
 ---@field task zklua.Task|nil  runs while the instance is to be registered
+---@field confirmation zklua.Task|nil  waits for a deletion that continues in the background
 ---@field member zklua.Member|nil
 ---@field path string|nil  of the member's node
 ---@field has_succeeded boolean|nil
@@ -98,8 +99,26 @@ function Registration:keep()
   until not runtime:sleep(RETRY)
 end
 
+-- Logs the deregistration and returns true, if ZooKeeper confirms it.
+---@return boolean|nil
+function Registration:confirm()
+  local stat = self.client:exists(self.path, { timeout = CONFIRM, fail_fast = true })
+  if stat == false or stat and stat.ephemeral_owner ~= self.client:present_session().id then
+    self.hooks.log("deregistered")
+    return true
+  end
+end
+
+function Registration:stop_confirmation()
+  if self.confirmation then
+    self.confirmation:cancel()
+    self.confirmation = nil
+  end
+end
+
 --- Starts to register the instance, and returns at once.
 function Registration:start()
+  self:stop_confirmation()
   self.task = self.task or self.client.runtime:daemon(self.keep, self)
 end
 
@@ -113,25 +132,26 @@ function Registration:stop()
   self.task = nil
   task:cancel()
   task:wait()
-  local client, member = self.client, self.member
+  local runtime, member = self.client.runtime, self.member
   self.member = nil
   if not member then
     return
   end
   local ok, message = member:close()
-  local stat = ok and client:exists(self.path, { timeout = CONFIRM, fail_fast = true })
   if not ok then
     self.hooks.log("cannot deregister: " .. message)
-  elseif stat == false or stat and stat.ephemeral_owner ~= client:present_session().id then
-    self.hooks.log("deregistered")
-  else
+  elseif not self:confirm() then
     self.hooks.log("cannot deregister yet: ZooKeeper is not responding; the node is deleted when it responds, or "
       .. "when the session expires")
+    self.confirmation = runtime:daemon(function()
+      while runtime:sleep(RETRY) and not self:confirm() do end
+    end)
   end
 end
 
 --- Closes the session. The wait is short, since a supervisor allows little time after the drain period.
 function Registration:close()
+  self:stop_confirmation()
   self.client:close(CLOSE)
 end
 
