@@ -140,8 +140,10 @@ function Discovery:balance(service, options) end
 --- `server`. Without it, an instance is not excluded for failures that nginx does not retry, such as a POST that times
 --- out. A status that the instance itself has sent is no failure. In `stream {}`, only a failed connect is one.
 ---
---- With `report`, an instance whose exclusion has ended gets one request per second until one succeeds, as long as
---- there are other instances. Without it, a hung instance gets its full share again until the next timeout.
+--- In `http {}`, an instance whose exclusion has ended then gets only one request per second, if there are others. That
+--- lasts until `report` sees the end of a successful response, or for 90 s, so call it in every `server` that uses the
+--- service. Without `report`, a hung instance gets its full share again until the next timeout. A request that the
+--- client aborts counts as neither, so keep `proxy_read_timeout` below the clients' timeout.
 function Discovery:report() end
 
 return zk

@@ -11,7 +11,6 @@ local wrong = require "zklua.base.wrong"
 
 local OPTIONS = requests.kinds({ tries = "count" })
 local TRIES = 3
-local REHASHES_MAX = 20
 local SKIPS_MAX = 10 -- instances that wait for a probe's outcome, in one attempt
 local NONE = {}
 local WEIGHTED = requests.new(NONE, "weighted", true)
@@ -85,15 +84,10 @@ local function count_failure(entry, ip, is_in_a_row)
   end
 end
 
--- A hashed request has its own order of instances, so that all requests with its key try the same ones.
+-- The strategy goes first, so that weights apply, and a key has the same substitute as during an exclusion.
 local function choose_another(pool, request, tried)
-  for number = 1, request.key and request.key ~= "" and REHASHES_MAX or 0 do
-    local entry = request.choose(pool, number .. " " .. request.key)
-    if not tried[entry.endpoint] then
-      return entry
-    end
-  end
-  return pool:other(tried)
+  local entry = request.choose(pool, request.key, tried)
+  return not tried[entry.endpoint] and entry or pool:other(tried)
 end
 
 -- A hung instance fails only after a timeout, and must not get its full share of requests until then.
@@ -155,8 +149,8 @@ function M.balance(self, service, options)
   local port = one.port or one.ssl_port
   -- Unless `report` sees the successes, failures are in a row only if the first attempt after an exclusion fails.
   state.is_in_a_row = view.sees_successes or entry.probed ~= entry.back
-  state.entry, state.ip, entry.probed = entry, one.ip, entry.back
-  view.host.attempts[one.ip .. ":" .. port] = entry
+  state.entry, state.ip, state.address, entry.probed = entry, one.ip, one.ip .. ":" .. port, entry.back
+  view.host.attempts[state.address] = entry
   local ok, problem = nginx.set_current_peer(one.ip, port)
   if not ok then
     return give_up(("nginx rejects the address of %s: %s"):format(tostring(one), problem))
@@ -169,19 +163,21 @@ local function last_attempts(list)
   return ((list or ""):gsub("[^ ]+, ", ""):gsub(" : ", " ")):gmatch("%S+")
 end
 
---- The method `report` of a registry. It reads nginx's variables, because an internal redirect clears ngx.ctx.
+--- The method `report` of a registry. It reads nginx's variables, because an internal redirect clears ngx.ctx. Only
+--- ngx.ctx, however, tells two services with one address apart.
 ---@param self table
 function M.report(self)
   check_call(self, "report", "log")
-  local var, is_http = ngx.var, ngx.config.subsystem == "http"
+  local var, state, is_http = ngx.var, ngx.ctx[STATE], ngx.config.subsystem == "http"
   local statuses = last_attempts(is_http and var.upstream_status or var.status)
   local header_times = last_attempts(is_http and var.upstream_header_time or nil)
   for address in last_attempts(var.upstream_addr) do
-    local entry, status, header_time = self._host.attempts[address], statuses(), header_times()
+    local entry = state and state.address == address and state.entry or self._host.attempts[address]
+    local status, header_time = statuses(), header_times()
     if entry and (status == "502" or status == "504") and not tonumber(header_time) then -- not the backend's own 502
       count_failure(entry, address:match("^(.*):"), true)
     elseif entry and tonumber(status) then
-      entry.view.sees_successes = true
+      entry.view.sees_successes = is_http -- a connection in stream {} may succeed and stay open for days
       entry.view:count(entry, false)
     end
   end

@@ -20,8 +20,8 @@ local START = [[
   }]]
 
 local BALANCE = [[
-  services():balance("%s", { by = ngx.var.arg_by, key = ngx.var.arg_key, tries = tonumber(ngx.var.arg_tries),
-    metadata = { zone = ngx.var.arg_zone } })]]
+  services():balance("%s" .. (ngx.var.arg_service or ""), { by = ngx.var.arg_by, key = ngx.var.arg_key,
+    tries = tonumber(ngx.var.arg_tries), metadata = { zone = ngx.var.arg_zone } })]]
 
 local LOCATIONS = [[
   location / {
@@ -275,40 +275,106 @@ describe("load balancing in nginx #once", function()
     assert.equal("2", (eval(FAILURES)))
   end)
 
-  it("sends only probes to an instance that has failed, from all workers, until `report` sees a success", function()
-    local other = nginx.start({ http = "lua_shared_dict state 1m;", server = [[
-      location / { return 200 a; }
-      location /drop { return 444; }
-      location /hang { content_by_lua_block {
-        ngx.log(ngx.WARN, "hangs")
-        while not ngx.shared.state:get("released") do ngx.sleep(0.01) end
-        ngx.print("a")
-      } }
-      location /release { content_by_lua_block { ngx.shared.state:set("released", true) } }]] })
-    finally(function() other:stop() end)
-    add("a", { port = other.port, payload = { weight = 1e6, zone = "a" } })
-    add("b")
-    start({ workers = 2 })
-    in_each_worker(function()
-      assert.equal("a", (ask("/?report=1")))
-      eval('rawset(require "zklua.nginx.instances", "PROBE", 1000)') -- after the log phase of that request
+  describe("with an instance that has failed, and `report`", function()
+    local other
+
+    before_each(function()
+      other = nginx.start({ http = "lua_shared_dict state 1m;", server = [[
+        location / { return 200 a; }
+        location /drop { return 444; }
+        location /hang { content_by_lua_block {
+          ngx.log(ngx.WARN, "hangs ", ngx.shared.state:incr("hanging", 1, 0))
+          while not ngx.shared.state:get("released") do ngx.sleep(0.01) end
+          ngx.print("a")
+        } }
+        location /release { content_by_lua_block { ngx.shared.state:set("released", true) } }]] })
     end)
-    assert.equal("b", (ask("/drop?report=1")))
-    eventually(function()
-      return eval("services()._host:excluded_until(getmetatable(services():instances(SERVICE)[1]))") == "nil"
+
+    after_each(function()
+      other:stop()
     end)
-    local probe = server:request("/hang?report=1")
-    other:logs("hangs")
-    in_each_worker(function()
-      assert.equal("b b b", bodies(3, "/?report=1"))
-      assert.equal("b b b b b b", bodies(6, "/?report=1&by=hash&key=#"))
-      assert.equal("a", (ask("/?zone=a"))) -- there is no other
+
+    local A = "getmetatable(services():instances(SERVICE)[1])"
+
+    -- Lets the instance "a" fail, and waits for the end of its exclusion.
+    local function fail_a(probe_interval, weight, workers)
+      add("a", { port = other.port, payload = { weight = weight, zone = "a" } })
+      start({ workers = workers or 1 })
+      in_each_worker(function()
+        assert.equal("a", (ask("/?report=1&zone=a")))
+        -- This follows the log phase of that request.
+        eval(('rawset(require "zklua.nginx.instances", "PROBE", %s)'):format(probe_interval or
+          'require("zklua.nginx.instances").PROBE'))
+      end)
+      assert.equal(502, (select(2, ask("/drop?report=1&zone=a"))))
+      eventually(function()
+        return eval(("%s == 1 and not services()._host:excluded_until(%s)"):format(FAILURES, A)) == "true"
+      end)
+    end
+
+    local function hang(number)
+      local probe = server:request("/hang?report=1&zone=a")
+      other:logs("hangs " .. number)
+      return probe
+    end
+
+    it("sends it only one probe from all workers, until that succeeds", function()
+      add("b")
+      fail_a(1000, 1e6, 2)
+      local probe = server:request("/hang?report=1")
+      other:logs("hangs 1")
+      in_each_worker(function()
+        assert.equal("b b b", bodies(3, "/?report=1"))
+        assert.equal("a", (ask("/?zone=a"))) -- there is no other
+      end)
+      other:get("/release")
+      assert.equal("a", (probe:finish()))
+      eventually(function() return eval(FAILURES) == "0" end)
+      in_each_worker(function()
+        assert.equal("a a a", bodies(3, "/?report=1"))
+      end)
     end)
-    other:get("/release")
-    assert.equal("a", (probe:finish()))
-    eventually(function() return eval(FAILURES) == "0" end)
-    in_each_worker(function()
-      assert.equal("a a a", bodies(3, "/?report=1"))
+
+    it("sends it another probe while the first hangs, and counts its failure as the second in a row", function()
+      add("b")
+      fail_a(nil, 1e6)
+      hang(1)
+      eventually(function() return select(3, ask("/drop?report=1")):find(",") end)
+      assert.equal("2", (eval(FAILURES)))
+    end)
+
+    it("divides its share by weight, and keeps its keys where they are during an exclusion", function()
+      add("b", { payload = { weight = 50 } })
+      add("c", { payload = { weight = 50 } })
+      add("d", { payload = { weight = 1 } })
+      fail_a(1000, 100)
+      hang(1)
+      local all = bodies(101, "/")
+      assert.same({ 0, 1 }, { select(2, all:gsub("a", "")), (select(2, all:gsub("d", ""))) })
+      local keys = bodies(30, "/?by=hash&key=#")
+      for _ = 1, 6 do
+        eval("services():instances(SERVICE)[1]:fail()")
+      end
+      assert.equal(bodies(30, "/?by=hash&key=#"), keys)
+    end)
+
+    it("skips it in a retry too", function()
+      add("b", { port = dead[1], payload = { weight = 1e6 } })
+      add("c")
+      fail_a(1000, 1000)
+      hang(1)
+      local body, _, tried = ask("/")
+      assert.same({ "c", 1 }, { body, (select(2, tried:gsub(",", ""))) })
+    end)
+
+    it("sees its success although another service has the same address", function()
+      assert(client:discovery("/services"):register(service .. "x", { address = "127.0.0.1", port = other.port }))
+      fail_a(1000, 1)
+      local probe = hang(1)
+      eventually(function() return ask("/?service=x") == "a" end)
+      other:get("/release")
+      assert.equal("a", (probe:finish()))
+      eventually(function() return eval(FAILURES) == "0" end)
     end)
   end)
 

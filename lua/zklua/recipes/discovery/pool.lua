@@ -8,7 +8,7 @@ local hashed = require "zklua.recipes.discovery.hashed"
 local metadata = require "zklua.layouts.metadata"
 local weighted = require "zklua.recipes.discovery.weighted"
 
-local SKIPS_MAX = 10 -- failed members in one pick
+local SKIPS_MAX = 20 -- failed members in one pick
 
 --- Which instances belong to a pool.
 ---@class zklua.discovery.Filter
@@ -112,8 +112,8 @@ local function usable_of(pool)
   return pool.usable
 end
 
-local function is_left_out(entry)
-  return entry.back ~= nil and entry.back > core.now()
+local function is_left_out(entry, avoided)
+  return entry.back ~= nil and entry.back > core.now() or avoided ~= nil and avoided[entry.endpoint] == true
 end
 
 -- The pool's schedule or slots of a list, which are made again when the list has changed.
@@ -126,8 +126,8 @@ local function derived(pool, name, list, new)
   return kept.value
 end
 
---- The strategies. The pool has at least one member.
----@type table<string, fun(pool: zklua.discovery.Pool, key: string|nil): table>
+--- The strategies. The pool has at least one member. A strategy may return one of the `avoided` endpoints all the same.
+---@type table<string, fun(pool: zklua.discovery.Pool, key: string|nil, avoided: table<string, true>|nil): table>
 local by = {}
 M.by = by
 
@@ -180,11 +180,11 @@ end
 
 -- The next two skip failed members, so that a failure does not cost a new schedule or new slots. Only if most of the
 -- weight has failed do they need those of the usable members.
-function by.weighted(pool)
+function by.weighted(pool, _, avoided)
   local schedule = derived(pool, "schedule", pool.members, weighted.new)
   for _ = 1, SKIPS_MAX do
     local entry = schedule:next()
-    if not is_left_out(entry) then
+    if not is_left_out(entry, avoided) then
       return entry
     end
   end
@@ -192,14 +192,14 @@ function by.weighted(pool)
 end
 
 -- An empty key selects round robin, as in nginx.
-function by.hash(pool, key)
+function by.hash(pool, key, avoided)
   if not key or key == "" or not pool.members[2] then
-    return by.weighted(pool)
+    return by.weighted(pool, nil, avoided)
   end
   local slots = derived(pool, "slots", pool.members, hashed.new)
   for number = 0, SKIPS_MAX do
     local entry = slots:find(key, number)
-    if not is_left_out(entry) then
+    if not is_left_out(entry, avoided) then
       return entry
     end
   end
