@@ -14,6 +14,7 @@ end
 
 ---@param file string
 ---@param command string[]  nginx and its options
+---@return { validate: (fun(text: string): boolean), install: (fun(text: string): string) }
 return function(file, command)
   local M, folder = {}, file:gsub("[^/]*$", ".%0.tmp", 1)
 

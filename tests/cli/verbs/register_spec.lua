@@ -192,7 +192,8 @@ describe("register #once", function()
     assert.same({}, names())
     local failed = "health check failed: exit status 3: not [^\27\n]+ready\n"
     assert.matches("^" .. failed .. "health check passed\nregistered\n" .. failed .. "deregistered\n$",
-      (one.stderr:gsub("[^\n]*cannot deregister yet[^\n]*\n", ""):gsub("zklua: web h:80: ", ""):gsub("zklua: [^\n]*\n", "")))
+      (one.stderr:gsub("[^\n]*cannot deregister yet[^\n]*\n", ""):gsub("zklua: web h:80: ", "")
+        :gsub("zklua: [^\n]*\n", "")))
     shell:file("healthy", "")
     has_instances(1)
     assert(uv.kill(pid, 0))
