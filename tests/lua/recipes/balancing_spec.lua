@@ -338,3 +338,39 @@ describe("an invalid pick", function()
     end
   end))
 end)
+
+describe("an instance whose node changes", function()
+  local PATH = "/services/shop/i0001"
+
+  -- Registers two instances, picks the first, and waits until `change` has replaced its object.
+  local function change_picked(services, c, change)
+    assert(c:create(PATH, '{"id":"i0001","address":"10.0.0.7","port":1}', { parents = true }))
+    register(services, 2)
+    await_count(services, 2)
+    local old = services:pick("shop")
+    assert.equal(1, old.port)
+    change(old, (c:get(PATH)))
+    services:changes("shop"):each(function(all) return #all == 2 and all[1] ~= old or nil end)
+    return old
+  end
+
+  it("starts without failures and uses if it was deleted and created again", with_services(function(services, c)
+    change_picked(services, c, function(old, data)
+      services:pick("shop"):done()
+      services:pick("shop")
+      old:fail()
+      assert(c:transaction():delete(PATH):create(PATH, data):commit())
+    end)
+    assert.same({ 2, 1, 2, 1 }, ports(services, 4, { by = "least" }))
+  end))
+
+  for method, expected in pairs({ done = { 2, 1 }, fail = { 2, 2 } }) do
+    it(("counts %s() for a use that began before its data changed"):format(method), with_services(function(services, c)
+      local old = change_picked(services, c, function(_, data) assert(c:set(PATH, data)) end)
+      old[method](old)
+      local first = services:pick("shop", { by = "least" })
+      first:done()
+      assert.same(expected, { first.port, services:pick("shop", { by = "least" }).port })
+    end))
+  end
+end)

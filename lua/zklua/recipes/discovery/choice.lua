@@ -71,7 +71,14 @@ local function count_outcome(entry, is_failure)
   end
 end
 
-local function finish_use(entry, is_failure)
+-- A change of the node's data replaces its entry, and uses that began before end on the new one.
+local function present(entry)
+  local known = entry.view.known[entry.name]
+  return known and known.entry and known.entry.czxid == entry.czxid and known.entry or entry
+end
+
+local function finish_use(used, is_failure)
+  local entry = present(used)
   entry.uses = math.max(0, entry.uses - 1)
   for pool in pairs(entry.view.counting) do
     pool.fewest = math.min(pool.fewest, entry.uses)
@@ -124,6 +131,7 @@ function View:replace(name, before, instance, czxid)
   if not instance then
     return nil
   end
+  before = before and before.czxid == czxid and before or nil -- a node that was created again starts afresh
   local entry = { __index = Instance, __tostring = describe, view = self, instance = instance, name = name,
     enabled = instance.enabled, uses = before and before.uses or 0, failures = before and before.failures or 0,
     weight = instance.weight or metadata.default_weight(instance), czxid = czxid,
