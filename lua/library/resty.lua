@@ -143,7 +143,7 @@ function Discovery:balance(service, options) end
 --- In `http {}`, an instance whose exclusion has ended then gets only one request per second, if there are others. That
 --- lasts until `report` sees the end of a successful response, or for 90 s, so call it in every `server` that uses the
 --- service. Without `report`, a hung instance gets its full share again until the next timeout. A request that the
---- client aborts counts as neither, so keep `proxy_read_timeout` below the clients' timeout.
+--- client aborts is not counted as a failure, so keep `proxy_read_timeout` below the clients' timeout.
 function Discovery:report() end
 
 return zk
