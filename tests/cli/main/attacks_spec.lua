@@ -1,5 +1,5 @@
 --- What only a whole server can show to somebody who means harm. What its parts withstand stands with
---- them: the table in CONTRIBUTING.md says where.
+--- them: the table in SECURITY.md says where.
 local certificates = require("support.certificates")
 local core = require("zklua.core")
 local files = require("support.file")
