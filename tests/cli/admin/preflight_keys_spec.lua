@@ -1,5 +1,5 @@
 -- `zklua preflight` says "applied" only for a setting with Apache ZooKeeper's meaning. Every key has a verdict in
--- preflight_verdicts.lua, and the migration guide lists each key that can differ.
+-- preflight_verdicts.lua, and the compatibility page lists each key that can differ.
 local capabilities = require("support.capabilities")
 local files = require("support.file")
 local preflight = require("support.preflight")
@@ -67,15 +67,16 @@ describe("preflight #once", function()
     assert.is_true(count > 50)
   end)
 
-  it("fails only for keys that the migration guide lists", function()
-    local section = files.read("docs/operating/migration.md"):match("\n## Differences that remain\n(.-)\n## ")
+  it("fails only for keys that the compatibility page lists", function()
+    local page = "docs/reference/compatibility.md"
+    local section = files.read(page):match("\n## Differences from Apache ZooKeeper\n(.-)\n## ")
     for _, case in ipairs(verdicts.DIFFERS) do
       local is_listed = false
       for quoted in section:gmatch("`([^`]+)`") do
         local pattern = quoted:match("^[%w_.*]*")
         is_listed = is_listed or matches(pattern:gsub("%.N$", ".*"), key_of(case[1]))
       end
-      assert.is_true(is_listed, case[1] .. " is not in docs/operating/migration.md")
+      assert.is_true(is_listed, case[1] .. " is not in " .. page)
     end
   end)
 
