@@ -80,7 +80,7 @@
 --- | silence before the client looks for another server | a sixth of the session timeout, from 0.4 s to 1 s | `failover_delay` |
 --- | time limit of a connection attempt | 2 s if the host does not respond, 4 s if the server accepts the connection but sends nothing; after the first pass through the list, each server gets its share of the timeout | fixed |
 --- | connection is considered dead, even if no other server is serving | after 2/3 of the session timeout without a response | fixed |
---- | client considers its session expired | after 4/3 of the session timeout without a response, the second half of it disconnected; and no sooner than a third of the timeout after a server first refused a connection | fixed |
+--- | client considers its session expired | after 4/3 of the session timeout without a response, the second half of it disconnected; and no sooner than a third of the timeout after a server first refused a connection. A client that was paused itself asks a server first | fixed |
 --- | delay between connection attempts | random, below 0.4 s at first and growing to below 5 s | fixed |
 --- | wait in `c:close` | 5 s, or the call timeout if that is shorter | `c:close(timeout)` |
 --- | stall warning | when the event loop is blocked for a third of the session timeout | sent to `log` |
@@ -281,6 +281,11 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---
 --- The chroot node need not exist. Recipes and `c:ensure("/")` create it; other writes fail with NONODE until then. A
 --- cancelled `connect` leaves nothing behind.
+---
+--- With `follow_config`, the client keeps its connection and uses the new list when it next needs another server. It
+--- drops a server of `servers` once the ensemble has listed and then removed it; one that was never listed, such as a
+--- load balancer, stays. With TLS, or if a `server.N` line has no client port, it uses the port of the first of
+--- `servers`. The list stays as it is on a standalone server, and, with a warning, if the node cannot be read.
 ---
 --- Errors: TIMEOUT (the message gives the cause, such as an unresolved host name, a refused connection or a peer that
 --- is not ZooKeeper), NOTCONNECTED (returned immediately if `local:` is unavailable: the directory belongs to another
@@ -1044,7 +1049,8 @@ function Client:get_acl(path, options) end
 ---@return zklua.Code|nil code  error code
 function Client:set_acl(path, acl, options) end
 
---- Waits until the connected server has all writes that the ensemble had committed at the time of the call.
+--- Waits until the connected server has all writes that the ensemble had committed at the time of the call. A zklua
+--- leader first confirms its quorum, in one round trip that concurrent calls share. An Apache leader does not.
 ---
 --- ```lua
 --- assert(c:sync())
@@ -1367,7 +1373,8 @@ function Client:unwatch(path, kind, watch) end
 --- has no requests. Closing a client twice is harmless.
 ---
 --- A client that is still open when the Lua state is closed is closed in the same way, without waiting. `os.exit`
---- closes the Lua state only if its second argument is `true`.
+--- closes the Lua state only if its second argument is `true`. In `lua5.4` and `luajit`, Ctrl-C makes the main
+--- program's wait fail with CANCELLED. A DNS lookup that hangs does not delay the exit.
 ---
 --- ```lua
 --- local client = assert(zk.connect())
@@ -1535,7 +1542,12 @@ function Live:close() end
 ---
 --- Paths in the cache are relative to `path`, which appears as "/". If the subtree does not exist, the cache is empty.
 --- An unreadable node is logged and left out until it becomes readable; see `skipped`. If the node at `path` itself is
---- unreadable, the cache keeps its contents and is `stale`.
+--- unreadable, or the server refuses a read or the watch (THROTTLEDOP, QUOTAEXCEEDED), the cache keeps its contents, is
+--- `stale`, sets `error` and logs it.
+---
+--- Failed reads are retried every 2 s, 200 nodes at a time; a node above `reply_max` when it changes, and every 30 s.
+--- An ACL change fires no watch, so every 5 s each client compares about 20 nodes of its caches and live values with
+--- the server, in turn. `election:changes`, `zklua watch` and `zklua wait` check their node every 5 s.
 ---
 --- ```lua
 --- assert(c:create("/flags/beta", "on", { parents = true }))
@@ -1923,8 +1935,10 @@ function Held:release() end
 ---@class zklua.LockOptions: zklua.ContainerOptions
 ---@field id string|nil  identifies the holder to other clients; default: the client's `id`
 ---@field dialect zklua.Dialect|nil  naming scheme of the lock nodes; default "curator". All contenders for a path must
----  use the same one
----@field sees zklua.Dialect[]|nil  other dialects whose nodes also count as contenders
+---  use the same one, unless each side recognizes the other's; see `sees`
+---@field sees zklua.Dialect[]|nil  other dialects whose nodes also count as contenders. Their clients must count
+---  zklua's nodes too, or both sides can hold the lock. `sees = { "kazoo" }` needs `extra_lock_patterns=["-lock-"]`
+---  in kazoo, and that pattern needs `sees`: without it, zklua fails with FOREIGN
 ---@field reentrant boolean|nil  allow the task that holds the lock to acquire it again; default false, in which case
 ---  that raises an error
 
@@ -2153,6 +2167,7 @@ function WriteHeld:downgrade() end
 ---
 --- A persistent child that is not named like a permit does not count as one; Curator and kazoo do count it.
 --- If the server refuses to show a child's stat to this client, the child counts as a permit, since it may be one.
+--- In kazoo's dialect, so does each contender of a lock on the same path, as it does for kazoo.
 ---
 --- The nodes are compatible with Curator's InterProcessSemaphoreV2, including a number of permits kept in a
 --- SharedCount, or with kazoo's Semaphore. Acquiring fails with FOREIGN if the path is in use by a semaphore in the
@@ -2307,6 +2322,10 @@ function Multilock:try(options) end
 
 --- Returns a leader election, in which one of many candidates is the leader and another takes over when it fails
 --- (failover). Guarantees and failure handling are those of `c:lock`. A leadership term is a `zklua.Held`.
+---
+--- In dynamic mode, a candidate's node is named like `_c_UUID-election-lock-0000000007` and holds its ID. Curator and
+--- kazoo ignore the `election-` part. A change of leader wakes one candidate, and in static mode all of them. In both
+--- modes, a leader whose node is deleted becomes a candidate again after 1 s, so that a standby takes over.
 ---
 --- In static mode, the leader has the node `path` and a guard node beside it. If either is deleted, the term is lost,
 --- and the old leader can neither write nor delete its successor's node. A fenced write costs one more read. A new
@@ -3334,7 +3353,8 @@ function Discovery:instances(service, options) end
 --- matter. When an instance joins, leaves or fails, only its own keys move. Keys hash to 65,536 slots, so the shares
 --- of 1,000 equal instances vary by about 12%. The mapping is not that of nginx's `hash` directive.
 ---
---- Errors: EMPTY (the service has no matching instance), and the common errors.
+--- Errors: EMPTY (the service has no matching instance), NOAUTH (while the service's own node is unreadable;
+--- `instances` fails too), and the common errors.
 ---@param service string  name of the service
 ---@param options zklua.PickOptions|nil  load balancing strategy and filter
 ---@return zklua.Instance|nil instance  the chosen instance
@@ -3596,7 +3616,7 @@ function Journal:read(number, options) end
 --- end))
 --- ```
 ---
---- Errors: CANCELLED, CLOSED, NOAUTH.
+--- Errors: CANCELLED, CLOSED, NOAUTH (also at an entry that the reader may not read).
 ---@param reader string  name of the reader; must be a valid node name
 ---@param fn fun(entry: zklua.Entry): any  processes one entry; returns nil to continue
 ---@return any ...  the results of the last call of `fn`
@@ -3959,8 +3979,10 @@ function Tasks:list(options) end
 ---@field weight number|nil  relative share of the tasks: weight 2 gets twice as many as weight 1; default 1
 ---@field policy (fun(task: zklua.Placed, workers: zklua.Worker[]): string|nil)|nil  placement policy: returns the name
 ---  of the worker that should run a task, or nil to leave the task where it is. It must give the same answer on all
----  workers. Default: the worker with the fewest tasks for its weight
----@field balance boolean|nil  false never hands a started task over to a less loaded worker; default true
+---  workers. It is called for every open task after each change, so its cost grows with the backlog. Default: the
+---  worker with the fewest tasks for its weight
+---@field balance boolean|nil  false never hands a started task over to a less loaded worker; default true: the most
+---  recently started tasks move first
 ---@field tries integer|nil  number of failed attempts after which a task is dead-lettered; default 3
 ---@field pause number|nil  seconds before a failed task is retried; default 5
 ---@field settle number|nil  seconds from a worker joining or leaving until tasks are rebalanced; default 1
