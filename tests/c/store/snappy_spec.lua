@@ -93,6 +93,35 @@ describe("a Snappy snapshot", function()
     end)
   end
 
+  it("has at most 1 MiB in a block, compressed or not", function()
+    local MIB = 1024 * 1024
+    local function repeated(size)
+      return block(size, literal(("x"):rep(size % 64 + 64), 1), copy(64, 1, 2):rep(math.floor(size / 64) - 1))
+    end
+    local function is_read(size, encode)
+      local data = "<" .. ("x"):rep(size)
+      local bytes = files.snapshot({ nodes = { { "/a", data = data } }, zxid = 5, digest = 1, last_zxid = 5 })
+      local first = bytes:find("<xxx", 1, true)
+      local read, report = load(HEADER .. stored(bytes:sub(1, first)) .. encode(size)
+        .. stored(bytes:sub(first + size + 1)))
+      assert.is_true(read == data or report.text:find("is not valid Snappy data", 1, true) ~= nil)
+      return read == data
+    end
+    local function verbatim(size)
+      return stored(("x"):rep(size))
+    end
+    assert.is_true(is_read(MIB, repeated))
+    assert.is_false(is_read(MIB + 1, repeated))
+    assert.is_true(is_read(MIB - 8, verbatim)) -- its size and the literal's tag take 8 bytes
+    assert.is_false(is_read(MIB - 7, verbatim))
+  end)
+
+  it("is refused in the framing format, and with a second stream", function()
+    local file = file_with("abcd", stored("abcd"))
+    assert.is_nil((load("\255\6\0\0sNaPpY" .. file:sub(#HEADER + 1))))
+    assert.is_nil((load(file_with("abcd", HEADER .. stored("abcd")))))
+  end)
+
   it("is refused when it is cut anywhere, or has more bytes", function()
     local file = file_with("abcd", stored("abcd"))
     assert.are.equal("abcd", (load(file)))

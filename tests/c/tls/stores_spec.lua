@@ -192,6 +192,30 @@ describe("key stores", function()
     end
   end)
 
+  it("have limits on the size of the file and of a JKS key", function()
+    local pem = made:read("ca.pem")
+    local function padded(size)
+      return { ca = write_private("padded", pem .. ("#"):rep(size - #pem)) }
+    end
+    assert.truthy(context(padded(16 * 1024 * 1024 - 1)))
+    assert.matches("too large for a certificate file$", refusal(padded(16 * 1024 * 1024)))
+
+    local function jks(key_size)
+      local entry = int32(1) .. ("\0"):rep(10) .. int32(key_size) .. ("k"):rep(key_size) .. int32(0)
+      return store(write_private("large", "\254\237\254\237" .. int32(2) .. int32(1) .. entry .. ("h"):rep(20)))
+    end
+    assert.matches("wrong password", refusal(jks(64 * 1024)))
+    assert.matches("truncated or damaged$", refusal(jks(64 * 1024 + 1)))
+  end)
+
+  it("have a limit on the number of certificates #once", function()
+    made:openssl("x509 -in ca.pem -outform DER -out ca.der")
+    local der = made:read("ca.der")
+    local entry = int32(2) .. ("\0"):rep(10) .. int32(#der) .. der
+    local jks = "\254\237\254\237" .. int32(1) .. int32(10001) .. entry:rep(10001)
+    assert.matches("too many certificates: the limit is 10000$", refusal({ ca = write_private("many", jks) }))
+  end)
+
   it("have limits on the nesting and the number of PKCS#12 entries", function()
     local function der(tag, content)
       return tag .. (#content < 128 and string.char(#content) or "\132" .. int32(#content)) .. content

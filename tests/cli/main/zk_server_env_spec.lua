@@ -351,6 +351,29 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.matches("/dev/stdin is larger than 16 MiB", endless.stdout, 1, true)
   end)
 
+  it("limits the variables and the errors of environment files", function()
+    local LIMITS = "set more than 1048576 bytes of variables, or write 65536 bytes of errors"
+    local function accepts(text)
+      write("conf/java.env", text)
+      local result = script({}, "print-cmd")
+      assert.is_true(result.code == 0 or result.stderr:find(LIMITS, 1, true) ~= nil, result.stderr)
+      return result.code == 0
+    end
+    assert.is_true(accepts("CLIENT_JVMFLAGS=" .. ("x"):rep(1020 * 1024)))
+    assert.is_false(accepts("CLIENT_JVMFLAGS=" .. ("x"):rep(1024 * 1024)))
+    assert.is_true(accepts("echo " .. ("x"):rep(63 * 1024) .. " >&2"))
+    assert.is_false(accepts("echo " .. ("x"):rep(64 * 1024) .. " >&2"))
+  end)
+
+  it("limits the number of JVM options and the size of their file", function()
+    command({ JVMFLAGS = ("-Xmx1g "):rep(1024) }, "print-cmd")
+    assert.matches("too many JVM options: the limit is 1024", refused({ JVMFLAGS = ("-Xmx1g "):rep(1025) }, "start"))
+    local flags = { JVMFLAGS = "@" .. write("options", (" "):rep(1024 * 1024)) }
+    command(flags, "print-cmd")
+    write("options", (" "):rep(1024 * 1024 + 1))
+    assert.matches("options: File too large", refused(flags, "start"))
+  end)
+
   describe("with a named pipe", function()
     local function make_pipe(name)
       assert.equal(0, program.run({ "mkfifo", "-m", "600", root .. "/" .. name }).code)
