@@ -26,7 +26,8 @@ local function with_tls_files(prefix, peer, no_ca, rows)
     { "clientAuth", "Whether a connecting " .. peer .. " must present a certificate: `need`, `want` or `none`." },
     { "protocol", "Lowest TLS version to accept." },
     { "enabledProtocols", "TLS versions; the lowest one listed is the minimum. Overrides `" .. prefix .. "protocol`." },
-    { "ciphersuites", "Cipher suites, by their Java or OpenSSL names.", default = "OpenSSL's" },
+    { "ciphersuites", "Cipher suites, by their Java or OpenSSL names. Those that OpenSSL lacks are skipped.",
+      default = "OpenSSL's" },
   }) do
     row[1] = prefix .. row[1]
     rows[#rows + 1] = row
@@ -141,12 +142,16 @@ M.APPLIED = {
     { "enforce.auth.schemes", "Comma-separated list of `sasl`, `x509`, `digest` and `ip`." },
     { "sessionRequireClientSASLAuth", "Reject clients that have not authenticated with SASL." },
     { "requireClientAuthScheme", "`sasl` has the same effect. Apache ZooKeeper ignores this key." },
-    { "java.security.auth.login.config", "JAAS file with the SASL users or the Kerberos keytab. Enables SASL." },
+    { "java.security.auth.login.config", "JAAS file with the SASL users or the Kerberos keytab, or a password file. "
+      .. "Enables SASL. An empty `Server` section is an error, unless a JVM flag names the file and SASL is "
+      .. "optional." },
     { "sasl.serverconfig", "Section of the JAAS file to use." },
     { "kerberos.removeHostFromPrincipal", "Remove the host from a client's principal to form its ACL id." },
-    { "kerberos.removeRealmFromPrincipal", "Remove the realm from a client's principal to form its ACL id." },
-    { "security.auth_to_local", "[Rules](../operating/authentication.md#configure-sasl-on-the-server) that map a "
-      .. "principal to a user name." },
+    { "kerberos.removeRealmFromPrincipal", "Remove the realm from a client's principal to form its ACL id, if that "
+      .. "is the server's realm." },
+    { "security.auth_to_local", "Rules such as `RULE:[2:$1] DEFAULT`, of up to 4095 bytes. The first that matches maps "
+      .. "a principal's user name; the two keys above then apply. Patterns may use `.*+?^$`, `[...]`, `\\d`, `\\w` and "
+      .. "`\\Q...\\E`, alternatives in the filter, and groups in the substitution. Double each backslash." },
     { "java.security.krb5.conf", "Kerberos configuration file.",
       default = "`KRB5_CONFIG`, or the system's" },
     { "SASLAuthenticationProvider.superPassword", "Replaces the password of the user `super` in the JAAS file." },
@@ -159,14 +164,16 @@ M.APPLIED = {
       .. "there is no other client port." },
     { "secureClientPortAddress", "Address on which `secureClientPort` listens.", default = ALL_ADDRESSES },
     { "client.portUnification", "Accept both TLS and plaintext on `clientPort`." },
-    { "ssl.clientHostnameVerification", "Require a client certificate to be valid for the client's IP address." },
+    { "ssl.clientHostnameVerification", "Require a client certificate to be valid for the client's IP address. "
+      .. "Names are not resolved, because an attacker could control the DNS reply." },
     { "netty.server.outstandingHandshake.limit", "Maximum number of concurrent TLS handshakes." },
   }) },
   { title = "Quorum TLS", rows = with_tls_files("ssl.quorum.", "member", "none", {
     { "sslQuorum", "Use TLS between members. Requires the key store and the trust store below." },
     { "portUnification", "Accept both TLS and plaintext from other members, for a rolling migration to TLS." },
     { "ssl.quorum.hostnameVerification", "Require a member's certificate to be valid for its host in `server.N`." },
-    { "ssl.quorum.clientHostnameVerification", "With `false`, skip that check for the connecting member only." },
+    { "ssl.quorum.clientHostnameVerification", "With `false`, skip that check for the connecting member only. "
+      .. "Apache ZooKeeper 3.8.0 and 3.9.3 ignore this key." },
   }) },
   { title = "SASL between members", rows = {
     { "quorum.auth.enableSasl", "Accept SASL from other members. Requires `java.security.auth.login.config`." },
