@@ -246,7 +246,7 @@ function M.zoo_cfg(keys)
     markdown_table({ "Key", "Default", "Effect of another value" }, fixed),
     "### Ignored keys\n\nThe server starts, and prints a note for each of these keys. A pattern does not include the "
       .. "keys listed above. `zklua preflight` reports the values whose loss you could notice as [`differs`]"
-      .. "(../operating/migration.md#settings-that-zklua-limits-widens-or-drops).\n",
+      .. "(../operating/migration.md#check-before-you-stop-a-server).\n",
     reason_table(keys, "ignored"),
     "The following keys are ignored without a note.\n",
     markdown_table({ "Keys", "Reason" }, silent),
