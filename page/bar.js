@@ -5,6 +5,8 @@ import { grow, now, since } from "./times.js";
 
 const QUARTERS = [60, 3600, 86400, 30 * 86400]; // seconds
 
+const SCALE = "The four parts of an age bar end at 1 minute, 1 hour, 1 day and 30 days.";
+
 /** How much of it is full, from 0 to 1. */
 function share(seconds) {
   let from = 0;
@@ -24,5 +26,11 @@ export function bar(seconds) {
   }
   const full = h("i");
   grow(full, () => full.style.setProperty("width", `${100 * share(now() - seconds)}%`));
-  return [h("span", { class: "bar", "aria-hidden": true }, full), since(seconds)];
+  return [h("span", { class: "bar", "aria-hidden": true, title: SCALE }, full), since(seconds)];
+}
+
+/** A sample bar with its explanation, for a view that has bars. */
+export function bar_legend() {
+  return h("p", { class: "note scale" }, h("span", { class: "bar", "aria-hidden": true }, h("i", { style: { width: "50%" } })),
+    `${SCALE} Colour marks waiters, or items without a consumer.`);
 }

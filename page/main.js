@@ -1,6 +1,7 @@
 // The frame around all views: which one is shown by the address behind `#`, whose ensemble it is, and whether what one
 // sees is as of now.
 import { fill, h, prose } from "./dom.js";
+import { follow_health } from "./health.js";
 import { keys } from "./keys.js";
 import { get, onhealth } from "./server.js";
 import * as times from "./times.js";
@@ -32,7 +33,7 @@ function way_to(name) {
   const { name: from, place } = read(location.hash), at = place.options.get("at");
   const is_of_node = from !== name && [from, name].every((one) => one === "tree" || one === "history");
   const path = !is_of_node ? "/" : at === null ? place.path : below(place.path, at);
-  return address(name, path, name === "history" && path === "/" ? { below: 1 } : {});
+  return address(name, path);
 }
 
 /** What went wrong, in place of a view. */
@@ -91,8 +92,9 @@ function paint() {
 function frame() {
   document.documentElement.classList.toggle("production", page.production === true);
   fill(document.querySelector("header"),
-    h("p", { class: "cluster", title: page.servers.join(", ") }, h("i"), page.name,
+    h("p", { class: "cluster", title: page.servers.join(", ") }, h("i"), h("span", null, page.name),
       page.production && h("strong", null, "production"), page.write && h("em", null, "read-write")),
+    follow_health(),
     h("nav", { "aria-label": "Views" }, VIEWS.map(([name, title, key]) =>
       h("a", { href: address(name), "data-view": name, "aria-keyshortcuts": key, title: `Shortcut: ${key}`,
         onclick: (event) => { event.currentTarget.href = way_to(name); } }, title))),

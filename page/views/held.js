@@ -1,5 +1,5 @@
 // Who holds, who leads, who waits and what is queued, by all programs whose nodes zklua knows.
-import { bar } from "../bar.js";
+import { bar, bar_legend } from "../bar.js";
 import { command } from "../command.js";
 import { fill, freshen, h, prose } from "../dom.js";
 import { filter, follow } from "../filter.js";
@@ -12,7 +12,7 @@ import { everybody } from "./held/people.js";
 /** A thing's line, and below it all who are there when somebody folds it out. */
 function line(part, page) {
   const name = h("th", { scope: "row" }), who = h("td"), time = h("td", { class: "time" }), rest = h("td", { class: "number" });
-  const { element, button, show } = fold([name, who, time, rest], () => everybody(thing, part.roles, page));
+  const { element, button, show } = fold([name, who, time, rest], () => everybody(thing, told(thing).roles || part.roles, page));
   let thing, before;
 
   return {
@@ -25,7 +25,7 @@ function line(part, page) {
       thing = now;
       const says = told(thing);
       button.setAttribute("aria-label", `Details of ${thing.path}`);
-      fill(name, button, path(thing.path));
+      fill(name, button, path(thing.path), says.tag && [" ", h("strong", { class: "tag" }, says.tag)]);
       fill(who, says.who || h("small", null, "none"));
       fill(time, bar(says.since));
       fill(rest, says.rest);
@@ -71,7 +71,7 @@ function nothing(page) {
 
 export default {
   show(root, place, page) {
-    const parts = new Map(), notes = h("div"), list = h("div");
+    const parts = new Map(), notes = h("div"), list = h("div"), scale = bar_legend();
     const sift = filter(page, place, list, ".thing", (text) => following.seek(text));
 
     function clear() {
@@ -79,7 +79,8 @@ export default {
       fill(list);
     }
 
-    fill(root, notes, list);
+    scale.hidden = true;
+    fill(root, notes, scale, list);
     const following = follow("held", {}, place, clear, (data) => {
       for (const part of PARTS) {
         const things = data.things.filter((thing) => part.kinds.includes(thing.kind));
@@ -88,6 +89,7 @@ export default {
         }
         parts.get(part)?.(things);
       }
+      scale.hidden = parts.size === 0;
       const crowds = data.things.filter((thing) => thing.kind === "unknown");
       fill(notes, data.things.length === 0 && parts.size === 0 && (data.done && !data.incomplete ? nothing(page)
         : h("p", { class: "note" }, data.done ? "Nothing was found in the readable nodes." : "Scanning nodes …")),

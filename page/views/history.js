@@ -6,7 +6,7 @@ import { difference } from "../difference.js";
 import { fill, h } from "../dom.js";
 import { run } from "../server.js";
 import { exact, since } from "../times.js";
-import { count, path as link, place as address } from "../values.js";
+import { count, cut, path as link, place as address } from "../values.js";
 import { moment } from "./history/moment.js";
 
 const AGAIN = 2000; // milliseconds until servers are asked again that do not answer
@@ -80,7 +80,8 @@ function missing(page) {
 
 export default {
   show(root, { path, options }, page) {
-    const below = options.has("below"), said = h("div", { role: "status" }), list = h("ol", { class: "times" });
+    const below = options.has("below") ? options.get("below") !== "0" : path === "/"; // the root itself rarely changes
+    const said = h("div", { role: "status" }), list = h("ol", { class: "times" });
     const more = h("div"), then = h("div"), ended = new AbortController();
     const where = h("input", { "aria-label": "Node", value: path, spellcheck: "false" });
     const all = h("input", { type: "checkbox", checked: below, onchange: go });
@@ -88,7 +89,7 @@ export default {
 
     function go(event) {
       event.preventDefault();
-      page.go(address("history", where.value, all.checked ? { below: 1 } : {}));
+      page.go(address("history", where.value, all.checked ? { below: 1 } : where.value === "/" ? { below: 0 } : {}));
     }
 
     async function read(number) {
@@ -112,7 +113,7 @@ export default {
       }
     }
 
-    if (!page.history) {
+    if (page.history === false) {
       fill(root, missing(page));
       return () => {};
     }
@@ -120,7 +121,9 @@ export default {
     fill(root, h("form", { class: "line", onsubmit: (event) => {
       event.preventDefault();
       moment(then, path, when.value, page);
-    } }, h("label", null, "Point in time ", when), h("button", null, "Show")), then, said, list, more);
+    } }, h("label", null, "Point in time ", when), h("button", null, "Show")), then,
+    h("h2", null, "Recent changes to ", below && path === "/" ? "the whole tree"
+      : [h("bdi", null, cut(path)), below && " and its descendants"], " ", h("small", null, "newest first")), said, list, more);
     read(FIRST);
     return () => ended.abort();
   },

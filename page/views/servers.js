@@ -1,5 +1,6 @@
 // How each server is now, and was in the last hour.
 import { fill, h, prose, write } from "../dom.js";
+import { show_health } from "../health.js";
 import { rows } from "../rows.js";
 import { get, live } from "../server.js";
 import { since } from "../times.js";
@@ -26,13 +27,13 @@ function shorten(servers) {
   return (server) => (ends.size === 1 && has_names && servers.length > 1 ? server.replace(/[.:].*/, "") : server);
 }
 
-function headline({ records, problem }) {
+function headline({ records, health, unasked, problem }) {
   const distinct = records.filter((one) => !one.alias_of), members = distinct.filter((one) => one.member !== false);
-  const serving = members.filter((one) => !one.problem);
   const requests = distinct.reduce((sum, one) => sum + (one.requests || 0), 0);
-  const unheard = members.filter((one) => UNHEARD.has(one.mode)).length;
-  return [`${serving.length} of ${many(members.length, "server", "servers")} serving, `,
+  const unheard = members.filter((one) => one.mode === "unreachable").length;
+  return [`${health.text}, `,
     unheard > 0 && `${unheard} unreachable from this host, `, `${count(requests)} requests/s`,
+    unasked > 0 && ` · ${many(unasked, "member has", "members have")} no known client port: list all servers with -s`,
     records.map((one) => one.remark && ` · ${one.remark}`),
     problem && h("strong", { class: "problem" }, " · ", prose(problem.replace(/^[A-Z]+: /, "")))];
 }
@@ -98,6 +99,7 @@ export default {
     const end = live("servers", {}, (data) => {
       names = shorten(data.records.map((one) => one.server));
       leader = data.records.find((one) => one.mode === "leader" || one.mode === "standalone")?.server;
+      show_health(data.health);
       fill(says, headline(data));
       fill(advice, prose(data.advice));
       show(data.records);

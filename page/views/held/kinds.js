@@ -1,5 +1,5 @@
 // What a line says about a thing, for each kind that `c:inspect` tells; and in which part of the view it stands.
-import { count, many } from "../../values.js";
+import { count, many, path } from "../../values.js";
 import { labels } from "./people.js";
 
 /** Title, kinds, and what to call who has such a thing and who waits for it. */
@@ -28,6 +28,10 @@ function line(thing) {
 
 function queue(thing) {
   const items = thing.waiting.length + thing.unread;
+  if (thing.dead_letters_of) {
+    return { tag: "dead-letter queue", who: ["failed items of ", path(thing.dead_letters_of)], since: oldest(thing.waiting),
+      rest: many(items, "item", "items"), is_bad: true, roles: ["consumer", "dead letter"] };
+  }
   return { who: thing.holders[0] && labels(thing, thing.holders), since: oldest(thing.waiting),
     rest: many(items, "item", "items"), is_wanted: items > 0 && !thing.holders[0] };
 }
@@ -47,7 +51,10 @@ function members(thing) {
 
 const LINES = { lock: line, rwlock: line, semaphore: line, election: line, queue, tasks };
 
-/** { who, since, rest, is_wanted, is_bad }: cells, and whether somebody wants what another has, or a person has to look. */
+/**
+ * { who, since, rest, is_wanted, is_bad }: cells, and whether somebody wants what another has, or a person has to look.
+ * A special form of its kind also has `tag`, its name, and `roles` in place of those in PARTS.
+ */
 export function told(thing) {
   return (LINES[thing.kind] || members)(thing);
 }

@@ -3,6 +3,7 @@
 import { fill, h } from "../../dom.js";
 import { clock } from "../../times.js";
 import { short } from "../../values.js";
+import { legend, line_of } from "./legend.js";
 
 const PLOTS = [["requests", "Requests per second"], ["write_ms", "Write latency (ms)"], ["read_ms",
   "Read latency (ms)"],
@@ -62,38 +63,44 @@ export async function plots(root, names) {
     fill(root, h("p", { class: "note" }, "No plots: zklua was built without dygraphs. To get them, install dygraphs and rebuild zklua."));
     return { show() {}, mark() {}, end() {} };
   }
-  const drawn = new Map(); // field -> { graph, says, place }
-  let servers = [], marked = null;
+  const drawn = new Map(); // field -> { graph, says, place, key }
+  let servers = [], marked = null, selected = null;
+
+  /** The legends have the values at the pointer, or else the latest ones. */
+  function label() {
+    for (const { graph, says, key } of drawn.values()) {
+      const row = selected ?? graph.numRows() - 1;
+      fill(says, selected !== null && clock(graph.getValue(row, 0) / 1000));
+      legend(key, servers.map(names), servers.map((server, i) => graph.getValue(row, i + 1)));
+    }
+  }
 
   function select(row) {
-    for (const { graph, says } of drawn.values()) {
-      graph.setSelection(row);
-      const at = graph.getValue(row, 0);
-      fill(says, at && `${clock(at / 1000)}  ${servers.map((server, i) =>
-        `${names(server)} ${short(graph.getValue(row, i + 1))}`).join("  ")}`);
-    }
+    selected = row;
+    drawn.forEach(({ graph }) => graph.setSelection(row));
+    label();
   }
 
   function leave() {
-    for (const { graph, says } of drawn.values()) {
-      graph.clearSelection();
-      fill(says);
-    }
+    selected = null;
+    drawn.forEach(({ graph }) => graph.clearSelection());
+    label();
   }
 
   function look() {
-    const [strong, quiet] = [colour("--accent"), colour("--faint")];
     return {
-      colors: servers.map((server) => (server === marked ? strong : quiet)),
-      series: Object.fromEntries(servers.map((server) => [server, { strokeWidth: server === marked ? 1.8 : 1.1 }])),
+      colors: servers.map((server, i) => colour(line_of(i).colour)),
+      series: Object.fromEntries(servers.map((server, i) =>
+        [server, { strokeWidth: server === marked ? 2.4 : 1.4, strokePattern: line_of(i).dashes }])),
       axisLineColor: colour("--line"), gridLineColor: colour("--line"),
     };
   }
 
   function draw(field, title, rows, dateWindow) {
     const place = h("div", { class: "plot", role: "img" }), says = h("small");
+    const key = h("ul", { class: "legend", "aria-label": `Legend of ${title}` });
     const order = PLOTS.findIndex(([of]) => of === field); // one that has nothing to tell yet comes later
-    root.append(h("figure", { style: { order } }, h("figcaption", null, title, " ", says), place));
+    root.append(h("figure", { style: { order } }, h("figcaption", null, title, " ", says), place, key));
     const graph = new Dygraph(place, rows, {
       ...look(), dateWindow, labels: ["time", ...servers], legend: "never", interactionModel: {}, includeZero: true, axisLabelFontSize: 11,
       highlightCircleSize: 2, xAxisHeight: 16, rightGap: 2,
@@ -103,7 +110,7 @@ export async function plots(root, names) {
       },
       highlightCallback: (event, x, points, row) => select(row), unhighlightCallback: leave,
     });
-    drawn.set(field, { graph, says, place });
+    drawn.set(field, { graph, says, place, key });
   }
 
   function paint() {
@@ -135,12 +142,14 @@ export async function plots(root, names) {
         }
         drawn.get(field)?.place.setAttribute("aria-label", summary(rows, servers, title));
       }
+      label();
     },
     mark(server) {
       if (server !== marked) {
         marked = server;
         paint();
       }
+      label(); // the short names may have changed
     },
     end() {
       scheme.removeEventListener("change", paint);

@@ -27,7 +27,13 @@ function facts(stat, code) {
   }
   const [inside, bytes, mtime, is_ephemeral] = stat;
   return [is_ephemeral === 1 && h("small", { title: "deleted when its session ends" }, "ephemeral"),
-    h("small", null, inside > 0 ? `${count(inside)} ›` : size(bytes)), mtime > 0 ? age(mtime / 1000) : h("time")];
+    h("small", { class: "inside", title: "children" }, inside > 0 && `${count(inside)} ›`),
+    h("small", { class: "size", title: "size of the data" }, size(bytes)), mtime > 0 ? age(mtime / 1000) : h("time")];
+}
+
+function headings() {
+  return h("div", { class: "headings" }, h("span", null, "name"), h("span", { class: "inside" }, "children"),
+    h("span", { class: "size" }, "size"), h("span", { class: "modified" }, "modified"));
 }
 
 /**
@@ -211,7 +217,7 @@ export function children(path, { filter, onmove, onread, onerror }) {
   }
 
   return {
-    element,
+    element: h("div", null, headings(), element),
     refresh,
     /** Reads the page with this child, or the first one; what api/children answers. `show` comes behind it. */
     async read(name) {

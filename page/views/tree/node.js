@@ -41,9 +41,9 @@ function facts(stat) {
 /** "lock", who has it, and all who are there: what programs use the node for. */
 function use(thing, page) {
   const says = told(thing);
-  return h("section", null, h("h3", null, thing.kind, thing.by && h("small", null, ` ${thing.by}`)),
+  return h("section", null, h("h3", null, says.tag || thing.kind, thing.by && h("small", null, ` ${thing.by}`)),
     h("p", null, says.who || "no holder", says.rest && [", ", says.rest]),
-    h("div", { class: "wide" }, everybody(thing, ["holder", "waiter"], page)));
+    h("div", { class: "wide" }, everybody(thing, says.roles || ["holder", "waiter"], page)));
 }
 
 /**

@@ -47,6 +47,16 @@ describe("what is held", function()
     end)
   end
 
+  it("marks a dead-letter queue, but not a queue that only has such a name", function()
+    local jobs = desk.client:queue("/jobs")
+    assert(jobs:put("x"))
+    assert(assert(jobs:take()):fail("no such user"))
+    assert(desk.client:queue("/logins-failed"):put("x"))
+    local data = shows("queue /jobs-failed <qn-0000000000\nqueue /logins-failed <qn-0000000000")
+    assert.equal("/jobs", data.things[1].dead_letters_of)
+    assert.is_nil(data.things[2].dead_letters_of)
+  end)
+
   it("is told of every kind, and followed", function()
     local ann, bob = desk:connect("ann"), desk:connect("bob")
     local held = assert(ann:lock("/locks/x"):acquire())

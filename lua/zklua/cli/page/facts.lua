@@ -26,7 +26,8 @@ return function(page, kept)
   if not away and (not kept or kept.session ~= session.id or kept.ours == nil) then
     local endpoint = session.driver:endpoint() or page.endpoints[1]
     local ok, directory, why = page.runtime:timeout(PATIENCE, directories.find, page.sh)
-    kept = { session = session.id, ours = is_ours(page, endpoint), history = ok and directory ~= nil,
+    -- After a timeout, as with a hung member, the History view searches again and reports its own errors.
+    kept = { session = session.id, ours = is_ours(page, endpoint), history = not ok or directory ~= nil,
       why_not = ok and why or nil }
   end
   kept = kept or {}

@@ -23,6 +23,7 @@ local M = {}
 ---@field colour string|nil
 ---@field changed table      functions that want to know when servers answer no more, or again
 ---@field series table       how the servers were in the last hour
+---@field latest zklua.admin.Look|nil  the latest sample of the servers, from the series or the Servers view
 ---@field locked string|nil    the code by which servers refuse us, until they do not any more
 ---@field away { since: integer, at: number, message: string, code: string }|nil  no server answers: seconds since
 ---  1970, and the same on the runtime's clock

@@ -3,6 +3,7 @@ local address = require "zklua.cli.page.address"
 local children = require "zklua.cli.page.children"
 local facts = require "zklua.cli.page.facts"
 local guard = require "zklua.cli.page.guard"
+local health = require "zklua.cli.page.health"
 local live = require "zklua.cli.page.live"
 local paths = require "zklua.base.path"
 local runs = require "zklua.cli.page.run"
@@ -11,7 +12,8 @@ local M = {}
 
 local STATUS = { USAGE = 400, NONODE = 404, NOAUTH = 403 } -- of an answer that is an error; else 503
 
-local SESSIONLESS = { page = true, live = true, series = true } -- what has an answer also while no server has one
+-- what has an answer also while no server has one
+local SESSIONLESS = { page = true, live = true, series = true, health = true }
 
 -- A name in a download's header, with nothing in it that could end that.
 local function file_name(path)
@@ -51,6 +53,10 @@ function M.new(http, page, secret)
 
   function api.series(_, answer)
     answer:json(page.series:answer())
+  end
+
+  function api.health(_, answer)
+    answer:json(health.of(page.latest, not page.away))
   end
 
   function api.data(query, answer)

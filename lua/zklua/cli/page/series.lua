@@ -7,6 +7,7 @@ local servers = require "zklua.cli.admin.servers"
 local vitals = require "zklua.cli.admin.vitals"
 
 local SECONDS = 10 -- from one sample to the next
+local SOONEST = 2 -- seconds to an extra sample
 local COUNT = 360 -- samples
 
 local FIELDS = { "requests", "read_ms", "write_ms", "ping_ms", "connections", "behind" }
@@ -52,17 +53,22 @@ function Series:take()
     sample[record.server] = values
   end
   self.samples[number % COUNT + 1] = { number = number, of = sample }
-  self.look, self.last = look, number
+  self.look, self.last, self.page.latest = look, number, look
   return true
 end
 
---- Samples until its task is cancelled.
+--- Samples until its task is cancelled. A session that is lost or back causes an extra sample, so that the health in
+--- the header does not contradict the view below it.
 function Series:run()
   local runtime = self.page.runtime
+  local turned = runtime:event()
+  self.page.changed:add(function() turned:set() end)
   repeat
+    turned = runtime:event()
     self:take()
     local now = os.time()
-    local slept = runtime:sleep((number_at(now) + 1) * SECONDS - now)
+    local rest = (number_at(now) + 1) * SECONDS - now
+    local slept = runtime:sleep(math.min(rest, SOONEST)) and turned:wait(math.max(0, rest - SOONEST)) ~= nil
   until not slept
 end
 

@@ -75,6 +75,29 @@ describe("in a browser #once", function()
     end)
   end
 
+  it("explains the age bar, and marks a dead-letter queue", function()
+    browser:look({})
+    browser:open(visitor:address("#/held"))
+    browser:shows("age bar end at 1 minute, 1 hour, 1 day and 30 days")
+    browser:shows("/queues/mail%-failed%s+dead%-letter queue%s+failed items of /queues/mail.-2 items")
+    assert.equal(1, browser:run("return document.querySelectorAll('.tag').length"))
+    browser:open(visitor:address("#/tree/queues/mail-failed"))
+    browser:shows("dead%-letter queue.*1%. dead letter", ".uses")
+  end)
+
+  it("has a heading above each column of the tree", function()
+    browser:open(visitor:address("#/tree/app"))
+    browser:shows("name%s+children%s+size%s+modified", ".headings")
+    browser:shows("orders%s+400 ›%s+0 bytes", ".children")
+    for _, look in ipairs({ { width = 390, height = 844 }, {} }) do
+      browser:look(look)
+      assert.is_true(browser:run([[
+        const edges = row => [...row.children].slice(-3).map(cell => cell.getBoundingClientRect().right).join();
+        return [...document.querySelectorAll(".children li")]
+          .every(row => edges(row) === edges(document.querySelector(".headings")))]]))
+    end
+  end)
+
   it("100,000 children are at hand", function()
     assert.equal(0, program.run({ program.zklua(), "-s", server.connect_string, "-e", [[
       local c = zk.connect()

@@ -12,8 +12,8 @@ local ephemerals = require "zklua.cli.held.ephemerals"
 local everybody = require "zklua.cli.held.everybody"
 local inspect = require "zklua.cli.held.inspect"
 local kinds = require "zklua.cli.held.kinds"
-local look_closer = require "zklua.cli.held.look_closer"
 local places = require "zklua.cli.held.places"
+local recipes_at = require "zklua.cli.page.recipes_at"
 local search = require "zklua.cli.held.search"
 local sorted_keys = require "zklua.base.sorted_keys"
 local walks = require "zklua.cli.trees.walk"
@@ -236,7 +236,7 @@ function Held:look_at_places(client)
   while from <= #due and self.runtime:now() < deadline do
     local list = { unpack(due, from, math.min(from + AT_ONCE - 1, #due)) }
     local begun = self.runtime:now()
-    local found, closed, code = inspect(client, list, look_closer,
+    local found, closed, code = inspect(client, list, recipes_at,
       self.is_told and not self.notes.dump and self.nodes or self.walked_ephemerals)
     if not found then
       return nil, closed, code

@@ -5,9 +5,9 @@
 --- told in their place: `gone`, or `refused` with the reason.
 local acl_text = require "zklua.client.acl_text"
 local base64 = require "zklua.cli.display.base64"
-local look_closer = require "zklua.cli.held.look_closer"
 local utf8 = require "zklua.cli.display.utf8"
 local recheck = require "zklua.client.recheck"
+local recipes_at = require "zklua.cli.page.recipes_at"
 local values = require "zklua.cli.display.values"
 
 local DATA_MAX = 256 * 1024 -- bytes that are sent; GET ./api/data has all
@@ -67,7 +67,7 @@ function M.look(page, query, kept)
   if node.stat then
     node.acl = list_of(client:get_acl(path))
     node.children = node.stat.children_count
-    node.inspect = look_closer(client, path) or {}
+    node.inspect = recipes_at(client, path) or {}
   end
   local now = page.runtime:now()
   return node, { stream = stream, every = (node.inspect or {})[1] and EVERY,
