@@ -15,13 +15,19 @@
 ---   phase, including `log_by_lua` and `balancer_by_lua`. One worker watches the nodes, and the others read them from a
 ---   shared dictionary. While ZooKeeper is unreachable, the last known value and its age remain available.
 --- * **Calls to the server** suspend the calling request. They work in the rewrite, access, preread, content and
----   certificate phases and in timers; in other phases they raise an error immediately. Calls and waits for a lock time
----   out after 1 s by default. Locks that a request holds are released when it ends, however it ends.
+---   certificate phases and in timers; in other phases they raise an error immediately, so use `zk.spawn` there. Calls
+---   and waits for a lock time out after 1 s by default. Locks that a request holds are released when it ends, however
+---   it ends; with `lua_check_client_abort on`, also when its client disconnects.
 --- * **`stream {}`** has the same API; there a request is a client's connection. nginx gives `http {}` and `stream {}`
----   separate Lua states, so each has its own `start`, shared dictionary, sessions and metrics.
+---   separate Lua states, so each has its own `start`, shared dictionary, sessions and metrics. Register a `member`
+---   in only one of them.
 --- * **Reloads and shutdown.** A reload does not fail any request: a worker's session ends after the last request that
 ---   uses it. The host's `member` nodes pass to the next worker without a gap, even if a worker is killed.
 ---   `nginx -s quit` deletes them immediately. After `nginx -s stop` they remain until the session expires.
+---   If a reload changes the ensemble or chroot, the old values are served until the new ones are loaded, unless
+---   `strict` is set. Restart nginx instead of reloading it with `master_process off`, and after an upgrade of zklua if
+---   `init_by_lua` requires it.
+--- * **`init_by_lua`** may require the module and keep `zk.client()`, but cannot connect, read or start a task.
 ---@class resty.zklua: zklua
 local zk = {}
 
@@ -59,6 +65,9 @@ function zk.start(options) end
 --- before `start` and store it in a module. Its session is opened by the first call, so a worker that only reads the
 --- cache has none. `close` has no effect, because the client is shared. In contrast, `zk.connect` opens an additional
 --- session that lasts until you close it.
+---
+--- A write that is not `repeatable` delays the move away from a hung server for all requests of the worker, by up to a
+--- third of the session timeout.
 ---@return zklua.Client client  the shared client
 function zk.client() end
 
@@ -69,6 +78,17 @@ function zk.client() end
 --- no nodes, and one warning is logged. With `strict`, `get`, `children`, `list`, `pairs`, `changes`, `skipped` and
 --- `age` return `nil, message, "NOTCONNECTED"` instead, and `error` has the message. Write `assert(cache:pairs())` in
 --- a loop.
+---
+--- Large caches are loaded in short steps. Above 10,000 nodes, a worker that only calls `get` keeps no copy of its own.
+--- Call `children`, `list`, `pairs` and `changes` on small paths, because these cases can hold up a worker for more
+--- than 10 ms:
+---
+--- * The worker has a copy of about 10,000 nodes or more, also from `zk.client():cache`. It takes about 1 kB per node
+---   plus the data, and LuaJIT's garbage collection pauses grow with the heap.
+--- * `children` sorts all names in one step, and `list`, `pairs` and `changes` all paths. Those three and `discovery`
+---   need the copy; in a phase that cannot wait, their first call completes it at once.
+--- * A node has about 100,000 children, or 100 nodes that are read together hold many megabytes.
+--- * The server is older than ZooKeeper 3.6, so one worker keeps a watch for each node.
 ---@param path string  a path in the `cache` option of `start`, or a descendant of one; any other raises an error
 ---@return zklua.Cache cache  the shared cache
 function zk.cache(path) end

@@ -2,6 +2,17 @@
 --- Runs a program as several simulated processes in one Lua state, in virtual time, and injects faults. The processes
 --- share only the server, which is the real server code on a simulated disk and network. A number, the seed, determines
 --- all faults, so every run can be reproduced. The simulator does not need luv.
+---
+--- Restrictions on simulated programs:
+---
+--- * Each process has its own globals, and its own copy of each module. Modules must be Lua files on `package.path`.
+--- * `os.time`, `os.date` and `os.clock` use virtual time, in UTC. `math.random` is derived from the seed, `print` and
+---   `io.write` go to `run:text(name)`, and `os.getenv` returns nil. A `main` function keeps its caller's globals
+---   instead, so `math.random` there makes a seed unrepeatable.
+--- * Files, pipes, child processes, C modules and `debug` hooks raise an error.
+--- * A program that never lets time pass is stopped with an error. Call `zk.pause()` in long computations.
+--- * Effects of garbage collection happen only when the program calls `collectgarbage()`.
+--- * The order of `pairs` can differ between runs. If it decides the order of requests, sort the keys first.
 ---@class zklua.sim
 local sim = {}
 
@@ -52,7 +63,8 @@ function sim.run(options) end
 ---@field session_timeout number|nil  the default session timeout of clients; default 6
 ---@field container_interval number|nil  time between the server's checks for empty container nodes, from 0.001 to 86400;
 ---  default 60
----@field operator string[]|nil  paths at and below which an operator deletes random nodes while faults are injected
+---@field operator string[]|nil  paths at and below which an operator deletes random nodes while faults are injected.
+---  It cannot be combined with `faults = false`
 ---@field check (fun(c: zklua.Client): boolean|nil, string|nil)|nil  the invariant check, called when all processes have
 ---  exited. It returns true, or nil and a message
 
