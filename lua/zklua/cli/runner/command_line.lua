@@ -42,8 +42,8 @@ prints output in zkCli's format.
 On SIGINT or SIGTERM, zklua cleans up and exits. A second signal makes it exit immediately.
 
 Exit status: 0 success, 1 ZooKeeper rejected the request or the program failed, 2 usage error,
-3 no server is reachable, 4 a command timed out. Commands that run another program use 64 and
-above for their own failures (see `zklua help lock`).
+3 no server is reachable, 4 a command timed out. Commands that run another program exit with its
+status, and use 1, 2, and 64 and above for their own failures (see `zklua help lock`).
 ]]
 
 ---@class zklua.CommandLine

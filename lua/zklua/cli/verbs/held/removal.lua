@@ -20,7 +20,8 @@ M.OPTION = { "-b --break", "forcibly remove the current holder, after confirmati
 M.DETAILS = [[
 --break PATH deletes the holder's node, so that the next waiter takes over. The removed holder may still be
 running and using the protected resource, so stop it first. zklua programs notice the loss, and the commands
-run by `lock` and `elect` are terminated. Curator and kazoo programs do not notice, and keep working.]]
+run by `lock` and `elect` are killed, but possibly after the next holder has started. Curator and kazoo
+programs do not notice, and keep working.]]
 
 --- Of `writes`.
 function M.is_wanted(args)

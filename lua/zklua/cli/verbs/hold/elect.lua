@@ -1,6 +1,7 @@
 local container = require "zklua.cli.verbs.hold.container"
 local dialect = require "zklua.cli.verbs.hold.dialect"
 local hold = require "zklua.cli.verbs.hold.run"
+local started_file = require "zklua.cli.verbs.hold.started_file"
 
 local HANGUP = 1 -- a service that lives on after it has only read its files again
 
@@ -9,7 +10,7 @@ return {
   writes = true,
   arguments = { { "PATH", "the election's path; it need not exist" } },
   command = "COMMAND",
-  options = container.options("dialect", { dialect.option("elect") }),
+  options = container.options("dialect", { started_file.OPTION, dialect.option("elect") }),
   details = [[
 elect /scheduler -- ./scheduler.sh
 
@@ -23,7 +24,9 @@ restart it with Restart=always.
 To hand over leadership, call `c:election(PATH):appoint(ID)` in the console or in a program. The old
 leader's COMMAND gets SIGTERM, and that host becomes a candidate again.
 
-COMMAND is supervised as with `lock` (see `help lock`), and zklua exits with its status.]],
+COMMAND is supervised as with `lock` (see `help lock`).
+
+]] .. hold.status_help(),
   status = hold.status,
 
   run = dialect.checked("elect", container.checked("elect", hold.apart(function(sh, args, client, command)
@@ -36,7 +39,7 @@ COMMAND is supervised as with `lock` (see `help lock`), and zklua exits with its
         return nil, message, why
       end
       local result, problem, status = hold.run(client, command, args.command,
-        { held = term, kind = "election", path = path, leaves = true })
+        { held = term, kind = "election", path = path, leaves = true, started_file = args.started_file })
       term:release()
       if not (result and result.lost) or result.stopped and command.asked() ~= HANGUP then
         return hold.finish(sh, command, result, problem, status)

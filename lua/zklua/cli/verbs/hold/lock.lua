@@ -26,14 +26,16 @@ COMMAND and all processes that it started get SIGTERM and then SIGKILL, before a
 acquire the lock. zklua does not wait for background processes that COMMAND leaves running when it
 exits.
 
-There are two limitations. First, zklua cannot terminate a process that runs as another user, for
+The next holder can start before COMMAND is killed if the holder's node is deleted (`locks --break`,
+`deleteall`, `expire`), if the whole host is paused, or if the client's Apache ZooKeeper server is
+partitioned from the leader. Protect resources with the fencing token.
+
+There are two more limitations. First, zklua cannot terminate a process that runs as another user, for
 example under sudo: it prints a warning, waits for the process, and keeps the lock for as long as
 ZooKeeper allows. Second, if all three zklua processes (zklua, zk-keeper and zk-guard) are killed
 at once, as by `pkill -9 zk`, the processes that COMMAND started keep running.
 
-Exit status: that of COMMAND, or the signal that terminated it; 64 usage error; 69 ZooKeeper is
-unreachable; 70 COMMAND was terminated because the lock was lost or may have been lost; 75 another
-client holds the lock; 126 or 127 COMMAND cannot be run.]],
+]] .. hold.status_help("75 if another client holds the lock (with -n or -w; -E sets another status)"),
   status = hold.status,
 
   run = turn.run("lock", function(client, path, _, options)

@@ -1,6 +1,7 @@
 local container = require "zklua.cli.verbs.hold.container"
 local duration = require "zklua.cli.display.duration"
 local hold = require "zklua.cli.verbs.hold.run"
+local started_file = require "zklua.cli.verbs.hold.started_file"
 
 local function show(sh, args)
   local client, message, code = hold.client(sh)
@@ -30,7 +31,7 @@ local run = hold.apart(function(sh, args, client, command)
   local done, message, code = client:once(path,
     { every = every, tries = args.tries, id = hold.id(client, command), container = args.container }, function(held)
       local result, trouble, status = hold.run(client, command, args.command,
-        { held = held, kind = "once", path = path })
+        { held = held, kind = "once", path = path, started_file = args.started_file })
       last = { result, trouble, status }
       if not hold.is_done(result) then
         return nil, trouble or hold.describe(result)
@@ -57,6 +58,7 @@ return {
     { "-e --every TIME", "the period, such as 20h or 45m (default: run only once, ever)" },
     { "-t --tries N", "the number of failed attempts allowed per period (default: 3)" },
     { "-s --status", "list the recent runs: host, start time, duration and result" },
+    started_file.OPTION,
   }),
   details = [[
 Put the same line in the crontab of ten hosts, and only one of them runs the job:
@@ -75,13 +77,17 @@ once --status /jobs/report
 
 The record of the runs is persistent, so PATH is not deleted, even with --container.
 
-COMMAND is supervised as with `lock` (see `help lock`), and zklua exits with its status. Status 0
-always means that the job is done: if COMMAND is terminated by a signal to zklua and still exits
-with 0, zklua exits by that signal.]],
+COMMAND is supervised as with `lock` (see `help lock`). Status 0 always means that the job is done:
+if COMMAND is terminated by a signal to zklua and still exits with 0, zklua exits by that signal. If
+COMMAND succeeds but that cannot be recorded, the status is 1, 69 or 70, and the job will run again.
+
+]] .. hold.status_help("76 if all attempts of this period have failed"),
   status = hold.status,
 
   run = container.checked("once", function(sh, args)
-    if args.status then
+    if args.status and args.started_file then
+      return nil, "once: --started-file cannot be used with --status, which runs no command", "USAGE"
+    elseif args.status then
       return show(sh, args)
     elseif not (args.command and args.command[1]) then
       return nil, "once: missing command; put it after --", "USAGE"

@@ -3,10 +3,12 @@
 --- Who holds something learns late that it is gone: no server answers, or this process stood still.
 --- So the command gets SIGTERM while it is certain that nobody else can have it yet, and SIGKILL, with
 --- all below it, before anybody can. src/main/supervisor/front.h tells which process does that when.
+--- That order holds for session expiry only: if the holder's node is deleted, the next holder starts at once.
 local connect_string = require "zklua.session.connect_string"
 local duration = require "zklua.cli.display.duration"
 local servers = require "zklua.session.servers"
 local programs = require "zklua.cli.shell.programs"
+local started_file = require "zklua.cli.verbs.hold.started_file"
 local uv = require "luv"
 
 local M = {}
@@ -19,7 +21,27 @@ local STATUS = {
 function M.status()
   return STATUS
 end
-local LOST = 70
+local LOST, CANNOT_RUN = 70, 126
+
+--- The end of the help of `lock`, `once` and `elect`.
+---@param own string|nil  a status that only this command has
+---@return string
+function M.status_help(own)
+  return [[
+Exit status: that of COMMAND, or the signal that terminated it. If zklua itself fails, it is
+64 for a usage error, or if no server is specified;
+69 if ZooKeeper is unreachable;
+70 if the session expired or the lock may have been lost, so COMMAND was terminated or not started;
+]] .. (own and own .. ";\n" or "") .. [[
+126 if COMMAND cannot be run, and 127 if it is not found;
+2 for an invalid option before the command's name, or an error in ZKLUA_AUTH or rc.lua;
+1 for any other error, such as NOAUTH, AUTHFAILED, FOREIGN, QUOTAEXCEEDED or --readonly.
+With --compat, errors that would give 64, 69, 75 or 76 give 1.
+
+COMMAND can exit with these statuses too. To tell "never ran" from "ran and failed", pass a new file
+from `mktemp` to --started-file. Afterwards, `[ -s FILE ]` is false if COMMAND never started. Do not
+reuse a file: a usage error may leave it unchanged.]]
+end
 
 local TERM, KILL, CONT = 15, 9, 18
 local SIGNALS = 128 -- a shell adds the number of the signal to this
@@ -125,6 +147,10 @@ function M.apart(fn, connect)
   return function(sh, args, ...)
     if args.tries and args.tries < 1 then
       return nil, ("invalid --tries %.0f: expected at least 1"):format(args.tries), "USAGE"
+    end
+    local is_clear, why = started_file.clear(args.started_file)
+    if not is_clear then
+      return nil, why, "USAGE"
     end
     local found, command = pcall(require, "zklua.command")
     if not found or not command.is_there then
@@ -271,6 +297,7 @@ end
 ---@field leaves boolean|nil  it is told to end when somebody asks for what is held
 ---@field env table<string, string>|nil  beside what the caller has
 ---@field input string|nil  what it reads; default: what the caller gives
+---@field started_file string|nil  the value of --started-file
 ---@field on_start fun()|nil  called when the command has started
 ---@field on_exit fun()|nil  called when it has exited, before its remaining processes are terminated
 
@@ -301,8 +328,14 @@ function M.run(client, command, words, options)
     uv.os_setenv(name, value)
   end
   local sealed = held and seal(client, command, held, options.path)
+  local unmark, problem = started_file.mark(options.started_file) -- may be slow, so before the deadline is checked
+  if not unmark then
+    unseal(sealed)
+    return nil, problem, CANNOT_RUN
+  end
   local _, end_at = self:hold()
   if sealed == false or end_at and runtime:now() >= end_at then
+    unmark()
     unseal(sealed)
     local stopped = command.asked() ~= nil
     if not stopped then
@@ -312,6 +345,7 @@ function M.run(client, command, words, options)
   end
   local descriptor, message, status = command.start(words, options.input, sealed)
   if not descriptor then
+    unmark()
     command.release()
     unseal(sealed)
     return nil, message, status

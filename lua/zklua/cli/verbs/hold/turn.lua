@@ -3,6 +3,7 @@ local container = require "zklua.cli.verbs.hold.container"
 local dialect = require "zklua.cli.verbs.hold.dialect"
 local duration = require "zklua.cli.display.duration"
 local hold = require "zklua.cli.verbs.hold.run"
+local started_file = require "zklua.cli.verbs.hold.started_file"
 
 local turn = {}
 
@@ -14,6 +15,7 @@ function turn.options(kind)
     { "-n --nonblock", "fail instead of waiting" },
     { "-w --wait TIME", "wait at most TIME, such as 30, 15m or 2h" },
     { "-E --conflict-exit-code N", "the exit status if -n or -w fails to acquire it (default: 75)" },
+    started_file.OPTION,
     dialect.option(kind),
   })
 end
@@ -51,7 +53,7 @@ function turn.run(kind, open, name)
       return nil, message, why
     end
     local result, problem, status = hold.run(client, command, args.command,
-      { held = held, kind = kind, path = name and name(path, held) or path })
+      { held = held, kind = kind, path = name and name(path, held) or path, started_file = args.started_file })
     if client.connection.server:lacks("containers") then
       held:release() -- the end of the session would release it too, but leave its empty parents
     end
