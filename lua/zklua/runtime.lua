@@ -39,6 +39,7 @@ local M = {}
 ---@field servers string|nil  where zk.connect() goes when it names no server
 ---@field connect table|nil  defaults for the options of zk.connect
 ---@field on_local fun(directory: string)|nil  a connection to local: was made, which nobody named
+---@field advise (fun(endpoints: string[], failures: string): string|nil)|nil  what to do if a first connection fails
 
 ---@param options zklua.runtime.Options|nil
 function M.new(options)
@@ -68,6 +69,7 @@ function M.new(options)
     told_of_max_block = false, -- see session/keepalive.lua
     kept = nil, -- sessions with a keepalive thread -> takeovers that they have caught up with; nil: there was none
     on_local = options.on_local,
+    advise = options.advise,
     private_count = 0,
     interrupted = false, -- by Ctrl-C, which ends the waits of the main thread
     dropped = {}, -- functions that finalizers have left to do

@@ -4,6 +4,7 @@
 return {
   PEER_CLOSED = "closed by peer",
   PEER_RESET = "connection reset by peer",
+  REFUSED = "connection refused",
   SIGNAL = "CANCELLED: interrupted by a signal",
   IN_C_FUNCTION = "inside a C function",
   IN_PLAIN_COROUTINE = "inside a coroutine that was not created with zk.coroutine",

@@ -16,7 +16,7 @@ local READ_AHEAD_MAX = 1
 
 --- What people call the failures they meet; the others show libuv's name.
 local SENTENCES = {
-  ECONNREFUSED = "connection refused",
+  ECONNREFUSED = reasons.REFUSED,
   ECONNRESET = reasons.PEER_RESET,
   EHOSTUNREACH = "no route to host",
   ENETUNREACH = "network is unreachable",

@@ -146,12 +146,19 @@ end
 
 -- Waiting for the connection -------------------------------------------------
 
+-- Appends the host's advice to the reasons why there is no connection yet.
+local function with_advice(self, failures)
+  local advise = not self.was_connected and self.runtime.advise
+  local advice = advise and advise(self.options.endpoints, failures)
+  return advice and failures .. "; " .. advice or failures
+end
+
 local function explain(self, seconds)
   local unanswered = self.credentials[self.accepted + 1]
   local hint = unanswered and unanswered[1] == "ensemble"
     and ("; servers close the connection unless %q is in their ensembleAuthName"):format(unanswered[2])
   return ("TIMEOUT: could not connect to any server within %g s: %s%s"):format(seconds,
-    self.session.driver:explain(), hint or "")
+    with_advice(self, self.session.driver:explain()), hint or "")
 end
 
 --- Parks until connected: true; or nil, message, CODE, and the session is given up.
@@ -415,7 +422,7 @@ function Connection:session_trouble(session, why, hopeless)
     self.waiting.wake:set()
   elseif hopeless and self.told ~= why or not self.told then
     self.told = why
-    self:log("warning", hopeless and why or ("could not connect to any server yet: %s"):format(why))
+    self:log("warning", hopeless and why or ("could not connect to any server yet: %s"):format(with_advice(self, why)))
   end
 end
 

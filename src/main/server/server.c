@@ -18,6 +18,7 @@
 #include "main/server/plan_cfg.h"
 #include "main/server/plan_jvm.h"
 #include "main/server/playground.h"
+#include "main/server/script_commands.h"
 #include "main/server/start_check.h"
 #include "main/server/to_ensemble.h"
 
@@ -270,6 +271,7 @@ static int check_file_name(const char *option, const char *name)
 
 static int reject_argument(const char *word)
 {
+    if (zkl_reject_script_command(word)) return ZKL_EXIT_USAGE;
     size_t size = zkl_file_name_plain_size(word);
     const char *rest = word[size] == '\0' || word[zkl_cfg_plain_size(word)] == '\0' ? word + size
                                                                                     : ZKL_HIDDEN;
@@ -431,6 +433,7 @@ static int run_playground(int argc, char **argv)
 
 static int run_zoo_cfg(int argc, char **argv, struct zkl_plan *plan)
 {
+    if (zkl_reject_script_command(argv[argc - 1])) return ZKL_EXIT_USAGE;
     int status = zkl_plan_from_arguments(plan, argc, argv);
     return status == ZKL_EXIT_OK ? zkl_plan_serve(plan) : status;
 }

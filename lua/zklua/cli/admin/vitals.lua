@@ -334,6 +334,17 @@ function M.outage(read_only)
       read_only == 1 and " serves" or "s serve")
 end
 
+-- Returns the command line's advice for servers that cannot be reached, with a separator, or "".
+local function connection_advice(records, sh)
+  local endpoints, problems = {}, {}
+  for i, record in ipairs(records) do
+    endpoints[i], problems[i] = record.server, record.problem or ""
+  end
+  local advise = sh and records[1] and sh.runtime.advise
+  local advice = advise and advise(endpoints, table.concat(problems, "; "))
+  return advice and "; " .. advice or ""
+end
+
 --- Whether clients are served: true; or nil, message, CODE. NOTCONNECTED: nobody is reached. NOMAJORITY: some
 --- run, but there is no leader that they follow. NOAUTH: they do not tell. INCONSISTENT: they serve, but
 --- not one tree.
@@ -353,8 +364,8 @@ function M.verdict(all, sh)
     return true
   elseif learners == 0 and down + hanging + unknown == #records then
     local first = (records[1] or all[1]).problem:gsub("^%u+: ", "")
-    return nil, ("NOTCONNECTED: cannot reach any server: %s%s"):format(first,
-      #records > 1 and (", and %d more"):format(#records - 1) or ""), "NOTCONNECTED"
+    return nil, ("NOTCONNECTED: cannot reach any server: %s%s%s"):format(first,
+      #records > 1 and (", and %d more"):format(#records - 1) or "", connection_advice(records, sh)), "NOTCONNECTED"
   elseif learners > 0 then
     if hanging == 0 then
       return true -- the leader is one that cannot be asked from here
@@ -362,8 +373,8 @@ function M.verdict(all, sh)
     return nil, "NOMAJORITY: no responding server is the leader; if the hung server is the leader, writes are "
       .. "unavailable until a new one is elected", "NOMAJORITY"
   elseif count(records, "silent") > 0 then
-    return nil, "NOAUTH: the servers are running but do not report their status: add srvr to 4lw.commands.whitelist",
-      "NOAUTH"
+    return nil, "NOAUTH: the servers are running but do not report their status: enable `srvr` in their zoo.cfg, "
+      .. "with " .. words.WHITELIST, "NOAUTH"
   end
   local running = #records - down - hanging - unknown
   local queried = ("%d server%s queried %s"):format(#records, #records == 1 and "" or "s",

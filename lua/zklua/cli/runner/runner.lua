@@ -136,6 +136,9 @@ local function new_run(host, plan, auth)
     on_local = function(directory)
       self:tell_local(directory)
     end,
+    advise = not plan.compat and function(endpoints, failures)
+      return require("zklua.cli.runner.refused").advice(self.runtime, endpoints, failures, plan.action == "console")
+    end or nil,
     on_error = function(message, trace, task)
       self:task_failed(message, trace, task)
     end,

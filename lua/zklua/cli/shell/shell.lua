@@ -447,8 +447,9 @@ end
 
 local function unknown(self, name)
   local near = self.near(name)
-  return nil, ("unknown command '%s'%s; run `help` for a list of commands"):format(name,
-    near[1] and " (did you mean " .. table.concat(near, ", ") .. "?)" or ""), "USAGE"
+  return nil, ("unknown command '%s'%s; %s"):format(name,
+    near[1] and " (did you mean " .. table.concat(near, ", ") .. "?)" or "",
+    near.hint or "run `help` for a list of commands"), "USAGE"
 end
 
 -- What is wrong with an argument that has to be a node's path, or nil. An empty one is a variable of a

@@ -59,9 +59,13 @@ local MEANT = {
   mkdir = { "ensure" }, touch = { "create" }, add = { "create" }, write = { "set" }, update = { "set" },
   remove = { "delete", "deleteall" }, mv = { "cp" }, rename = { "cp" }, acquire = { "lock" },
   put = { "set", "queue" }, push = { "queue" }, pop = { "queue" }, take = { "queue" },
+  ui = { "page" }, web = { "page" },
+  backup = { "dump",
+    hint = "to back up a whole server, copy its data directory and run `zklua server --salvage COPY BACKUP`" },
 }
 
---- The names of what may be meant by one that does not exist, the nearest first.
+--- The names of what may be meant by one that does not exist, the nearest first. The list may have a field
+--- `hint`, with further advice.
 ---@param name string
 ---@return string[]
 function M.near(name)
