@@ -99,7 +99,8 @@ describe("the vitals of servers", function()
       { { NOT_SERVING }, "NOMAJORITY", "so reads and writes are unavailable" },
       { { down, "nobody.invalid:1" }, "NOTCONNECTED", "connection refused, and 1 more" },
       { { "HTTP/1.1 400 Bad Request" }, "NOTCONNECTED", "is not ZooKeeper" },
-      { { "srvr is not executed because it is not in the whitelist.\n", down }, "NOAUTH" },
+      { { "srvr is not executed because it is not in the whitelist.\n", down }, "NOAUTH",
+        require("zklua.cli.admin.words").WHITELIST },
     }) do
       local endpoints = {}
       for i, text in ipairs(case[1]) do

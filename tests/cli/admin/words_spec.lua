@@ -1,6 +1,7 @@
 local apache = require "support.apache"
 local program = require "support.program"
 local reports = require "zklua.cli.admin.reports"
+local vitals = require "zklua.cli.admin.vitals"
 local words = require "zklua.cli.admin.words"
 local zk = require "zklua"
 local zkserver = require "support.zkserver"
@@ -53,12 +54,38 @@ for name, start in pairs({ ["Apache ZooKeeper"] = apache.shared, ["zklua server"
   end)
 end
 
+for name, servers in pairs({ ["Apache ZooKeeper"] = apache, ["zklua server"] = zkserver }) do
+  describe("the recommended whitelist on " .. name .. " #once", function()
+    it("gives status, top and doctor all that they ask for", function()
+      local key, value = words.WHITELIST:match("^(.-)=(.*)$")
+      local server = servers.start({ config = { [key] = value } })
+      local client = assert(zk.connect(server.connect_string))
+      finally(function()
+        client:close()
+        server:stop()
+      end)
+      assert(client:create("/mine", "", { ephemeral = true }))
+      assert(client:get("/mine", { watch = function() end }))
+      local function run(...)
+        return program.run({ program.zklua(), "-s", server.connect_string, ... })
+      end
+      local top, status = run("top", "-n", "1"), run("status")
+      assert.same({ 0, "", 0, "" }, { top.code, top.stderr, status.code, status.stderr })
+      assert.matches("\n +%d+ +1 +1 [^\n]* /mine\n", top.stdout) -- one watch, one ephemeral node
+      assert.matches("standalone", status.stdout)
+      assert.same({}, assert(vitals.look(runtime, { server.connect_string })).refused)
+      assert.matches("the required four-letter commands are enabled", run("doctor", "-q", "-v").stdout, 1, true)
+    end)
+  end)
+end
+
 describe("a four-letter word", function()
   it("that is not allowed names the line that allows it", function()
     local server = zkserver.start({ config = { ["4lw.commands.whitelist"] = "srvr" } })
     local text, message, code = words.ask(runtime, "127.0.0.1:" .. server.port, "cons")
     assert.same({ nil, "NOAUTH" }, { text, code })
     assert.matches("add cons to 4lw.commands.whitelist", message, 1, true)
+    assert.matches(words.WHITELIST, message, 1, true)
     server:stop()
   end)
 

@@ -6,8 +6,8 @@ local sorted_keys = require "zklua.base.sorted_keys"
 
 local M = {}
 
---- The line of zoo.cfg that lets in all that zklua asks for; servers of ours have `rate` and `slow` too.
-M.WHITELIST = "4lw.commands.whitelist=srvr,mntr,conf,cons,dump,wchs,wchc"
+--- The zoo.cfg line that enables every command that zklua sends. Apache ZooKeeper ignores `rate` and `slow`.
+M.WHITELIST = "4lw.commands.whitelist=srvr,mntr,conf,cons,dump,wchs,wchc,rate,slow"
 
 local ANSWER_MAX = 2 ^ 20 -- bytes; all servers that there can be take a part of it
 local LONG_MAX = 2 ^ 26 -- of words that tell each connection, node or watch: a million ephemeral nodes are less
@@ -110,14 +110,10 @@ end
 ---@param is_ours boolean|nil  some are servers of zklua
 ---@return string|nil
 function M.advice(refused, is_ours)
-  local list, more = sorted_keys(refused), ""
-  for _, word in ipairs({ "rate", "slow" }) do
-    more = more .. (refused[word] and "," .. word or "")
-  end
+  local list = sorted_keys(refused)
   return list[1]
-    and ("some information is missing because these four-letter commands are disabled: %s. %s:\n%s%s"):format(
-    table.concat(list, ", "),
-    is_ours and LOG_IN or "Enable them in zoo.cfg", M.WHITELIST, more)
+    and ("some information is missing because these four-letter commands are disabled: %s. %s:\n%s"):format(
+    table.concat(list, ", "), is_ours and LOG_IN or "Enable them in zoo.cfg", M.WHITELIST)
 end
 
 return M

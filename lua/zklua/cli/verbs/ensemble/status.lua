@@ -19,7 +19,8 @@ status -w                refresh continuously
 `status` needs no session, so it also works when the ensemble has no quorum. All metrics are current
 values, not totals since startup. `behind` is the replication lag: the number of transactions that
 the leader has and this server lacks. `ping ms` is the round-trip time from this host. `write` is
-the average write latency of the server's clients, in milliseconds.
+the average write latency of the server's clients, in milliseconds. Apache ZooKeeper restarts `up`
+after each leader election.
 
 Servers are inconsistent if there are two leaders, a standalone server beside other servers, members
 of different ensembles, different node counts at the same zxid, or digest mismatches. With --json
@@ -28,13 +29,15 @@ such a server has the key `conflict` or `digest_mismatches`.
 Servers that you did not name are discovered from the ensemble's member list. If that list has no
 client ports, the port of a named server is tried. A server that does not answer is `unreachable` if
 the leader reports that all members are connected, `unknown` if its address may be wrong or it may
-be serving at its connection limit, and otherwise `down`.
+be serving at its connection limit, and otherwise `down`. One that does not answer in time `hangs`.
 
 A named address outside the newest member list is `not a member`, and has "member": false with --json.
 A second address of a server has the key `alias_of`. Neither counts for or against the quorum.
 
-Set `4lw.commands.whitelist=srvr,mntr,conf` in zoo.cfg to enable all of this. Detecting digest
-mismatches requires `mntr`. Without `conf`, a session reads the member list, which needs a quorum.]],
+Set `]] .. words.WHITELIST .. [[` in zoo.cfg to
+enable all of this, and `top`. Detecting digest mismatches requires `mntr`. Without `conf`, a session
+reads the member list, which needs a quorum and any credentials that the servers require. Otherwise
+only the named servers are shown, and a zklua server may log a failed authentication.]],
 
   run = function(sh, args)
     local endpoints, message, code = servers.find(sh)

@@ -5,6 +5,7 @@ local loads = require "zklua.cli.admin.load"
 local servers = require "zklua.cli.admin.servers"
 local vitals = require "zklua.cli.admin.vitals"
 local vitals_table = require "zklua.cli.admin.vitals_table"
+local words = require "zklua.cli.admin.words"
 
 local EVERY = 3 -- seconds
 local FIRST = 1
@@ -110,7 +111,7 @@ latency of its last request.
 
 Keys: the arrow keys choose the sort column, R reverses the order, space refreshes, and q quits.
 
-Enable the four-letter commands `cons`, `dump`, `wchs` and `wchc` with `4lw.commands.whitelist` in
+Set `]] .. words.WHITELIST .. [[` in
 each server's zoo.cfg. Information from a disabled command is omitted, except that zklua servers
 always give it to their superuser. Only zklua servers report busy paths and slow requests. With
 --json, each session, path and slow request is one object.

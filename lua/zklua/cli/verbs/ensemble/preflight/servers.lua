@@ -8,6 +8,7 @@ local sorted_keys = require "zklua.base.sorted_keys"
 local uv = require "luv"
 local versions = require "zklua.cli.admin.doctor.versions"
 local vitals = require "zklua.cli.admin.vitals"
+local words = require "zklua.cli.admin.words"
 local zoo_cfg = require "zklua.cli.admin.zoo_cfg"
 
 local M = {}
@@ -220,7 +221,7 @@ function M.check(sh, report, config)
       "list the server of this installation with -s")
   elseif not has_own then
     report:add("warning", "running-settings", "this server did not answer `conf`, so its ports, directories and member "
-      .. "list were not compared with the files", "add conf to 4lw.commands.whitelist")
+      .. "list were not compared with the files", "enable `conf` in zoo.cfg, with " .. words.WHITELIST)
   end
   return true
 end
