@@ -94,10 +94,10 @@ function frame() {
   fill(document.querySelector("header"),
     h("p", { class: "cluster", title: page.servers.join(", ") }, h("i"), h("span", null, page.name),
       page.production && h("strong", null, "production"), page.write && h("em", null, "read-write")),
-    follow_health(),
     h("nav", { "aria-label": "Views" }, VIEWS.map(([name, title, key]) =>
       h("a", { href: address(name), "data-view": name, "aria-keyshortcuts": key, title: `Shortcut: ${key}`,
         onclick: (event) => { event.currentTarget.href = way_to(name); } }, title))),
+    follow_health(), // after the views, which must not move when its text changes
     h("button", { class: "help", "aria-label": "? Keyboard shortcuts and help", "aria-keyshortcuts": "?",
       onclick: () => keys.help(page) },
       "?"));
