@@ -21,7 +21,11 @@ Ephemeral nodes are skipped. Sequential children that are created later get high
 those in the dump.
 
 A truncated file is rejected. If a file is corrupt in the middle, or standard input is truncated,
-the nodes up to that point are loaded, and the command reports the line number and what it loaded.]],
+the nodes up to that point are loaded, and the command reports the line number and what it loaded.
+
+A dump may be reformatted, for example by `jq .` or `jq -s`. An edited dump must keep the header
+first, the nodes in the order of their paths, each `data` a string or null, and the end marker last,
+with the number of nodes in `nodes`.]],
 
   run = function(sh, args)
     return copying.between(sh, "@" .. args.file, args.path and sh:path(args.path),

@@ -149,9 +149,10 @@ restore /app --at "before 0x1a2b" --data /backup/zookeeper --to zk1:2181
 The second example undoes a deletion that `history /app` reports as "0x1a2b deleted".
 
 Like `show`, the command reads the snapshots and transaction logs in a data directory. It recreates
-missing nodes with their data, ACL and type (container or TTL). Existing nodes are left unchanged,
-and reported if their data differs. Ephemeral nodes are reported and skipped. Sequential children
-that are created later get higher numbers than the restored ones.
+missing nodes with their data, ACL and type (container or TTL), including missing parents.
+Versions start again at 0. Existing nodes are left unchanged, and reported if their data differs.
+Ephemeral nodes are reported and skipped. Sequential children that are created later get higher
+numbers than the restored ones.
 
 During the restore, a node with a restrictive ACL temporarily has an ACL that allows access only
 from this host. If the process is killed, that ACL remains until you run the same command again with
