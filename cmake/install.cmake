@@ -29,6 +29,12 @@ install(CODE "
 
 # The executable, and what belongs to it. The links are names that it knows itself by.
 if(ZKLUA_EXECUTABLE)
+  # tools/run may have linked the build tree's executable here. CMake would consider the link up to date, and keep it.
+  install(CODE [[
+    set(installed "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/bin/zklua")
+    if(IS_SYMLINK "${installed}")
+      file(REMOVE "${installed}")
+    endif()]] COMPONENT zklua)
   install(TARGETS zklua RUNTIME DESTINATION bin COMPONENT zklua)
   file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/links)
   foreach(name zkCli.sh zkServer.sh)

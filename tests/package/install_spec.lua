@@ -37,6 +37,16 @@ describe("an installed zklua #once", function()
     assert.truthy(result.stdout:find("^%d+%.%d+%.%d+\tzklua/facade.lua\n$"), result.stderr)
   end)
 
+  it("replaces the link that tools/run has made, and leaves its target alone", function()
+    local result = program.run({ "sh", "-euc", [[
+      mkdir -p "$2/bin" && ln -s "$1/zklua" "$2/bin/zklua"
+      before=$(cksum <"$1/zklua")
+      cmake --install "$1" --prefix "$2" --component zklua >&2
+      [ "$before" = "$(cksum <"$1/zklua")" ]
+      stat -c %F "$2/bin/zklua"]], "sh", program.build(), prefix .. "/linked" })
+    assert.equal("regular file\n", result.stdout, result.stderr)
+  end)
+
   it("has the help on the Lua library inside the executable", function()
     local alone = prefix .. "/alone"
     assert(os.execute(("cp '%s/bin/zklua' '%s'"):format(prefix, alone)))
