@@ -4,7 +4,8 @@ import re
 import textwrap
 from typing import Any
 
-from results import Figures, Part, Results, number, table
+from estimates import Estimate, of_rounds
+from results import Figures, Part, Results, table
 
 NAMES = {"zklua": "zklua", "zklua-jit": "zklua on LuaJIT", "zklua-apart": "zklua, two sessions",
          "apache": "Apache ZooKeeper", "c_client": "Apache's C client", "kazoo": "kazoo", "curator": "Curator"}
@@ -17,7 +18,14 @@ HEADINGS = {"server": "Standalone server", "ensemble": "Ensemble of three", "foo
             "clients": "Clients", "locks": "Locks", "contention": "Queues and counters under contention",
             "failover": "Failover of a lock holder", "healthy": "Needless failovers under load",
             "recipes": "Recipes as they grow", "nginx": "Loading a cache in nginx"}
+SUMMARY = "Summary"
 NOT_AHEAD = "Where zklua is not ahead"
+OTHERS = "Other benchmarks"  # edited in the page itself
+# The cases of the summary. Pipelined requests have far higher ratios, but few programs send them.
+HEADLINES = {"get 1 100": "reads per second, 100 clients", "set 1 100": "durable writes per second, 100 clients",
+             "set 1 leader": "writes per second in an ensemble of three, one at a time",
+             "handoff 100": "lock hand-offs per second between sessions",
+             "apache-follower-stopped lock": "a lock holder's pause when its Apache follower hangs, s"}
 # What each figure of a request benchmark is called, and whether more is better.
 FIGURES = {"rate": ("per second", True), "p50_us": ("p50 latency, µs", False), "p99_us": ("p99 latency, µs", False),
            "cpu_us": ("CPU per operation, µs", False), "rss_kb": ("peak memory, KiB", False)}
@@ -27,7 +35,7 @@ PHASES = {"start": "the first worker reads the nodes from ZooKeeper", "first": "
           "reload": "a new worker takes over the reading after a reload",
           "burst": "a fifth of the nodes change", "idle": "nothing changes"}
 WORKLOADS = {"read": "reads", "lock": "lock calls", "write": "writes", "idle": "none"}
-MARGIN = 1.1  # a smaller lead is within the variation between rounds
+MARGIN = 1.1  # a smaller lead counts as level
 GROWTH_MAX = 2
 MIB = 2 ** 20
 
@@ -40,6 +48,24 @@ def server_label(operation: str, window: int, connections: int) -> str:
 
 def method(rounds: int) -> str:
     return "Each figure is " + ("from one round" if rounds == 1 else "the median of %d interleaved rounds" % rounds)
+
+
+def rounded(value: float) -> str:
+    return str(Estimate(value))
+
+
+def estimate(part: Part, case: str, subject: str, figure: str, divisor: float = 1) -> Estimate:
+    return of_rounds([value / divisor for value in part.values(case, subject, figure)])
+
+
+def cell(part: Part, case: str, subject: str, figure: str) -> str:
+    """Only rates show their spread, so that the tables stay readable."""
+    found = estimate(part, case, subject, figure)
+    return found.with_spread() if figure == "rate" else str(found)
+
+
+def link_to(heading: str) -> str:
+    return "[%s](#%s)" % (heading, heading.lower().replace(" ", "-"))
 
 
 def floor_us(server: Part, operation: str) -> float:
@@ -75,8 +101,8 @@ def contention_table(part: Part, subjects: list[str]) -> str:
     for row, subject in itertools.product(part.settings["rows"], subjects):
         if part.values(row["name"], subject, "rate"):
             figures = contention_figures(part, row, subject)
-            rows.append([row["label"], NAMES.get(subject, subject),
-                         *(number(figures[figure]) if figure in figures else "-" for figure, _ in columns)])
+            rows.append([row["label"], NAMES.get(subject, subject), cell(part, row["name"], subject, "rate"),
+                         *(rounded(figures[figure]) if figure in figures else "-" for figure, _ in columns[1:])])
     return table(["workload", "client", *(name for _, name in columns)], rows)
 
 
@@ -88,19 +114,24 @@ def longest_pause(part: Part, case: str, subject: str) -> float:
     return max(part.values(case, subject, "pause_s"))
 
 
+def seconds(value: float) -> str:
+    """Calls are 0.1 s apart, so a pause has no hundredths."""
+    return "%.*f" % (value < 9.95, value)
+
+
 def failover_table(part: Part, subjects: list[str]) -> str:
     """The ratios divide the pause of the first subject by those of the others."""
     def pause(case: str, subject: str) -> str:
-        return ("" if all(part.values(case, subject, "resumed")) else ">") + "%.1f" % longest_pause(part, case, subject)
+        return ("" if all(part.values(case, subject, "resumed")) else ">") + seconds(longest_pause(part, case, subject))
 
     subjects = [subject for subject in subjects if any(subject in case for case in part.rounds.values())]
     rows = []
     for case, workload in itertools.product(part.settings["cases"], part.settings["workloads"]):
         name, elections = "%s %s" % (case["name"], workload), part.values(case["name"], "servers", "election_s")
         own, *others = (longest_pause(part, name, subject) for subject in subjects)
-        rows.append([*fault_label(case), "%.1f" % max(elections) if elections else "-", WORKLOADS[workload],
+        rows.append([*fault_label(case), seconds(max(elections)) if elections else "-", WORKLOADS[workload],
                      " / ".join(pause(name, subject) for subject in subjects),
-                     " / ".join("%.2f" % (own / other) for other in others) or "-",
+                     " / ".join(rounded(own / other) for other in others) or "-",
                      " / ".join("%d" % sum(part.values(name, subject, "kept")) for subject in subjects)])
     names = [NAMES.get(subject, subject) for subject in subjects]
     return table(["servers", "fault", "new leader after, s", "calls", "longest pause, s (%s)" % " / ".join(names),
@@ -115,7 +146,7 @@ def healthy_table(part: Part, subjects: list[str]) -> str:
         calls, failed, moves, connections, kept = (
             int(sum(part.values(case, subject, figure)))
             for figure in ("calls", "failed", "moves", "connections", "kept"))
-        busy = ["{:,}".format(calls), str(failed), "%.2f" % longest_pause(part, case, subject)]
+        busy = [rounded(calls), str(failed), "%.2f" % longest_pause(part, case, subject)]
         rows.append([NAMES[servers].split()[0], NAMES.get(subject, subject), WORKLOADS[workload],
                      *(["-"] * len(busy) if workload == "idle" else busy), str(moves), str(connections - moves),
                      "%d of %d" % (kept, len(part.values(case, subject, "kept")))])
@@ -133,6 +164,7 @@ class Page:
         self.results, self.plots = results, plots
         self.blocks: list[str] = []
         self.heading = ""
+        self.headlines: list[list[str]] = []
         self.behind: list[list[str]] = []
         self.growing: list[str] = []
 
@@ -142,8 +174,10 @@ class Page:
         getattr(self, name)()
 
     def keep(self, name: str, sections: dict[str, str]) -> None:
-        """Copies a part's section from an earlier page, with its entries in the last section."""
+        """Copies a part's section from an earlier page, with its entries in the summary and in the list of losses."""
         self.blocks.append(sections[HEADINGS[name]])
+        self.headlines += [line[2:-2].split(" | ") for line in sections[SUMMARY].splitlines()
+                           if line.endswith(" | %s |" % link_to(HEADINGS[name]))]
         for line in sections[NOT_AHEAD].splitlines():
             if line.startswith("| %s | " % HEADINGS[name]):
                 self.behind.append(line[2:-2].split(" | "))
@@ -159,17 +193,21 @@ class Page:
         if self.plots:
             self.blocks.append("![%s](performance-%s.svg)" % (description, name))
 
+    def headline(self, what: str, peer: str, own: Estimate, other: Estimate) -> None:
+        self.headlines.append([what, own.with_spread(), other.with_spread(), NAMES[peer],
+                               str(own / other) if other.value else "-", link_to(self.heading)])
+
     def judge(self, what: str, peer: str, own: float, other: float, more_is_better: bool) -> None:
-        """Every comparison of the page comes through here, so that none is missing from the last section."""
+        """Every comparison of the page comes through here, so that none is missing from the list of losses."""
         good, bad = (own, other) if more_is_better else (other, own)
         if good < bad * MARGIN or good == bad:
             verdict = "level" if bad < good * MARGIN or good == bad else "behind"
-            self.behind.append([self.heading, what, NAMES[peer], number(own / other) if other else "-", verdict])
+            self.behind.append([self.heading, what, NAMES[peer], rounded(own / other) if other else "-", verdict])
 
-    def pair(self, part: Part, case: str, what: str, figure: str) -> list[float]:
+    def pair(self, part: Part, case: str, what: str, figure: str) -> list[Estimate]:
         """A figure of zklua's server and of Apache's."""
-        own, other = (part.median(case, subject, figure) for subject in SERVERS)
-        self.judge("%s: %s" % (what, FIGURES[figure][0]), "apache", own, other, FIGURES[figure][1])
+        own, other = (estimate(part, case, subject, figure) for subject in SERVERS)
+        self.judge("%s: %s" % (what, FIGURES[figure][0]), "apache", own.value, other.value, FIGURES[figure][1])
         return [own, other]
 
     def requests(self, part: Part, kind: str, cases: dict[str, str]) -> None:
@@ -177,8 +215,10 @@ class Page:
         for case, label in cases.items():
             rate, p50, p99 = (self.pair(part, case, "%s, %s" % (kind, label), figure)
                               for figure in ("rate", "p50_us", "p99_us"))
-            rows.append([label, *map(number, rate), number(rate[0] / rate[1]),
-                         *(" / ".join(map(number, pair)) for pair in (p50, p99))])
+            rows.append([label, *(one.with_spread() for one in rate), str(rate[0] / rate[1]),
+                         *(" / ".join(map(str, pair)) for pair in (p50, p99))])
+            if case in HEADLINES:
+                self.headline(HEADLINES[case], "apache", *rate)
         self.blocks.append(table(["requests", "zklua, per second", "Apache, per second", "ratio",
                                   "p50, µs (zklua / Apache)", "p99, µs (zklua / Apache)"], rows))
 
@@ -189,23 +229,30 @@ class Page:
             if own in subjects and not peer.startswith("zklua"):
                 self.judge("%s: %s" % (judged[own], FIGURES[figure][0]), peer, part.median(case, own, figure),
                            part.median(case, peer, figure), FIGURES[figure][1])
-        return [[label, NAMES[subject], *(number(part.median(case, subject, figure)) for figure in figures)]
+        return [[label, NAMES[subject], *(cell(part, case, subject, figure) for figure in figures)]
                 for subject in subjects]
 
     def introduction(self) -> None:
         parts = list(self.results.values())
         versions = {name: version for part in parts for name, version in part.versions.items()}
-        self.blocks += ["# Performance", "<!-- Written by bench/report. Edit bench/reporting/document.py. -->"]
+        self.blocks += ["# Performance", "<!-- Written by bench/report, except for the last section. "
+                        "Edit bench/reporting/document.py. -->"]
         if any(part.smoke for part in parts):
             self.text("**These figures come from a smoke run, which is too short to mean anything.**")
-        self.text("""Latency, throughput, memory and growth with size, beside Apache ZooKeeper and its clients. The last
-            section lists [where zklua is not ahead](#where-zklua-is-not-ahead). [More benchmarks](benchmarks.md) covers
-            start-up, nginx requests, TLS and the tools.""")
-        self.text("""`bench/report` measures everything on this page and writes it; run `tools/setup --bench` first.
-            """ + hardware(parts[0]) + """
+        self.text("""Benchmarks of latency, throughput, memory and failover, beside Apache ZooKeeper and its clients.
+            `bench/report` measures and writes this page up to "%s"; run `tools/setup --bench` first.""" % OTHERS)
+        self.text(hardware(parts[0]) + """
             The versions were zklua {zklua}, Apache ZooKeeper {apache} on Java {java}, Apache's multi-threaded C client
             {c_client}, kazoo {kazoo} and Curator {curator}. Other disks, more cores and a real network will give other
             figures and ratios.""".format(**versions))
+        self.text("""The spread, such as ±10%, is half the range from the lowest to the highest round; a figure from one
+            round has none. A figure ends with the first digit that its spread makes uncertain, and has at most two
+            significant digits. Ratios are zklua's figure divided by the peer's, before rounding.""")
+
+    def summary(self) -> None:
+        self.blocks += ["## " + SUMMARY,
+                        table(["measurement", "zklua", "peer's figure", "peer", "ratio", "method"], self.headlines)]
+        self.text("The page also lists [where zklua is not ahead](#where-zklua-is-not-ahead).")
 
     def server(self) -> None:
         part = self.results["server"]
@@ -222,12 +269,12 @@ class Page:
             rounds as the single writes.""")
         self.blocks.append(table(
             ["floor", "p50, µs", "p99, µs"],
-            [[label, *(number(part.median("set 1 1", "floor", "%s_%s_us" % (step, percentile)))
+            [[label, *(cell(part, "set 1 1", "floor", "%s_%s_us" % (step, percentile))
                        for percentile in ("p50", "p99"))]
              for label, step in (("TCP echo of 100 bytes", "echo"), ("`fdatasync` of 512 bytes", "sync"))]))
         self.text(" ".join(
             "At the median, one %s takes %s times the floor on zklua and %s times on Apache ZooKeeper." % (
-                operation, *(number(part.median(operation + " 1 1", subject, "p50_us") / floor_us(part, operation))
+                operation, *(rounded(part.median(operation + " 1 1", subject, "p50_us") / floor_us(part, operation))
                              for subject in SERVERS)) for operation in ("get", "set")))
         self.plot("latency", "latency of one request on zklua and Apache ZooKeeper, and the floor")
 
@@ -241,10 +288,11 @@ class Page:
             "%s %d %s" % (operation, window, role): "%s, at %s" % (
                 server_label(operation, window, 1), "the leader" if role == "leader" else "a follower")
             for operation, window, role in part.settings["cases"]})
-        own, other = (part.median("failover", subject, "first_ms") for subject in SERVERS)
-        self.judge("ensemble: failover time", "apache", own, other, False)
-        self.text("""After the leader's process is killed, a new session is accepted after %s ms on zklua and %s ms on
-            Apache ZooKeeper. %s.""" % (number(own), number(other), method(part.settings["failovers"])))
+        own, other = (estimate(part, "failover", subject, "first_ms") for subject in SERVERS)
+        self.judge("ensemble: failover time", "apache", own.value, other.value, False)
+        self.text("""After the leader's process is killed, the milliseconds until a new session is accepted are %s on
+            zklua and %s on Apache ZooKeeper. %s.
+            """ % (own.with_spread(), other.with_spread(), method(part.settings["failovers"])))
 
     def footprint(self) -> None:
         part = self.results["footprint"]
@@ -255,10 +303,11 @@ class Page:
             node is read, with the files in the page cache.""".format(**part.settings))
         rows = []
 
-        def row(label: str, case: str, figure: str, divisor: float = 1) -> None:
-            own, other = (part.median(case, subject, figure) / divisor for subject in SERVERS)
-            self.judge(label, "apache", own, other, False)
-            rows.append([label, number(own), number(other), number(own / other) if other else "-"])
+        def row(label: str, case: str, figure: str, divisor: float = 1) -> list[Estimate]:
+            own, other = (estimate(part, case, subject, figure, divisor) for subject in SERVERS)
+            self.judge(label, "apache", own.value, other.value, False)
+            rows.append([label, str(own), str(other), str(own / other) if other.value else "-"])
+            return [own, other]
 
         nodes, sessions = part.settings["nodes"], part.settings["sessions"]
         row("bytes per node, at {:,} nodes".format(nodes[-1]), "nodes %d" % nodes[-1], "data_bytes", nodes[-1])
@@ -268,7 +317,10 @@ class Page:
                                        ("restart from a snapshot, ms", "restart_s", 0.001),
                                        ("restart from the log alone, ms", "from_log_s", 0.001)):
             for count in nodes:
-                row("{}, {:,} nodes".format(label, count), "nodes %d" % count, figure, divisor)
+                what = "{}, {:,} nodes".format(label, count)
+                pair = row(what, "nodes %d" % count, figure, divisor)
+                if count == nodes[-1] and figure != "from_log_s":
+                    self.headline(what, "apache", *pair)
         self.blocks.append(table(["measurement", "zklua", "Apache ZooKeeper", "ratio"], rows))
 
     def clients(self) -> None:
@@ -301,6 +353,9 @@ class Page:
             row for count in part.settings["waiters"]
             for row in self.client_rows(part, "handoff %d" % count, "hand-offs, {:,} waiters".format(count), LOCKERS,
                                         figures)]))
+        for case in HEADLINES.keys() & part.rounds.keys():
+            self.headline(HEADLINES[case], "curator", *(estimate(part, case, subject, "rate")
+                                                        for subject in ("zklua-apart", "curator")))
         self.plot("locks", "lock hand-offs per second of zklua, kazoo and Curator")
 
     def contention(self) -> None:
@@ -314,7 +369,7 @@ class Page:
         self.text("""The ratio compares with one worker of the same library. The smallest share is what the least
             successful process completed, divided by an equal share: 1 is fair, and 0 is starvation. kazoo's and
             Curator's queues list all items repeatedly, so they are faster with a smaller backlog.
-            [More benchmarks](benchmarks.md#contention) describes the method and the peers' recipes.""")
+            [bench/README.md](../../bench/README.md#contention) describes the method and the peers' recipes.""")
         self.blocks.append(contention_table(part, CONTENDERS))
         for row, peer in itertools.product(part.settings["rows"], CONTENDERS[1:]):
             if part.values(row["name"], peer, "rate"):
@@ -333,7 +388,7 @@ class Page:
         self.text("""A pause is the time between two successful calls, so it includes the sleep. The table has the
             longest in {rounds} of {seconds:g} s; `>` marks one that had not ended by then. A ratio below 1 means
             that zklua paused less. No client can write before the ensemble has a new leader.
-            [More benchmarks](benchmarks.md#failover) describes the method.""".format(
+            [bench/README.md](../../bench/README.md#failover) describes the method.""".format(
             rounds="one round" if part.settings["rounds"] == 1 else "%d rounds" % part.settings["rounds"],
             seconds=part.settings["seconds"]))
         self.blocks.append(failover_table(part, CONTENDERS))
@@ -342,6 +397,10 @@ class Page:
         for (case, label), peer in itertools.product(labels.items(), CONTENDERS[1:]):
             self.judge(label + ": longest pause, s", peer, longest_pause(part, case, "zklua"),
                        longest_pause(part, case, peer), False)
+        for case in HEADLINES.keys() & labels.keys():
+            self.headline(HEADLINES[case], "curator", *(
+                of_rounds(part.values(case, subject, "pause_s"), longest_pause(part, case, subject))
+                for subject in ("zklua", "curator")))
         kept = {subject: sum(sum(part.values(case, subject, "kept")) for case in labels) for subject in CONTENDERS}
         for peer in CONTENDERS[1:]:
             self.judge("all faults: locks kept", peer, kept["zklua"], kept[peer], True)
@@ -367,8 +426,8 @@ class Page:
             heaps = [part.median("%s %d" % (workload["name"], size), "zklua", "memory_kb") / 1024
                      for size in workload["sizes"]]
             rows.append([title_of(workload), "{:,} / {:,}".format(*workload["sizes"]),
-                         "%s / %s" % (number(small), number(large)), "%.1f" % (large / small),
-                         "%.1f / %.1f" % tuple(heaps)])
+                         "%s / %s" % (rounded(small), rounded(large)), "%.1f" % (large / small),
+                         " / ".join(map(rounded, heaps))])
             if large > small * GROWTH_MAX:
                 self.growing.append("* " + title_of(workload))
         self.blocks.append(table(["workload", "sizes", "CPU, µs", "growth", "Lua heap, MiB"], rows))
@@ -380,19 +439,18 @@ class Page:
             cause.""".format(**part.settings))
         self.blocks.append(table(
             ["while", "slowest request, ms", "most worker CPU during a request, ms"],
-            [[PHASES.get(phase, phase),
-              *(number(part.median(phase, "zklua", figure)) for figure in ("max_ms", "cpu_ms"))]
+            [[PHASES.get(phase, phase), *(cell(part, phase, "zklua", figure) for figure in ("max_ms", "cpu_ms"))]
              for phase in part.rounds]))
 
     def not_ahead(self) -> None:
         self.blocks.append("## " + NOT_AHEAD)
         lead = "%.0f%% better" % ((MARGIN - 1) * 100)
         if self.behind:
-            self.text("These are all comparisons on this page in which zklua is not at least %s than a peer." % lead)
+            self.text("These are all comparisons above in which zklua is not at least %s than a peer." % lead)
             self.blocks.append(table(
                 ["section", "measurement", "peer", "zklua's figure divided by the peer's", "zklua is"], self.behind))
         else:
-            self.text("In every comparison on this page zklua is at least %s than its peers." % lead)
+            self.text("In every comparison above zklua is at least %s than its peers." % lead)
         if self.growing:
             self.text("These operations cost more than %d times as much at the larger size:" % GROWTH_MAX)
             self.blocks.append("\n".join(self.growing))
@@ -409,16 +467,19 @@ def is_from_same_machine(earlier: str, part: Part) -> bool:
 
 
 def render(results: Results, plots: bool, earlier: str = "") -> str:
-    """If a part has no results, its section and the introduction are copied from the `earlier` page."""
+    """Copies from the `earlier` page: the section OTHERS, and if parts have no results, those and the introduction."""
     page, sections = Page(results, plots), sections_of(earlier)
     if results.keys() >= HEADINGS.keys():
         page.introduction()
     else:
         page.blocks.append(sections[""])
+    introduction, page.blocks = page.blocks, []
     for name in HEADINGS:
         if name in results:
             page.section(name)
         else:
             page.keep(name, sections)
     page.not_ahead()
-    return "\n\n".join(page.blocks) + "\n"
+    details, page.blocks = page.blocks, introduction
+    page.summary()
+    return "\n\n".join([*page.blocks, *details, *([sections[OTHERS]] if OTHERS in sections else [])]) + "\n"

@@ -1,5 +1,6 @@
 -- bench/report --saved: the page and the table of changes that it writes from saved results.
 local cjson = require("cjson")
+local files = require("support.file")
 local uv = require("luv")
 local program = require("support.program")
 
@@ -84,20 +85,45 @@ describe("bench/report --saved #once", function()
 
   it("writes medians and the method to the page, and baselines only to standard output", function()
     local rounds = results.server.rounds["set 1 1"].zklua
-    for i, rate in ipairs({ 9000, 1234.5 }) do
+    for i, rate in ipairs({ 2000, 1234.5 }) do
       rounds[i + 1] = cjson.decode(cjson.encode(rounds[1]))
       rounds[i + 1].rate = rate
     end
     local result = report()
     assert.equal(0, result.code, result.stderr)
-    has(result.page, "| set, one at a time | 1,230 | 500 | 2.47 | 100 / 200 | 100 / 200 |")
+    has(result.page, "| set, one at a time | 1,200 ±41% | 500 | 2.5 | 100 / 200 | 100 / 200 |")
     has(result.page, "one set takes 2 times the floor on zklua and 4 times on Apache ZooKeeper")
     has(result.page, "2 CPUs (Z80)")
     has(result.page, "Apache ZooKeeper 3.9.3")
     has(result.page, "the median of 3 interleaved rounds of 0.4 s")
-    has(result.page, "In every comparison on this page zklua is at least 10% better")
+    has(result.page, "In every comparison above zklua is at least 10% better")
     assert.falsy(result.page:find("777", 1, true))
     has(result.stdout, "| Take a lock; 20, CPU µs | 777 | 100 | | 0.129 |")
+  end)
+
+  for _, case in ipairs({
+    { rates = { 39712 }, cells = "40,000 | 500 | 79" },
+    { rates = { 4500, 4560, 4590 }, cells = "4,600 ±1% | 500 | 9.1" },
+    { rates = { 2760, 4560, 6360 }, cells = "5,000 ±40% | 500 | 9" },
+    { rates = { 15, 21, 250 }, cells = "20 (15 to 250) | 500 | 0.04" },
+  }) do
+    it("prints no more digits than the spread supports: " .. case.cells, function()
+      local rounds = results.ensemble.rounds["set 1 leader"].zklua
+      for i, rate in ipairs(case.rates) do
+        rounds[i] = { rate = rate, p50_us = 100, p99_us = 100 }
+      end
+      has(report().page, "| set, one at a time, at the leader | " .. case.cells .. " |")
+    end)
+  end
+
+  it("starts with a summary, and keeps the section that is edited by hand", function()
+    local page = report().page
+    assert.equal("Summary", page:match("\n## ([^\n]+)"))
+    has(page, "| writes per second in an ensemble of three, one at a time | 1,000 | 500 | Apache ZooKeeper | 2 | "
+      .. "[Ensemble of three](#ensemble-of-three) |")
+    page = page .. "\n## Other benchmarks\n\n### Start-up\n\n4 ms\n"
+    files.write(directory .. "/performance.md", page)
+    assert.equal(page, report().page)
   end)
 
   it("lists what is behind a peer, level with it, or grows with size", function()
@@ -108,7 +134,7 @@ describe("bench/report --saved #once", function()
     has(result.stdout, "| Take a lock; CPU at the large size / the small | 1 | 3 |")
     local section = result.page:match("\n## Where zklua is not ahead\n(.*)")
     has(section, "|---| "
-      .. "| Standalone server | standalone, get, one at a time: p99 latency, µs | Apache ZooKeeper | 0.952 | level | "
+      .. "| Standalone server | standalone, get, one at a time: p99 latency, µs | Apache ZooKeeper | 0.95 | level | "
       .. "| Locks | hand-offs, 1,000 waiters: per second | Curator | 0.5 | behind | "
       .. "| Locks | hand-offs, 1,000 waiters, two sessions: per second | Curator | 0.5 | behind | These operations")
     has(section, "* take a lock")
@@ -130,11 +156,11 @@ describe("bench/report --saved #once", function()
     rounds.kazoo = nil
     local result = report()
     has(result.page, "| queue, 1 worker | zklua | 1,000 | 1 | 100 | - | 100 |")
-    has(result.page, "| queue, 8 processes | zklua | 3,000 | 3 | 400 | 0.5 | 5 | "
+    has(result.page, "| queue, 8 processes | zklua | 3,000 ±34% | 3 | 400 | 0.5 | 5 | "
       .. "| queue, 8 processes | Curator | 250 | 0.5 | 2,000 | 0 | 30 |")
     has(result.page, "The queue starts with 20,000 items")
-    has(result.page, "In every comparison on this page")
-    has(result.stdout, "| queue, 8 processes | 0.3 | 129 | 1 | 777 |")
+    has(result.page, "In every comparison above")
+    has(result.stdout, "| queue, 8 processes | 0.3 | 130 | 1 | 780 |")
 
     rounds.curator[1].slowest_ms = 200
     has(report().page, "| Queues and counters under contention | queue, 8 processes: slowest call, ms | Curator | 2 |")
@@ -160,11 +186,11 @@ describe("bench/report --saved #once", function()
     }
     local result = report()
     assert.equal(0, result.code, result.stderr)
-    has(result.page, "| Apache | leader stopped | 10.6 | reads | 12.0 / >48.0 / 6.0 | 0.25 / 2.00 | 1 / 1 / 2 |")
+    has(result.page, "| Apache | leader stopped | 11 | reads | 12 / >48 / 6.0 | 0.25 / 2 | 1 / 1 / 2 |")
     has(result.page, "| Apache servers, leader stopped, reads: longest pause, s | Curator | 2 | behind |")
     has(result.page, "| all faults: locks kept | Curator | 0.5 | behind |")
     has(result.page, "| zklua | zklua | reads | 1,700 | 1 | 1.50 | 1 | 3 | 2 of 2 |")
-    has(result.stdout, "| 12.0 / 24.0 / >48.0 / 6.0 | 0.50 / 0.25 / 2.00 |")
+    has(result.stdout, "| 12 / 24 / >48 / 6.0 | 0.5 / 0.25 / 2 |")
   end)
 
   describe("with results for one part only", function()
