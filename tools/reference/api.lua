@@ -35,8 +35,7 @@ This page describes what `require "resty.zklua"` adds to the [Lua API](api.md).
 HEADS["zklua.sim"] = [[
 # Lua API reference: zklua.sim
 
-This page describes `require "zklua.sim"`. [Fault injection](../developing/fault-injection.md) shows how to use it, and
-lists the restrictions on simulated programs.
+This page describes `require "zklua.sim"`. [Fault injection](../developing/fault-injection.md) shows how to use it.
 
 ]]
 
