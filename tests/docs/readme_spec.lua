@@ -2,9 +2,11 @@
 -- here by the executable.
 local apache = require("support.apache")
 local check = dofile("tools/check_docs.lua")
+local files = require("support.file")
 local new_tree = require("support.test_runner")
 local places = require("support.local")
 local program = require("support.program")
+local uv = require("luv")
 
 local README = check.read_file("README.md")
 
@@ -35,7 +37,7 @@ local function check_test_command(tree, line)
   assert.equal(0, result.code, result.stdout .. result.stderr)
   assert.matches("^%d+ passed, 0 failed, 0 skipped$", result.last)
   assert.matches("first_spec.lua\n", result.stdout)
-  assert.equal(line:find("%-%-all%s+#") ~= nil, result.stdout:find("second_spec.lua\n") ~= nil)
+  assert.equal(line:find("^tools/test %-%-all") ~= nil, result.stdout:find("second_spec.lua\n") ~= nil)
 
   tree:write("sample/first_spec.lua", 'it("fails", function() assert.equal(1, 2) end)')
   result = tree:run(line)
@@ -54,20 +56,43 @@ describe("the README #slow #once", function()
     place:remove()
   end)
 
-  for _, line in ipairs(commands()) do
-    it("prints a command that works: " .. line, function()
-      if line:find("^tools/test") then
-        local tree = new_tree()
-        finally(function() tree:remove() end)
-        return check_test_command(tree, line)
+  it("has a test command that works, also with --all", function()
+    local tree = new_tree()
+    finally(function() tree:remove() end)
+    check_test_command(tree, assert(README:match("\n(tools/test +#[^\n]*%-%-all[^\n]*)")))
+    check_test_command(tree, "tools/test --all")
+  end)
+
+  it("has commands that work in one shell of a new account, where zklua is not on PATH", function()
+    local home = place.root
+    assert(os.execute(("mkdir '%s/fake'"):format(home)))
+    files.write(home .. "/fake/id", "#!/bin/sh\necho 1000\n") -- for root, tools/run links into /usr/local/bin
+    assert(uv.fs_chmod(home .. "/fake/id", tonumber("755", 8)))
+    files.write(home .. "/job.lua", check.blocks("README.md", README)[1].code)
+    local script = { "set -e", "if command -v zklua; then exit 99; fi" }
+    for _, line in ipairs(commands()) do
+      if not line:find("^tools/test") then
+        script[#script + 1] = line:gsub("job%.lua", '"$HOME/job.lua"')
       end
-      -- A command that names no server would use this user's own. One that does not exit by itself fails.
-      local result = program.run({ "bash", "-c", "exec " .. line }, { env = {
-        ZKLUA_SERVER = place.servers, PATH = program.build() .. ":" .. os.getenv("PATH"),
-      } })
-      assert.same({ 0, 0 }, { result.code, result.signal }, result.stderr)
-      assert.equal("", result.stderr)
-      assert.truthy(result.stdout:find("%S"), "it says nothing")
+    end
+    local result = program.run({ "bash", "-c", table.concat(script, "\n") }, { env = {
+      HOME = home, PATH = home .. "/fake:/usr/bin:/bin", ZKLUA_SERVER = place.servers,
+    } })
+    assert.same({ 0, 0 }, { result.code, result.signal }, result.stderr)
+    assert.matches("^run: installed the 'zklua' command[^\n]*\n$", result.stderr)
+    assert.matches("acquired, fencing token %S+\nonly one process at a time runs this\n.*report\n", result.stdout)
+  end)
+
+  for _, page in ipairs({ "README.md", "docs/zh/README.md" }) do
+    it("repeats the summary of the performance page in " .. page, function()
+      local summary = check.read_file("docs/reference/performance.md"):match("\n## Summary\n(.-)\n## ")
+        :gsub(" ±%d+%%", "")
+      local rows = 0
+      for figures in check.read_file(page):gmatch("\n|[^|\n]+(| [%d,.]+ | [%d,.]+ | %a[^|\n]+ | [%d.]+ |)") do
+        assert.matches(figures, summary, 1, true)
+        rows = rows + 1
+      end
+      assert.equal(6, rows)
     end)
   end
 
