@@ -119,6 +119,7 @@ local FILES = {
   { "cli/page", "start", "core system" },
   { "cli/page/browser", "*", "web" },
   { "cli/page/browser", "others", "web", "apache" },
+  { "cli/page/browser", "proxy", "web", "nginx" },
   { "cli/runner", "*", "core luajit" },
   { "cli/shell", "*", "core" },
   { "cli/trees", "*", "core" },

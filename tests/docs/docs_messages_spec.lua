@@ -9,6 +9,7 @@ local FOREIGN = {
   ["`no host allowed`"] = "nginx",
   ["`no live upstreams`"] = "nginx",
   ["No Kerberos credentials available"] = "Kerberos",
+  ["saslClient failed to initialize properly"] = "Apache ZooKeeper's Java client",
   ["Server zookeeper/... not found"] = "Kerberos",
 }
 
