@@ -37,6 +37,22 @@ spaces make no difference; UTF-16 is an error. An invisible character that may b
 [gets a warning](../getting-started/console.md#invisible-characters).
 Files that you upload as node data are stored byte for byte.
 
+### Values
+
+Values are parsed as in Apache ZooKeeper, with [a few exceptions](compatibility.md#values-in-zoocfg). The server prints
+a note if one does not mean what it appears to.
+
+* Quotes, and `#` after a value, are part of the value.
+* A relative path starts at the server's working directory. An empty address means 127.0.0.1.
+* For a key that is also a JVM flag, a number may be hexadecimal, and a malformed one such as `100k` means the default.
+  Everything but `true` is false. For other keys, a malformed value is an error.
+* A negative `maxClientCnxns` means no limit, and a negative `autopurge.purgeInterval` no purging.
+* Only the first line of `myid` counts.
+
+Apache ZooKeeper reads `zoo.cfg` as ISO 8859-1, so `/srv/café` in a UTF-8 file means `/srv/cafÃ©`. zklua uses the
+spelling that holds data, and refuses the file if two do. It creates a new directory as written. Write
+`/srv/caf\u00e9` to give both servers the same path in a UTF-8 locale.
+
 ### Where a setting counts
 
 A key can also be the JVM property `-Dzookeeper.KEY=VALUE`. If a key is set more than once, the first row of this table
@@ -77,6 +93,62 @@ A path or address that includes a password setting, `digest:USER:PASSWORD` or a 
 A file that a setting names may be a pipe, except a keytab. The server waits for its writer, and logs the pipe's name
 after a second. When it needs the file again, it uses the same content, unless a writer delivers new content within a
 second.
+]]
+
+--- Text that follows the table of a section of keys or variables, by the section's title.
+local AFTER = {}
+
+AFTER["Quorum TLS"] = [[
+### Key stores and trust stores
+
+These rules apply to clients and servers. The format of a file is detected from its content. A server takes store
+passwords only from `zoo.cfg`, in UTF-8 or ISO 8859-1.
+
+* A key must have the same password as its store. Other keys are skipped.
+* Of several keys, zklua uses the first whose certificate is valid and allows the role (client or server). A server also
+  offers other key types with the same subject. It does not choose by host name.
+* All certificates in a PEM trust store are trusted. Of several with one subject, Apache ZooKeeper trusts only the last.
+* All certificates in a PKCS#12 trust store are trusted. Apache ZooKeeper trusts only those that `keytool` marked; zklua
+  does so only in a marked file that is encrypted with RC2-40.
+* In a JKS trust store, only trusted certificate entries count. Without a password, its integrity is not checked.
+* OpenSSL's legacy provider is loaded only to decrypt an RC2-40 file. It is not enabled for TLS or the host program.
+]]
+
+AFTER["zkServer.sh"] = [[
+[`zkServer.sh`](../operating/zkserver.md) treats these cases specially:
+
+* A `ZOO.CFG` argument without a slash may also name a file in the working directory. If both files exist, the script
+  warns. It takes the one in the working directory, unless the configuration directory was named or has an environment
+  file.
+* The script refuses to start the default server if that has no data yet, and `/etc/zookeeper` or `/etc/zookeeper/conf`
+  has a `zoo.cfg`.
+* On a server with only a TLS port, `status` does not verify the server's certificate. If the server requires a client
+  certificate, run `status` as root or as the server's user, or name a key store in `CLIENT_JVMFLAGS`.
+* The command that `print-cmd` prints looks up its passwords in the same variables and environment files. If those files
+  are not beside `zoo.cfg`, it has `-Dzklua.envDir=DIR`.
+* Environment files get `ZOOBIN`, `ZOOBINDIR`, `ZOOKEEPER_PREFIX` and `ZOOCFGDIR`. As in Apache's script, a named pipe
+  is not sourced. The files have [size limits](limits.md#file-parsers).
+* A command that fails in an environment file is a warning under `bash`. With only `/bin/sh` it is an error, because
+  that shell may have skipped an assignment. Messages omit the shell's text, which may contain a password.
+* JVM options are also read from an `@FILE` or `-XX:VMOptionsFile`. A word that is no JVM option is refused.
+
+The search for [flags that are not read](../operating/zkserver.md#flags-that-are-not-read) covers the variables above,
+the environment files beside `zoo.cfg`, the installation's `zkEnv.sh` and, for authentication, Apache's `zkServer.sh`.
+It follows includes whose path is absolute, or begins with one of the four variables that environment files get. An
+unread flag that requires authentication is only a warning for data that zklua has served before, and for a server that
+is configured by options such as `--data`.
+]]
+
+AFTER["Container image"] = [[
+The variables of `zkServer.sh`, such as `JVMFLAGS`, apply too. `ZOO_LOG_DIR` defaults to `/logs`, but the default
+command logs to standard error. A value has at most 128 KiB.
+
+* If `/conf/zoo.cfg` exists, the start fails if a variable requires authentication and the file does not.
+* No `zoo.cfg` is generated in place of a missing one that `--config`, `ZOOCFGDIR` or a symbolic link names.
+* Variables of Bitnami's and Confluent's images, such as `ZOO_SERVER_ID` and `ZOOKEEPER_*`, are ignored with a note.
+  Unless a `zoo.cfg` is mounted, the server does not start if one asks for authentication or TLS, or alone defines the
+  ensemble. With the built-in `zoo.cfg`, that applies only to data that zklua has not served before.
+* `zklua:compat` has no health check. It stays root for a shell command or a mounted `/etc/zookeeper/zoo.cfg`.
 ]]
 
 local WITHOUT_FILE = [[
@@ -201,6 +273,7 @@ local function add_applied_keys(parts, take)
     end
     parts[#parts + 1] = "### " .. section.title .. "\n"
     parts[#parts + 1] = markdown_table({ "Key", "Default", "Description" }, rows)
+    parts[#parts + 1] = AFTER[section.title]
   end
   parts[#parts + 1] = WITHOUT_FILE
   parts[#parts + 1] = markdown_table({ "Key", "Value" }, differing)
@@ -265,6 +338,7 @@ local function add_environment(parts)
     end
     parts[#parts + 1] = "### " .. group.title .. "\n"
     parts[#parts + 1] = markdown_table({ "Variable", "Default", "Description" }, rows)
+    parts[#parts + 1] = AFTER[group.title]
   end
   local rows = {}
   for i, row in ipairs(environment.SET) do

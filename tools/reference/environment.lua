@@ -30,7 +30,8 @@ M.READ = {
   { title = "Client TLS", rows = {
     { "ZKLUA_TLS", "`on` or `off`: use TLS for all network servers; any other `ZKLUA_TLS_` variable implies `on`",
       default = "`tls` in `rc.lua`, else `off`" },
-    { "ZKLUA_TLS_CA", "file or directory with the trusted CA certificates", default = "the system trust store" },
+    { "ZKLUA_TLS_CA", "file or directory with the trusted CA certificates; revocation lists in a PEM file apply",
+      default = "the system trust store" },
     { "ZKLUA_TLS_CERT", "file with the client certificate, for mutual TLS" },
     { "ZKLUA_TLS_KEY", "file with the private key of the client certificate", default = "the certificate file" },
     { "ZKLUA_TLS_PASSWORD", "password of the private key or key store" },
@@ -51,7 +52,7 @@ M.READ = {
     { "ZKLUA_SASL_PRINCIPAL", "Kerberos principal of the client", default = "the first in the keytab or cache" },
     { "ZKLUA_SASL_TICKETS", "Kerberos credential cache", default = "the user's" },
     { "ZKLUA_SASL_SERVICE", "service name, or full Kerberos principal, of the server", default = "`zookeeper`" },
-    { "ZKLUA_SASL_JAAS", "JAAS file to read the credentials from" },
+    { "ZKLUA_SASL_JAAS", "JAAS file to read the credentials from, for each connection; it must not be world-readable" },
     { "ZKLUA_SASL_SECTION", "section of the JAAS file", default = "`Client`" },
     { "ZKLUA_SASL_REQUIRED", "`off` also accepts a server that does not support SASL", default = "`on`" },
   } },
@@ -74,10 +75,25 @@ M.READ = {
     { "KAFKA_OPTS", "same effect as `JAVA_OPTS`" },
   } },
   { title = "Container image", reader = "the container image", rows = {
-    { "ZKLUA_ID_FROM_NAME", "name of a StatefulSet's pod, whose ordinal plus one is the server id; the image also "
-      .. "reads the `ZOO_` variables of the official ZooKeeper image" },
-    { "ZOO_CFG_EXTRA", "more settings for the generated `zoo.cfg`; one that requires authentication is recorded like "
-      .. "one in JVM flags" },
+    { "ZOO_MY_ID", "the server id, unless the file `myid` exists", default = "`1`" },
+    { "ZKLUA_ID_FROM_NAME", "name of a StatefulSet's pod, whose ordinal plus one is the server id; the server does "
+      .. "not start if `myid` has another id" },
+    { "ZOO_SERVERS", "the `server.N` entries, separated by spaces", default = "`server.1=localhost:2888:3888;2181`" },
+    { "ZOO_PORT", "sets `clientPort`, if no entry has a client port", default = "`2181`" },
+    { "ZOO_TICK_TIME", "sets `tickTime`", default = "`2000`" },
+    { "ZOO_INIT_LIMIT", "sets `initLimit`", default = "`5`" },
+    { "ZOO_SYNC_LIMIT", "sets `syncLimit`", default = "`2`" },
+    { "ZOO_MAX_CLIENT_CNXNS", "sets `maxClientCnxns`", default = "`60`" },
+    { "ZOO_STANDALONE_ENABLED", "sets `standaloneEnabled`", default = "`true`" },
+    { "ZOO_ADMINSERVER_ENABLED", "sets `admin.enableServer`", default = "`true`" },
+    { "ZOO_AUTOPURGE_PURGEINTERVAL", "sets `autopurge.purgeInterval`", default = "`0`" },
+    { "ZOO_AUTOPURGE_SNAPRETAINCOUNT", "sets `autopurge.snapRetainCount`", default = "`3`" },
+    { "ZOO_4LW_COMMANDS_WHITELIST", "sets `4lw.commands.whitelist`", default = "`srvr`" },
+    { "ZOO_DATA_DIR", "sets `dataDir`", default = "`/data`" },
+    { "ZOO_DATA_LOG_DIR", "sets `dataLogDir`", default = "`/datalog`" },
+    { "ZOO_CONF_DIR", "directory of `zoo.cfg`", default = "`/conf`" },
+    { "ZOO_CFG_EXTRA", "more settings for the generated `zoo.cfg`, separated by spaces; they override the other "
+      .. "variables, and one that requires authentication is recorded like one in JVM flags" },
   } },
   { title = "Standard variables", rows = {
     { "HOME", "home directory, the base of the next two defaults" },

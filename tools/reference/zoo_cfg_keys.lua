@@ -43,7 +43,9 @@ M.APPLIED = {
   { title = "Client connections and sessions", rows = {
     { "clientPort",
       "Port for clients; 0 picks a free one. Required unless `secureClientPort` or `server.N` gives one." },
-    { "clientPortAddress", "Address on which `clientPort` listens.", default = ALL_ADDRESSES },
+    { "clientPortAddress", "Address on which `clientPort` listens. It also applies if the client port in `server.N` "
+      .. "has no host. Apache ZooKeeper rejects that combination, so put the address into the entry.",
+      default = ALL_ADDRESSES },
     { "clientPortListenBacklog", "Length of the queue of connections that are not yet accepted." },
     { "tickTime", "Length of a tick in milliseconds: the unit of session timeouts, `initLimit` and `syncLimit`." },
     { "minSessionTimeout", "Shortest session timeout granted, in milliseconds.", default = "2 ticks" },
@@ -70,19 +72,24 @@ M.APPLIED = {
     { "datadir.autocreate", "Create missing data directories. With `false` the server does not start without them." },
     { "db.autocreate", "With `false`, an empty ensemble member votes only if `dataDir` has a file `initialize`." },
     { "snapCount", "Take a snapshot after a random number of transactions between half of this and this." },
-    { "snapSizeLimitInKb", "The same for the size of those transactions, in KiB; 0 or less means no limit." },
+    { "snapSizeLimitInKb", "The same for the size of those transactions, in KiB; 0 or less means no limit. With "
+      .. "autopurge, [snapshots can come earlier](../operating/storage.md#how-the-server-purges-old-files), unless "
+      .. "this is 0." },
     { "preAllocSize", "Step in KiB by which a transaction log is preallocated; 0 or less disables this." },
     { "txnLogSizeLimitInKb", "Start a new transaction log file at this size in KiB; 0 or less means no limit." },
     { "autopurge.purgeInterval", "Time between purges of old snapshots and logs: hours, or a duration such as `90m`; 0 "
       .. "never purges." },
     { "autopurge.snapRetainCount", "Number of snapshots that a purge always keeps, with their logs; at least 3." },
-    { "autopurge.history", "zklua only. Keep older snapshots and logs for this long, as `--history` does." },
+    { "autopurge.history", "zklua only. Keep older snapshots and logs for this long, as `--history` does. Each "
+      .. "purge deletes only one snapshot for its age, so a wrong clock destroys little history." },
     { "autopurge.historySize", "zklua only. Purge them earlier if all files together reach this size." },
-    { "dataFileMode", "zklua only. Mode of the data files, whatever the umask: `0600`, or `0640` to "
-      .. "[let the group read them](../operating/storage.md#let-a-group-read-the-data)." },
+    { "dataFileMode", "zklua only. Mode of the data files, whatever the umask: `0600`, or `0640` to [let the group "
+      .. "read them](../operating/storage.md#let-a-group-read-the-data). With `0640`, directories get 0750, and "
+      .. "each start gives the group read access to the server's own existing files. It changes no file's group." },
     { "snapshot.trust.empty", "Start from transaction logs that have no snapshot, as ZooKeeper 3.4 can leave them." },
     { "snapshot.compression.method", "Compress new snapshots: `gz` or `snappy`. A snapshot stays uncompressed if it "
-      .. "comes from the leader, or if the disk has no room for both forms." },
+      .. "comes from the leader, or if the disk has no room for both forms. Without `libsnappy.so.1`, `snappy` "
+      .. "compresses nothing." },
     { "digest.enabled", "Write and verify digests of the data tree. With `false`, a member [stands for election]"
       .. "(../operating/failover.md#members-that-do-not-stand-for-election) despite a mismatch." },
     { "closeSessionTxn.enabled",
@@ -92,42 +99,59 @@ M.APPLIED = {
   } },
   { title = "TTL and container nodes", rows = {
     { "extendedTypesEnabled", "Allow TTL nodes, and expire them." },
-    { "emulate353TTLNodes", "Recognize TTL nodes created by ZooKeeper 3.5.3. Requires `extendedTypesEnabled=true`." },
+    { "emulate353TTLNodes", "Recognize TTL nodes created by ZooKeeper 3.5.3. Requires `extendedTypesEnabled=true`. "
+      .. "Without it they look like ephemeral nodes, as they always do to `show` and `restore`." },
     { "znode.container.checkIntervalMs",
       "Milliseconds between checks for empty container nodes and expired TTL nodes." },
-    { "znode.container.maxPerMinute", "Maximum number of such nodes deleted per minute." },
+    { "znode.container.maxPerMinute", "Maximum number of such nodes deleted per minute. The highest value is "
+      .. "60,000." },
     { "znode.container.maxNeverUsedIntervalMs", "Delete a container that never had a child after this many "
-      .. "milliseconds; 0 means never." },
+      .. "milliseconds; 0 means never. The longest interval is 24 days." },
   } },
   { title = "Ensemble", rows = {
     { "server.*", "A member: `server.N=HOST:QUORUM_PORT:ELECTION_PORT[:observer][;[ADDRESS:]CLIENT_PORT]`. "
-      .. "As in Apache ZooKeeper 3.10, `;[ADDRESS:]TLS_PORT` may follow the client port, which may then be empty." },
+      .. "As in Apache ZooKeeper 3.10, `;[ADDRESS:]TLS_PORT` may follow the client port, which may then be empty. "
+      .. "An `N` from 1 to 254 is the first byte of the member's session IDs; with another, a zklua member uses 0 and "
+      .. "starts at a random number." },
     { "group.*", "The voters of one group of a hierarchical quorum: `group.N=ID:ID:ID`." },
-    { "weight.*", "The weight of a server in its group, from 0 to 2147483647: `weight.ID=WEIGHT`. The default is 1." },
+    { "weight.*", "The weight of a server in its group, from 0 to 2147483647: `weight.ID=WEIGHT`. The default is 1. "
+      .. "A group whose total weight is 0 is not counted." },
     { "dynamicConfigFile", "File with the `server.N`, `group.N` and `weight.N` entries. A hexadecimal suffix of its "
-      .. "name is the list's version. See [the files of a reconfig](../operating/membership.md)." },
+      .. "name is the list's version. See [the files of a reconfig](../operating/membership.md). A `reconfig` keeps "
+      .. "the last `zoo.cfg` with `server.N` entries as `zoo.cfg.bak`. `zoo.cfg.dynamic.next` holds a proposed "
+      .. "list, or one without this server. These files get the owner and permissions of `zoo.cfg`, or are not "
+      .. "written." },
     { "initLimit", "Ticks that a follower may take to connect to the leader and synchronize." },
     { "syncLimit", "Ticks without a response after which leader and follower drop their connection." },
-    { "failoverDelay", "zklua only. Milliseconds without a response after which a quorum [replaces the leader]"
-      .. "(../operating/failover.md). At least 100; with 0, only `syncLimit` applies.",
+    { "failoverDelay", "zklua only. Milliseconds without a response after which a quorum [replaces the "
+      .. "leader](../operating/failover.md). At least 100; with 0, only `syncLimit` applies. The client's option "
+      .. "`failover_delay`, in seconds, is a different setting.",
       default = "half a tick, at least 1000" },
     { "standaloneEnabled", "With `false`, a single `server.N` entry runs as an ensemble of one member, and "
       .. "`reconfig` may leave a single voter." },
     { "peerType", "`participant` or `observer`. The role in this server's `server.N` entry takes precedence." },
     { "localSessionsEnabled", "As the leader, accept writes of the [local sessions](../operating/ensemble.md"
       .. "#local-sessions) of Apache members." },
-    { "localSessionsUpgradingEnabled", "Matters only at Apache members. A zklua member's own sessions are global." },
-    { "observerMasterPort", "Port on which a follower serves Apache observers. zklua observers use the leader." },
-    { "readonlymode.enabled", "Serve [read-only clients](../operating/read-only-mode.md) while there is no leader." },
+    { "localSessionsUpgradingEnabled", "Matters only at Apache members. A zklua member's own sessions are global. "
+      .. "With `false`, an Apache member rejects a local session's ephemeral nodes with `EPHEMERALONLOCALSESSION`." },
+    { "observerMasterPort", "Port on which a follower serves Apache observers. zklua observers use the leader. The "
+      .. "follower listens at the address of its quorum port, and retries every second if the port is in use. "
+      .. "`mntr` counts its observers as `zk_synced_observers`." },
+    { "readonlymode.enabled", "Serve [read-only clients](../operating/read-only-mode.md) while there is no leader. "
+      .. "The member disconnects all other clients, and rejects closing a resumed session with `NOTREADONLY`. "
+      .. "`srvr` and `mntr` report `read-only`, `/live` returns 200, and `/metrics` has no gauges. A standalone "
+      .. "server is never read-only." },
     { "quorumListenOnAllIPs", "Listen for other members on all addresses, not only on the host of `server.N`." },
     { "electionPortBindRetry", "Attempts, one per second, to listen on this member's own address at startup. "
       .. "`0` waits without limit." },
     { "version", "Hexadecimal version of the newest stored member list that the `server.N` entries replace." },
-    { "reconfigEnabled", "Allow [dynamic reconfiguration](../operating/membership.md). Set it on every member." },
+    { "reconfigEnabled", "Allow [dynamic reconfiguration](../operating/membership.md). Set it on every member. The "
+      .. "first leader with this key gives the list a version, and all members adopt its addresses. A zklua leader "
+      .. "does not do so while an entry has a wildcard host such as `0.0.0.0`." },
   } },
   { title = "Authentication and ACLs", rows = {
-    { "digestUsersFile",
-      "zklua only. Require clients to authenticate as a user in this file, like `--password-file`." },
+    { "digestUsersFile", "zklua only. Require clients to authenticate as a user in this file, like "
+      .. "`--password-file`. Spaces after a password are optional for `digest`; SASL takes the password as written." },
     { "DigestAuthenticationProvider.superDigest", "Digest identity of the superuser, as `USER:BASE64`." },
     { "DigestAuthenticationProvider.digestAlg", "The [hash of the digest scheme](../operating/acls.md#another-hash-"
       .. "algorithm), such as `SHA-256`. Use the same on all members." },
@@ -148,7 +172,7 @@ M.APPLIED = {
     { "sasl.serverconfig", "Section of the JAAS file to use." },
     { "kerberos.removeHostFromPrincipal", "Remove the host from a client's principal to form its ACL id." },
     { "kerberos.removeRealmFromPrincipal", "Remove the realm from a client's principal to form its ACL id, if that "
-      .. "is the server's realm." },
+      .. "is the server's realm. A principal without a realm has the default realm of `krb5.conf`." },
     { "security.auth_to_local", "Rules such as `RULE:[2:$1] DEFAULT`, of up to 4095 bytes. The first that matches maps "
       .. "a principal's user name; the two keys above then apply. Patterns may use `.*+?^$`, `[...]`, `\\d`, `\\w` and "
       .. "`\\Q...\\E`, alternatives in the filter, and groups in the substitution. Double each backslash." },
@@ -178,7 +202,8 @@ M.APPLIED = {
   { title = "SASL between members", rows = {
     { "quorum.auth.enableSasl", "Accept SASL from other members. Requires `java.security.auth.login.config`." },
     { "quorum.auth.learnerRequireSasl", "Authenticate when connecting to another member." },
-    { "quorum.auth.serverRequireSasl", "Reject members that do not authenticate." },
+    { "quorum.auth.serverRequireSasl", "Reject members that do not authenticate. The log reports each cause of "
+      .. "failure once a minute." },
     { "quorum.auth.learner.saslLoginContext", "JAAS section for connections to other members." },
     { "quorum.auth.server.saslLoginContext", "JAAS section for connections from other members." },
     { "quorum.auth.kerberos.servicePrincipal",
@@ -186,7 +211,8 @@ M.APPLIED = {
   } },
   { title = "Monitoring, HTTP and audit log", rows = {
     { "4lw.commands.whitelist", "Comma-separated four-letter commands to enable, or `*`. `srvr` is always enabled." },
-    { "fsync.warningthresholdms", "Log a warning if a disk operation takes longer, in milliseconds; 0 disables this." },
+    { "fsync.warningthresholdms", "Log a warning if a disk operation takes longer, in milliseconds; 0 disables "
+      .. "this. Each kind of operation is logged at most every 10 s, and snapshots only from 3 s on." },
     { "request.warningthresholdms",
       "zklua only. Record slower requests for `slow`, in milliseconds; 0 disables this." },
     { "admin.enableServer", "Serve the HTTP API. Setting its address or port also turns it on.",
@@ -199,7 +225,8 @@ M.APPLIED = {
     { "admin.forceHttps", "Accept only HTTPS, with the `ssl.quorum.keyStore` certificate." },
     { "admin.needClientAuth", "HTTPS clients need a certificate from a CA in `ssl.quorum.trustStore`." },
     { "admin.snapshot.enabled", "Allow [backups](../operating/backup.md#back-up-over-http) with the HTTP command "
-      .. "`snapshot`. Apache ZooKeeper allows them by default." },
+      .. "`snapshot`. Apache ZooKeeper allows them by default. A snapshot that `streaming=false` leaves on the "
+      .. "server counts towards `autopurge.snapRetainCount`." },
     { "admin.rateLimiterIntervalInMS", "Minimum milliseconds between two such backups." },
     { "admin.restore.enabled", "`true` has no effect: the HTTP command `restore` is not supported." },
     { "IPAuthenticationProvider.usexforwardedfor", "`true` has no effect: `X-Forwarded-For` is never trusted." },
@@ -208,8 +235,10 @@ M.APPLIED = {
     { "metricsProvider.httpHost", "Address of `/metrics`.", default = ALL_ADDRESSES },
     { "metricsProvider.httpPort", "Port of `/metrics`." },
     { "metricsProvider.exportJvmInfo", "Also export metrics about the server process." },
-    { "audit.enable", "Write an audit log." },
-    { "audit.file", "zklua only. File of the audit log.", default = "%s in `dataDir`" },
+    { "audit.enable", "Write an audit log. Its field `user` lists all identities of the client. In an ensemble, "
+      .. "every member logs the ephemeral nodes that are deleted with their session." },
+    { "audit.file", "zklua only. File of the audit log. If it is a symbolic link, its target is rotated.",
+      default = "%s in `dataDir`" },
     { "audit.size", "zklua only. Limit on the audit log and its rotated copies together; at least `1M`." },
   } },
 }

@@ -84,6 +84,10 @@ finding is critical or a warning, and 3 if no server is reachable. A server that
 command, or nodes that cannot be read for lack of a session, cause a warning. A check that is
 prevented by a whitelist, an ACL or the limit below is reported as info.
 
+The checks "sequences" and "wraparound" report a sequence counter or a version as info from 50% of
+its range, and as a warning from 75%. A sequence counter is critical from 99%. A version stays a
+warning while it is negative.
+
 `doctor` modifies nothing. It samples each server twice, two seconds apart, and reads the stats of
 the first 100,000 nodes, for at most 10 seconds. If WHERE is a directory, it also loads up to 200 MB
 of its data into memory, as a starting server would (the check "start"). Of the other transaction

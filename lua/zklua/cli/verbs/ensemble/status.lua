@@ -22,6 +22,10 @@ the leader has and this server lacks. `ping ms` is the round-trip time from this
 the average write latency of the server's clients, in milliseconds. Apache ZooKeeper restarts `up`
 after each leader election.
 
+An ensemble member's mode is `leader`, `follower` or `observer`; its log calls these states LEADING,
+FOLLOWING and OBSERVING. In the state LOOKING its mode is `no leader`, and it serves no clients, or
+`read-only` if that mode is enabled.
+
 Servers are inconsistent if there are two leaders, a standalone server beside other servers, members
 of different ensembles, different node counts at the same zxid, or digest mismatches. With --json
 such a server has the key `conflict` or `digest_mismatches`.
@@ -37,7 +41,8 @@ A second address of a server has the key `alias_of`. Neither counts for or again
 Set `]] .. words.WHITELIST .. [[` in zoo.cfg to
 enable all of this, and `top`. Detecting digest mismatches requires `mntr`. Without `conf`, a session
 reads the member list, which needs a quorum and any credentials that the servers require. Otherwise
-only the named servers are shown, and a zklua server may log a failed authentication.]],
+only the named servers are shown, and a zklua server may log a failed authentication. That does not
+count towards its limit on failed attempts.]],
 
   run = function(sh, args)
     local endpoints, message, code = servers.find(sh)
