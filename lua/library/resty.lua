@@ -13,7 +13,8 @@
 ---
 --- * **Cached reads.** The objects from `cache`, `live` and `discovery` are read from memory, so they work in every
 ---   phase, including `log_by_lua` and `balancer_by_lua`. One worker watches the nodes, and the others read them from a
----   shared dictionary. While ZooKeeper is unreachable, the last known value and its age remain available.
+---   shared dictionary. If that worker is killed, another takes over within a second. While ZooKeeper is unreachable,
+---   the last known value and its age remain available.
 --- * **Calls to the server** suspend the calling request. They work in the rewrite, access, preread, content and
 ---   certificate phases and in timers; in other phases they raise an error immediately, so use `zk.spawn` there. Calls
 ---   and waits for a lock time out after 1 s by default. Locks that a request holds are released when it ends, however
@@ -88,6 +89,7 @@ function zk.client() end
 --- * `children` sorts all names in one step, and `list`, `pairs` and `changes` all paths. Those three and `discovery`
 ---   need the copy; in a phase that cannot wait, their first call completes it at once.
 --- * A node has about 100,000 children, or 100 nodes that are read together hold many megabytes.
+--- * Release 0.3 wrote the dictionary before a reload. Until it is rewritten, each worker lists its keys in one step.
 --- * The server is older than ZooKeeper 3.6, so one worker keeps a watch for each node.
 ---@param path string  a path in the `cache` option of `start`, or a descendant of one; any other raises an error
 ---@return zklua.Cache cache  the shared cache

@@ -13,6 +13,14 @@
 --- * A program that never lets time pass is stopped with an error. Call `zk.pause()` in long computations.
 --- * Effects of garbage collection happen only when the program calls `collectgarbage()`.
 --- * The order of `pairs` can differ between runs. If it decides the order of requests, sort the keys first.
+---
+--- A node that is deleted and created again has the same path, but its version and its children's sequence numbers
+--- start again at 0. Two options show whether a program mistakes it for the old node:
+---
+--- * `container_interval = 0.1` removes empty containers, such as the parents of locks, almost at once. With the
+---   default, most runs end before the server's first check.
+--- * `operator = { "/jobs" }` deletes a node or subtree there about once a second. The operator is not one of the
+---   `processes`, and is never paused or killed.
 ---@class zklua.sim
 local sim = {}
 

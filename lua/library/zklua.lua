@@ -60,7 +60,8 @@
 --- * **Length.** `#queue` is `queue:size()`, and `#channel` is the number of buffered values. For other objects,
 ---   such as groups and caches, `#` is 0: count a list instead, such as the result of `group:members()`. A LuaJIT
 ---   built without Lua 5.2 compatibility ignores `__len` on tables, so there `#` is 0 for queues and channels too.
---- * **Fork.** In a child forked from the process that connected, every call raises an error.
+--- * **Fork.** In a child forked from the process that connected, every call on the parent's clients raises an error.
+---   The child has no copy of the parent's connections, so it can connect again or exit without affecting the parent.
 ---
 --- ## Defaults
 ---
@@ -213,7 +214,7 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---@class zklua.ConnectOptions
 ---@field servers string|string[]|nil  alternative to the first argument of `zk.connect`
 ---@field session_timeout number|nil  session timeout to request, in seconds; default 30. A server that grants less than
----  0.1 s is rejected
+---  0.1 s is rejected. By default, ClickHouse Keeper grants 10 to 100 s
 ---@field timeout number|nil  time limit of `connect` and default time limit of every call, in seconds; default: the
 ---  session timeout (for calls, the one that the server granted)
 ---@field readonly boolean|nil  allow connecting to a read-only server, which is partitioned from its ensemble, until a
@@ -226,7 +227,9 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---@field max_block number|false|nil  seconds for which another thread keeps the session alive while the program is
 ---  blocked, as in `os.execute` or a LuaSocket call; up to 2,147,483. After that the session expires. With 0 or false no
 ---  thread starts. Default: `ZKLUA_MAX_BLOCK`, else 0. It raises an error in nginx and on `memory:`, and fails with
----  UNIMPLEMENTED on ClickHouse Keeper (experimental)
+---  UNIMPLEMENTED on ClickHouse Keeper (experimental). The thread resumes the session on its own connection, with the
+---  client's TLS, SASL and credentials, so state handlers see "disconnected" and "connected" afterwards. The stall
+---  warning appears only if the call outlasts `max_block`, or the thread could not keep the session
 ---@field auth { [1]: string, [2]: string }[]|nil  credentials as scheme and ID pairs:
 ---  `{ { "digest", "user:password" } }`
 ---@field acl zklua.AclArgument|nil  default ACL of the nodes that this client creates; default "open"
@@ -278,6 +281,11 @@ zk.coroutine = coroutine ---@type coroutinelib
 --- 3. `server = "host:port"` in `$XDG_CONFIG_HOME/zklua/rc.lua` (or `~/.config/zklua/rc.lua`).
 --- 4. The same setting in `/etc/zklua.conf`.
 --- 5. `local:`.
+---
+--- On `local:`, a session belongs to the process that opened or last resumed it, so a forked child does not keep it
+--- alive. It expires by its timeout if the server cannot monitor that process: it is in another container, no file
+--- descriptor is free, or both were killed together. Empty containers and expired TTL nodes are deleted only while the
+--- server runs. On `memory:`, a client that is paused for longer than its session timeout still gives the session up.
 ---
 --- The chroot node need not exist. Recipes and `c:ensure("/")` create it; other writes fail with NONODE until then. A
 --- cancelled `connect` leaves nothing behind.
@@ -1822,6 +1830,9 @@ local Held = {}
 --- node during a disconnection or a blocking call (see `max_block`) is not seen until the client is connected and has
 --- received the watch event.
 ---
+--- Other replies do not extend that time, because a partitioned server still answers reads, and a partitioned Apache
+--- leader still accepts reconnections.
+---
 --- ```lua
 --- local held = assert(c:lock("/reports"):acquire())
 --- print(held:valid()) --> true
@@ -2099,6 +2110,9 @@ function Lock:revoke(options) end
 --- Guarantees, failure handling and dialects are those of `c:lock`, except that the "apache" and `prefix` dialects are
 --- not supported. A task that holds the write lock can also acquire the read lock: it gets an inner hold of the write
 --- lock; see `held:release`. A reader must release before it can write; trying to upgrade raises an error.
+---
+--- When you share the lock with kazoo, use zklua for the readers. A ReadLock of kazoo 2.8 that waits for one writer
+--- then also waits for the next, which deadlocks.
 ---@param path string  parent node of the lock's wait queue
 ---@param options zklua.LockOptions|nil  holder ID, dialect and reentrancy
 ---@return zklua.RWLock rwlock  the read-write lock
@@ -2711,7 +2725,8 @@ function Queue:peek(options) end
 ---
 --- An attempt fails if `fn` raises an error, which is sent to `on_error`, or returns nil and a message, which is
 --- logged. The item is then requeued for any consumer, or dead-lettered after `tries` attempts; see `queue:failed`. An
---- item that is too large to dead-letter stays in the queue, and this is logged.
+--- item that is too large to dead-letter stays in the queue, and this is logged. If `fn` has raised an error, the zklua
+--- executable exits with status 1, even if a later attempt succeeded. Returning nil and a message does not cause that.
 ---
 --- An attempt is counted when it starts, across all consumers. It counts if the consumer is killed or loses its
 --- session, because the item may be the cause. It does not count if the consumer is cancelled. Without leases an item
@@ -4002,7 +4017,7 @@ function Tasks:list(options) end
 ---@field load integer  number of other tasks that the worker has
 
 --- Runs a worker until `close`, then returns `true`. Each task is run by the function or command that `handlers` lists
---- for its kind. A node can never specify the code to run. See `c:tasks` for an example.
+--- for its kind. A node can never specify the code to run.
 ---
 --- * **A function** runs in a separate task. If it returns a string or number, that is the result. It fails if it
 ---   raises an error, which is sent to `on_error`, or returns nil and a message, which is logged.
@@ -4016,6 +4031,23 @@ function Tasks:list(options) end
 --- When a task is removed or must move to another worker, the waits of its function fail with CANCELLED, or its command
 --- is sent SIGTERM. The task is released when the handler has finished. Such an attempt does not count, and the task is
 --- not done, whatever the function returns.
+---
+--- This `policy` assigns a task to the worker whose name is a prefix of the task's name:
+---
+--- ```lua
+--- local function policy(task, workers)
+---   for _, worker in ipairs(workers) do
+---     if task.name:find(worker.name, 1, true) == 1 then return worker.name end
+---   end
+--- end
+--- local tasks = c:tasks("/app")
+--- local worker = zk.spawn(tasks.work, tasks, { id = "eu", policy = policy, settle = 0, handlers = {
+---   ["*"] = function(task) return "indexed " .. task.data end,
+--- } })
+--- print((tasks:result(assert(tasks:submit("eu_index", "shop"))))) --> indexed shop
+--- tasks:close()
+--- assert(worker:wait())
+--- ```
 ---
 --- Errors: CANCELLED, CLOSED, SESSIONEXPIRED (if the session is not renewed), and the common errors.
 ---@param options zklua.WorkOptions  handlers, concurrency and retries

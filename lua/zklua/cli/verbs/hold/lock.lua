@@ -35,6 +35,9 @@ example under sudo: it prints a warning, waits for the process, and keeps the lo
 ZooKeeper allows. Second, if all three zklua processes (zklua, zk-keeper and zk-guard) are killed
 at once, as by `pkill -9 zk`, the processes that COMMAND started keep running.
 
+On `local:`, a session ends as soon as its process is killed. The next holder therefore also waits
+until all processes of the previous COMMAND have exited, even with -n or -w.
+
 ]] .. hold.status_help("75 if another client holds the lock (with -n or -w; -E sets another status)"),
   status = hold.status,
 

@@ -42,6 +42,10 @@ and zklua exits with an error. An ephemeral node that an earlier run has left fo
 is replaced. If that run is still alive, it registers again when the node is deleted. With Dubbo it
 does so at once, under another name, and the address gets a double share until one run is stopped.
 
+The node is BASE/SERVICE/HOST:PORT. The weight and metadata are strings in `payload.metadata`; in
+the curator dialect there is no payload without them. With Dubbo, the node is
+BASE/SERVICE/providers/URL, and they are parameters of the URL.
+
 With --weight or --meta, use --dialect spring for Spring Cloud consumers. It adds the payload class
 that they require, and that other Curator consumers cannot load. It also writes the uriSpec that
 Spring's getUri() needs. Spring reads the weight 0 as 1, so --weight 0 also sets the metadata
