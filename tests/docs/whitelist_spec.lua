@@ -7,7 +7,7 @@ local GENERATORS = { ["src/main/server/playground_folders.c"] = true, ["src/main
 
 describe("the recommended whitelist #once", function()
   it("is the same line everywhere", function()
-    assert.equal("4lw.commands.whitelist=srvr,mntr,conf,cons,dump,wchs,wchc,rate,slow", words.WHITELIST)
+    assert.equal("4lw.commands.whitelist=srvr,ruok,mntr,conf,cons,dump,wchs,wchc,rate,slow", words.WHITELIST)
     local others, count = {}, 0
     local pipe = assert(io.popen("find README.md SECURITY.md docs scripts -name '*.md'; "
       .. "find lua src page -name '*.lua' -o -name '*.[ch]' -o -name '*.js'"))

@@ -6,8 +6,9 @@ local sorted_keys = require "zklua.base.sorted_keys"
 
 local M = {}
 
---- The zoo.cfg line that enables every command that zklua sends. Apache ZooKeeper ignores `rate` and `slow`.
-M.WHITELIST = "4lw.commands.whitelist=srvr,mntr,conf,cons,dump,wchs,wchc,rate,slow"
+--- The zoo.cfg line that enables every command that zklua sends, and `ruok` for health checks.
+--- Apache ZooKeeper ignores `rate` and `slow`.
+M.WHITELIST = "4lw.commands.whitelist=srvr,ruok,mntr,conf,cons,dump,wchs,wchc,rate,slow"
 
 local ANSWER_MAX = 2 ^ 20 -- bytes; all servers that there can be take a part of it
 local LONG_MAX = 2 ^ 26 -- of words that tell each connection, node or watch: a million ephemeral nodes are less
