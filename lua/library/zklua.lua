@@ -1962,6 +1962,8 @@ function Held:release() end
 --- end))
 --- ```
 ---
+--- `with` and `acquire` wait forever by default. With the timeout `{ wait = 5 }`, they fail with BUSY after 5 s.
+---
 --- Guarantees: the server sees at most one holder at a time. Waiters acquire the lock in order of arrival. If the
 --- holder's session ends, the next waiter acquires the lock. Each hand-over wakes only one waiter. A paused holder may
 --- not notice in time that it has lost the lock; see `zklua.Held` for fencing.
