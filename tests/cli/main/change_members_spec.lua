@@ -1,4 +1,4 @@
--- The procedure "Add or remove a server" of docs/operating/membership.md, while a client writes at every server.
+-- The procedure "Change a static list" of docs/operating/membership.md, while a client writes at every server.
 -- ZKLUA_SPECS_APACHE_IDS=24 makes servers 2 and 4 Apache's.
 local Processes = require("c.ensemble.processes")
 local java = require("support.java")
