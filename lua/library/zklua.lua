@@ -243,7 +243,7 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---  waiting recipes rejoin the wait queue in a new position. "stop" does not, and they fail with SESSIONEXPIRED
 ---@field on_error fun(message: string, traceback: string)|nil  receives errors raised in handlers, and in tasks that
 ---  are not waited for; default: print to standard error
----@field log fun(level: string, message: string)|nil  receives log messages about connections and stalls
+---@field log fun(level: string, message: string)|nil  your logger, for messages about connections and stalls
 ---@field id string|nil  identifies this client to others in locks and elections; default "host/pid"
 ---@field session { id: string, password: string }|nil  resume an existing session, as returned by `c:session()`
 ---@field fail_fast boolean|nil  while disconnected, fail calls with NOTCONNECTED instead of waiting for a connection;
@@ -1361,7 +1361,7 @@ function Client:root() end
 ---@return string resolved  the path within the chroot
 function Client:resolve(path) end
 
---- Removes a one-time watch that was set with the `watch` option.
+--- Removes (cancels) a one-time watch that was set with the `watch` option. For `c:watch`, call `stream:close()`.
 ---
 --- ```lua
 --- local created = zk.event()

@@ -54,7 +54,7 @@ M.APPLIED = {
       .. "a migration. Ensemble members always do." },
   } },
   { title = "Resource limits", rows = {
-    { "maxClientCnxns", "Maximum number of connections from one IP address; 0 means no limit." },
+    { "maxClientCnxns", "Connection limit: the maximum number from one IP address; 0 means no limit." },
     { "maxCnxns", "Maximum number of client connections; 0 means no limit." },
     { "globalOutstandingLimit", "Number of queued requests, of all clients, above which clients are throttled." },
     { "jute.maxbuffer",

@@ -7,7 +7,7 @@ local words = require "zklua.cli.admin.words"
 local FIRST, EVERY = 0.5, 2 -- seconds: see live.lua
 
 return {
-  summary = "show the state of each server and whether the ensemble has a quorum",
+  summary = "show each server's state, which is the leader, and whether there is a quorum",
   options = {
     { "-w --watch", "refresh continuously; press q to quit" },
   },
