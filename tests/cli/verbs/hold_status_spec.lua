@@ -2,6 +2,7 @@
 local file = require("support.file")
 local ports = require("support.ports")
 local program = require("support.program")
+local slow_disk = require("support.slow_disk")
 local uv = require("luv")
 local verbs = require("zklua.cli.verbs")
 local zkserver = require("support.zkserver")
@@ -25,10 +26,10 @@ describe("--started-file #once", function()
   end)
 
   -- Starts a shell line in which `z` is zklua, $P a new path, and $S the option with its file.
-  local function start(line, stdin)
-    return program.start({ "sh", "-c", 'z() { "$Z" "$@"; }; ' .. line }, { stdin = stdin, cwd = dir, env = {
-      Z = program.zklua(), P = path, S = "--started-file " .. marker, ZKLUA_SERVER = server.connect_string,
-    } })
+  local function start(line, stdin, env)
+    env = env or {}
+    env.Z, env.P, env.S, env.ZKLUA_SERVER = program.zklua(), path, "--started-file " .. marker, server.connect_string
+    return program.start({ "sh", "-c", 'z() { "$Z" "$@"; }; ' .. line }, { stdin = stdin, cwd = dir, env = env })
   end
 
   local function expect(line, status, text, message)
@@ -73,11 +74,32 @@ describe("--started-file #once", function()
       local holder = start(('exec "$Z" %s $P -- sh -c "echo mine; cat"'):format(name), true)
       holder:says("mine")
       local waiter = start(('exec "$Z" %s $S $P -- echo never'):format(name))
-      assert.is_true(zkserver.wait_for(60, function() return file.read(marker) == "" end) and true)
+      assert.is_true(zkserver.wait_for(60, function()
+        return select(2, start("z ls -R $P"):finish().stdout:gsub("_c_", "")) == 2
+      end) and true)
       waiter:kill("sigkill")
       assert.same({ "", "" }, { waiter:finish().stdout, file.read(marker) })
       holder:kill("sigterm")
       holder:finish()
+    end)
+
+    it("keeps " .. name .. " from starting the command after it was killed with the file still empty", function()
+      local disk = slow_disk(assert(uv.fs_mkdtemp(dir .. "/disk-XXXXXX")))
+      local holder = start(('exec "$Z" %s $P -- sh -c "echo mine; cat"'):format(name), true)
+      holder:says("mine")
+      local waiter = start(('exec "$Z" %s $S $P -- echo never'):format(name), nil, disk.env)
+      assert.is_true(zkserver.wait_for(60, function() return file.read(marker) == "" end) and true)
+      disk:hold("started")
+      holder:kill("sigterm")
+      holder:finish()
+      assert.is_true(zkserver.wait_for(60, function() return disk:reached() end) and true)
+      waiter:kill("sigkill")
+      assert.is_true(zkserver.wait_for(60, function()
+        uv.run("nowait")
+        return not uv.kill(waiter.pid, 0)
+      end) and true)
+      disk:release()
+      assert.same({ "", "" }, { waiter:finish().stdout, file.read(marker) })
     end)
 
     it("must be a regular file that " .. name .. " can write", function()
@@ -95,6 +117,11 @@ describe("--started-file #once", function()
     expect('z semaphore $P-s 1 -- "$Z" semaphore -n -E 0 $S $P-s 1 -- echo never', 0, "")
     expect("z once $P-done -- true; z once $S $P-done -- echo never", 0, "")
     expect("z once -t 1 $P-bad -- false; z once -t 1 $S $P-bad -- echo never", 76, "")
+  end)
+
+  it("uses up no attempt of once if there is no room for the line", function()
+    expect("trap '' XFSZ; ulimit -f 0; z once -t 1 $S $P -- echo never", 64, "", "cannot write --started-file")
+    expect("z once -t 1 $S $P -- true", 0, "started\n")
   end)
 
   it("keeps the command from starting if it can no longer be written", function()

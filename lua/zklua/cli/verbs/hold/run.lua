@@ -30,7 +30,7 @@ function M.status_help(own)
   return [[
 Exit status: that of COMMAND, or the signal that terminated it. If zklua itself fails, it is
 64 for a usage error, or if no server is specified;
-69 if ZooKeeper is unreachable;
+69 if ZooKeeper is unreachable at the start (later, a waiter keeps trying);
 70 if the session expired or the lock may have been lost, so COMMAND was terminated or not started;
 ]] .. (own and own .. ";\n" or "") .. [[
 126 if COMMAND cannot be run, and 127 if it is not found;
@@ -40,7 +40,7 @@ With --compat, errors that would give 64, 69, 75 or 76 give 1.
 
 COMMAND can exit with these statuses too. To tell "never ran" from "ran and failed", pass a new file
 from `mktemp` to --started-file. Afterwards, `[ -s FILE ]` is false if COMMAND never started. Do not
-reuse a file: a usage error may leave it unchanged.]]
+reuse a file: another run truncates it, and a usage error may leave it unchanged.]]
 end
 
 local TERM, KILL, CONT = 15, 9, 18
@@ -329,6 +329,10 @@ function M.run(client, command, words, options)
   end
   local sealed = held and seal(client, command, held, options.path)
   local unmark, problem = started_file.mark(options.started_file) -- may be slow, so before the deadline is checked
+  if unmark and options.started_file and select(2, command.asked()) then
+    unmark() -- the caller may have seen zklua exit with the file still empty
+    unmark, problem = nil, "zklua was killed before the command started"
+  end
   if not unmark then
     unseal(sealed)
     return nil, problem, CANNOT_RUN

@@ -9,13 +9,14 @@ local FLAGS = uv.constants.O_WRONLY + uv.constants.O_CREAT + uv.constants.O_NONB
 local MODE = tonumber("666", 8)
 
 --- The entry for a command's `options`.
-M.OPTION = { "--started-file FILE", "empty FILE, and write a line to it if COMMAND starts" }
+M.OPTION = { "--started-file FILE", "truncate FILE, and write a line to it if COMMAND starts" }
 
--- Replaces the contents of the file. Returns whether it was empty before, or nil and a message.
+-- Writes the line, and then truncates the file to `size` bytes. So a full disk is found when the file is emptied,
+-- before the command has used up an attempt of `once`. Returns whether the file was empty before, or nil and a message.
 ---@param name string
----@param text string
+---@param size integer
 ---@return boolean|nil was_empty, string|nil message
-local function replace(name, text)
+local function replace(name, size)
   local descriptor, problem = uv.fs_open(name, FLAGS, MODE)
   local stat, done
   if descriptor then
@@ -23,10 +24,9 @@ local function replace(name, text)
     if stat and stat.type ~= "file" then
       problem = "not a regular file"
     elseif stat then
-      done, problem = uv.fs_write(descriptor, text, 0)
-      if done then
-        done, problem = uv.fs_ftruncate(descriptor, #text)
-      end
+      done, problem = uv.fs_write(descriptor, TEXT)
+      local is_truncated, why = uv.fs_ftruncate(descriptor, done and size or math.min(size, stat.size))
+      done, problem = done and is_truncated, problem or why
     end
     uv.fs_close(descriptor)
   end
@@ -41,7 +41,7 @@ end
 ---@param name string|nil  nil: the option was not given
 ---@return true|nil ok, string|nil message
 function M.clear(name)
-  local message = name and select(2, replace(name, ""))
+  local message = name and select(2, replace(name, 0))
   return not message or nil, message
 end
 
@@ -52,7 +52,7 @@ end
 function M.mark(name)
   local was_empty, message
   if name then
-    was_empty, message = replace(name, TEXT)
+    was_empty, message = replace(name, #TEXT)
   end
   return not message and function()
     M.clear(was_empty and name or nil)
