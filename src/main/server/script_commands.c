@@ -8,13 +8,15 @@
 
 #include "main/server/errors.h"
 
-#define FOREGROUND "run `zklua server` or `zklua server ZOO.CFG`, which stays in the foreground"
+#define FOREGROUND                                                                                 \
+    "run `zklua server --data DIR` or `zklua server ZOO.CFG`, which stays in the foreground"
 
 static const struct {
     const char *word;
     const char *advice;
 } commands[] = {
-    { "start", FOREGROUND "; for the background, use `zkServer.sh start` or a systemd service" },
+    { "start", FOREGROUND "; for the background, install zklua and use its `zkServer.sh start` "
+                          "or its systemd service" },
     { "start-foreground", FOREGROUND },
     { "stop", "press Ctrl-C or send the server SIGTERM; if zkServer.sh started it, use "
               "`zkServer.sh stop`" },

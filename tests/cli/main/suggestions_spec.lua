@@ -23,7 +23,8 @@ describe("a guessed command #once", function()
   end
 
   for word, advice in pairs({
-    start = "use `zkServer.sh start`", ["start-foreground"] = "run `zklua server` or `zklua server ZOO.CFG`",
+    start = "use its `zkServer.sh start`",
+    ["start-foreground"] = "run `zklua server --data DIR` or `zklua server ZOO.CFG`",
     stop = "use `zkServer.sh stop`", restart = "use `zkServer.sh restart`", status = "run `zklua -s HOST:PORT status`",
   }) do
     it("server " .. word .. " names the right one", function()
@@ -58,7 +59,7 @@ end)
 describe("a refused connection #once", function()
   local port = ports.reserve(1)[1]
   local here, other = "127.0.0.1:" .. port, "127.0.0.2:" .. port
-  local START, NAME = ("`zklua server --port %d`"):format(port), "with -s HOST:PORT"
+  local START, NAME = ("`zklua server --data DIR --port %d`"):format(port), "with -s HOST:PORT"
 
   -- The last line of the errors.
   local function failure(status, servers, ...)
@@ -74,7 +75,7 @@ describe("a refused connection #once", function()
   it("on this host suggests zklua server and -s", function()
     for _, text in ipairs({ failure(3, here, "ls", "/"), failure(3, "localhost:" .. port, "ls", "/"),
       failure(3, here, "status"), failure(3, here, "top", "-n", "1"), failure(69, here, "lock", "/a", "--", "true"),
-      failure(3, here, "-e", "assert(zk.connect())") }) do
+      failure(3, here, "doctor"), failure(3, here, "-e", "assert(zk.connect())") }) do
       assert.same({ start = true, name = true }, advice(text), text)
     end
   end)

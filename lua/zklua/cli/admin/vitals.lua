@@ -334,8 +334,11 @@ function M.outage(read_only)
       read_only == 1 and " serves" or "s serve")
 end
 
--- Returns the command line's advice for servers that cannot be reached, with a separator, or "".
-local function connection_advice(records, sh)
+--- Returns the command line's advice for servers that cannot be reached, with a separator, or "".
+---@param records zklua.admin.Vitals[]
+---@param sh table|nil
+---@return string
+function M.connection_advice(records, sh)
   local endpoints, problems = {}, {}
   for i, record in ipairs(records) do
     endpoints[i], problems[i] = record.server, record.problem or ""
@@ -365,7 +368,8 @@ function M.verdict(all, sh)
   elseif learners == 0 and down + hanging + unknown == #records then
     local first = (records[1] or all[1]).problem:gsub("^%u+: ", "")
     return nil, ("NOTCONNECTED: cannot reach any server: %s%s%s"):format(first,
-      #records > 1 and (", and %d more"):format(#records - 1) or "", connection_advice(records, sh)), "NOTCONNECTED"
+      #records > 1 and (", and %d more"):format(#records - 1) or "", M.connection_advice(records, sh)),
+      "NOTCONNECTED"
   elseif learners > 0 then
     if hanging == 0 then
       return true -- the leader is one that cannot be asked from here

@@ -36,7 +36,7 @@ function M.advice(runtime, endpoints, failures, is_console)
   if endpoints[2] then
     advice = "check that the servers are running and listen on those addresses"
   elseif port then
-    advice = ("start your server (`zklua server%s` starts a new one)"):format(
+    advice = ("start your server (`zklua server --data DIR%s` starts a new one)"):format(
       port == DEFAULT_PORT and "" or " --port " .. port)
   end
   if is_default(runtime, endpoints) then

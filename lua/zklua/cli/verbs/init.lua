@@ -59,7 +59,7 @@ local MEANT = {
   mkdir = { "ensure" }, touch = { "create" }, add = { "create" }, write = { "set" }, update = { "set" },
   remove = { "delete", "deleteall" }, mv = { "cp" }, rename = { "cp" }, acquire = { "lock" },
   put = { "set", "queue" }, push = { "queue" }, pop = { "queue" }, take = { "queue" },
-  ui = { "page" }, web = { "page" },
+  ui = { "page" }, web = { "page" }, webui = { "page" }, dashboard = { "page" },
   backup = { "dump",
     hint = "to back up a whole server, copy its data directory and run `zklua server --salvage COPY BACKUP`" },
 }

@@ -19,6 +19,7 @@ local servers = require "zklua.cli.admin.servers"
 local ward = require "zklua.cli.admin.doctor.ward"
 local words = require "zklua.cli.admin.words"
 local zoo_cfg = require "zklua.cli.admin.zoo_cfg"
+local vitals = require "zklua.cli.admin.vitals"
 
 local M = {}
 
@@ -62,7 +63,7 @@ local function leave_out_ours(patients, client, from, to)
 end
 
 -- Why nobody is reached; nil: somebody is.
-local function unreachable(ensemble)
+local function unreachable(ensemble, advice_to_connect)
   local names = {}
   for i, server in ipairs(ensemble.servers) do
     names[i] = server.where
@@ -74,8 +75,9 @@ local function unreachable(ensemble)
   if not first then
     return "NOTCONNECTED: no member of the ensemble responds at its listed address; list the members with -s"
   end
-  return ("NOTCONNECTED: %s: %s%s"):format(table.concat(names, ", "), first.problem, first.expires and ""
-    or "; to check for a full disk, run `zklua doctor DIR` on the server's host, where DIR is its dataDir")
+  return ("NOTCONNECTED: %s: %s%s%s"):format(table.concat(names, ", "), first.problem, advice_to_connect,
+    first.expires and ""
+      or "; to check for a full disk, run `zklua doctor DIR` on the server's host, where DIR is its dataDir")
 end
 
 local function look_at_nodes(sh, report, client, ensemble)
@@ -195,7 +197,7 @@ function M.servers(sh, report, named, is_quick)
   local look = message
   local current = look.endpoints.members or {}
   local ensemble = ensemble_of(patients, current[1] and current or members)
-  message = unreachable(ensemble)
+  message = unreachable(ensemble, vitals.connection_advice(look.records, sh))
   if message then
     return nil, message, "NOTCONNECTED"
   elseif client then
