@@ -7,6 +7,8 @@ import { place } from "./values.js";
 /** @typedef {{ state: "healthy" | "degraded" | "failed" | "unknown", text: string, details: string[] }} Health */
 
 const EVERY = 2000, AT_FIRST = 250; // milliseconds between two requests, and until the first sample is there
+const PATIENCE = 5000; // milliseconds for an answer: zklua page or a tunnel to it can hang
+const SILENT = "zklua page is not responding.";
 
 // Each state has a sign as well as a colour.
 const SIGNS = { healthy: "✓", degraded: "!", failed: "✕", unknown: "?" };
@@ -38,8 +40,9 @@ export function follow_health() {
     if (document.hidden) {
       return;
     }
-    const health = await get("health").catch((/** @type {Error} */ error) =>
-      ({ state: "unknown", text: "Health unknown", details: [error.message] }));
+    const signal = AbortSignal.timeout(PATIENCE);
+    const health = await get("health", { signal }).catch((/** @type {Error} */ error) =>
+      ({ state: "unknown", text: "Health unknown", details: [signal.aborted ? SILENT : error.message] }));
     show_health(health);
     clearTimeout(timer);
     timer = setTimeout(ask, health.is_pending ? AT_FIRST : EVERY);

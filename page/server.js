@@ -27,8 +27,8 @@ async function ask(address, options) {
 }
 
 /** The JSON of an address below api/. */
-export async function get(address) {
-  return (await ask(address)).json();
+export async function get(address, options) {
+  return (await ask(address, options)).json();
 }
 
 async function* lines(body) {

@@ -147,7 +147,9 @@ describe("the named addresses and the member list", function()
 
   it("do not call a new member down that the leader counts", function()
     serve(list_of({ at(1), at(2), nil, dead() }), "zk_learners\t2\n")
-    assert.equal("leader, follower, not a member*, unreachable", (look({ at(1), at(2), dead() })))
+    local modes, seen = look({ at(1), at(2), dead() })
+    assert.equal("leader, follower, not a member*, unreachable", modes)
+    assert.equal("3 of 3 serving", require("zklua.cli.page.health").of(seen, true).text)
   end)
 
   it("do not take a load balancer for a removed server, or for a member that is down", function()

@@ -7,6 +7,58 @@ local visitors = require "support.visitor"
 local zk = require "zklua"
 local zkserver = require "support.zkserver"
 
+describe("the health of a sample", function()
+  local THREE = { {}, {}, {} }
+
+  local function up(mode, extra)
+    extra = extra or {}
+    extra.mode = mode
+    return extra
+  end
+
+  local function out(mode)
+    return { mode = mode, problem = "no answer" }
+  end
+
+  local function of(records, members, is_complete)
+    local seen = {}
+    for i, record in ipairs(records) do
+      record.server = "zk" .. i
+      seen[i] = { record = record }
+    end
+    return health.of({ records = records, seen = seen, endpoints = { members = members }, unasked = 0,
+      is_complete = is_complete ~= false }, false)
+  end
+
+  for name, case in pairs({
+    ["counts a member that only the leader reaches"] =
+      { "healthy", "3 of 3 serving", { up("leader"), up("follower"), out("unreachable") }, THREE },
+    ["does not call a member down that may be serving"] =
+      { "unknown", "1 of 3 serving, 2 unknown", { up("leader"), out("unknown"), out("silent") }, THREE },
+    ["is unknown if no server reports its state"] = { "unknown", "Health unknown", { out("silent") } },
+    ["tells a missing leader from a missing quorum"] =
+      { "failed", "No leader: 0 of 3 serving", { out("looking"), out("looking"), out("down") }, THREE },
+    ["leaves out second addresses and former members"] = { "healthy", "3 of 3 serving", { up("leader"), up("follower"),
+      up("follower"), up("follower", { alias_of = "zk2" }), { mode = "down", problem = "gone", member = false } },
+      THREE },
+  }) do
+    it(name, function()
+      local found = of(case[3], case[4])
+      assert.same({ case[1], case[2] }, { found.state, found.text })
+    end)
+  end
+
+  it("is unknown without a member list, and says why", function()
+    local found = of({ up("follower") }, nil, false)
+    assert.same({ "unknown", "1 of 1 named servers serving" }, { found.state, found.text })
+    assert.matches("the member list is not available", found.details[1])
+  end)
+
+  it("is pending before the first one", function()
+    assert.is_true(health.of(nil, true).is_pending)
+  end)
+end)
+
 describe("the health in the header #once", function()
   local started
 
