@@ -32,5 +32,5 @@ export function bar(seconds) {
 /** A sample bar with its explanation, for a view that has bars. */
 export function bar_legend() {
   return h("p", { class: "note scale" }, h("span", { class: "bar", "aria-hidden": true }, h("i", { style: { width: "50%" } })),
-    `${SCALE} Colour marks waiters, or items without a consumer.`);
+    `${SCALE} It is coloured if clients wait, or a queue has no consumer.`);
 }
