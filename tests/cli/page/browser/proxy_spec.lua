@@ -10,7 +10,7 @@ describe("the web UI behind nginx #once", function()
     visitor = visitors.start({ "-s", "memory:" })
     local found = {}
     for directive in files.read("docs/operating/web-ui.md"):gmatch("\n| `([^`]*;)` |") do
-      found[#found + 1] = directive:gsub(":8080", ":" .. visitor.port)
+      found[#found + 1] = directive:gsub(":8090", ":" .. visitor.port)
     end
     directives = table.concat(found, "\n")
   end)

@@ -30,7 +30,7 @@ page -s prod --write   use other servers, and allow changes
 
 The URL contains a random secret that is new on every start, and access requires it. The web UI
 listens on 127.0.0.1, so other hosts cannot reach it. For remote access, run
-`ssh -t -L 8080:127.0.0.1:8080 HOST zklua page --port 8080` and open the printed URL locally. If no
+`ssh -t -L 8090:127.0.0.1:8090 HOST zklua page --port 8090` and open the printed URL locally. If no
 server is reachable, the web UI still starts and reports that.
 
 The URL also has a new host name on every start, such as 1f0c9a2b.localhost, so that nothing that
