@@ -59,9 +59,10 @@ def estimate(part: Part, case: str, subject: str, figure: str, divisor: float = 
 
 
 def cell(part: Part, case: str, subject: str, figure: str) -> str:
-    """Only rates show their spread, so that the tables stay readable."""
+    """Only rates show their spread, so that the tables stay readable. The others keep two digits: with one, a p99
+    can be rounded to less than its p50."""
     found = estimate(part, case, subject, figure)
-    return found.with_spread() if figure == "rate" else str(found)
+    return found.with_spread() if figure == "rate" else rounded(found.value)
 
 
 def link_to(heading: str) -> str:
@@ -216,7 +217,7 @@ class Page:
             rate, p50, p99 = (self.pair(part, case, "%s, %s" % (kind, label), figure)
                               for figure in ("rate", "p50_us", "p99_us"))
             rows.append([label, *(one.with_spread() for one in rate), str(rate[0] / rate[1]),
-                         *(" / ".join(map(str, pair)) for pair in (p50, p99))])
+                         *(" / ".join(rounded(one.value) for one in pair) for pair in (p50, p99))])
             if case in HEADLINES:
                 self.headline(HEADLINES[case], "apache", *rate)
         self.blocks.append(table(["requests", "zklua, per second", "Apache, per second", "ratio",
@@ -245,9 +246,9 @@ class Page:
             The versions were zklua {zklua}, Apache ZooKeeper {apache} on Java {java}, Apache's multi-threaded C client
             {c_client}, kazoo {kazoo} and Curator {curator}. Other disks, more cores and a real network will give other
             figures and ratios.""".format(**versions))
-        self.text("""The spread, such as ±10%, is half the range from the lowest to the highest round; a figure from one
-            round has none. A figure ends with the first digit that its spread makes uncertain, and has at most two
-            significant digits. Ratios are zklua's figure divided by the peer's, before rounding.""")
+        self.text("""Rates and the summary show their spread, such as ±10%: half the range from the lowest to the
+            highest round. A figure from one round has none. Figures have at most two significant digits, and one
+            can be all that the spread supports. Ratios are zklua's figure divided by the peer's, before rounding.""")
 
     def summary(self) -> None:
         self.blocks += ["## " + SUMMARY,

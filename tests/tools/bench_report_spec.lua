@@ -83,6 +83,15 @@ describe("bench/report --saved #once", function()
     assert.truthy(text:gsub("%s+", " "):find(wanted, 1, true), wanted .. " is not in:\n" .. text)
   end
 
+  it("does not round a p99 to less than its p50", function()
+    local rounds = results.server.rounds["set 1 1"].zklua
+    for i, p99 in ipairs({ 120, 140, 900 }) do
+      rounds[i] = cjson.decode(cjson.encode(rounds[1]))
+      rounds[i].p50_us, rounds[i].p99_us = 110, p99
+    end
+    has(report().page, "| 110 / 200 | 140 / 200 |")
+  end)
+
   it("writes medians and the method to the page, and baselines only to standard output", function()
     local rounds = results.server.rounds["set 1 1"].zklua
     for i, rate in ipairs({ 2000, 1234.5 }) do
