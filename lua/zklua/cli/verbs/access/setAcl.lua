@@ -105,10 +105,9 @@ return {
   details = [[
 setAcl /app world:anyone:r,ip:10.0.0.0/8:cdrwa
 setAcl -R /app auth::cdrwa   give access only to the user of --auth or addauth
-setAcl -R /app digest:USER:HASH:cdrwa   HASH is the Base64 SHA-1 of USER:PASSWORD
 
 The permissions are c (create children), d (delete children), r (read), w (write) and a (admin:
-change the ACL).]],
+change the ACL). In the entry digest:USER:HASH:PERMS, HASH is the Base64 SHA-1 of USER:PASSWORD.]],
 
   run = function(sh, args)
     local acl, message, code = acl_text.parse(args.acl, sh.compat)
