@@ -50,7 +50,8 @@ describe("doctor, of servers that are well, #once", function()
     silent:stop()
     assert.same({ 0, "note words, note purge, note disk" }, { status, table.concat(list, ", ") })
     assert.equal(silent.dir .. "/data", findings[2].where) -- which it refuses to name
-    assert.matches("4lw.commands.whitelist=srvr,mntr,conf,cons,dump", findings[1].advice, 1, true)
+    assert.equal("add to zoo.cfg: 4lw.commands.whitelist=srvr,ruok,mntr,conf,cons,dump,wchs,wchc,rate,slow",
+      findings[1].advice)
     assert.is_nil(of_memory:finish().stdout:find("Disks", 1, true))
     assert.same({ 0, "" }, { of_local.code, of_local.stderr })
     assert.matches("^No problems found: %d+ checks passed %(%-v lists them%)\n$", of_local.stdout)
