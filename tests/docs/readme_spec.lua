@@ -72,11 +72,13 @@ describe("the README #slow #once", function()
     local script = { "set -e", "if command -v zklua; then exit 99; fi" }
     for _, line in ipairs(commands()) do
       if not line:find("^tools/test") then
-        script[#script + 1] = line:gsub("job%.lua", '"$HOME/job.lua"')
+        -- Root's local: does not follow HOME, so the tour and the README's own setting get a private one.
+        script[#script + 1] = line:gsub("job%.lua", '"$HOME/job.lua"'):gsub("=local:", "=" .. place.servers)
+          :gsub("^tools/run", "ZKLUA_SERVER=" .. place.servers .. " %0")
       end
     end
     local result = program.run({ "bash", "-c", table.concat(script, "\n") }, { env = {
-      HOME = home, PATH = home .. "/fake:/usr/bin:/bin", ZKLUA_SERVER = place.servers,
+      HOME = home, PATH = home .. "/fake:/usr/bin:/bin", ZKLUA_SERVER = false,
     } })
     assert.same({ 0, 0 }, { result.code, result.signal }, result.stderr)
     assert.matches("^run: installed the 'zklua' command[^\n]*\n$", result.stderr)
