@@ -117,19 +117,19 @@ local bugs = {
     { file = "lua/zklua/contender/held.lua",
       from = [[
   if not held._node.session.alive then
-    lose(held, SESSION_ENDED) -- nothing]],
+    held:_lose_because("the session has ended") -- nothing]],
       to = [[
   if false then
-    lose(held, SESSION_ENDED) -- nothing]] },
+    held:_lose_because("the session has ended") -- nothing]] },
   },
   {
     name = "leads-on", trial = "election", matrix = "lock", fault = "expired",
     what = "a leader is not notified that its session expired, and its writes are not fenced",
     { file = "lua/zklua/contender/held.lua",
       from = [[
-local function lose(held, reason)]],
+function Held:_lose_because(reason)]],
       to = [[
-local function lose(held, reason)
+function Held:_lose_because(reason)
   if reason == SESSION_ENDED then
     return
   end]] },

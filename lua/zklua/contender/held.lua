@@ -52,16 +52,16 @@ local function assign(held, key, value)
 end
 
 -- "lock /nightly"
-local function name_of(held)
-  return held._of.what .. " " .. held._of.path
+function Held:_name()
+  return self._of.what .. " " .. self._of.path
 end
 
 -- "lock /nightly, held by web-3/812 for 4 s"
 local function describe(held)
   if held._over then
-    return ("%s, %s"):format(name_of(held), held._over == "lost" and "lost" or "no longer held")
+    return ("%s, %s"):format(held:_name(), held._over == "lost" and "lost" or "no longer held")
   end
-  return ("%s, held by %s for %.0f s%s"):format(name_of(held), held._of.id,
+  return ("%s, held by %s for %.0f s%s"):format(held:_name(), held._of.id,
     held._client.runtime:now() - held._since, held.doubt and ", in doubt" or "")
 end
 
@@ -100,33 +100,34 @@ function Held:_lose(message)
   end
 end
 
-local function lose(held, reason)
-  held:_lose(("LOST: %s is no longer held: %s"):format(name_of(held), reason))
+function Held:_lose_because(reason)
+  self:_lose(("LOST: %s is no longer held: %s"):format(self:_name(), reason))
 end
 
 -- Loses it unless `stat`, which is false for a missing node, shows our node at `path`.
-local function verify(held, path, stat)
-  if stat and stat.ephemeral_owner ~= held._node.session.id then
-    lose(held, "its node " .. path .. " belongs to another session")
-  elseif not (stat and ephemeral.is_same(held._node, stat)) then
-    lose(held, "its node " .. path .. " was deleted")
+function Held:_verify(path, stat)
+  if stat and stat.ephemeral_owner ~= self._node.session.id then
+    self:_lose_because("its node " .. path .. " belongs to another session")
+  elseif not (stat and ephemeral.is_same(self._node, stat)) then
+    self:_lose_because("its node " .. path .. " was deleted")
   end
 end
 
 -- The paths of a node of ours: one, or both of a pair.
-local function paths_of(node)
+function Held:_paths()
+  local node = self._node
   return { node.path, node.reusable ~= node.path and node.reusable or nil }
 end
 
 -- Reads our nodes, and sets watches on them. Returns true if it has to wait for those now.
 local function watch(held, read)
   local node = held._node
-  for _, path in ipairs(paths_of(node)) do
+  for _, path in ipairs(held:_paths()) do
     local data, stat, code = held._client:get(path, read)
     if not data and code ~= "NONODE" then
       return nil, stat, code
     elseif node == held._node then -- `_move` may have replaced it
-      verify(held, path, data and stat)
+      held:_verify(path, data and stat)
     end
     if held._over or node ~= held._node then
       return false
@@ -148,7 +149,7 @@ local function follow(held)
     if watching then
       wake:wait()
     end
-    for _, path in ipairs(held._node.reusable and paths_of(held._node) or {}) do
+    for _, path in ipairs(held._node.reusable and held:_paths() or {}) do
       client:unwatch(path, "data", wake) -- it has not fired, or it is on a successor's node
     end
     if code and not held._over and not (retry.PASSING[code] and retry.pause(client)) then
@@ -205,10 +206,10 @@ function Held.new(client, node, of, options)
     _off = nil, -- takes off what `on_end` of the session tells
   }, options and options.meta or meta)
   held._off = node.session:on_end(function()
-    lose(held, SESSION_ENDED)
+    held:_lose_because(SESSION_ENDED)
   end)
   if not node.session.alive then
-    lose(held, SESSION_ENDED)
+    held:_lose_because(SESSION_ENDED)
   elseif not (options and options.unwatched) then
     follow_soon(held)
   end
@@ -288,14 +289,14 @@ end
 --- What is no longer ours, lost or released: nil, message, "LOST".
 function Held:_gone()
   if self._over == "released" then
-    return nil, "LOST: " .. name_of(self) .. " was released", "LOST"
+    return nil, "LOST: " .. self:_name() .. " was released", "LOST"
   end
   return nil, self.lost.reason, "LOST"
 end
 
 --- The paths that exist as long as it is ours.
 function Held:_guarding()
-  return self._guards or paths_of(self._node)
+  return self._guards or self:_paths()
 end
 
 --- The holds of one node each that this one consists of.
@@ -331,7 +332,7 @@ local function pin(held, inner, limits)
   if stat == nil then
     return message, code
   end
-  verify(held, path, stat)
+  held:_verify(path, stat)
   for i = 1, stat and inner.guards or 0 do
     if inner.paths[i] == path then
       inner.operations[i][3] = stat.version
@@ -369,7 +370,7 @@ function Guarded:commit(given)
     return nil, failure, why
   end
   if not held._node.session.alive then
-    lose(held, SESSION_ENDED) -- nothing of ours may be written on a later session
+    held:_lose_because("the session has ended") -- nothing of ours may be written on a later session
   end
   if held._over then
     return held:_gone()
@@ -384,7 +385,7 @@ function Guarded:commit(given)
     self._inner.committed = false -- a node was written or replaced since `pin` read it
     return self:commit(options)
   elseif index and index <= #guards then
-    lose(held, "its node " .. guards[index] .. " was deleted")
+    held:_lose_because("its node " .. guards[index] .. " was deleted")
     return held:_gone()
   elseif held._over == "lost" then
     return held:_gone()
@@ -395,7 +396,7 @@ end
 local guarded = {
   __index = Guarded,
   __tostring = function(self)
-    return tostring(self._inner) .. ", fenced by " .. name_of(self._held)
+    return tostring(self._inner) .. ", fenced by " .. self._held:_name()
   end,
 }
 
@@ -489,7 +490,7 @@ local function pack(...)
 end
 
 local function run_out(held)
-  return held.lost.reason or "LOST: " .. name_of(held) .. " has expired"
+  return held.lost.reason or "LOST: " .. held:_name() .. " has expired"
 end
 
 --- Runs `fn(held)`; once it is lost, every wait inside returns LOST. What pcall says of it.
