@@ -113,8 +113,8 @@ local bugs = {
   {
     name = "no-guard", trial = "lock",
     what = "fenced writes do not check the holder's node",
-    { file = "lua/zklua/contender/held.lua", from = "    inner:check(path)", to = '    inner:check("/")' },
-    { file = "lua/zklua/contender/held.lua",
+    { file = "lua/zklua/contender/fenced.lua", from = "    inner:check(path)", to = '    inner:check("/")' },
+    { file = "lua/zklua/contender/fenced.lua",
       from = [[
   if not held._node.session.alive then
     held:_lose_because("the session has ended") -- nothing]],
@@ -133,7 +133,7 @@ function Held:_lose_because(reason)
   if reason == SESSION_ENDED then
     return
   end]] },
-    { file = "lua/zklua/contender/held.lua", from = "    inner:check(path)", to = '    inner:check("/")' },
+    { file = "lua/zklua/contender/fenced.lua", from = "    inner:check(path)", to = '    inner:check("/")' },
   },
   {
     name = "reads-while-written", trial = "rwlock",

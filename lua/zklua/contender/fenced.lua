@@ -1,0 +1,191 @@
+--- The fenced writes of a hold: one transaction checks the holder's node and writes. held.lua adds these methods.
+local check = require "zklua.base.check"
+local containers = require "zklua.contender.containers"
+local nodes = require "zklua.client.nodes"
+local paths = require "zklua.base.path"
+
+local unpack = table.unpack or unpack
+local COMMIT = check.kinds({ repeatable = "boolean" })
+
+local Held = {}
+
+local Guarded = {}
+
+--- The builder of a transaction whose first operation is the check of our node.
+for _, name in ipairs({ "create", "set", "delete", "check" }) do
+  Guarded[name] = function(self, ...)
+    self._inner[name](self._inner, ...)
+    return self
+  end
+end
+
+-- Whether one of the program's operations writes the data of `path`.
+local function sets(inner, path)
+  for i = inner.guards + 1, #inner.operations do
+    if inner.paths[i] == path and inner.operations[i][1] == "set" then
+      return true
+    end
+  end
+  return false
+end
+
+-- The server checks a guard by name and version only. So a node whose name can be reused is read first, and the
+-- transaction then requires the version that was read. Returns message and code if the read fails.
+local function pin(held, inner, limits)
+  local path = held._node.reusable
+  local stat, message, code = held._client:exists(path, limits)
+  if stat == nil then
+    return message, code
+  end
+  held:_verify(path, stat)
+  for i = 1, stat and inner.guards or 0 do
+    if inner.paths[i] == path then
+      inner.operations[i][3] = stat.version
+    end
+  end
+end
+
+-- Does the reads that a few transactions need first. Returns the options for the commit, or nil, message, code.
+local function prepare(self, options)
+  for _, held in ipairs(self._held:_singles()) do
+    local node = held._node
+    local sets_parent = node.name and sets(self._inner, node.parent)
+    if (node.reusable or sets_parent) and not held._over and node.session.alive then
+      local deadline, fail_fast, once = held._client.connection:limits(options, COMMIT)
+      local limits, message, code = { deadline = deadline, fail_fast = fail_fast }, nil, nil
+      options = { deadline = deadline, fail_fast = fail_fast, repeatable = once }
+      if sets_parent then
+        containers.before_write(held._client, node, limits)
+      end
+      if node.reusable then
+        message, code = pin(held, self._inner, limits)
+      end
+      if code and not held._over then
+        return nil, message, code
+      end
+    end
+  end
+  return options
+end
+
+function Guarded:commit(given)
+  local held, guards = self._held, self._held:_guarding()
+  local options, failure, why = prepare(self, given)
+  if why then
+    return nil, failure, why
+  end
+  if not held._node.session.alive then
+    held:_lose_because("the session has ended") -- nothing of ours may be written on a later session
+  end
+  if held._over then
+    return held:_gone()
+  end
+  local results, message, code, index = self._inner:commit(options)
+  if results then
+    for _ = 1, #guards do
+      table.remove(results, 1)
+    end
+    return results
+  elseif code == "BADVERSION" and index and index <= #guards and options ~= given then
+    self._inner.committed = false -- a node was written or replaced since `pin` read it
+    return self:commit(options)
+  elseif index and index <= #guards then
+    held:_lose_because("its node " .. guards[index] .. " was deleted")
+    return held:_gone()
+  elseif held._over == "lost" then
+    return held:_gone()
+  end
+  return nil, message, code, index and index - #guards
+end
+
+local guarded = {
+  __index = Guarded,
+  __tostring = function(self)
+    return tostring(self._inner) .. ", fenced by " .. self._held:_name()
+  end,
+}
+
+function Held:transaction()
+  local inner, guards = self._client:transaction(), self:_guarding()
+  inner.guards = #guards
+  for _, path in ipairs(guards) do
+    inner:check(path)
+  end
+  return setmetatable({ _held = self, _inner = inner }, guarded)
+end
+
+local CALL_OPTIONS = { timeout = true, deadline = true, fail_fast = true, repeatable = true }
+
+-- One operation under the guard; its options are split into its own and those of the commit.
+local function one(held, name, options, ...)
+  local operation, call = {}, {}
+  for key, value in pairs(options or {}) do
+    (CALL_OPTIONS[key] and call or operation)[key] = value
+  end
+  local transaction = held:transaction()
+  local arguments = { ... }
+  arguments[#arguments + 1] = operation
+  transaction[name](transaction, unpack(arguments))
+  local results, message, code = transaction:commit(call)
+  if not results then
+    return nil, message, code
+  end
+  return results[1]
+end
+
+local SET_TRIES = 8 -- as of c:set
+
+function Held:set(path, data, options)
+  local client, wanted = self._client, options or {}
+  local deadline, fail_fast, once = client.connection:limits(options, nodes.SET)
+  nodes.check_creation_acls(options)
+  local limits = { deadline = deadline, fail_fast = fail_fast }
+  local function guarded_write(name, version, acl)
+    return one(self, name, { version = version, acl = acl, deadline = deadline, fail_fast = fail_fast,
+      repeatable = once }, path, data)
+  end
+  for try = 1, SET_TRIES do
+    local result, message, code = guarded_write("set", wanted.version)
+    if result then
+      return result.stat
+    elseif code ~= "NONODE" or not wanted.create or try == SET_TRIES then
+      return nil, message, code
+    end
+    result, message, code = guarded_write("create", nil, wanted.acl)
+    local stat = result and result.stat
+    if result and not stat then -- Apache's server does not tell it
+      stat, message, code = client:exists(path, limits)
+    elseif code == "NONODE" then
+      result, message, code = client:ensure(paths.parent(path) or "/",
+        { deadline = deadline, fail_fast = fail_fast, acl = nodes.parents_acl(wanted) })
+    end
+    if stat then
+      return stat
+    elseif not result and code ~= "NODEEXISTS" then
+      return nil, message, code
+    end
+  end
+end
+
+function Held:create(path, data, options)
+  local result, message, code = one(self, "create", options, path, data or "")
+  if not result then
+    return nil, message, code
+  end
+  return result.path, result.stat
+end
+
+function Held:delete(path, options)
+  local wanted = {}
+  for key, value in pairs(options or {}) do
+    wanted[key] = value
+  end
+  wanted.missing_ok = nil
+  local result, message, code = one(self, "delete", wanted, path)
+  if result or code == "NONODE" and options and options.missing_ok then
+    return true
+  end
+  return nil, message, code
+end
+
+return Held
