@@ -585,7 +585,7 @@ function Channel:close() end
 
 --- The result of `zk.run`.
 ---@class zklua.RunResult
----@field code integer  exit status
+---@field code integer  exit status, or 128 plus `signal` if a signal terminated the child
 ---@field signal integer  number of the signal that terminated the child, or 0
 ---@field stdout string|nil  standard output, if captured
 ---@field stderr string|nil  standard error, if captured

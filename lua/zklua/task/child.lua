@@ -92,6 +92,9 @@ function M.run(runtime, argv, options)
     end
     task:park(deadline)
   end
+  if result.signal ~= 0 then
+    result.code = 128 + result.signal
+  end
   return readable.record(result)
 end
 

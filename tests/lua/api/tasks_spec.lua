@@ -96,6 +96,14 @@ describe("a program", function()
     assert(c:close())
   end)
 
+  program("reports 128 plus the signal that killed a child", function(_, zk)
+    local cases = { ["kill -9 $$"] = { 137, 9 }, ["kill $$"] = { 143, 15 }, ["exit 137"] = { 137, 0 } }
+    for script, expected in pairs(cases) do
+      local result = assert(zk.run({ "sh", "-c", script }))
+      assert.same(expected, { result.code, result.signal })
+    end
+  end)
+
   program("ends a child that takes too long", function(_, zk)
     local began = zk.now()
     local result, _, code = zk.timeout(0.2, zk.run, { "sleep", "60" })
