@@ -2,9 +2,12 @@
 local retry = require "zklua.contender.retry"
 local revocation = require "zklua.contender.revocation"
 
-local SHORT = 0.01 -- seconds; what is released before is not worth a watch
+local SHORT = 0.01 -- seconds; a hold that is released sooner is not worth a watch
 
--- Reads our nodes, and sets watches on them. Returns true if it has to wait for those now.
+-- Reads the hold's nodes, and sets watches on them. Returns true if the caller has to wait for those now.
+---@param held zklua.Held
+---@param read zklua.GetOptions
+---@return boolean|nil, any message, string|nil code
 local function watch(held, read)
   local node = held._node
   for _, path in ipairs(held:_paths()) do
@@ -23,8 +26,9 @@ local function watch(held, read)
   return true
 end
 
--- Follows our node until it is gone, and hears what is written into it. Looks again after each event
--- instead of believing it.
+-- Watches until the hold ends, and reads the nodes again after each event.
+---@param held zklua.Held
+---@return nil, string|nil message, string|nil code
 local function follow(held)
   local client, wake = held._client, held._client.runtime:event()
   local read = { watch = wake, deadline = client:never() }
@@ -38,13 +42,14 @@ local function follow(held)
       client:unwatch(path, "data", wake) -- it has not fired, or it is on a successor's node
     end
     if code and not held._over and not (retry.PASSING[code] and retry.pause(client)) then
-      return nil, message, code -- the end of the session is told by `on_end`
+      return nil, message, code -- `on_end` reports the end of the session
     end
   end
 end
 
--- What was handed out on one session and is not followed yet: one task looks after all of it, since
--- most is released before it is SHORT old.
+-- Starts the watches of a session's new holds. One task serves them all, since most are released within SHORT.
+---@param runtime zklua.Runtime
+---@param session zklua.Session
 local function look_after(runtime, session)
   repeat
     local young = session.young
@@ -59,6 +64,7 @@ local function look_after(runtime, session)
   session.young = nil
 end
 
+---@param held zklua.Held
 local function follow_soon(held)
   local runtime, session = held._client.runtime, held._node.session
   if not session.young then
