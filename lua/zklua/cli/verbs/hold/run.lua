@@ -6,6 +6,7 @@
 --- That order holds for session expiry only: if the holder's node is deleted, the next holder starts at once.
 local connect_string = require "zklua.session.connect_string"
 local duration = require "zklua.cli.display.duration"
+local renewals = require "zklua.session.renewal"
 local servers = require "zklua.session.servers"
 local programs = require "zklua.cli.shell.programs"
 local started_file = require "zklua.cli.verbs.hold.started_file"
@@ -46,9 +47,8 @@ end
 local TERM, KILL, CONT = 15, 9, 18
 local SIGNALS = 128 -- a shell adds the number of the signal to this
 
---- Of the session's timeout: how often a server is asked, so that an outage is counted from its
---- beginning; how long before the end SIGKILL comes, and how long before that SIGTERM.
-local ASK, MARGIN, GRACE = 1 / 10, 1 / 6, 1 / 6
+--- Of the session's timeout: how long before the end SIGKILL comes, and how long before that SIGTERM.
+local MARGIN, GRACE = 1 / 6, 1 / 6
 --- A follower of Apache's tells the leader once in half a tick who is alive, and a tick is 2 s. Of a
 --- short timeout, a quarter.
 local MARGIN_LEAST, MARGIN_MOST = 1, 1 / 4
@@ -231,18 +231,7 @@ function Run:hold()
   end
   local end_at, kill_at = M.signal_times(deadline, timeout)
   local next_at = self.command.hold(self.what, end_at, kill_at)
-  local pause = next_at and math.max(next_at - self.runtime:now(), 0) or math.huge
-  return math.min(pause, timeout * ASK), end_at
-end
-
--- The answer to a sync comes from the leader, who has the session. Where none comes the deadlines stay where
--- they are.
-function Run:ask()
-  local client, timeout = self.client, select(2, self.held:valid_until())
-  while not self.over do
-    client:sync("/", { timeout = timeout })
-    self.runtime:sleep(timeout * ASK)
-  end
+  return next_at and math.max(next_at - self.runtime:now(), 0) or math.huge, end_at
 end
 
 -- Ends all that still lives below us: asks it, waits a little, and then does not ask. Who is another user's
@@ -317,7 +306,7 @@ function M.run(client, command, words, options)
   local self = setmetatable({
     client = client, runtime = runtime, command = command, held = held,
     what = options.kind .. " " .. options.path,
-    ended = runtime:event(), has_ended = false, over = false, stopped = false,
+    ended = runtime:event(), has_ended = false, stopped = false,
   }, Run)
   if held then
     uv.os_setenv("ZKLUA_TOKEN", held.token_text)
@@ -362,6 +351,7 @@ function M.run(client, command, words, options)
   end)
   local off = held and held.lost:on(function()
     self:hold()
+    self.ended:set()
   end)
   local left = false
   local off_asked = options.leaves and held.asked:on(function()
@@ -371,9 +361,9 @@ function M.run(client, command, words, options)
     command.signal(TERM)
     command.signal(CONT)
   end)
-  if held then
-    runtime:daemon(self.ask, self)
-  end
+  local stop_renewing = held and renewals.add(held._node.session, function()
+    self:hold()
+  end)
   if options.on_start then
     options.on_start()
   end
@@ -390,8 +380,8 @@ function M.run(client, command, words, options)
   if signal or lost or left or asked or self.stopped then
     runtime:shield(self.end_all, self, lost and 0 or LEFTOVERS)
   end
-  self.over = true
-  if off then
+  if held then
+    stop_renewing()
     off()
   end
   command.release()
