@@ -132,8 +132,8 @@ for _, name in ipairs({
   "Client:listing", "Client:listings", "Client:siblings",
   "Client:is_closed",
   "Task:cut_short", "Task:interrupted", "Task:label", "Task:limit_of_scopes", "Task:on_end", "Task:park",
-  "Task:sleep_until",
-  "Flag:on", "Held:extend", "Held:new", "Held:run", "Held:with",
+  "Task:hold_back", "Task:leases", "Task:sleep_until",
+  "Flag:on", "Held:extend", "Held:new",
 }) do
   INTERNAL[name] = true
 end

@@ -231,6 +231,7 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---  UNIMPLEMENTED on ClickHouse Keeper (experimental). The thread resumes the session on its own connection, with the
 ---  client's TLS, SASL and credentials, so state handlers see "disconnected" and "connected" afterwards. The stall
 ---  warning appears only if the call outlasts `max_block`, or the thread could not keep the session
+---@field grace zklua.Grace|nil  the default for functions that run under a hold. Default: `ZKLUA_GRACE`, else 0
 ---@field auth { [1]: string, [2]: string }[]|nil  credentials as scheme and ID pairs:
 ---  `{ { "digest", "user:password" } }`
 ---@field acl zklua.AclArgument|nil  default ACL of the nodes that this client creates; default "open"
@@ -1800,6 +1801,28 @@ zk.layouts = {} ---@type zklua.Layout[]
 
 -- Held locks and fencing tokens ----------------------------------------------------------------
 
+--- The grace period: how many seconds before the end of the lease a holder gets LOST, so that its step-down code can
+--- finish before a successor starts. The lease ends at `held:valid_until()`. Give `grace` to the call, to the recipe or
+--- to `zk.connect`; the first of these applies. More than two thirds of the granted session timeout raises an error.
+---
+--- For the function of `with`, `campaign`, `once`, `share`, the `each` of a queue, partition or journal, and a task
+--- handler:
+---
+--- * The client renews the lease every tenth of the session timeout. If that fails, the lease *lapses* `grace` seconds
+---   before its end, and at least 1 s before it (a tenth of a timeout below 10 s).
+--- * Then `held.lost` is set, waits fail with LOST and children of `zk.run` are stopped. That includes the tasks of
+---   `zk.group`, but not those of `zk.spawn`, or code in `zk.shield`.
+--- * If the session survives, the node stays until the function returns, and fenced writes in `zk.shield` still work.
+---   The attempt does not count towards `tries`.
+--- * If the program was blocked or paused, the function's waits are suspended while the client asks the server, for up
+---   to half of the session timeout. If the session is alive, the function continues.
+--- * With `false`, LOST comes only when the node is deleted or the client gives up its session, usually a third of the
+---   timeout after the end of the lease. Only fencing then protects a resource.
+---
+--- A hold from `acquire`, `try`, `latch` or `take` lapses only if the call or the recipe has `grace`. Then `held.lost` is
+--- set, and the hold is released when the grace period is over, unless the program releases it sooner.
+---@alias zklua.Grace number|false
+
 --- A lock, leadership term or lease that this client holds.
 ---
 --- To guarantee mutual exclusion, use fencing. Either pass `token` to the protected resource and have it reject smaller
@@ -1820,8 +1843,8 @@ zk.layouts = {} ---@type zklua.Layout[]
 ---@field token number  fencing token, which increases with each new holder
 ---@field token_text string  the fencing token as hexadecimal text, "0x..."
 ---@field doubt boolean  true while the client is disconnected; the lock may still be held
----@field lost zklua.Flag  set permanently when the lock is lost: the session expired, the local deadline passed, or the
----  lock node was deleted
+---@field lost zklua.Flag  set permanently when the lock is lost: the session expired, the client gave it up, the
+---  lock node was deleted, or the lease lapsed (see `zklua.Grace`)
 ---@field asked zklua.Flag  set when another client requests a release; see `lock:revoke`
 local Held = {}
 
@@ -1844,13 +1867,14 @@ local Held = {}
 ---@return boolean valid  true if the lock is still held
 function Held:valid(options) end
 
---- Returns the time until which `valid` stays true if no server responds again. Use it for work that must stop by then
---- and needs time to do so, such as a child process.
+--- Returns the time until which `valid` stays true if no server responds again. This is the end of the lease. For work
+--- that needs time to stop, see `zklua.Grace`.
 ---@return number deadline  a time on the `zk.now()` clock; 0 once the lock is no longer held
 ---@return number timeout  the session timeout in seconds; the deadline is this long after each answered ping
 function Held:valid_until() end
 
---- Sleeps, but wakes immediately if the lock is lost.
+--- Sleeps, but wakes immediately if the lock is lost. Unless `grace` is false, it never returns true after the end of
+--- the lease: it then sleeps until the lease is renewed or the lock is lost.
 ---
 --- Errors: LOST (with false), CANCELLED.
 ---@param seconds number  how long to sleep
@@ -1953,6 +1977,7 @@ function Held:release() end
 ---  in kazoo, and that pattern needs `sees`: without it, zklua fails with FOREIGN
 ---@field reentrant boolean|nil  allow the task that holds the lock to acquire it again; default false, in which case
 ---  that raises an error
+---@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
 
 --- Returns a fair, exclusive distributed lock. Missing parent nodes are created when the lock is acquired.
 ---
@@ -2000,11 +2025,19 @@ local Lock = {}
 ---@field timeout number|nil  another name for `wait`
 ---@field deadline number|nil  alternative to `wait`: a time on the `zk.now()` clock
 
+--- Options of a call that waits for a hold.
+---@class zklua.AcquireOptions: zklua.WaitOptions
+---@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
+
+--- Options of `lock:try`.
+---@class zklua.LockTryOptions: zklua.CallOptions
+---@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
+
 --- Acquires the lock, runs `fn(held)` and releases the lock. Succeeds if the lock was held until `fn` returned. An
 --- error in `fn` is raised again after the release.
 ---
---- If the session ends while `fn` runs, the waits inside `fn` fail with LOST. `with` then also fails with LOST, whether
---- `fn` returns or raises that error through `assert`.
+--- If the lease cannot be renewed in time, or the lock's node is deleted, the waits inside `fn` fail with LOST. `with`
+--- then also fails with LOST, whether `fn` returns or raises that error through `assert`; see `zklua.Grace`.
 ---
 --- ```lua
 --- local ok, result = c:lock("/locks/reports"):with({ wait = 30 }, function(held)
@@ -2015,7 +2048,7 @@ local Lock = {}
 --- ```
 ---
 --- Errors: BUSY (the message names the holder and when it arrived), LOST, CANCELLED, FOREIGN, and the common errors.
----@param options zklua.WaitOptions|number|nil  time limit for acquiring the lock; may be omitted
+---@param options zklua.AcquireOptions|number|nil  time limit for acquiring the lock; may be omitted
 ---@param fn fun(held: zklua.Held): ...  runs while the lock is held
 ---@return true|nil ok  true on success
 ---@return any ...  the results of `fn`; on failure, the error message and code
@@ -2031,7 +2064,7 @@ function Lock:with(options, fn) end
 --- ```
 ---
 --- Errors: BUSY (`wait` has passed; the message names the holder), CANCELLED, FOREIGN, and the common errors.
----@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
+---@param options zklua.AcquireOptions|number|nil  time limit, as options or in seconds
 ---@return zklua.Held|nil held  the held lock
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
@@ -2049,7 +2082,7 @@ function Lock:acquire(options) end
 --- ```
 ---
 --- Errors: BUSY (with false), FOREIGN, and the common errors.
----@param options zklua.CallOptions|nil  time limit of the call
+---@param options zklua.LockTryOptions|nil  time limit of the call
 ---@return zklua.Held|false|nil held  the held lock, or `false, message, "BUSY"` with a message that names the holder
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
@@ -2162,6 +2195,7 @@ function WriteHeld:downgrade() end
 ---  the data of `path`
 ---@field id string|nil  identifies the holder to other clients; default: the client's `id`
 ---@field dialect "curator"|"kazoo"|nil  node layout; default "curator"
+---@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
 
 --- Returns a counting semaphore: a lock with a fixed number of permits, which are granted in order of arrival.
 ---
@@ -2201,7 +2235,7 @@ function Client:semaphore(path, options) end
 local Semaphore = {}
 
 --- Options of `semaphore:with` and `semaphore:acquire`.
----@class zklua.PermitOptions: zklua.WaitOptions
+---@class zklua.PermitOptions: zklua.AcquireOptions
 ---@field count integer|nil  number of permits; default 1. Several permits are returned as one `zklua.HeldTogether`
 
 --- Acquires permits, runs `fn(held)` and releases them, like `lock:with`.
@@ -2236,7 +2270,7 @@ function Semaphore:with(options, fn) end
 function Semaphore:acquire(options) end
 
 --- Options of `semaphore:try`.
----@class zklua.TryOptions: zklua.CallOptions
+---@class zklua.TryOptions: zklua.LockTryOptions
 ---@field count integer|nil  number of permits; default 1
 
 --- Acquires permits only if they are free and no other client is waiting for a release. See `c:semaphore`.
@@ -2276,7 +2310,8 @@ function Semaphore:contenders(options) end
 --- ```
 ---@param locks (zklua.Lock|zklua.Semaphore|string)[]  locks and semaphores of this client; a string stands for the lock
 ---  at that path
----@param options zklua.ContainerOptions|nil  of the locks that are given as paths; other options log a warning
+---@param options { container: boolean|nil, grace: zklua.Grace|nil }|nil  `container` is for the locks that are given as
+---  paths, and `grace` defaults to the longest of the locks' own; other options log a warning
 ---@return zklua.Multilock multilock  the combined lock
 function Client:multilock(locks, options) end
 
@@ -2285,7 +2320,7 @@ function Client:multilock(locks, options) end
 local Multilock = {}
 
 --- Acquires all locks, runs `fn(held)` and releases them, like `lock:with`.
----@param options zklua.WaitOptions|number|nil  time limit for acquiring the locks; may be omitted
+---@param options zklua.AcquireOptions|number|nil  time limit for acquiring the locks; may be omitted
 ---@param fn fun(held: zklua.HeldTogether): ...  runs while the locks are held
 ---@return true|nil ok  true on success
 ---@return any ...  the results of `fn`; on failure, the error message and code
@@ -2301,7 +2336,7 @@ function Multilock:with(options, fn) end
 --- ```
 ---
 --- Errors: BUSY (`wait` has passed; the message names a holder), CANCELLED, FOREIGN, and the common errors.
----@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
+---@param options zklua.AcquireOptions|number|nil  time limit, as options or in seconds
 ---@return zklua.HeldTogether|nil held  the held locks
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
@@ -2310,7 +2345,7 @@ function Multilock:acquire(options) end
 --- Acquires the locks only if all of them are free.
 ---
 --- Errors: BUSY (with false), FOREIGN, and the common errors.
----@param options zklua.CallOptions|nil  time limit of the call
+---@param options zklua.LockTryOptions|nil  time limit of the call
 ---@return zklua.HeldTogether|false|nil held  the held locks, or `false, message, "BUSY"`
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
@@ -2336,6 +2371,7 @@ function Multilock:try(options) end
 ---  the next leader, but does not displace the current one. If all priorities are equal, the longest-waiting candidate
 ---  is next. Otherwise, a candidate that has let others go first may end up behind its equals
 ---@field fallback string|nil  the ID that `leader` reports when ZooKeeper is unreachable
+---@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
 
 --- Returns a leader election, in which one of many candidates is the leader and another takes over when it fails
 --- (failover). Guarantees and failure handling are those of `c:lock`. A leadership term is a `zklua.Held`.
@@ -2370,8 +2406,10 @@ local Election = {}
 --- Becomes a candidate and runs `fn(term)` each time it is elected. When `fn` returns, the leader steps down and
 --- `campaign` returns. If `fn` raises an error, the leader steps down and the error is raised again.
 ---
---- If leadership is lost, the waits inside `fn` fail with LOST. After `fn` has returned, or has raised that error
---- through `assert`, the client becomes a candidate again.
+--- If leadership is lost, the waits inside `fn` fail with LOST; see `zklua.Grace`. After `fn` has returned, the
+--- client becomes a candidate again. It also does if `fn` raises an error that only passes on the loss of a connection
+--- or hold, as `assert(term:set(...))` does in an outage: LOST, CONNECTIONLOSS, NOTCONNECTED, SESSIONEXPIRED, or the
+--- TIMEOUT of a request. That error ends the term and is logged.
 ---
 --- ```lua
 --- assert(c:election("/scheduler"):campaign(function(term)
@@ -2381,9 +2419,10 @@ local Election = {}
 ---
 --- Errors: CANCELLED, CLOSED, FOREIGN, and the common errors.
 ---@param fn fun(term: zklua.Held): ...  runs while this candidate is the leader
+---@param options { grace: zklua.Grace|nil }|nil  seconds to step down before the lease ends; may also precede `fn`
 ---@return true|nil ok  true on success
 ---@return any ...  the results of `fn`; on failure, the error message and code
-function Election:campaign(fn) end
+function Election:campaign(fn, options) end
 
 --- Becomes a candidate and waits until it is elected. Call `term:release()` to step down.
 ---
@@ -2394,7 +2433,7 @@ function Election:campaign(fn) end
 --- ```
 ---
 --- Errors: BUSY (`wait` has passed; the message names the leader), CANCELLED, FOREIGN, and the common errors.
----@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
+---@param options zklua.AcquireOptions|number|nil  time limit, as options or in seconds
 ---@return zklua.Held|nil term  the leadership term
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
@@ -2526,6 +2565,7 @@ function Election:appoint(id, options) end
 ---  other consumers do not support leases, set `lease = false`
 ---@field container boolean|nil  true: create the queue's missing parents as containers, which the server deletes when
 ---  they are empty; default false, which creates persistent nodes
+---@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
 
 --- The item format of a queue. All clients of a path must use the same dialect.
 ---
@@ -2635,7 +2675,7 @@ function Queue:put_all(list, options) end
 ---
 --- Errors: EMPTY (no item arrived in time), CLOSED (this handle was closed), FOREIGN (a child may be an item in another
 --- `dialect`), and the common errors.
----@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
+---@param options zklua.AcquireOptions|number|nil  time limit, as options or in seconds
 ---@return zklua.Item|nil item  the item
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
@@ -2713,6 +2753,7 @@ function Queue:peek(options) end
 ---@field pause number|nil  seconds before a failed item is requeued; default 1
 ---@field wait number|nil  return `true` after this many seconds without an item, once the server has confirmed
 ---  that none is ready; default: no limit
+---@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
 
 --- Runs a consumer: calls `fn(item)` for each item, in separate tasks. The item is complete when `fn` returns. `fn` can
 --- also finish the item itself with `done`, `release` or `fail`.
@@ -3192,6 +3233,7 @@ function MemberGroup:wait(count, options) end
 ---@field id string|nil  identifies who ran the job to other clients; default: the client's `id`
 ---@field container boolean|nil  create `path/lock` and its missing parents as containers; default
 ---  true. The records of runs are always persistent
+---@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
 
 --- Runs a job on only one of many machines, once per period. A typical use is a cron job that is installed on ten
 --- machines. With `fn`, this is a shorthand for `c:once(path, options):run(fn)`.
@@ -3229,7 +3271,7 @@ local Once = {}
 --- Errors: EXHAUSTED (too many runs have failed, and none starts until the period ends), BUSY (`wait` has passed and
 --- another run is in progress), LOST (the lock was lost during the run), the error that `fn` returned, and the common
 --- errors.
----@param options zklua.WaitOptions|number|nil  how long to wait for another run; may be omitted
+---@param options zklua.AcquireOptions|number|nil  how long to wait for another run; may be omitted
 ---@param fn fun(held: zklua.Held): ...  the job
 ---@return boolean|nil done  true if this call ran the job; false if it was already done
 ---@return any ...  after true, the results of `fn`; after false, a message that says who ran the job; on failure, the
@@ -3652,7 +3694,7 @@ function Journal:readers(options) end
 -- Shared computation ---------------------------------------------------------------------------
 
 --- Options of `c:share`.
----@class zklua.ShareOptions: zklua.WaitOptions
+---@class zklua.ShareOptions: zklua.AcquireOptions
 ---@field container boolean|nil  create missing parents as containers, which the server deletes when they are empty;
 ---  default true
 
@@ -3820,6 +3862,7 @@ function Ids:next(options) end
 ---@field container boolean|nil  false creates `PATH/members`, `PATH/locks` and their missing parents as persistent
 ---  nodes; default true: as containers, which the server deletes when they are empty. An item's lock is always a
 ---  container
+---@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
 
 --- Divides items such as shards among the members of a group, so that each item has one owner at a time. When a member
 --- joins or leaves, as few items as possible move. An item gets a new owner only after the previous owner's work on it,
@@ -3853,14 +3896,16 @@ local Partition = {}
 ---
 --- When an item must move, the waits inside `fn` fail with CANCELLED or LOST, and the item is released when `fn`
 --- returns. Put cleanup that needs to wait in `zk.shield`. If `fn` returns earlier, the member keeps the item. An error
---- in `fn` releases all items and is raised here.
+--- in `fn` releases all items and is raised here, unless it only passes on an outage, as in `election:campaign`. Then
+--- it is logged, and the item is assigned again.
 ---
 --- Errors: CANCELLED, CLOSED, SESSIONEXPIRED (if the session is not renewed).
 ---@param fn fun(item: string, held: zklua.Held): any  works on one item; `held` is the item's lock
+---@param options { grace: zklua.Grace|nil }|nil  seconds to stop the work before the lease ends
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
-function Partition:each(fn) end
+function Partition:each(fn, options) end
 
 --- Lists the items that this member owns now, without contacting the server.
 ---@return string[] items  the item names, sorted
@@ -3882,6 +3927,7 @@ function Partition:close() end
 ---@field container boolean|nil  false creates `PATH/Workers` and `PATH/Locks` as persistent nodes; default true: as
 ---  containers, which the server deletes when they are empty. The other folders are always persistent, and a task's
 ---  lock is always a container
+---@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
 
 --- Returns a pool of durable tasks that survive the failure of their workers. Any client can submit a task. Workers
 --- divide the tasks among themselves, take over those of a worker that dies, and hand some back when it returns. For
@@ -4006,6 +4052,7 @@ function Tasks:list(options) end
 ---@field pause number|nil  seconds before a failed task is retried; default 5
 ---@field settle number|nil  seconds from a worker joining or leaving until tasks are rebalanced; default 1
 ---@field results integer|nil  number of results to retain; default 1000
+---@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
 
 --- A task, as passed to a placement `policy`.
 ---@class zklua.Placed

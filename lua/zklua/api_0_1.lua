@@ -7,6 +7,8 @@
 local added_argument = require "zklua.base.added_argument"
 local check = require "zklua.base.check"
 local core = require "zklua.core"
+local errors = require "zklua.base.errors"
+local reasons = require "zklua.base.reasons"
 local tasks = require "zklua.task.task"
 local wrong = require "zklua.base.wrong"
 
@@ -15,6 +17,7 @@ local unpack = table.unpack or unpack
 local M = {}
 
 local CALL = check.kinds({})
+local TRY = check.kinds({ grace = "any" })
 local WEAK = { __mode = "kv" }
 
 local function pack(...)
@@ -46,14 +49,15 @@ end
 ---@param runtime zklua.Runtime
 ---@param fn function
 ---@param run fun(body: function): ...
+---@param meta table|nil  for the object that carries an error
 ---@return table outcome, table|nil results
-local function run_opaque(runtime, fn, run)
+local function run_opaque(runtime, fn, run, meta)
   local results, failure
   local function body(...)
     local task = assert(runtime:current())
     results = pack(xpcall(fn, tasks.keep_trace(task), ...))
     if not results[1] then
-      failure = { error = results[2], trace = task.trace, task = task }
+      failure = setmetatable({ error = results[2], trace = task.trace, task = task }, meta)
       error(failure, 0)
     end
   end
@@ -512,7 +516,7 @@ end
 ---@param options any
 ---@return any ...
 function Lock:try(lock, options)
-  return acquired(self, lock, "try", added_argument.options(lock._client, "lock:try", options, CALL))
+  return acquired(self, lock, "try", added_argument.options(lock._client, "lock:try", options, TRY))
 end
 
 -- Returns `fn` as a function that takes a target and passes its proxy on.
@@ -530,8 +534,8 @@ function Lock:with(lock, options, fn)
   if fn == nil then
     options, fn = nil, options
   end
-  local source = setmetatable({ acquire = function(_, limits)
-    return on_one_session(lock._client:present_session(), lock, "acquire", limits)
+  local source = setmetatable({ _acquire = function(_, limits)
+    return on_one_session(lock._client:present_session(), lock, "_acquire", limits)
   end }, { __index = lock })
   local outcome, results = run_opaque(lock._client.runtime, given_proxy(self, Held, fn), function(body)
     return source:with(options, body)
@@ -551,11 +555,20 @@ end
 
 ---@param election zklua.Election
 ---@param fn any
+---@param options any
 ---@return any ...
-function Election:campaign(election, fn)
+function Election:campaign(election, fn, options)
+  if type(fn) == "table" and type(options) == "function" then
+    fn, options = options, fn
+  end
+  -- contender/outage.lua may read the error, except for the LOST that 0.1 raised.
+  local readable = { __tostring = function(failure)
+    local text = tostring(failure.error)
+    return errors.code_of(text) == "LOST" and not text:find(reasons.LAPSED, 1, true) and "" or text
+  end }
   return bare(run_opaque(election._client.runtime, given_proxy(self, Held, fn), function(body)
-    return election:campaign(body)
-  end))
+    return election:campaign(body, options)
+  end, readable))
 end
 
 ---@param proxy zklua.Proxy

@@ -125,11 +125,17 @@ end
 
 --- Lets everything else that is ready run, sockets first. For long computations.
 function Runtime:pause()
-  local _, message, code = self:waiter("pause")
+  local task, message, code = self:waiter("pause")
+  if not code then
+    self.scheduler.sleep(0)
+    task:hold_back()
+    if task.scope ~= task and task:leases()[1] then -- work under a hold must not get one more round
+      message, code = task:interrupted()
+    end
+  end
   if code then
     return nil, message, code
   end
-  self.scheduler.sleep(0)
   return true
 end
 
@@ -255,7 +261,7 @@ end
 
 --- What is about to wait here: the running task, or a coroutine of the program's inside of it.
 --- Raises where nothing can wait, before anything has begun. Then message and code, where its waits
---- must end.
+--- must end. It suspends a task whose lease is in doubt.
 function Runtime:waiter(what)
   if self.dropped[1] then
     clean_up(self.dropped)
@@ -268,6 +274,7 @@ function Runtime:waiter(what)
     task = find_waiter(self, what)
   end
   if task.code or task.scope ~= task then
+    task:hold_back()
     return task, count_refused(task)
   end
   return task

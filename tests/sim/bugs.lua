@@ -282,8 +282,8 @@ function Held:_lose_because(reason)
     { file = "lua/zklua/recipes/once.lua",
       from = '      run.state = "failed"\n', to = '      run.state = "dead"\n' },
     { file = "lua/zklua/recipes/once.lua",
-      from = "elseif at - run.start < self._every then",
-      to = 'elseif run.state == "failed" and at - run.start < self._every and run.seconds ~= nil then' },
+      from = "elseif at - run.start < self._every",
+      to = 'elseif run.state == "failed" and at - run.start < self._every and run.seconds ~= nil' },
   },
   {
     name = "replaces-unseen", trial = "settings",

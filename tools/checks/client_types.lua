@@ -226,6 +226,8 @@ function Connection:close_soon(timeout) end
 ---@field id string|nil  nil until a server has granted it
 ---@field timeout number|nil  likewise
 ---@field ended_code zklua.Code|nil
+---@field renewal zklua.Renewal|nil
+---@field young zklua.Held[]|nil  see contender/node_watch.lua
 local Session = {}
 
 ---@param endpoints string[]
@@ -247,6 +249,9 @@ function Session:forked() end
 
 ---@return boolean
 function Session:valid() end
+
+---@return number
+function Session:valid_until() end
 
 ---@param fn fun(code: zklua.Code)
 ---@return fun() remove
@@ -298,6 +303,12 @@ function Task:interrupted() end
 
 ---@param deadline number|nil
 function Task:park(deadline) end
+
+---@return zklua.Lease[]
+function Task:leases() end
+
+---@return boolean
+function Task:hold_back() end
 
 ---@param message string|nil
 ---@param code zklua.Code|nil

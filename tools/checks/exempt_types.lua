@@ -20,7 +20,30 @@
 ---@field _client zklua.Client
 ---@field _node zklua.Ephemeral
 ---@field _over "released"|"lost"|nil
+---@field _depth integer
+---@field _scoped boolean|nil
+---@field _scopes integer|nil
+---@field _is_shared boolean|nil
+---@field _wake zklua.Event|nil
+---@field _leases zklua.Lease[]|nil
+---@field _plain_lease zklua.Lease|nil
+---@field _pending_writes integer|nil
+---@field _shown_lapse number|nil
+---@field _name fun(self: zklua.Held): string
+---@field _paths fun(self: zklua.Held): string[]
+---@field _verify fun(self: zklua.Held, path: string, stat: any)
+---@field _loss_message fun(self: zklua.Held, reason: string): string
+---@field _lose_because fun(self: zklua.Held, reason: string)
+---@field _lapse fun(self: zklua.Held)
+---@field _drop fun(self: zklua.Held)
 ---@field _gone fun(self: zklua.Held): nil, string, string
+
+--- task/task.lua
+---@class zklua.Scope
+---@field task zklua.Task
+---@field lease zklua.Lease|nil
+---@field told boolean|nil
+---@field cancel fun(self: zklua.Scope, message: string, code: string)
 
 --- contender/line.lua
 ---@class zklua.Line

@@ -18,6 +18,9 @@ local KINDS = {
   seconds = { "a number of seconds", function(value) -- below 0 is 0, math.huge is never
     return type(value) == "number" and value == value
   end },
+  grace = { "a non-negative number of seconds, or false", function(value)
+    return value == false or type(value) == "number" and value >= 0
+  end },
   version = { "an integer", function(value)
     return is_whole(value, -2 ^ 31, 2 ^ 31 - 1)
   end },

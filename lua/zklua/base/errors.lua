@@ -2,6 +2,7 @@
 --- code, the path, the operation, and what to do where that helps.
 local core = require "zklua.core"
 local paths = require "zklua.base.path"
+local reasons = require "zklua.base.reasons"
 local wrong = require "zklua.base.wrong"
 
 local M = {}
@@ -62,7 +63,7 @@ local SENTENCES = {
       .. (op == "reconfig" and "; " .. M.RECONFIG_SERVERS or "")
   end,
   CONNECTIONLOSS = "the connection was lost before the reply arrived ({op} {path})",
-  TIMEOUT = "timed out waiting for a reply ({op} {path})",
+  TIMEOUT = reasons.NO_REPLY .. " ({op} {path})",
   CANCELLED = "the task was cancelled ({op} {path})",
   NOTCONNECTED = function(_, attempt)
     if attempt == "retry" then

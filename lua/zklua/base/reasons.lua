@@ -8,6 +8,9 @@ return {
   SIGNAL = "CANCELLED: interrupted by a signal",
   IN_C_FUNCTION = "inside a C function",
   IN_PLAIN_COROUTINE = "inside a coroutine that was not created with zk.coroutine",
+  NO_REPLY = "timed out waiting for a reply",
+  NOT_HELD = "is no longer held",
+  LAPSED = "its lease could not be renewed in time", -- `once` stores this one: do not reword it
   OTHER_DIALECT = "is a contender in the dialect",
   SAME_DIALECT = "the same dialect in all clients",
 }

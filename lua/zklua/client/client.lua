@@ -6,6 +6,7 @@ local colon = require "zklua.base.colon"
 local connect_string = require "zklua.session.connect_string"
 local core = require "zklua.core"
 local deadlines = require "zklua.task.deadline"
+local graces = require "zklua.client.grace"
 local keepalive = require "zklua.session.keepalive"
 local nodes = require "zklua.client.nodes"
 local check = require "zklua.base.check"
@@ -37,7 +38,7 @@ local CONNECT = {
   on_error = "function",
   log = "function", id = "string", session = "table", fail_fast = "boolean",
   reply_max = "number", request_max = "number|string", repeatable = "boolean", wait = "boolean",
-  follow_config = "boolean", failover_delay = "any", max_block = "any",
+  follow_config = "boolean", failover_delay = "any", max_block = "any", grace = "grace",
 }
 
 --- Recipes are methods too; each file is loaded when it is first asked for.
@@ -196,6 +197,7 @@ function Client.options(runtime, servers, options)
   -- local: and memory: are standalone servers, and have no members to follow.
   options.follow_config = options.follow_config and connect_string.kind(place.endpoints[1]) == "tcp"
   options.max_block = keepalive.option(runtime, options.max_block, place.endpoints[1])
+  options.grace = graces.default(options)
   return options, unnamed
 end
 

@@ -5,6 +5,8 @@
 --- node brings that news. What it cannot know is how long this program stood still between a look
 --- at `valid()` and what follows, so writes that matter go through the guarded calls, where the
 --- server checks our node and writes in one transaction, or carry `token`.
+---
+--- A lapse of the lease (lease.lua) sets `lost` earlier, but leaves the node and `_over` as they are.
 local colon = require "zklua.base.colon"
 local core = require "zklua.core"
 local flags = require "zklua.task.flag"
@@ -12,12 +14,13 @@ local check = require "zklua.base.check"
 local ephemeral = require "zklua.contender.ephemeral"
 local fenced = require "zklua.contender.fenced"
 local follow_soon = require "zklua.contender.node_watch"
+local reasons = require "zklua.base.reasons"
 local reentry = require "zklua.contender.reentry"
-local running = require "zklua.contender.running"
 local times = require "zklua.contender.times"
 local wrong = require "zklua.base.wrong"
 
 local SESSION_ENDED = "the session has ended"
+local RECHECK = 1 / 100 -- of the session timeout: how often `sleep` looks for a renewal
 local VALID = { strict = "boolean" }
 
 local Held = { _depth = 1 } -- how often it was acquired, and not yet released
@@ -50,8 +53,8 @@ end
 
 -- "lock /nightly, held by web-3/812 for 4 s"
 local function describe(held)
-  if held._over then
-    return ("%s, %s"):format(held:_name(), held._over == "lost" and "lost" or "no longer held")
+  if held._over or held.lost.reason then
+    return ("%s, %s"):format(held:_name(), held.lost.reason and "lost" or "no longer held")
   end
   return ("%s, held by %s for %.0f s%s"):format(held:_name(), held._of.id,
     held._client.runtime:now() - held._since, held.doubt and ", in doubt" or "")
@@ -72,6 +75,14 @@ function Held.extend(class)
   return metatable_of(class)
 end
 
+---@param message string
+local function set_lost(held, message)
+  held.lost:set(message)
+  for _, lease in ipairs(held._leases or {}) do
+    lease:stop(message)
+  end
+end
+
 --- It is lost, for the reason in `message`.
 function Held:_lose(message)
   if self._over then
@@ -86,14 +97,33 @@ function Held:_lose(message)
   if self._node.delete and self._node.session.alive then -- half of a pair may be left
     ephemeral.sweep(self._client, self._node)
   end
-  self.lost:set(message)
+  set_lost(self, message)
   if self._wake then
     self._wake:set()
   end
 end
 
+---@param reason string
+---@return string
+function Held:_loss_message(reason)
+  return ("LOST: %s %s: %s"):format(self:_name(), reasons.NOT_HELD, reason)
+end
+
 function Held:_lose_because(reason)
-  self:_lose(("LOST: %s is no longer held: %s"):format(self:_name(), reason))
+  self:_lose(self:_loss_message(reason))
+end
+
+--- Stops all work under the hold, and keeps its node until it is released.
+function Held:_lapse()
+  if not self._over then
+    set_lost(self, self:_loss_message(reasons.LAPSED))
+  end
+end
+
+--- Whether its task has stopped using it. A new acquire then waits behind the node, which is deleted in the background.
+---@return boolean
+function Held:_is_leaving()
+  return self._over ~= nil or self._depth == self._pending_writes or self.lost:is_set() and (self._scopes or 0) == 0
 end
 
 -- Loses it unless `stat`, which is false for a missing node, shows our node at `path`.
@@ -149,8 +179,13 @@ function Held:valid(options)
   if options ~= nil then
     check.options(options, VALID)
   end
-  return not self._over and session.alive and session:valid()
-    and not (options and options.strict and not session.connected)
+  if self._over or self.lost.reason then
+    return false
+  elseif not session:valid() then
+    self._shown_lapse = session:valid_until() -- see running.lua
+    return false
+  end
+  return not (options and options.strict and not session.connected)
 end
 
 function Held:valid_until()
@@ -158,15 +193,29 @@ function Held:valid_until()
   return self._over and 0 or session:valid_until(), session.timeout
 end
 
+-- Whether the program has chosen `grace = false`, for its innermost work under the hold or for the client.
+---@return boolean
+local function ignores_lease(held)
+  local lease = held._leases and held._leases[#held._leases]
+  if lease then
+    return not lease:margins()
+  end
+  return held._client.connection.options.grace == false
+end
+
 function Held:sleep(seconds)
   check.value(seconds, "seconds", "seconds")
-  if not self._over then
+  local session = self._node.session
+  while not (self._over or self.lost.reason) do
     local lost, message, code = self.lost:wait(seconds)
-    if lost == nil then
+    if self.lost.reason then
+      break
+    elseif lost == nil then
       return nil, message, code
-    elseif not lost and not self._over then
+    elseif not self._over and (session:valid() or ignores_lease(self)) then
       return true
     end
+    seconds = session.timeout * RECHECK -- until the lease is renewed or the hold is lost
   end
   return false, select(2, self:_gone())
 end
@@ -186,6 +235,9 @@ function Held:_end()
   times.ended(self)
   ephemeral.untie(self._node)
   self._off()
+  while self._leases and self._leases[1] do
+    self._leases[1]:close()
+  end
   if self._wake then
     self._wake:set()
   end
@@ -214,7 +266,7 @@ end
 
 --- What is no longer ours, lost or released: nil, message, "LOST".
 function Held:_gone()
-  if self._over == "released" then
+  if not self.lost.reason and self._over == "released" then
     return nil, "LOST: " .. self:_name() .. " was released", "LOST"
   end
   return nil, self.lost.reason, "LOST"
@@ -230,10 +282,8 @@ function Held:_singles()
   return { self }
 end
 
-for _, methods in ipairs({ fenced, running }) do
-  for name, method in pairs(methods) do
-    Held[name] = method
-  end
+for name, method in pairs(fenced) do
+  Held[name] = method
 end
 
 colon(Held, "held")

@@ -21,6 +21,9 @@ function Inner:release()
     return true
   end
   self._released = true
+  if rawget(self, "_plain_lease") then
+    self._plain_lease:close()
+  end
   local inners = outer._inners
   for i = #inners, 1, -1 do
     if rawequal(inners[i], self) then

@@ -1,77 +1,127 @@
---- Runs a function under a hold. held.lua adds these methods.
+--- Runs a function under a hold, in a scope that gives it LOST when its lease ends: see lease.lua.
 local check = require "zklua.base.check"
 local errors = require "zklua.base.errors"
+local graces = require "zklua.client.grace"
+local leases = require "zklua.contender.lease"
 local reentry = require "zklua.contender.reentry"
 
 local unpack = table.unpack or unpack
 
-local Held = {}
+local M = {}
 
+---@param ... any
+---@return table
 local function pack(...)
   return { n = select("#", ...), ... }
 end
 
-local function run_out(held)
+---@param held zklua.Held
+---@return string
+local function expired(held)
   return held.lost.reason or "LOST: " .. held:_name() .. " has expired"
 end
 
---- Runs `fn(held)`; once it is lost, every wait inside returns LOST. What pcall says of it.
----@return table results
-function Held:_attempt(fn)
-  local runtime = self._client.runtime
-  local off
-  local results = pack(pcall(runtime.scope, runtime, function(scope)
-    off = self.lost and self.lost:on(function(reason)
-      scope:cancel(reason, "LOST")
-    end)
-    return fn(self)
-  end))
-  if off then
-    off()
+---@param scope zklua.Scope
+---@param lease zklua.Lease
+---@param fn fun(held: zklua.Held): ...
+---@return any ...
+local function call_in_scope(scope, lease, fn)
+  scope.lease = lease
+  lease:on_change(function()
+    if lease.reason then
+      scope:cancel(lease.reason, "LOST")
+      -- The function may see `held.lost` and return, and fenced writes could still record its work as complete.
+      scope.told = scope.told or lease.has_lapsed
+    end
+  end)
+  scope.task:hold_back()
+  if lease.reason then
+    return nil, lease.reason, "LOST"
   end
-  -- The end of the session ends a call under way before it ends this: an error that passes that on says no
-  -- more than LOST does.
-  if not results[1] and off and self._over ~= "released" and not self:valid()
-    and errors.code_of(results[2]) == "SESSIONEXPIRED" then
-    return pack(true, nil, run_out(self), "LOST")
-  end
-  return results
+  return fn(lease.held)
 end
 
---- Runs `fn(held)` as `_attempt` does, then releases. Returns whether it was ours to the end, and
---- what `fn` returned; raises what `fn` raised.
----@return boolean kept, table results
-function Held:run(fn)
-  self._scoped = true -- see reentry.lua
-  self._scopes = (self._scopes or 0) + 1
-  local results = self:_attempt(fn)
-  self._scopes = self._scopes - 1
-  local kept = self._over == "released" or self:valid()
+--- Calls `fn(held)` unless the hold is lost, and does not release it.
+---@param held zklua.Held
+---@param grace zklua.Grace
+---@param fn fun(held: zklua.Held): ...
+---@param is_step boolean|nil  it is one step of the work under the hold, so a lapse stops only `fn`
+---@return table results  those of pcall
+---@return string|nil reason  the message of LOST, if the function got it
+function M.call(held, grace, fn, is_step)
+  local runtime = held._client.runtime
+  local lease = leases.new(held, grace, not is_step and held._depth == 1) -- an outer hold has its own rule
+  local results = pack(pcall(runtime.scope, runtime, call_in_scope, lease, fn))
+  lease:close()
+  -- The end of a session fails the requests in flight before it ends the hold. That error says no more than LOST.
+  if not results[1] and held._over ~= "released" and not held:valid()
+    and errors.code_of(results[2]) == "SESSIONEXPIRED" then
+    results = pack(true, nil, expired(held), "LOST")
+  end
+  return results, lease.reason
+end
+
+-- After a blocking call at the end of a function, asks the server whether the session has survived. It does not if
+-- `held:valid()` has shown this lapse to the function, which may have returned early for that reason.
+---@param held zklua.Held
+---@param ... any
+---@return any ...
+local function confirmed(held, ...)
+  local session = held._node.session
+  if not held._over and not session:valid() and held._shown_lapse ~= session:valid_until() then
+    held._client.runtime:waiter("with") -- holds back
+  end
+  return ...
+end
+
+--- As `call`, but then releases the hold, and raises what `fn` raised.
+---@param held zklua.Held
+---@param grace zklua.Grace
+---@param fn fun(held: zklua.Held): ...
+---@return table results  those of pcall
+---@return string|nil reason  the message of LOST, unless the hold was kept to the end
+function M.run(held, grace, fn)
+  graces.check_granted(held, grace)
+  held._scoped = true -- see reentry.lua
+  held._scopes = (held._scopes or 0) + 1
+  local results, reason = M.call(held, grace, function()
+    return confirmed(held, fn(held))
+  end)
+  held._scopes = held._scopes - 1
+  if not reason and held._over ~= "released" and not held:valid() then
+    reason = expired(held)
+  end
   -- A shared hold cannot tell whether `fn` has released it, so it keeps one count for each enclosing `with`.
-  if not (self._is_shared and self._depth <= self._scopes) then
-    reentry.release_once(self)
+  if not (held._is_shared and held._depth <= held._scopes) then
+    reentry.release_once(held)
   end
   if not results[1] then
     error(results[2], 0)
   end
-  return kept, results
+  return results, reason
 end
 
---- `with` of everything that has `acquire`: takes it, runs, releases.
-function Held.with(source, options, fn)
+--- The method `with` of a recipe: acquires, runs `fn` and releases.
+---@param source { _client: zklua.Client, _grace: zklua.Grace|nil, _acquire: function }
+---@param options any
+---@param fn any
+---@return true|nil, any ...
+function M.with(source, options, fn)
   if fn == nil then
     options, fn = nil, options
   end
   check.value(fn, "function", "the last argument, fn,")
-  local held, message, code = source:acquire(options)
+  local grace, wait = graces.split(options)
+  grace = graces.of_function(source._client, grace, source._grace)
+  local held, message, code = source:_acquire(wait)
   if not held then
     return nil, message, code
   end
-  local kept, results = held:run(fn)
-  if not kept then
-    return nil, run_out(held), "LOST"
+  local results, reason = M.run(held, grace, fn)
+  if reason then
+    return nil, reason, "LOST"
   end
   return true, unpack(results, 2, results.n)
 end
 
-return Held
+return M

@@ -210,7 +210,7 @@ local function have(self, name, fn)
   end
   -- Items come and go, so the lock of one never stays.
   local lock = client:lock(paths.child(options.locks, name), { id = options.id, container = true })
-  local ok, result, message, code = lock:with({ wait = 0 }, function(held)
+  local ok, result, message, code = lock:with({ wait = 0, grace = self._grace }, function(held)
     if not self._leaving[name] then
       self._held[name] = held
       return fn(name, held)
@@ -370,7 +370,8 @@ end
 --- Takes part until `close`: true; or nil, message, code. fn(item, held) runs in a task of its own for
 --- each item that is ours; when that is to go its waits end with CANCELLED, or LOST, and once it has
 --- returned the item is let go. An error in it ends all, and is raised here.
-function Shares:run(fn)
+---@param grace zklua.Grace
+function Shares:run(fn, grace)
   local runtime = self._client.runtime
   if self._running then
     wrong("this object has already joined")
@@ -379,6 +380,7 @@ function Shares:run(fn)
     return true
   end
   self._running, self._caches, self._stopped, self._member, self._ended = true, {}, false, nil, nil
+  self._grace = grace
   local off = runtime:if_gone(stop, self)
   local results = { pcall(runtime.group, runtime, lead, self, fn) }
   stop(self)

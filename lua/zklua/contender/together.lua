@@ -19,13 +19,26 @@ function M.new(client, parts, of)
   for _, part in ipairs(parts) do
     part._scoped = true -- see reentry.lua
     part.lost:on(function(message)
-      held:_lose(message)
+      if part._over then
+        held:_lose(message)
+      else
+        Held._lapse(held)
+      end
     end)
     part.asked:on(function()
       held.asked:set()
     end)
   end
   return held
+end
+
+function Together:_lapse()
+  Held._lapse(self)
+  for _, part in ipairs(self.parts) do
+    if part._depth == 1 then
+      part:_lapse()
+    end
+  end
 end
 
 function Together:_singles()

@@ -15,21 +15,26 @@
 --- Errors: BUSY (`latch` with `wait`), FOREIGN, NOAUTH. Connection loss: standing and leading go
 --- on; `term.doubt` says so. Cancellation: steps down or leaves the line. Loss of the session: who
 --- waits stands again on a new one; a term ends in LOST, and then `campaign` stands again.
+local added_argument = require "zklua.base.added_argument"
 local api = require "zklua.base.api"
 local changes = require "zklua.recipes.election.leaders"
 local colon = require "zklua.base.colon"
+local graces = require "zklua.client.grace"
 local in_order = require "zklua.base.in_order"
 local check = require "zklua.base.check"
+local outage = require "zklua.contender.outage"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
+local plain_hold = require "zklua.contender.plain_hold"
 local readable = require "zklua.base.readable"
+local running = require "zklua.contender.running"
 local seat = require "zklua.contender.seat"
 local tasks = require "zklua.task.task"
 local wrong = require "zklua.base.wrong"
 
 local unpack = table.unpack or unpack
 local OPTIONS = { id = "string", data = "string", mode = "string", dialect = "string|table",
-  priority = "version", fallback = "string", container = "boolean" }
+  priority = "version", fallback = "string", container = "boolean", grace = "grace" }
 local MODES = { dynamic = "zklua.recipes.election.candidates", static = "zklua.contender.office" }
 
 local DEPOSED = 2 * seat.REJOIN -- seconds before a leader whose node was deleted is a candidate again
@@ -54,6 +59,7 @@ local function new(client, path, options)
     _client = client,
     _seats = require(seats).new(client, path, { what = "election",
       id = options.data or options.id, dialect = options.dialect, priority = options.priority }),
+    _grace = graces.checked(client, options.grace),
     _fallback = options.fallback,
     _races = setmetatable({}, { __mode = "k" }), -- scopes; one that has ended ignores `cancel`
     _terms = setmetatable({}, { __mode = "k" }), -- handed out by `latch`
@@ -96,24 +102,38 @@ end
 
 --- Stands, and runs `fn(term)` for each term, until it returns or raises while leading.
 ---@return true|nil, any ...  what `fn` returned, or message and code
-function Election:campaign(fn)
+function Election:campaign(fn, options)
+  if type(fn) == "table" and type(options) == "function" then -- the order of `lock:with`
+    fn, options = options, fn
+  end
   check.value(fn, "function", "fn")
   local client = self._client
+  options = added_argument.options(client, "election:campaign", options, { grace = "any" })
+  local grace = graces.of_function(client, options.grace, self._grace)
   return client.runtime:scope(function(scope)
     note(self, self._races, scope)
+    local has_led = false
     while true do
       local term, message, code = stand(self, client:never())
       if term then
-        self._term = term
-        local kept, results = term:run(function()
-          return serve(self, term, fn)
+        self._term, has_led = term, true
+        local results, lost = running.run(term, grace, function()
+          return outage.call(term, function()
+            return serve(self, term, fn)
+          end, "the leader steps down and stays a candidate")
         end)
-        local resigned = tasks.passed_on(scope.message, unpack(results, 1, 3))
+        local has_returned = results[2]
+        local resigned = has_returned and tasks.passed_on(scope.message, unpack(results, 2, 4))
         if resigned then
           return nil, resigned, scope.code
-        elseif kept and not term.asked:is_set() then
-          return true, unpack(results, 2, results.n)
+        elseif not lost and not term.asked:is_set() then
+          if has_returned then
+            return unpack(results, 2, results.n)
+          end
+          client.runtime:sleep(outage.PAUSE)
         end
+      elseif has_led and code == "NOTCONNECTED" then -- with fail_fast, in the outage that has ended the term
+        client.runtime:sleep(outage.PAUSE)
       else
         return nil, message, code
       end
@@ -122,7 +142,7 @@ function Election:campaign(fn)
 end
 
 --- Stands until elected, at most `wait` seconds. BUSY: not in time, and who leads since when.
-function Election:latch(options)
+local function latch(self, options)
   local client, deadline = self._client, self._client:deadline(options)
   return client.runtime:scope(function(scope)
     note(self, self._races, scope)
@@ -135,6 +155,7 @@ function Election:latch(options)
     return term
   end)
 end
+Election.latch = plain_hold(latch)
 
 --- Leaves the race and steps down: waits of a campaign's function end with CANCELLED, and it steps
 --- down when the function has returned.

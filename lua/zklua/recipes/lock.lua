@@ -14,17 +14,19 @@
 --- While holding it is LOST; the lock is not taken again by itself.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
-local Held = require "zklua.contender.held"
+local graces = require "zklua.client.grace"
 local Line = require "zklua.contender.line"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
+local plain_hold = require "zklua.contender.plain_hold"
 local reentry = require "zklua.contender.reentry"
 local retry = require "zklua.contender.retry"
+local running = require "zklua.contender.running"
 local seat = require "zklua.contender.seat"
 local wrong = require "zklua.base.wrong"
 
 local OPTIONS = { id = "string", dialect = "string|table", sees = "table", reentrant = "boolean",
-  container = "boolean" }
+  container = "boolean", grace = "grace" }
 
 local Lock = {}
 Lock.__index = Lock
@@ -42,6 +44,7 @@ function M.new(client, path, options, kind)
     _line = Line.new(client, path, { what = kind and "rwlock" or "lock", id = options.id,
       dialect = options.dialect, sees = options.sees, kind = kind }),
     _reentrant = options.reentrant,
+    _grace = graces.checked(client, options.grace),
   }, Lock)
 end
 
@@ -69,7 +72,7 @@ end
 local function take(lock, deadline, stay, answered)
   local mine, key = holdings(lock, lock._client:present_session())
   local held = mine[key]
-  if held and not held._over then
+  if held and not held:_is_leaving() then
     return take_again(lock, held)
   end
   local message, code
@@ -86,7 +89,7 @@ end
 --- Waits at most `wait` seconds for the lock. BUSY: not in time, and who has it since when.
 ---@param options { wait: number|nil }|nil
 ---@return zklua.Held|nil held, string|nil message, string|nil code
-function Lock:acquire(options)
+function Lock:_acquire(options)
   local held, message, code = take(self, self._client:deadline(options), true)
   if held then
     return held
@@ -101,7 +104,7 @@ end
 
 --- Takes the lock if nobody stands before us; `false, message, "BUSY"` else.
 ---@return zklua.Held|false|nil held, string|nil message, string|nil code
-function Lock:try(options)
+function Lock:_try(options)
   local call, message, code = retry.begin(self._client, "try", self._line.path, options)
   if not call then
     return nil, message, code
@@ -109,10 +112,11 @@ function Lock:try(options)
   return take(self, call.deadline, false)
 end
 
---- Waits for the lock, runs `fn(held)`, releases: true and what `fn` returned. See held.lua.
+--- Waits for the lock, runs `fn(held)`, releases: true and what `fn` returned. See running.lua.
 ---@param options { wait: number|nil }|nil
 ---@param fn fun(held: zklua.Held): ...
-Lock.with = Held.with
+Lock.with = running.with
+Lock.acquire, Lock.try = plain_hold(Lock._acquire), plain_hold(Lock._try)
 
 --- What this object knows without asking.
 function Lock:__tostring()

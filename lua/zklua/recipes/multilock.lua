@@ -10,8 +10,10 @@
 local added_argument = require "zklua.base.added_argument"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
-local Held = require "zklua.contender.held"
+local graces = require "zklua.client.grace"
+local plain_hold = require "zklua.contender.plain_hold"
 local retry = require "zklua.contender.retry"
+local running = require "zklua.contender.running"
 local together = require "zklua.contender.together"
 local wrong = require "zklua.base.wrong"
 
@@ -34,11 +36,23 @@ local function lock_of(client, lock, i, used)
   return lock
 end
 
+-- Returns the strictest of the locks' own grace periods: false only if all have that.
+---@return zklua.Grace|nil
+local function strictest_grace(locks)
+  local grace = false
+  for _, lock in ipairs(locks) do
+    if grace == false or lock._grace and lock._grace > (grace or -1) then
+      grace = lock._grace
+    end
+  end
+  return grace
+end
+
 ---@param locks (zklua.Lock|string)[]
 ---@param options zklua.ContainerOptions|nil  of the locks that are given as paths
 function M.new(client, locks, options)
   check.value(locks, "table", "locks")
-  local used = added_argument.options(client, "c:multilock", options, { container = "boolean" })
+  local used = added_argument.options(client, "c:multilock", options, { container = "boolean", grace = "any" })
   local sorted, names = {}, {}
   for i, lock in ipairs(locks) do
     sorted[i] = lock_of(client, lock, i, used)
@@ -56,7 +70,8 @@ function M.new(client, locks, options)
     wrong("locks must contain at least one lock: c:multilock{ a, b }")
   end
   return setmetatable({ _client = client, _locks = sorted, id = client.id, what = "locks",
-    path = table.concat(names, " and ") }, Multilock)
+    path = table.concat(names, " and "),
+    _grace = graces.checked(client, used.grace, strictest_grace(sorted)) }, Multilock)
 end
 
 -- All of them; or what the first of them has answered that is not to be had.
@@ -100,7 +115,7 @@ end
 
 --- Waits at most `wait` seconds for all of them. BUSY: not in time, and who has which since when.
 ---@return zklua.HeldTogether|nil held, string|nil message, string|nil code
-function Multilock:acquire(options)
+function Multilock:_acquire(options)
   local deadline = self._client:deadline(options)
   local held, message, code = take(self, deadline, true, self._client:answered(deadline))
   if held then
@@ -111,7 +126,7 @@ end
 
 --- Takes them if all are free; `false, message, "BUSY"` else.
 ---@return zklua.HeldTogether|false|nil held, string|nil message, string|nil code
-function Multilock:try(options)
+function Multilock:_try(options)
   local call, message, code = retry.begin(self._client, "try", self._locks[1]._line.path, options)
   if not call then
     return nil, message, code
@@ -119,7 +134,8 @@ function Multilock:try(options)
   return take(self, call.deadline, false, call.deadline)
 end
 
-Multilock.with = Held.with
+Multilock.with = running.with
+Multilock.acquire, Multilock.try = plain_hold(Multilock._acquire), plain_hold(Multilock._try)
 
 function Multilock:__tostring()
   return "locks " .. self.path

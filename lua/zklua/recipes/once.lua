@@ -16,19 +16,23 @@
 --- while it ran, or before its success was noted), and a call's.
 --- Cancelled while waiting: nothing was done. While it runs: a run that has failed, whatever fn says, for
 --- it may not have looked. When it has ended: done, and noted.
+local bookkeeping = require "zklua.contender.bookkeeping"
 local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local containers = require "zklua.contender.containers"
+local graces = require "zklua.client.grace"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
+local reasons = require "zklua.base.reasons"
 local retry = require "zklua.contender.retry"
+local running = require "zklua.contender.running"
 local seat = require "zklua.contender.seat"
 local stored = require "zklua.base.stored"
 local wrong = require "zklua.base.wrong"
 
 local unpack = table.unpack or unpack
-local OPTIONS = { every = "seconds", tries = "count", id = "string", container = "boolean" }
+local OPTIONS = { every = "seconds", tries = "count", id = "string", container = "boolean", grace = "grace" }
 local TRIES = 3
 local KEPT = 20 -- runs that are remembered, beside the last one that has succeeded
 local LAST = 5 -- seconds to note how a run has ended, for who was cancelled
@@ -65,6 +69,13 @@ local function text_of(state, id, reason)
   return ("%s %s%s"):format(state, id, reason and "\n" .. reason or "")
 end
 
+-- A run that was stopped by a lapse of its lease does not count as an attempt.
+---@param reason string|nil
+---@return boolean
+local function is_lapse(reason)
+  return reason ~= nil and reason:sub(-#reasons.LAPSED) == reasons.LAPSED
+end
+
 -- Whether to run now: true; false and who has; or nil, message, code. `at` is when we came.
 local function look(self, held, at)
   local runs, message, code = read_runs(self)
@@ -80,7 +91,7 @@ local function look(self, held, at)
     end
     if run.state == "ok" then
       last, tries = run, 0
-    elseif at - run.start < self._every then
+    elseif at - run.start < self._every and not is_lapse(run.reason) then
       tries = tries + 1
     end
   end
@@ -115,14 +126,9 @@ local function note(self, held, record, state, reason)
   return done, message, code
 end
 
--- The same where its task was cancelled, if only for a while.
-local function note_at_last(self, ...)
-  local runtime = self._client.runtime
-  local _, in_time, done, message, code = runtime:shield(runtime.timeout, runtime, LAST, note, self, ...)
-  if in_time then
-    return done, message, code
-  end
-  return nil, done, message
+-- The same where its task was cancelled. After a lapse, the caller learns whether the session has survived.
+local function note_at_last(self, held, ...)
+  return bookkeeping(held, held.lost:is_set() and held._node.session.timeout or LAST, note, self, held, ...)
 end
 
 local function begin(self, held)
@@ -168,7 +174,7 @@ local function attempt(self, held, fn)
   local task = self._client.runtime:current()
   why, reason = task:cut_short()
   if failure or reason then
-    note_at_last(self, held, record, "failed", failure or why)
+    note_at_last(self, held, record, "failed", is_lapse(why) and why or failure or why)
     if not results[1] then
       error(results[2], 0)
     elseif failure then
@@ -195,14 +201,16 @@ function Once:run(options, fn)
     options, fn = nil, options
   end
   check.value(fn, "function", "the last argument, fn,")
-  local deadline = self._client:deadline(options)
+  local grace, wait = graces.split(options)
+  grace = graces.of_function(self._client, grace, self._grace)
+  local deadline = self._client:deadline(wait)
   while true do
     local held, message, code = self._lock:acquire({ deadline = deadline })
     if not held then
       return nil, message, code
     end
     local started = false
-    local _, results = held:run(function()
+    local results = running.run(held, grace, function()
       return attempt(self, held, function()
         started = true
         return fn(held)
@@ -211,7 +219,7 @@ function Once:run(options, fn)
     if started or results[4] ~= "LOST" or not held._node.session.alive then
       return unpack(results, 2, results.n)
     end
-    -- Its node was deleted before the job began, so it is a waiter again.
+    -- The lock was lost before the job began, so it is a waiter again.
     local runtime = self._client.runtime
     runtime:sleep(math.min(seat.REJOIN, (deadline - runtime:now()) / 2))
   end
@@ -258,6 +266,7 @@ function M.new(client, path, options, fn)
   local self = setmetatable({
     _client = client, _path = path, _runs = paths.child(path, "runs"), _id = id,
     _every = options.every or math.huge, _tries = options.tries or TRIES,
+    _grace = graces.checked(client, options.grace),
     _lock = client:lock(paths.child(path, "lock"), { id = id, container = options.container }),
   }, Once)
   if fn ~= nil then

@@ -9,15 +9,18 @@
 --- All members must have the same items. Errors: NOAUTH and FOREIGN of a single item go to the log, and it
 --- is tried again. Connection loss: goes on. Loss of the session: the items are lost, and the member is
 --- there again on the next one. Cancellation: all is let go. Costs: see contender/shares.lua.
+local added_argument = require "zklua.base.added_argument"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
+local graces = require "zklua.client.grace"
+local outage = require "zklua.contender.outage"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local shares = require "zklua.contender.shares"
 local stored = require "zklua.base.stored"
 local wrong = require "zklua.base.wrong"
 
-local OPTIONS = { id = "string", weight = "seconds", settle = "seconds", container = "boolean" }
+local OPTIONS = { id = "string", weight = "seconds", settle = "seconds", container = "boolean", grace = "grace" }
 local SETTLE = 1 -- seconds
 
 local Partition = {}
@@ -82,17 +85,20 @@ local function new(client, path, items, options)
   return setmetatable({ _client = client, _path = path, _shares = shares.new(client, {
     members = paths.child(path, "members"), locks = paths.child(path, "locks"), id = id,
     data = ("%g"):format(weight), settle = options.settle or SETTLE, items = source(items),
-    describe = describe }) }, Partition)
+    describe = describe }), _grace = graces.checked(client, options.grace) }, Partition)
 end
 
 --- Takes part: runs fn(item, held) for each item that is ours, in a task of its own.
 ---@return true|nil, string|nil message, string|nil code
-function Partition:each(fn)
+function Partition:each(fn, options)
   check.value(fn, "function", "fn")
+  options = added_argument.options(self._client, "partition:each", options, { grace = "any" })
   return self._shares:run(function(item, held)
-    fn(item, held)
-    held:sleep(math.huge) -- it is ours until it goes
-  end)
+    local has_returned = outage.call(held, function()
+      fn(item, held)
+    end, "the item is released and assigned again")
+    held:sleep(has_returned and math.huge or outage.PAUSE) -- it is ours until it goes
+  end, graces.of_function(self._client, options.grace, self._grace))
 end
 
 --- The items that are ours now, sorted.

@@ -25,15 +25,18 @@ local consumers = require "zklua.recipes.queue.consumer"
 local contents = require "zklua.recipes.queue.contents"
 local exhausted = require "zklua.contender.exhausted"
 local flags = require "zklua.task.flag"
+local graces = require "zklua.client.grace"
 local items = require "zklua.recipes.queue.items"
+local plain_hold = require "zklua.contender.plain_hold"
 local retry = require "zklua.contender.retry"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local workers = require "zklua.recipes.queue.worker"
 local wrong = require "zklua.base.wrong"
 
-local OPTIONS = { lease = "boolean", limit = "limit", id = "string", dialect = "string|table", container = "boolean" }
-local EACH = { tasks = "count", tries = "count", pause = "seconds", wait = "seconds" }
+local OPTIONS = { lease = "boolean", limit = "limit", id = "string", dialect = "string|table", container = "boolean",
+  grace = "grace" }
+local EACH = { tasks = "count", tries = "count", pause = "seconds", wait = "seconds", grace = "grace" }
 local PUT = check.kinds({ repeatable = "boolean", priority = "version", delay = "seconds" })
 local SIZE = check.kinds({ state = "string" })
 local STATES = { ready = true, delayed = true, leased = true }
@@ -41,9 +44,18 @@ local STATES = { ready = true, delayed = true, leased = true }
 local Queue = {}
 Queue.__index = Queue
 
+---@param has_leases boolean
+---@param options any
+local function check_grace_applies(has_leases, options)
+  if not has_leases and graces.split(options) then
+    wrong("grace requires leases: with lease = false, an item cannot be lost to another worker")
+  end
+end
+
 local function new(client, path, options)
   paths.check_below_root(path, "path")
   options = check.options(options, OPTIONS)
+  check_grace_applies(options.lease ~= false, options)
   local place = items.place(path, options.dialect)
   local dialect = options.dialect or "apache"
   client = parents.client_for(client, options.container, dialect, true)
@@ -56,6 +68,7 @@ local function new(client, path, options)
       tostring(client.keeps_parents) }, "\0"),
     _limit = options.limit,
     _lease = options.lease ~= false,
+    _grace = graces.checked(client, options.grace),
     _id = options.id or client.id,
     _closed = flags.new(client.runtime),
   }, Queue)
@@ -147,7 +160,7 @@ local function consumer_of(self)
 end
 
 --- Takes the first item that is due and nobody works on, waiting at most `wait` seconds for one.
-function Queue:take(options)
+function Queue:_take(options)
   local client, deadline = self._client, self._client:deadline(options)
   local answered = client:answered(deadline)
   local item, message, code
@@ -172,6 +185,13 @@ function Queue:take(options)
   return nil, message, code
 end
 
+local take = plain_hold(Queue._take)
+
+function Queue:take(options)
+  check_grace_applies(self._lease, options)
+  return take(self, options)
+end
+
 --- `for item in queue:items() do`; ends when this handle is closed or the task cancelled.
 function Queue:items()
   return function()
@@ -192,7 +212,9 @@ function Queue:each(fn, options)
   elseif options.tries and not self._lease then
     wrong("tries requires leases: with lease = false, a failed item is dead-lettered immediately")
   end
-  return workers.each(self._client.runtime, self, fn, options)
+  check_grace_applies(self._lease, options)
+  return workers.each(self._client.runtime, self, fn, { tasks = options.tasks, tries = options.tries,
+    pause = options.pause, wait = options.wait, grace = graces.of_function(self._client, options.grace, self._grace) })
 end
 
 --- Counts the items, or those in `options.state`.

@@ -10,15 +10,17 @@
 --- release; recipes/semaphore/permits.lua tells more.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
-local Held = require "zklua.contender.held"
+local graces = require "zklua.client.grace"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local permits = require "zklua.recipes.semaphore.permits"
+local plain_hold = require "zklua.contender.plain_hold"
 local retry = require "zklua.contender.retry"
+local running = require "zklua.contender.running"
 local seat = require "zklua.contender.seat"
 local wrong = require "zklua.base.wrong"
 
-local OPTIONS = { permits = "count", id = "string", dialect = "string", container = "boolean" }
+local OPTIONS = { permits = "count", id = "string", dialect = "string", container = "boolean", grace = "grace" }
 
 local Semaphore = {}
 Semaphore.__index = Semaphore
@@ -33,7 +35,7 @@ function M.new(client, path, options)
     wrong("permits must be at least 1; only a permit count stored in a node can be 0")
   end
   client = parents.client_for(client, options.container, options.dialect)
-  return setmetatable({ _client = client, _permits = options.permits,
+  return setmetatable({ _client = client, _permits = options.permits, _grace = graces.checked(client, options.grace),
     _line = permits.new(client, path, options) }, Semaphore)
 end
 
@@ -55,7 +57,7 @@ end
 
 --- Waits at most `wait` seconds for `count` permits. BUSY: not in time, and who has one since when.
 ---@return zklua.Held|nil held, string|nil message, string|nil code
-function Semaphore:acquire(options)
+function Semaphore:_acquire(options)
   local count, wait = split(self, options)
   local held, message, code =
     seat.take(self._client, self._line:wanting(count), self._client:deadline(wait), true)
@@ -69,7 +71,7 @@ end
 
 --- Takes `count` permits if they are free and nobody waits for a release; `false, message, "BUSY"` else.
 ---@return zklua.Held|false|nil held, string|nil message, string|nil code
-function Semaphore:try(options)
+function Semaphore:_try(options)
   local count, rest = split(self, options)
   local call, message, code = retry.begin(self._client, "try", self._line.path, rest)
   if not call then
@@ -78,7 +80,8 @@ function Semaphore:try(options)
   return seat.take(self._client, self._line:wanting(count), call.deadline, false)
 end
 
-Semaphore.with = Held.with
+Semaphore.with = running.with
+Semaphore.acquire, Semaphore.try = plain_hold(Semaphore._acquire), plain_hold(Semaphore._try)
 
 --- Who has permits, and who waits.
 ---@return zklua.Contender[]|nil, zklua.Contender[]|string, string|nil code

@@ -10,16 +10,18 @@
 --- goes on. Cancelled: the office is given up. Costs: one request where the result is there; else three for each
 --- that waits, and one when it is there, spread over some time.
 local check = require "zklua.base.check"
+local graces = require "zklua.client.grace"
 local Held = require "zklua.contender.held"
 local Office = require "zklua.contender.office"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
+local running = require "zklua.contender.running"
 
 -- After these the next round finds out whether the result is there.
 local OPEN = { LOST = true, CONNECTIONLOSS = true, SESSIONEXPIRED = true }
 
-local OPTIONS = { wait = "seconds", timeout = "seconds", deadline = "seconds", container = "boolean" }
+local OPTIONS = { wait = "seconds", timeout = "seconds", deadline = "seconds", container = "boolean", grace = "grace" }
 
 local M = {}
 
@@ -46,7 +48,7 @@ end
 
 -- One round: the result, and whether it is ours. false, message, code: fn has failed. nil: again, or a failure
 -- with message and code.
-local function try(client, path, office, deadline, fn)
+local function try(client, path, office, deadline, grace, fn)
   local never = client:never()
   local data, message, code = client:get(path, { deadline = never })
   if data or code ~= "NONODE" then
@@ -55,9 +57,12 @@ local function try(client, path, office, deadline, fn)
   local place, taken = office:join(), nil
   taken, message, code = place:wait(never, false)
   if taken then
-    local _, results = Held.new(client, place.node, office):run(function(held)
+    local results, lost = running.run(Held.new(client, place.node, office), grace, function(held)
       return compute(client, path, held, fn)
     end)
+    if lost and results[4] == "LOST" then
+      return nil
+    end
     return results[2], results[3], results[4]
   elseif code == "LOST" then -- its node was deleted at once, or this task is cancelled
     return nil, select(2, retry.pause(client))
@@ -78,13 +83,14 @@ function M.new(client, path, options, fn)
   end
   paths.check_below_root(path, "path")
   check.value(fn, "function", "the last argument, fn,")
+  local grace = graces.of_function(client, (graces.split(options)))
   if type(options) == "table" then
     client = parents.client_for(client, check.options(options, OPTIONS).container)
     options = { wait = options.wait, timeout = options.timeout, deadline = options.deadline }
   end
   local deadline = client:deadline(options)
   local office = Office.new(client, path .. "-computing", { what = "share" })
-  local data, message, code = retry.insist(client, "sharing " .. path, try, client, path, office, deadline, fn)
+  local data, message, code = retry.insist(client, "sharing " .. path, try, client, path, office, deadline, grace, fn)
   return data or nil, message, code
 end
 

@@ -28,6 +28,7 @@ local colon = require "zklua.base.colon"
 local core = require "zklua.core"
 local errand = require "zklua.recipes.tasks.errand"
 local exhausted = require "zklua.contender.exhausted"
+local graces = require "zklua.client.grace"
 local ledger = require "zklua.recipes.tasks.ledger"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
@@ -40,9 +41,9 @@ local sorted_keys = require "zklua.base.sorted_keys"
 local status = require "zklua.recipes.tasks.status"
 local wrong = require "zklua.base.wrong"
 
-local OPTIONS = { container = "boolean" }
+local OPTIONS = { container = "boolean", grace = "any" }
 local WORK = { id = "string", handlers = "table", weight = "seconds", policy = "function", tasks = "limit",
-  tries = "count", pause = "seconds", settle = "seconds", balance = "boolean", results = "count" }
+  tries = "count", pause = "seconds", settle = "seconds", balance = "boolean", results = "count", grace = "grace" }
 local TRIES, PAUSE, SETTLE = 3, 5, 1
 local KEEP = 1000 -- results
 
@@ -51,8 +52,9 @@ Tasks.__index = Tasks
 
 local function new(client, path, options)
   paths.check(path, "path")
-  client = parents.client_for(client, added_argument.options(client, "c:tasks", options, OPTIONS).container)
-  local self = { _client = client, _path = path, _working = {} }
+  options = added_argument.options(client, "c:tasks", options, OPTIONS)
+  client = parents.client_for(client, options.container)
+  local self = { _client = client, _path = path, _working = {}, _grace = graces.checked(client, options.grace) }
   for _, folder in ipairs({ "Tasks", "Workers", "Locks", "Status", "Failed" }) do
     self[folder] = paths.child(path, folder)
   end
@@ -236,6 +238,7 @@ function Tasks:work(options)
   local worker = { id = options.id or client.id:gsub("/", "-"), tries = options.tries or TRIES,
     pause = options.pause or PAUSE }
   paths.named(self.Workers, worker.id)
+  local grace = graces.of_function(client, options.grace, self._grace)
   local share = shares.new(client, { members = self.Workers, locks = self.Locks, items = self.Tasks,
     id = worker.id, data = tell(weight, options.tasks or math.huge, handlers), settle = options.settle or SETTLE,
     describe = describe_worker, place = among_able(options.policy or shares.fewest, options.balance),
@@ -251,7 +254,7 @@ function Tasks:work(options)
     return errand.run(client, worker, { name = name, kind = kind }, { task = paths.child(self.Tasks, name),
       status = paths.child(self.Status, name), failed = paths.child(self.Failed, name) },
       handlers[kind] or handlers["*"], held)
-  end)
+  end, grace)
 end
 
 --- Stops what this handle works on, and leaves it to others.

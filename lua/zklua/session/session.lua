@@ -145,6 +145,7 @@ function Session:settle(task, reply, xid)
   local limit = task.scope ~= task and task:limit_of_scopes() or nil
   while reply.code == PENDING do
     wake:wait(limit)
+    task:hold_back()
     if reply.code == PENDING then
       local message, code = task:interrupted()
       if code then

@@ -11,6 +11,9 @@
 --- them those of whoever has resumed it now: a generator that yields while it holds a lock takes
 --- that scope with it, and the next wait may be in another task.
 ---
+--- The scope of a function under a hold has a `lease` (contender/lease.lua). While that is in doubt, no wait inside
+--- begins or ends.
+---
 --- A wake-up may be spurious: whoever parks must check.
 local colon = require "zklua.base.colon"
 local deadlines = require "zklua.task.deadline"
@@ -117,12 +120,59 @@ function Task:limit_of_scopes()
   return limit
 end
 
+--- Returns the leases of the holds under which the running code works, the innermost first.
+---@return zklua.Lease[]
+function Task:leases()
+  local scope, leases = self.scope, {}
+  repeat
+    leases[#leases + 1] = scope.lease and not scope.lease.is_over and scope.lease or nil
+    scope = not scope.barrier and scope.outer
+  until not scope
+  return leases
+end
+
+-- Returns nothing for a cancelled task, which only has to finish. After a timeout, the work would continue.
+---@return zklua.Lease|nil
+local function lease_in_doubt(task)
+  local scope, lease = task.scope, nil
+  repeat
+    lease = scope.lease and scope.lease:check() and scope.lease or lease
+    if scope.code and scope.code ~= "TIMEOUT" then
+      return nil
+    end
+    scope = not scope.barrier and scope.outer
+  until not scope
+  return lease
+end
+
+---@param lease zklua.Lease
+local function wait_for_change(task, lease)
+  local off = lease:on_change(function()
+    task.wake:set()
+  end)
+  task.wake:wait(nil)
+  off()
+end
+
+--- Suspends the task while one of its leases is in doubt.
+---@return boolean was_suspended  then it may have used up a wake-up
+function Task:hold_back()
+  local lease = lease_in_doubt(self)
+  local was_suspended = lease ~= nil
+  while lease do
+    wait_for_change(self, lease)
+    lease = lease_in_doubt(self)
+  end
+  return was_suspended
+end
+
 --- Gives way until woken, until `deadline`, or for no reason at all.
 function Task:park(deadline)
-  if self.scope ~= self then
-    deadline = deadlines.earlier(deadline, self:limit_of_scopes())
+  if self.scope == self then
+    return self.wake:wait(deadline)
   end
-  return self.wake:wait(deadline)
+  local woken = self.wake:wait(deadlines.earlier(deadline, self:limit_of_scopes()))
+  return self:hold_back() or woken
 end
 
 --- Parks until `deadline`: true, or nil, message, CODE.
@@ -231,6 +281,7 @@ end
 
 --- The body of a task's coroutine.
 function M.run(task, fn, ...)
+  task:hold_back()
   finish(task, xpcall(fn, keep_trace(task), ...))
 end
 
@@ -339,6 +390,19 @@ local function fail_group(group, failure, trace)
   end
 end
 
+-- Puts a new task of a group under a lease. Its loss cancels the group even while the owner runs shielded code.
+---@param lease zklua.Lease
+local function inherit(group, task, lease)
+  local function cancel_if_lost()
+    if lease.reason and not group.cancelled then
+      cancel_group(group, lease.reason, "LOST")
+    end
+  end
+  task.scope = M.scope(task, { lease = lease })
+  task:on_end(lease:on_change(cancel_if_lost))
+  cancel_if_lost()
+end
+
 --- Starts a task of the group.
 function Group:spawn(fn, ...)
   if self.ended then
@@ -355,6 +419,9 @@ function Group:spawn(fn, ...)
     end
     self.owner.wake:set()
   end)
+  for _, lease in ipairs(self.leases) do
+    inherit(self, task, lease)
+  end
   if self.cancelled then
     task:cancel(self.cancelled[1], self.cancelled[2])
   end
@@ -379,7 +446,7 @@ end
 --- them all, and is what is returned then.
 function M.group(owner, fn, ...)
   local group = setmetatable(
-    { runtime = owner.runtime, owner = owner, tasks = {}, count = 0 }, Group)
+    { runtime = owner.runtime, owner = owner, tasks = {}, count = 0, leases = owner:leases() }, Group)
   group.scope = M.scope(owner)
   local off = owner.runtime:if_gone(cancel_group, group,
     "CANCELLED: the task that started the group has ended", "CANCELLED")
@@ -399,6 +466,7 @@ function M.group(owner, fn, ...)
     owner.wake:wait(not group.cancelled and owner:limit_of_scopes() or nil)
   end
   group.ended = true
+  owner:hold_back()
   if off then
     off()
   end

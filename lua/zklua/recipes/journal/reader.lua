@@ -2,6 +2,7 @@
 ---
 --- The place is noted under the guard of the reader's lock, so that who was too slow to notice that another reads on
 --- does not set it back: at the end of what there is, each SAVED seconds before that, and at the end of the reader.
+local bookkeeping = require "zklua.contender.bookkeeping"
 local closing = require "zklua.base.closing"
 local core = require "zklua.core"
 local retry = require "zklua.contender.retry"
@@ -113,7 +114,7 @@ local function follow(journal, path, fn, held)
   local reader = setmetatable({ client = client, path = path, fn = fn, held = held, number = number, saved = number,
     journal = name, saved_at = core.now() }, Reader)
   local ok, results = pcall(closing, live, reader.run, reader, journal, live)
-  client.runtime:shield(client.runtime.timeout, client.runtime, LAST, reader.save, reader)
+  bookkeeping(held, LAST, reader.save, reader)
   return ok and results or error(results, 0)
 end
 

@@ -100,7 +100,7 @@ end
 function Item:_count(tries)
   local client, path = self._client, paths.child(self._place.tries, paths.name(self._path))
   local noted = ("%d %s"):format(tries, core.format_zxid(self._czxid))
-  local limit = { deadline = client:never(), repeatable = by_caller }
+  local limit = { deadline = client:never(), repeatable = by_caller, fail_fast = false }
   while true do
     local transaction = self:transaction()
     local ok, message, code = transaction[self._counted and "set" or "create"](transaction, path,

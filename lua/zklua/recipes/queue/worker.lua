@@ -1,9 +1,11 @@
 --- What `queue:each` does: takes items, calls a function with each, and sees to what becomes of them.
 ---
 --- A try is counted before it begins, beside the item, since the worker may die of it. One that was
---- stopped from outside takes its count back: the item had no part in that.
-local Held = require "zklua.contender.held"
+--- stopped from outside, or by a lapse of its lease, takes its count back: the item had no part in that.
+local bookkeeping = require "zklua.contender.bookkeeping"
+local graces = require "zklua.client.grace"
 local retry = require "zklua.contender.retry"
+local running = require "zklua.contender.running"
 
 local PAUSE = 1 -- seconds; an item that fails at once would else be tried all the time
 local LAST = 5 -- seconds that a worker which is stopped has for what it has in hand
@@ -15,7 +17,11 @@ local function settle(item, step, ...)
   local runtime = item._client.runtime
   local ok, message, code = item[step](item, ...)
   if not ok and runtime:current():interrupted() then
-    runtime:shield(runtime.timeout, runtime, LAST, item[step], item, ...)
+    if item.lost then
+      bookkeeping(item, LAST, item[step], item, ...)
+    else
+      runtime:shield(runtime.timeout, runtime, LAST, item[step], item, ...)
+    end
   end
   return ok, message, code
 end
@@ -30,21 +36,25 @@ local function put_aside(item, why)
 end
 
 -- Why fn(item) has failed, and a traceback if it has raised; nil: it has not.
-local function attempt(item, fn)
-  local task = item._client.runtime:current()
-  local results = Held._attempt(item, fn)
+local function attempt(item, fn, grace)
+  local runtime = item._client.runtime
+  local task = runtime:current()
+  local results = item.lost and running.call(item, grace, fn) or { pcall(runtime.scope, runtime, function()
+    return fn(item)
+  end) }
   local why = results[2]
   if not results[1] then
     return tostring(why), task.trace_of == why and task.trace or tostring(why)
   elseif why == nil and results[3] ~= nil then -- as a call that has failed
     return tostring(results[3])
   end
-  return (task:cut_short()) -- it may not have looked
+  return task:cut_short() or item.lost and item.lost.reason -- it may not have looked
 end
 
 -- Sees to one item: true, or nil, message, code.
 local function work(item, fn, options)
   local client, tries, before = item._client, options.tries, item.tries
+  graces.check_granted(item, options.grace)
   if tries and before >= tries then
     return put_aside(item, ("tried %d times; the last worker was killed, or lost its session")
       :format(before))
@@ -55,17 +65,15 @@ local function work(item, fn, options)
       return nil, message, code
     end
   end
-  local why, trace = attempt(item, fn)
+  local why, trace = attempt(item, fn, options.grace)
   local stopped = client.runtime:current():interrupted()
   if not why then
     return settle(item, "done")
-  elseif item.lost and stopped then
+  elseif item.lost and (stopped or item.lost:is_set()) then
     if tries then
       settle(item, "_count", before)
     end
     return item:release()
-  elseif item.lost and item.lost:is_set() then
-    return true -- another has it by now
   end
   local told = ("item %s has failed: %s"):format(item._path, trace or why)
   if trace and not stopped then
@@ -86,7 +94,7 @@ end
 ---@param wait number|nil  seconds; default: no limit
 ---@return zklua.Item|nil item, string|nil message, string|nil code
 function M.take(queue, wait)
-  local item, message, code = queue:take(wait or math.huge)
+  local item, message, code = queue:_take(wait or math.huge)
   if code ~= "EMPTY" or wait <= 0 then
     return item, message, code
   end
@@ -96,7 +104,7 @@ function M.take(queue, wait)
   if stat == nil then
     return nil, why, failure
   elseif client.connection.connected_at ~= connected_at then
-    return queue:take(0)
+    return queue:_take(0)
   end
   return nil, message, code
 end
@@ -113,7 +121,7 @@ local function share(queue, fn, options)
     elseif code == "LIMIT" then -- that of one item: the others are not to wait for it
       queue._client.connection:log("warning", message)
       queue._client.runtime:sleep(options.pause or PAUSE)
-    elseif code and code ~= "LOST" then
+    elseif code and (code ~= "LOST" or queue._client.runtime:current():interrupted()) then
       if not retry.renewed(queue._client, code) then
         return nil, message, code
       end

@@ -1,6 +1,7 @@
 --- A command that runs under something held: it has ended when this returns, and is told to end before our
 --- session can have ended without our knowing.
 local child = require "zklua.task.child"
+local running = require "zklua.contender.running"
 
 local GRACE = 6 -- seconds that it has then, or half of the session's timeout
 
@@ -12,25 +13,14 @@ local GRACE = 6 -- seconds that it has then, or half of the session's timeout
 ---@return string|nil output, string|nil message, string|nil code
 return function(runtime, words, held, options)
   local grace = math.min(GRACE, select(2, held:valid_until()) / 2)
-  local result, message, code
-  local ok, why, what = runtime:group(function(group)
-    local task = group:spawn(function()
-      result, message, code = child.run(runtime, words, options)
-    end)
-    while not task:done() do
-      local left = held:valid_until() - grace - runtime:now()
-      if left <= 0 then
-        task:cancel(("LOST: no answer from ZooKeeper, so %s was ended"):format(words[1]), "LOST")
-        break
-      end
-      local _, _, ended = task:wait(left)
-      if ended and ended ~= "TIMEOUT" then
-        break -- the group sees to it
-      end
-    end
-  end)
-  if not ok then
-    return nil, why, what
+  local results, lost = running.call(held, grace, function()
+    return child.run(runtime, words, options)
+  end, true)
+  local result, message, code = results[2], results[3], results[4]
+  if not results[1] then
+    error(result, 0)
+  elseif lost and not result then
+    return nil, held.lost.reason or ("LOST: no answer from ZooKeeper, so %s was ended"):format(words[1]), "LOST"
   elseif not result then
     return nil, message, code
   elseif result.signal ~= 0 then

@@ -7,6 +7,7 @@
 ---
 --- A task that is deleted and created again under the same name is another task. ZooKeeper cannot make a delete depend
 --- on a node's czxid, so that is read before each attempt to delete the task.
+local bookkeeping = require "zklua.contender.bookkeeping"
 local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
@@ -64,7 +65,7 @@ local function write(self, state, data)
   local places, client = self._places, self._client
   local transaction = self.held:transaction()
   local is_over = state == "done" or state == "failed"
-  if is_over and not self.held.lost:is_set() then -- otherwise the commit fails at once, without a connection too
+  if is_over and not self.held._over then -- otherwise the commit fails at once, without a connection too
     local stat, message, code = client:exists(places.task, { deadline = client:never() })
     if stat == nil then
       return nil, message, code
@@ -80,7 +81,7 @@ local function write(self, state, data)
   end
   put(self, transaction, places.status, data)
   local ok, message, code, index =
-    transaction:commit({ repeatable = not is_over or by_caller, deadline = client:never() })
+    transaction:commit({ repeatable = not is_over or by_caller, deadline = client:never(), fail_fast = false })
   if code == "NONODE" and index and index > 1 then -- the folders may have been deleted
     for _, path in ipairs({ places.status, places.failed }) do
       local made, why, what = client:ensure(paths.parent(path), { deadline = client:never() })
@@ -126,7 +127,7 @@ end
 -- Trying -------------------------------------------------------------------------------------------
 
 local function shielded(self, fn, ...)
-  return select(2, self._client.runtime:shield(fn, self, ...))
+  return bookkeeping(self.held, nil, fn, self, ...)
 end
 
 -- The result; or nil, why it has failed, and a code.

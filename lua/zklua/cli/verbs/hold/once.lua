@@ -29,7 +29,8 @@ local run = hold.apart(function(sh, args, client, command)
   end
   local path, last = sh:path(args.path), nil
   local done, message, code = client:once(path,
-    { every = every, tries = args.tries, id = hold.id(client, command), container = args.container }, function(held)
+    { every = every, tries = args.tries, id = hold.id(client, command), container = args.container,
+      grace = false }, function(held) -- the supervisor has its own margins
       local result, trouble, status = hold.run(client, command, args.command,
         { held = held, kind = "once", path = path, started_file = args.started_file })
       last = { result, trouble, status }

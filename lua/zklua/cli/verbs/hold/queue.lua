@@ -67,10 +67,15 @@ local work = hold.apart(function(sh, args, client, command, wait)
       queue:close()
       client.runtime:current():cancel() -- so that it is not the item that has failed
     end
+    if result and result.lost and not result.stopped and not item.lost:is_set() then
+      client.connection:log("warning", ("item %s has failed: %s"):format(item.path, hold.describe(result)))
+      item:_lapse() -- so that this attempt does not count
+    end
     if not hold.is_done(result) then
       return nil, problem or hold.describe(result)
     end
-  end, { tries = args.tries, wait = wait, pause = args.all and 1 or 0 })
+  end, { tries = args.tries, wait = wait, pause = args.all and 1 or 0,
+    grace = false }) -- the supervisor has its own margins
   if not ok then
     return nil, message, code
   elseif last and hold.is_done(last[1]) and last.lost:is_set() then

@@ -1,0 +1,57 @@
+--- Requests that a recipe must complete under its hold although the caller is cancelled, such as recording a result.
+---
+--- They run in a background task, which keeps the hold until it is done. In an outage that can take until the session
+--- ends, and a shield would hide LOST from the function of an enclosing hold for as long, and delay its step-down code.
+
+---@param held zklua.Held
+---@param ... any
+---@return any ...
+local function dropped(held, ...)
+  held._pending_writes = held._pending_writes - 1
+  held:_drop()
+  return ...
+end
+
+-- Waits for `task` until one of the leases of other holds has lapsed.
+---@param scope zklua.Scope
+---@param held zklua.Held
+---@param leases zklua.Lease[]
+---@param task zklua.Task
+---@param seconds number|nil
+---@return true|nil, any ...
+local function wait(scope, held, leases, task, seconds)
+  for _, lease in ipairs(leases) do
+    local function cancel_if_lapsed()
+      if lease.has_lapsed and lease.held ~= held then
+        scope:cancel(lease.reason, "LOST")
+      end
+    end
+    task:on_end(lease:on_change(cancel_if_lapsed))
+    cancel_if_lapsed()
+  end
+  return task:wait(seconds)
+end
+
+--- Returns the results of `fn(a, b, ...)`; or nil, message and TIMEOUT or LOST if it continues in the background.
+---@param held zklua.Held
+---@param seconds number|nil  how long to wait; default: no limit
+---@param fn function  must return when the hold's session ends
+---@param ... any
+---@return any, string|nil message, string|nil code
+return function(held, seconds, fn, ...)
+  local runtime = held._client.runtime
+  local leases = runtime:waiter("bookkeeping"):leases()
+  held._depth, held._pending_writes = held._depth + 1, (held._pending_writes or 0) + 1
+  local task = runtime:daemon(function(...)
+    return dropped(held, pcall(fn, ...))
+  end, ...)
+  local _, has_ended, ok, result, message, code = runtime:shield(runtime.scope, runtime, wait, held, leases, task,
+    seconds)
+  if not has_ended then
+    return nil, result == "TIMEOUT" and ("TIMEOUT: no reply within %g s (%s)"):format(seconds, held:_name()) or ok,
+      result
+  elseif not ok then
+    error(result, 0)
+  end
+  return result, message, code
+end

@@ -1,0 +1,127 @@
+--- The time limit of work under a hold: the work must stop `grace` seconds before the session could expire.
+---
+--- When that time has come and the server is silent, the lease *lapses*. The work gets LOST, but the node stays until
+--- it is released, so no successor starts early if the session survives. When that time has come and the server has had
+--- no chance to answer, the lease is *in doubt*, and task.lua holds the work back until it is renewed or lapses.
+local graces = require "zklua.client.grace"
+local handlers = require "zklua.base.handlers"
+local reasons = require "zklua.base.reasons"
+local renewals = require "zklua.session.renewal"
+
+---@class zklua.Lease
+---@field held zklua.Held
+---@field session zklua.Session
+---@field reason string|nil  the message of LOST, once the lease has lapsed or the hold is lost
+---@field has_lapsed boolean
+---@field is_over boolean  the work has ended, or the hold was released
+---@field _grace zklua.Grace
+---@field _sets_lost boolean
+---@field _changes table  see base/handlers.lua
+---@field _renewal zklua.Renewal|nil  nil with grace = false
+---@field _stop_renewing fun()|nil
+local Lease = {}
+Lease.__index = Lease
+
+local M = {}
+
+---@param self zklua.Lease
+local function changed(self)
+  for fn in self._changes:each() do
+    fn()
+  end
+end
+
+---@param held zklua.Held
+---@param grace zklua.Grace  false: it ends only with the hold
+---@param sets_lost boolean  a lapse sets `held.lost`, and so stops all work under the hold
+---@return zklua.Lease
+function M.new(held, grace, sets_lost)
+  local self = setmetatable({ held = held, session = held._node.session, reason = held.lost.reason, has_lapsed = false,
+    is_over = held._over == "released", _grace = grace, _sets_lost = sets_lost, _changes = handlers.new() }, Lease)
+  held._leases = held._leases or {}
+  table.insert(held._leases, self)
+  if grace and not held._over then
+    self._stop_renewing, self._renewal = renewals.add(self.session, function(has_moved)
+      if has_moved then
+        changed(self)
+      end
+      local is_in_doubt = self:check()
+      return not (is_in_doubt or self.reason) and self._renewal.ends - self:margins() or nil
+    end)
+  end
+  return self
+end
+
+--- Returns the seconds before the end of the session's lease for LOST and SIGTERM, and those for SIGKILL.
+---@return number|nil stop, number|nil kill  nil with grace = false
+function Lease:margins()
+  if self._grace then
+    return graces.margins(self._grace, self.session.timeout)
+  end
+  return nil, nil
+end
+
+--- Calls fn() when the lease has moved, or `reason` or `is_over` was set. It must not wait.
+---@param fn fun()
+---@return fun() remove
+function Lease:on_change(fn)
+  return self._changes:add(fn)
+end
+
+--- Lets the lease lapse if that is due.
+---@return boolean is_in_doubt
+function Lease:check()
+  local session, renewal = self.session, self._renewal
+  if not renewal or self.reason or self.is_over then
+    return false
+  end
+  local needed = session.runtime:now() + self:margins() + 1e-6 -- or rounding could put a timer just before it
+  if needed < renewal.ends or session:forked() or needed < session:valid_until() then
+    return false
+  elseif renewal.is_silent then
+    self:expire()
+  end
+  return not self.reason
+end
+
+--- Stops the work, since its hold is lost.
+---@param reason string
+function Lease:stop(reason)
+  if self.held._over and self._stop_renewing then -- the host may have ended the coroutine that would call `close`
+    self._stop_renewing()
+  end
+  if not self.reason then
+    self.reason, self.has_lapsed = reason, not self.held._over
+    changed(self)
+  end
+end
+
+--- Lets the lease lapse now.
+function Lease:expire()
+  if self.is_over then
+    return
+  elseif not self.session.alive then
+    self.held:_lose_because("the session has ended")
+  elseif self._sets_lost then
+    self.held:_lapse()
+  else
+    self:stop(self.held:_loss_message(reasons.LAPSED))
+  end
+end
+
+--- Ends the lease with its work, or with the release of its hold.
+function Lease:close()
+  self.is_over = true
+  if self._stop_renewing then
+    self._stop_renewing()
+  end
+  local leases = self.held._leases or {}
+  for i = #leases, 1, -1 do
+    if leases[i] == self then
+      table.remove(leases, i)
+      changed(self)
+    end
+  end
+end
+
+return M
