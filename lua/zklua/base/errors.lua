@@ -107,14 +107,30 @@ M.ADVICE = {
   SESSIONCLOSEDREQUIRESASLAUTH = "use the auth or sasl option of zk.connect",
 }
 
-local UNCERTAIN = { CONNECTIONLOSS = true, TIMEOUT = true, CANCELLED = true, CLOSED = true, SESSIONEXPIRED = true }
+-- The codes of a write that was never sent (the first line), or that the server refused.
+local NOT_APPLIED = {
+  NOTCONNECTED = true, LIMIT = true, NOMEM = true,
+  NONODE = true, NODEEXISTS = true, BADVERSION = true, NOTEMPTY = true, NOCHILDRENFOREPHEMERALS = true,
+  NOAUTH = true, INVALIDACL = true, SESSIONCLOSEDREQUIRESASLAUTH = true, QUOTAEXCEEDED = true, BADARGUMENTS = true,
+  UNIMPLEMENTED = true, EPHEMERALONLOCALSESSION = true, RUNTIMEINCONSISTENCY = true,
+  SESSIONMOVED = true, THROTTLEDOP = true, NOTREADONLY = true,
+  RECONFIGDISABLED = true, RECONFIGINPROGRESS = true, NEWCONFIGNOQUORUM = true,
+}
+
+--- Whether a write that failed with `code` may have been applied. That holds unless it was certainly refused or never
+--- sent: an interrupted call can have any code, so those cannot be listed.
+---@param code string|nil  nil for success
+---@return boolean
+function M.is_outcome_unknown(code)
+  return code ~= nil and not NOT_APPLIED[code]
+end
 
 --- Returns the end of the message for a write whose outcome is unknown; otherwise an empty string.
 ---@param code string
 ---@param op string
 ---@return string
 function M.uncertainty(code, op)
-  return UNCERTAIN[code] and WRITES[op] and UNCERTAINTY or ""
+  return WRITES[op] and M.is_outcome_unknown(code) and UNCERTAINTY or ""
 end
 
 --- Returns a message without the warning of `uncertainty`, and whether it had that warning.

@@ -162,7 +162,7 @@ local function try(client, node, want, deadline)
         return nil, message, what
       end
     else
-      node.unsure = node.unsure or retry.MAYBE[code] or false
+      node.unsure = node.unsure or errors.is_outcome_unknown(code)
       return nil, stat, code
     end
   end

@@ -11,6 +11,7 @@
 --- Connection loss, cancellation, loss: as for line.lua.
 local by_caller = require "zklua.base.by_caller"
 local ephemeral = require "zklua.contender.ephemeral"
+local errors = require "zklua.base.errors"
 local parents = require "zklua.contender.parents"
 local retry = require "zklua.contender.retry"
 local readable = require "zklua.base.readable"
@@ -135,7 +136,7 @@ function Place:_try(deadline)
     local ok, why, what = parents.ensure(client, node.parent, deadline)
     return nil, not ok and why or nil, what
   end
-  node.unsure = node.unsure or retry.MAYBE[code] or false
+  node.unsure = node.unsure or errors.is_outcome_unknown(code)
   return nil, message, code
 end
 

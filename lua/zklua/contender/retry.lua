@@ -14,9 +14,6 @@ local PAUSE = 0.05 -- seconds, at most, before asking again after a lost connect
 retry.PASSING = errors.PASSING
 retry.jitter = jitter
 
--- A write that ends in one of these may have happened.
-retry.MAYBE = { CONNECTIONLOSS = true, TIMEOUT = true, CANCELLED = true, REQUESTTIMEOUT = true }
-
 --- The limits of a call that is made of others, from its options: nil, message, code where it is not to wait
 --- for a connection, and there is none.
 function retry.begin(client, op, path, options, kinds)

@@ -20,6 +20,7 @@
 local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
+local errors = require "zklua.base.errors"
 local gone = require "zklua.contender.gone"
 local retry = require "zklua.contender.retry"
 local parents = require "zklua.contender.parents"
@@ -28,9 +29,6 @@ local readable = require "zklua.base.readable"
 
 local RETRY = 1 -- seconds between attempts that the server refuses
 local PATIENCE = 0.5 -- seconds that `close` waits for the deletion, which then continues in the background
-
--- After these a create has had no effect.
-local NOT_CREATED = { NODEEXISTS = true, NONODE = true, NOAUTH = true, INVALIDACL = true, NOTCONNECTED = true }
 
 local Member = {}
 Member.__index = Member
@@ -68,7 +66,7 @@ local function make(self, deadline)
     self._may_have_node = true -- set first, since the host may end this coroutine during the call
     local made, stat, code =
       client:create(path, self._data, { ephemeral = true, deadline = deadline, repeatable = by_caller })
-    self._may_have_node = before or not NOT_CREATED[code]
+    self._may_have_node = before or made ~= nil or errors.is_outcome_unknown(code)
     if made then
       self._owners = {} -- no earlier session has the node
       return true

@@ -10,6 +10,7 @@
 local by_caller = require "zklua.base.by_caller"
 local each = require "zklua.task.each"
 local ephemeral = require "zklua.contender.ephemeral"
+local errors = require "zklua.base.errors"
 local generations = require "zklua.recipes.queue.generation"
 local leases = require "zklua.recipes.queue.item"
 local paths = require "zklua.base.path"
@@ -196,7 +197,7 @@ function Claims:make(names, ids)
   end
   local made, failure, is_unsure
   for _, result in ipairs(results) do
-    is_unsure = is_unsure or retry.MAYBE[result.code]
+    is_unsure = is_unsure or errors.is_outcome_unknown(result.code)
     if not result.code then
       made = result.claims
       break

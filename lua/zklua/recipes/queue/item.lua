@@ -8,6 +8,7 @@ local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local core = require "zklua.core"
 local ephemeral = require "zklua.contender.ephemeral"
+local errors = require "zklua.base.errors"
 local generations = require "zklua.recipes.queue.generation"
 local Held = require "zklua.contender.held"
 local items = require "zklua.recipes.queue.items"
@@ -171,7 +172,7 @@ local function delete(item, limit, how)
   end
   item._is_unsure = true
   local done, message, code, index = transaction:commit({ deadline = limit.deadline, repeatable = once or by_caller })
-  item._is_unsure = retry.MAYBE[code] or code == "SESSIONEXPIRED"
+  item._is_unsure = errors.is_outcome_unknown(code)
   if once and code == "NOAUTH" and not index then
     lease.consumer.lacks_proofs = true
     return nil
