@@ -24,11 +24,15 @@ end
 io.stdout:setvbuf("line")
 local client = connect()
 client:on("state", function(state, reason) report(state .. (reason and " " .. reason or "")) end)
-local held, other = assert(client:lock(path):acquire()), client:lock(path .. "-other")
+local acquired, other = zk.event(), client:lock(path .. "-other")
 zk.spawn(function()
-  held.lost:wait()
-  report("lost")
+  client:lock(path):with(function()
+    acquired:set()
+    zk.run({ "sleep", "infinity" })
+    report("lost")
+  end)
 end)
+assert(acquired:wait())
 
 ---@type table<string, fun(): any, any, string|nil>
 local CALLS = {
