@@ -214,6 +214,7 @@ local FILES = {
   { "sim", "behind endless ensemble process quorums read_only reconfig", "core luajit sanitize" },
   { "sim", "core patterns standstill", "core simulation luajit sanitize search" },
   { "sim", "answers epochs", "core" },
+  { "sim", "outage", "core search" },
   { "sim", "bugs closing matrix", "simulation" },
   { "sim", "determinism", "simulation", "luajit" },
   { "support", "*", "core" },

@@ -22,6 +22,7 @@
 #define JITTER_IN_CYCLE_MS 100
 #define BACKOFF_FIRST_MS 400
 #define BACKOFF_MAX_MS 5000
+#define BACKOFF_AT_LEASE_END_MS 200
 
 /* --- news ------------------------------------------------------------------- */
 
@@ -93,11 +94,13 @@ static int64_t patience(const struct zkl_session *session, int64_t most_ms)
 }
 
 /* Full jitter, growing after whole failed cycles. While a session lives the steps stay an
- * order below its timeout: waiting must not be what ends it. */
-static int64_t pause_before_attempt(struct zkl_session *session)
+ * order below its timeout, and below the rest of its lease: waiting must not be what ends either. */
+static int64_t pause_before_attempt(struct zkl_session *session, int64_t now_ms)
 {
     if (session->close_links > 0) return 0; /* a close has little time, and few attempts */
     int64_t eighth = session->timeout_ms / 8;
+    int64_t lease_ms = session->valid_until_ms - now_ms;
+    if (lease_ms > 0) eighth = lesser(eighth, greater(lease_ms / 8, BACKOFF_AT_LEASE_END_MS));
     if (session->failures == 0) {
         return zkl_random_below(&session->random, lesser(JITTER_AFTER_LOSS_MS, eighth));
     }
@@ -269,12 +272,22 @@ static void attempt_after_loss(struct zkl_session *session, enum zkl_reason reas
     if (endpoint != ZKL_ENDPOINT_NONE) zkl_endpoints_postpone(&session->endpoints, endpoint);
     if (reason == ZKL_REASON_TIMEOUT) zkl_endpoints_postpone(&session->endpoints, lost.endpoint);
     if (endpoint == ZKL_ENDPOINT_NONE) {
-        now_ms += pause_before_attempt(session);
+        now_ms += pause_before_attempt(session, now_ms);
         endpoint = zkl_endpoints_next(&session->endpoints, &session->random);
     }
     attempt(session, session->main, endpoint, now_ms);
     session->attempts[session->main].anonymous =
         session->probes_first && !session->closing && !is_checked;
+}
+
+/* See attempt_time. The server and the deadline stay, so the other servers get their turns as before. */
+static void restart_attempt(struct zkl_session *session, int64_t now_ms)
+{
+    struct zkl_attempt *main = &session->attempts[session->main];
+    const struct zkl_attempt lost = *main;
+    attempt(session, session->main, lost.endpoint, now_ms);
+    main->deadline_ms = lost.deadline_ms;
+    main->anonymous = lost.anonymous && !session->closing;
 }
 
 void zkl_session_lost(struct zkl_session *session, size_t index, enum zkl_reason reason,
@@ -289,6 +302,8 @@ void zkl_session_lost(struct zkl_session *session, size_t index, enum zkl_reason
     }
     const struct zkl_attempt *lost = &session->attempts[index];
     if (lost->phase >= ZKL_PHASE_AUTH) session->lost_ms = now_ms;
+    bool restarts = reason == ZKL_REASON_TIMEOUT && lost->phase < ZKL_PHASE_AUTH &&
+                    now_ms < lost->deadline_ms && session->next_endpoint == ZKL_ENDPOINT_NONE;
     bool worked = lost->phase == ZKL_PHASE_READY && now_ms - lost->ready_ms >= GOOD_LINK_MS &&
                   reason != ZKL_REASON_PROTOCOL && reason != ZKL_REASON_NOMEM;
     if (worked || reason == ZKL_REASON_REBALANCE) {
@@ -304,7 +319,11 @@ void zkl_session_lost(struct zkl_session *session, size_t index, enum zkl_reason
     if (session->state == ZKL_CONNECTED || session->state == ZKL_READONLY) {
         say_state(session, ZKL_DISCONNECTED, reason, detail);
     }
-    if (again) attempt_after_loss(session, reason, now_ms);
+    if (again && restarts) {
+        restart_attempt(session, now_ms);
+    } else if (again) {
+        attempt_after_loss(session, reason, now_ms);
+    }
 }
 
 void zkl_session_end(struct zkl_session *session, enum zkl_state state, enum zkl_reason reason,
@@ -404,6 +423,16 @@ static int64_t silence_time(const struct zkl_session *session, const struct zkl_
     return lesser(silent_ms, link->ping_ms + greater(session->timeout_ms, 1));
 }
 
+/* An attempt that began in an outage may stay silent after it: TCP backs off, or a proxy has discarded
+ * the handshake. So it is restarted for the lease's last twelfth. That happens only once, because a slow
+ * server needs its time, and a paused one still processes each abandoned handshake. */
+static int64_t attempt_time(const struct zkl_session *session, const struct zkl_attempt *link)
+{
+    int64_t retry_ms = session->valid_until_ms - session->timeout_ms / 12;
+    if (session->valid_until_ms == 0 || link->begin_ms >= retry_ms) return link->deadline_ms;
+    return lesser(link->deadline_ms, greater(retry_ms, link->begin_ms + CONNECT_TIMEOUT_MIN_MS));
+}
+
 static int64_t link_time(const struct zkl_session *session, size_t index)
 {
     const struct zkl_attempt *link = &session->attempts[index];
@@ -412,7 +441,7 @@ static int64_t link_time(const struct zkl_session *session, size_t index)
         return ZKL_NEVER;
     case ZKL_PHASE_OPENING:
     case ZKL_PHASE_HANDSHAKE:
-        return link->deadline_ms;
+        return attempt_time(session, link);
     case ZKL_PHASE_AUTH:
         return lesser(link->deadline_ms, silence_time(session, link));
     case ZKL_PHASE_REARM:

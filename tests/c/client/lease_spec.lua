@@ -87,6 +87,35 @@ describe("the lease", function()
     assert.are.equal(w.now + 2000, lease())
   end)
 
+  it("shortens the pauses between attempts as it runs out", function()
+    local attempts = 0
+    w:lose()
+    while w.now < granted_until do
+      assert.is_true(w.waiting_connect.not_before - w.now <= math.max((granted_until - w.now) / 8, 200))
+      w:open()
+      w:lose()
+      attempts = attempts + 1
+    end
+    assert.is_true(attempts < 60)
+  end)
+
+  it("restarts a silent attempt once, for its last twelfth", function()
+    w:after(5500)
+    w:lose()
+    w:open()
+    local began = w.now
+    assert.are.equal(granted_until - 750, w.client:deadline())
+    w:at(granted_until - 750)
+    w:open()
+    assert.are.same({ granted_until - 750, began + 3000 }, { w.now, w.client:deadline() })
+  end)
+
+  it("leaves a second to an attempt that begins just before its last twelfth", function()
+    w:after(7800)
+    w:open()
+    assert.are.equal(w.now + 1000, w.client:deadline())
+  end)
+
   for name, code in pairs({ CONNECTIONLOSS = -4, OPERATIONTIMEOUT = -7 }) do
     it("is renewed by another ping on the same connection after one fails with " .. name, function()
       w:after(3000)
