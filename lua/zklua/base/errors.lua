@@ -137,8 +137,15 @@ end
 ---@param message string
 ---@return string, boolean
 function M.without_uncertainty(message)
-  local is_uncertain = message:sub(-#UNCERTAINTY) == UNCERTAINTY
-  return is_uncertain and message:sub(1, -#UNCERTAINTY - 1) or message, is_uncertain
+  local rest, count = message:gsub(UNCERTAINTY, "")
+  return rest, count > 0
+end
+
+--- Adds that warning to the failure of a call that has sent a write in an earlier step, unless it is there.
+---@param message string
+---@return string
+function M.with_uncertainty(message)
+  return message:find(UNCERTAINTY, 1, true) and message or message .. UNCERTAINTY
 end
 
 --- The sentence for a code.

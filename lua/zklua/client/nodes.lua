@@ -270,6 +270,7 @@ local function create(self, path, data, options, siblings)
     return nil, message, why
   end
   local tries, code, real, stat, list = 0, nil, nil, nil, nil
+  local outage = connection.outage
   repeat
     if once == true then
       code, real, stat = repeatable.write(self, task,
@@ -317,7 +318,7 @@ local function create(self, path, data, options, siblings)
   elseif code == "ARGUMENT" then
     refused(path, sequential)
   end
-  return connection:failed(code, real, "create", path, M.create_detail(code, acl, mode), size_of(data))
+  return connection:failed(code, real, "create", path, M.create_detail(code, acl, mode), size_of(data), outage)
 end
 
 local SET_TRIES = 8 -- a node that comes and goes between set and create that often is fought over
@@ -336,7 +337,7 @@ local function set(self, path, data, options)
     return nil, message, why
   end
   for try = 1, SET_TRIES do
-    local code, stat
+    local outage, code, stat = connection.outage, nil, nil
     if once == true then
       code, stat = repeatable.write(self, task, { "set", full, core_data(data), version or -1 },
         deadline, fail_fast)
@@ -357,7 +358,7 @@ local function set(self, path, data, options)
     elseif code == "ARGUMENT" then
       refused(path)
     elseif code ~= "NONODE" or not (options and options.create) or try == SET_TRIES then
-      return connection:failed(code, stat, "set", path, version, size_of(data))
+      return connection:failed(code, stat, "set", path, version, size_of(data), outage)
     end
     local made, made_stat, made_code = self:create(path, data, {
       parents = true, acl = options.acl, parents_acl = options.parents_acl,
@@ -380,7 +381,7 @@ local function delete(self, path, options)
   if not task then
     return nil, message, why
   end
-  local code, a
+  local outage, code, a = connection.outage, nil, nil
   if once == true then
     code, a = repeatable.write(self, task, { "delete", full, version or -1 }, deadline, fail_fast)
   else
@@ -402,7 +403,7 @@ local function delete(self, path, options)
     return require("zklua.client.sweep").delete(self, path, version,
       { deadline = deadline, fail_fast = fail_fast, repeatable = once })
   end
-  return connection:failed(code, a, "delete", path, version)
+  return connection:failed(code, a, "delete", path, version, nil, outage)
 end
 
 -- The others -----------------------------------------------------------------
@@ -416,6 +417,7 @@ local function ask(self, op, path, options, allowed, repeats, submit, watcher)
   if not task then
     return nil, message, why
   end
+  local outage = connection.outage
   local code, a, b, is_retry
   repeat
     is_retry = code ~= nil
@@ -428,7 +430,7 @@ local function ask(self, op, path, options, allowed, repeats, submit, watcher)
   elseif code == "ARGUMENT" then
     refused(path or "/")
   end
-  return connection:failed(code, a, op, path, is_retry and code == "NOTCONNECTED" and "retry" or nil)
+  return connection:failed(code, a, op, path, is_retry and code == "NOTCONNECTED" and "retry" or nil, nil, outage)
 end
 M.ask = ask
 

@@ -27,10 +27,6 @@ local COUNT_MAX = 2 ^ 30 -- a version has 31 bits
 local NO_VERSION = 0x7fffffff
 local PAUSE = 0.02 -- seconds before a server is asked again that has refused
 
--- After these it has not happened, unless an attempt before was lost.
-local UNDONE = { SESSIONMOVED = true, THROTTLEDOP = true, NOTREADONLY = true, NOTCONNECTED = true,
-  LIMIT = true, NOMEM = true, NONODE = true, UNIMPLEMENTED = true }
-
 --- Whether a path is that of a proof.
 function M.is_proof(path)
   return path:sub(1, #PROOF) == PROOF
@@ -261,6 +257,10 @@ local function send(client, session, task, whole, own, deadline, fail_fast)
     elseif code ~= "CONNECTIONLOSS" then
       client.runtime:sleep(math.min(PAUSE, deadline - client.runtime:now()))
     end
+    local message, interruption = task:interrupted()
+    if interruption then
+      return lost, interruption, message
+    end
   end
 end
 
@@ -294,6 +294,8 @@ function M.commit(client, task, operations, deadline, fail_fast, no_resend)
     if lost then -- so it had happened
       results, code = recall(client, proof, operations, deadline)
       code = code and code ~= REVOKED and session.ended_code or code
+      local message, interruption = task:cut_short()
+      results = code and code == interruption and message or results
     elseif proof.count or client.connection.server.keeper then -- it was deleted, or sent before Keeper was detected
       return M.commit(client, task, operations, deadline, fail_fast, no_resend)
     else
@@ -307,7 +309,7 @@ function M.commit(client, task, operations, deadline, fail_fast, no_resend)
     keep(session, proof)
     return "NOTCONNECTED"
   end
-  local undone = UNDONE[code]
+  local undone = not errors.is_outcome_unknown(code) -- by the last attempt
   if not code or undone and not lost then
     keep(session, proof)
     return code, results, failed_at and failed_at - own

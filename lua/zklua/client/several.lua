@@ -1,6 +1,7 @@
 --- Operations that are more than one request, or about more than one node: whole paths, and many nodes at once.
 --- update.lua has read-modify-write.
 local by_caller = require "zklua.base.by_caller"
+local errors = require "zklua.base.errors"
 local fallbacks = require "zklua.client.fallbacks"
 local nodes = require "zklua.client.nodes"
 local check = require "zklua.base.check"
@@ -48,11 +49,12 @@ end
 
 -- Creates without a doubt, for making it twice harms nobody.
 local function make(self, path, options)
-  local made, message, code
+  local made, message, code, was_lost
   repeat
+    was_lost = code ~= nil
     made, message, code = self:create(path, "", options)
   until code ~= "CONNECTIONLOSS" or options.fail_fast
-  return made, message, code
+  return made, was_lost and errors.is_outcome_unknown(code) and errors.with_uncertainty(message) or message, code
 end
 
 local function ensure(self, path, create_options, deadline)

@@ -4,6 +4,7 @@
 --- way. Where one of them has children nothing was done: then they go one by one, and those that have some
 --- wait until these have gone. What was found last goes first, so that little is known at a time. It is no
 --- single transaction: others see the tree go, those at the bottom first, and may build it up meanwhile.
+local errors = require "zklua.base.errors"
 local paths = require "zklua.base.path"
 local pipelines = require "zklua.client.pipeline"
 
@@ -85,6 +86,7 @@ end
 -- Takes the last children of a family: one, or as many as fit into a transaction.
 local function delete_some(self, family)
   local names, parent = family.names, family.parent
+  self.has_written = true
   if family.single or #names == 1 then
     delete(self, { path = paths.child(parent.path, table.remove(names)), parent = parent, left = 0,
       rounds = 0, sweep = self })
@@ -164,7 +166,7 @@ local function delete_below(client, path, call, options)
     end
     local ok, message, code = self.pipeline:wait()
     if not ok then
-      return nil, message, code
+      return nil, self.has_written and errors.with_uncertainty(message) or message, code
     end
   end
   if self.failure then

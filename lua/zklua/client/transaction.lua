@@ -173,6 +173,7 @@ function Transaction:commit(options)
   if not task then
     return nil, message, why
   end
+  local outage = client.connection.outage
   local code, results, failed_at
   if once == true then
     code, results, failed_at = repeatable.commit(client, task, operations, deadline, fail_fast)
@@ -182,8 +183,8 @@ function Transaction:commit(options)
   if code == "ARGUMENT" then
     nodes.refused(self.paths[1])
   elseif code then
-    return client.connection:failed(code, results, "transaction", self.paths[1], feature_of(operations, code),
-      size_of(operations))
+    return client.connection:failed(code, results, "transaction", self.paths[self.guards + 1],
+      feature_of(operations, code), size_of(operations), outage)
   elseif failed_at then
     code = results[failed_at].code
     return nil, explain(self, code, failed_at), code, failed_at

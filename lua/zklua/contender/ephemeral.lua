@@ -195,7 +195,7 @@ function ephemeral.make(client, want, deadline)
       end
       ephemeral.untie(node)
       -- No node is left, and empty parents delete themselves.
-      return nil, code == "CANCELLED" and errors.without_uncertainty(message) or message, code
+      return nil, errors.without_uncertainty(message), code
     end
   end
 end

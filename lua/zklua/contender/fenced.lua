@@ -1,6 +1,7 @@
 --- The fenced writes of a hold: one transaction checks the holder's node and writes. held.lua adds these methods.
 local check = require "zklua.base.check"
 local containers = require "zklua.contender.containers"
+local errors = require "zklua.base.errors"
 local nodes = require "zklua.client.nodes"
 local paths = require "zklua.base.path"
 
@@ -93,7 +94,9 @@ function Guarded:commit(given)
     held:_lose_because("its node " .. guards[index] .. " was deleted")
     return held:_gone()
   elseif held._over == "lost" then
-    return held:_gone()
+    local _, is_uncertain = errors.without_uncertainty(message)
+    _, message, code = held:_gone()
+    return nil, is_uncertain and errors.with_uncertainty(message) or message, code
   end
   return nil, message, code, index and index - #guards
 end
@@ -144,17 +147,22 @@ function Held:set(path, data, options)
     return one(self, name, { version = version, acl = acl, deadline = deadline, fail_fast = fail_fast,
       repeatable = once }, path, data)
   end
+  local is_created = false
   for try = 1, SET_TRIES do
     local result, message, code = guarded_write("set", wanted.version)
     if result then
       return result.stat
     elseif code ~= "NONODE" or not wanted.create or try == SET_TRIES then
-      return nil, message, code
+      return nil, is_created and errors.with_uncertainty(message) or message, code
     end
     result, message, code = guarded_write("create", nil, wanted.acl)
     local stat = result and result.stat
     if result and not stat then -- Apache's server does not tell it
       stat, message, code = client:exists(path, limits)
+      if code == "NOTCONNECTED" then -- that would mean that nothing was written
+        return client.connection:failed("CONNECTIONLOSS", nil, "set", path)
+      end
+      is_created = true
     elseif code == "NONODE" then
       result, message, code = client:ensure(paths.parent(path) or "/",
         { deadline = deadline, fail_fast = fail_fast, acl = nodes.parents_acl(wanted) })

@@ -81,6 +81,10 @@ function seat.take(client, seats, deadline, stay, answered)
   local start = client.runtime:now()
   answered = answered or stay and client:answered(deadline) or deadline
   local held, message, code = take(client, seats, deadline, stay, answered)
+  local task = held == false and client.runtime:waiter("acquire")
+  if task and task:cut_short() then -- the TIMEOUT of an enclosing scope is not the end of this wait
+    held, message, code = nil, task:cut_short()
+  end
   times.waited(client, seats, start, held)
   return held, message, code
 end

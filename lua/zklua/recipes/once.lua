@@ -21,6 +21,7 @@ local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local containers = require "zklua.contender.containers"
+local errors = require "zklua.base.errors"
 local graces = require "zklua.client.grace"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
@@ -36,6 +37,7 @@ local OPTIONS = { every = "seconds", tries = "count", id = "string", container =
 local TRIES = 3
 local KEPT = 20 -- runs that are remembered, beside the last one that has succeeded
 local LAST = 5 -- seconds to note how a run has ended, for who was cancelled
+local PATIENCE = 0.5 -- seconds that a caller waits for a clean-up, which then continues in the background
 local GONE = "killed, or cut off from the server" -- why one has failed that still runs, as it seems
 
 local Once = {}
@@ -131,6 +133,18 @@ local function note_at_last(self, held, ...)
   return bookkeeping(held, held.lost:is_set() and held._node.session.timeout or LAST, note, self, held, ...)
 end
 
+-- Deletes the record of a run that never began, which would count as a failed attempt. `look` has closed all others.
+---@param held zklua.Held
+local function withdraw(self, held)
+  local client = self._client
+  local limit = { deadline = client:never(), fail_fast = false }
+  local runs = client:sync(self._runs, limit) and read_runs(self, limit)
+  local last = runs and runs[#runs]
+  if last and last.state == "running" and last.id == self._id then
+    held:delete(last.path, { repeatable = true, deadline = limit.deadline, fail_fast = false })
+  end
+end
+
 local function begin(self, held)
   local ok, message, code = self._client:ensure(self._runs)
   if not ok then
@@ -146,6 +160,9 @@ local function begin(self, held)
       again, message, code = retry.pass_number(self._client, self._runs)
     end
   until not again
+  if errors.is_outcome_unknown(code) and not held._over then
+    bookkeeping(held, PATIENCE, withdraw, self, held)
+  end
   return path, message, code
 end
 

@@ -80,6 +80,7 @@ function M.new(runtime, options)
     closed = false,
     unusable = nil, -- { message, code }: why keepalive.lua has closed it
     state = "connecting",
+    outage = {}, -- identifies the current period without a connection; false while connected
     counted = metrics.new(), -- by what is no session, and by those that others have followed
   }, Connection)
   for i, credential in ipairs(options.auth or {}) do
@@ -243,7 +244,8 @@ end
 --- nil, message, CODE of a request. `message` is there when a wait was ended, not the request
 --- answered.
 ---@param size integer|nil  bytes of data in a write
-function Connection:failed(code, message, op, path, detail, size)
+---@param outage table|false|nil  `self.outage` before a write was submitted; while that lasts, nothing is sent
+function Connection:failed(code, message, op, path, detail, size, outage)
   if code == "TOOLARGE" then
     detail = ("%d"):format(self.options.reply_max or REPLY_MAX_DEFAULT)
   end
@@ -268,6 +270,9 @@ function Connection:failed(code, message, op, path, detail, size)
     sentence = ("%s: %s (%s%s)"):format(code, refusal, op, path and " " .. path or "")
   elseif type(message) == "string" then
     sentence = ("%s (%s%s)%s"):format(message, op, path and " " .. path or "", errors.uncertainty(code, op))
+  end
+  if outage and outage == self.outage then
+    sentence = errors.without_uncertainty(sentence)
   end
   if (code == "TIMEOUT" or code == "NOTCONNECTED") and not self.session.connected then
     sentence = sentence .. "; could not connect to any server: " .. self.session.driver:explain()
@@ -381,7 +386,9 @@ end
 function Connection:session_state(session, name, reason, detail)
   if session ~= self.session then
     return
-  elseif name == "expired" then
+  end
+  self.outage = not session.connected and (self.outage or {})
+  if name == "expired" then
     if self.waiting and not self.was_connected then
       -- A session we were asked to go on with, and that is no more: nothing to renew.
       if self.options.session or self.closed then

@@ -9,7 +9,7 @@ local M = {}
 
 --- All kinds, in the order in which they are tried.
 M.KINDS = {
-  "lost_before", "lost_after", "expired", "expired_after", "cancelled", "timed_out",
+  "lost_before", "lost_after", "expired", "expired_after", "cancelled", "outer_lost", "timed_out",
   "out_of_time", "user_error", "collected", "restarted", "restarted_after", "killed",
 }
 
@@ -85,6 +85,14 @@ end
 function M.cancelled(run)
   if run.task then -- it may have ended in this very turn
     run.task:cancel()
+  end
+end
+
+--- The program runs under a hold, which ends while the session lives on.
+function M.outer_lost(run)
+  local scope = run.outer or run.task -- only the first fault of a plan has its own scope
+  if scope then
+    scope:cancel("LOST: the enclosing hold has ended", "LOST")
   end
 end
 

@@ -27,7 +27,8 @@ local function may_come(run)
   local words, outcomes = {}, run.scenario.outcomes
   for number, kind in pairs(run.plan) do
     local row = outcomes[run.points[number] and run.points[number].phase] or {}
-    for word in (row[kind] or row.any or "ok"):gmatch("%S+") do
+    local as_cancelled = kind == "outer_lost" and row.cancelled and row.cancelled:gsub("CANCELLED", "LOST")
+    for word in (row[kind] or as_cancelled or row.any or "ok"):gmatch("%S+") do
       words[word] = true
     end
   end
@@ -120,7 +121,7 @@ local function tasks_left(process)
 end
 
 -- These leave the connection alone, so what has to be tidied up can be at once.
-local MILD = { cancelled = true, timed_out = true, out_of_time = true, user_error = true }
+local MILD = { cancelled = true, outer_lost = true, timed_out = true, out_of_time = true, user_error = true }
 
 --- A moment after the subject's end: no watch of a program that has given up waits for its event.
 function M.soon(run)

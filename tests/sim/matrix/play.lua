@@ -72,6 +72,11 @@ local function start_subject(run)
         end
         if run.fault == "out_of_time" then
           zk.timeout(run.deadline - zk.now(), subject)
+        elseif run.fault == "outer_lost" then
+          run.process.runtime:scope(function(scope)
+            run.outer = scope
+            subject()
+          end)
         else
           subject()
         end

@@ -103,7 +103,7 @@ function M.applies(kind, point)
     return point.phase ~= "after" -- the zk.timeout is around the program
   elseif kind == "user_error" then
     return point.in_user_code
-  elseif kind == "cancelled" then
+  elseif kind == "cancelled" or kind == "outer_lost" then
     return point.phase ~= "after"
   end
   return true

@@ -28,6 +28,7 @@ local GUARDS = 1 + generations.CHECKS -- operations before those that finish an 
 ---@field _czxid number
 ---@field _counted string|nil  the path of the node that counts its attempts
 ---@field _is_unsure boolean|nil  a delete may have been applied
+---@field _has_releaser boolean|nil  the library releases it if the program does not
 ---@field _is_removed boolean|nil
 ---@field _is_unreported boolean|nil  no caller has been told of the removal
 ---@field _settling zklua.Task|nil  finds out whether that delete was applied
@@ -251,6 +252,25 @@ local function settle(item)
   end
 end
 
+-- LOST tells the program that it need not release the item. If that LOST came from an enclosing hold, the item is still
+-- claimed, so it is released when the interrupted function has returned. Until then, shielded code can finish it.
+---@param item zklua.QueueItem
+local function release_after_caller(item)
+  local task = item._client.runtime:waiter("done")
+  local lease = task:leases()[1]
+  local function release()
+    if not item._over and (not lease or lease.is_over) then
+      item:_abandon()
+    end
+  end
+  item._has_releaser = true
+  if lease then
+    lease:on_change(release)
+  else
+    task.root:on_end(release)
+  end
+end
+
 ---@class zklua.QueueFinish
 ---@field more fun(transaction: zklua.Transaction)|nil  adds operations
 ---@field requeues boolean|nil  `more` creates new items
@@ -296,12 +316,18 @@ local function finish(item, how)
   return item:_gone()
 end
 
--- The result of `finish`, with true also if another client has deleted the item.
-local function finished(done, message, code)
-  if done == nil then
-    return nil, message, code
+-- As `finish`, for the program: true also if another client has deleted the item.
+---@param item zklua.QueueItem
+---@param how zklua.QueueFinish
+---@return true|nil, string|nil message, string|nil code
+local function conclude(item, how)
+  local done, message, code = finish(item, how)
+  if done ~= nil then
+    return true
+  elseif code == "LOST" and not item._over and not item._has_releaser then
+    release_after_caller(item)
   end
-  return true
+  return nil, message and item._is_unsure and not item._is_removed and errors.with_uncertainty(message) or message, code
 end
 
 -- Whether the item is there although the session has ended while our transaction was on its way.
@@ -365,11 +391,11 @@ function Item:_unpack()
   local ok, message, code
   if list then
     local path = items.split(place.layout, self._path) --[[@as string]]
-    ok, message, code = finished(finish(self, { requeues = true, more = function(transaction)
+    ok, message, code = conclude(self, { requeues = true, more = function(transaction)
       for _, data in ipairs(list) do
         transaction:create(path, items.pack(place.layout, data), { sequential = true })
       end
-    end }))
+    end })
   end
   if not list or code == "LIMIT" then
     local why = (list
@@ -387,7 +413,7 @@ end
 --- Done with it: gone from the queue.
 ---@return true|nil, string|nil message, string|nil code
 function Item:done()
-  return finished(finish(self, {}))
+  return conclude(self, {})
 end
 
 --- Gives it back, to its place in the queue.
@@ -396,10 +422,12 @@ Item.release = Held.release
 --- As `release`, but fails with LOST if the lease was lost.
 ---@return true|nil, string|nil message, string|nil code
 function Item:retry()
-  if self._over == "lost" then
-    return self:_gone()
+  if not self.lost:is_set() then
+    return self:release()
+  elseif not self._has_releaser then
+    self:release() -- after a lapse, the claim still exists
   end
-  return self:release()
+  return self:_gone()
 end
 
 --- Moves it to `PATH-failed`, with the reason as a child of it.
@@ -407,9 +435,9 @@ end
 ---@return true|nil, string|nil message, string|nil code
 function Item:fail(reason)
   check.value(reason, "string", "reason")
-  return finished(finish(self, { needs_proof = true, more = function(transaction)
+  return conclude(self, { needs_proof = true, more = function(transaction)
     aside.add(transaction, self, reason)
-  end }))
+  end })
 end
 
 colon(Item, "item")

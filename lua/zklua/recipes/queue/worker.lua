@@ -54,6 +54,7 @@ end
 -- Sees to one item: true, or nil, message, code.
 local function work(item, fn, options)
   local client, tries, before = item._client, options.tries, item.tries
+  item._has_releaser = true
   graces.check_granted(item, options.grace)
   if tries and before >= tries then
     return put_aside(item, ("tried %d times; the last worker was killed, or lost its session")
