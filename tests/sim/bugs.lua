@@ -111,6 +111,21 @@ local bugs = {
 ]] },
   },
   {
+    name = "no-sync-claim", spec = "tests/sim/behind_spec.lua",
+    what = "after a lost reply, a consumer looks for its claim without a sync",
+    { file = "lua/zklua/recipes/queue/claim.lua", from = "client:sync(self.place.claims, limit)", to = "true" },
+  },
+  {
+    name = "no-sync-leader", spec = "tests/sim/behind_spec.lua",
+    what = "after a lost reply, a static candidate looks for its leader node without a sync",
+    { file = "lua/zklua/contender/office.lua", from = "client:sync(node.path, { deadline = deadline })", to = "true" },
+  },
+  {
+    name = "lost-is-refusal", matrix = "lock", fault = "outer_lost",
+    what = "a write that LOST interrupts counts as not applied",
+    { file = "lua/zklua/base/errors.lua", from = "local NOT_APPLIED = {", to = "local NOT_APPLIED = { LOST = true," },
+  },
+  {
     name = "no-guard", trial = "lock",
     what = "fenced writes do not check the holder's node",
     { file = "lua/zklua/contender/fenced.lua", from = "    inner:check(path)", to = '    inner:check("/")' },
@@ -359,6 +374,12 @@ function Held:_lose_because(reason)
       to = [[
     elseif event.type == "gap" then
 ]] },
+  },
+  {
+    name = "watch-not-retried", spec = "tests/lua/session/watch_renewal_spec.lua",
+    what = "a persistent watch is not set again if a new session loses its connection meanwhile",
+    { file = "lua/zklua/session/watches.lua",
+      from = '"CONNECTIONLOSS" then\n      listen_again(self, kind, path, listener)', to = '"CONNECTIONLOSS" then' },
   },
   {
     name = "no-gap", trial = "stream",
