@@ -17,12 +17,14 @@ local C_LAYERS = {
   ensemble = { "base", "wire", "server" },
   http = { "base" },
   host = { "base", "wire" },
+  process = { "base", "host" },
   tls = { "base", "host" },
   sasl = { "base", "host" },
   store = { "base", "wire", "server", "ensemble" },
   uv = { "base", "wire", "server", "ensemble", "store", "tls", "sasl", "http" },
-  lua = { "base", "host", "wire", "client", "server", "ensemble", "tls", "sasl" },
-  main = { "base", "host", "wire", "client", "server", "ensemble", "store", "tls", "sasl", "http", "uv", "lua" },
+  lua = { "base", "host", "process", "wire", "client", "server", "ensemble", "tls", "sasl" },
+  main = { "base", "host", "process", "wire", "client", "server", "ensemble", "store", "tls", "sasl", "http",
+    "uv", "lua" },
 }
 
 -- Which folders below src/main each of them may include from. The files directly in src/main may be

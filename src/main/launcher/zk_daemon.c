@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "host/pipe_wait.h"
-#include "main/descriptors.h"
+#include "process/descriptors.h"
 #include "main/launcher/zk_service.h"
 #include "main/server/errors.h"
 #include "uv/common/log.h"

@@ -15,7 +15,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "main/supervisor/family.h"
+#include "process/family.h"
 #include "main/supervisor/front.h"
 #include "main/supervisor/guard.h"
 #include "main/supervisor/command_lock.h"

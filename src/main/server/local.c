@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "lua/system.h"
-#include "main/descriptors.h"
+#include "process/descriptors.h"
 #include "main/server/errors.h"
 #include "main/server/plan.h"
 #include "uv/common/log.h"

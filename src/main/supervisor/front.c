@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "main/interrupt.h"
-#include "main/supervisor/family.h"
+#include "process/family.h"
 #include "main/supervisor/command_lock.h"
 #include "main/title.h"
 

@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "main/descriptors.h"
+#include "process/descriptors.h"
 #include "main/supervisor/command_lock.h"
 
 /* --- the command ---------------------------------------------------------------------------- */

@@ -1,6 +1,6 @@
 #define _GNU_SOURCE /* syscall */
 
-#include "main/descriptors.h"
+#include "process/descriptors.h"
 
 #include <sys/syscall.h>
 #include <unistd.h>

@@ -1,6 +1,6 @@
 #define _POSIX_C_SOURCE 200809L /* kill */
 
-#include "main/supervisor/family.h"
+#include "process/family.h"
 
 #include <ctype.h>
 #include <dirent.h>

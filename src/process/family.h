@@ -1,8 +1,8 @@
 /* The processes below one: its children, theirs, and so on, whatever group or session they have made
  * their own. Processes whose parent has ended come to the next subreaper above them, which is how
  * none is missed: see front.h. */
-#ifndef ZKLUA_MAIN_FAMILY_H
-#define ZKLUA_MAIN_FAMILY_H
+#ifndef ZKLUA_PROCESS_FAMILY_H
+#define ZKLUA_PROCESS_FAMILY_H
 
 #include <stdbool.h>
 #include <sys/types.h>
