@@ -103,6 +103,37 @@ function core.isolate_socket(fd) end
 --- Does nothing if luv does not export `luv_loop` and `uv_loop_fork`.
 ---@param of_luv function  any luv function, used to locate luv's shared library
 function core.isolate_loop(of_luv) end
+
+--- A lease that binds a child process. Times are seconds on the scheduler's clock.
+---@class zklua.core.ChildLease
+---@field core zklua.core.Client  of its session; closing it kills the child first, if there is a deadline
+---@field ends number  0: the session has ended
+---@field stop_margin number|nil  how long before `ends` SIGTERM is due; nil: there is no deadline
+---@field kill_margin number|nil  the same for SIGKILL
+---@field is_over boolean  it no longer binds the child
+
+---@class zklua.core.GuardState
+---@field code integer|nil  set with `signal` when the child has exited
+---@field signal integer|nil
+---@field lapsed integer|nil  the index of the lease for whose deadline the processes were signalled
+---@field refused string|nil  the id and name of a process that the guard may not signal
+---@field ended "finished"|"killed"|nil  how the guard has exited
+
+--- The guard process of a child: see src/process/run_guard.h. In a forked program, its methods do nothing.
+---@class zklua.core.Guard
+---@field state fun(self: zklua.core.Guard): zklua.core.GuardState  call it when `control` is readable
+---@field set_leases fun(self: zklua.core.Guard, leases: zklua.core.ChildLease[])  new values of the same leases
+---@field stop fun(self: zklua.core.Guard)  stops the child and its descendants
+---@field complete fun(self: zklua.core.Guard)  lets the descendants of a child that has exited run on
+---@field close fun(self: zklua.core.Guard)  also closes `control`
+
+--- Starts a child under a guard. Returns the guard and descriptors, which are -1 if not asked for; or nil and errno.
+---@param options { stdin: any, capture_stdout: boolean, capture_stderr: boolean, cwd: string|nil, kill_after: number }
+---@param argv string[]
+---@param environment string[]|nil  of the form NAME=VALUE
+---@param leases zklua.core.ChildLease[]
+---@return zklua.core.Guard|nil guard, integer control, integer stdin, integer stdout, integer stderr
+function core.spawn(options, argv, environment, leases) end
 --- Starts a lookup of a host name on a thread that does not delay the exit of the process.
 ---@param name string
 ---@return (fun(): string[]|nil)|nil result  returns nil while the lookup runs, then the addresses, which may

@@ -581,8 +581,7 @@ function Channel:close() end
 ---@field env table<string, string>|nil  variables to add to the environment
 ---@field cwd string|nil  working directory; default: the current one
 ---@field limit number|nil  bytes to capture from each output, after which the rest is discarded; default 64 MiB
----@field timeout number|nil  seconds until the child is sent SIGTERM, followed by SIGKILL if it does not exit; default:
----  no limit
+---@field timeout number|nil  seconds until the child and its descendants are stopped; default: no limit
 
 --- The result of `zk.run`.
 ---@class zklua.RunResult
@@ -593,15 +592,19 @@ function Channel:close() end
 ---@field truncated boolean|nil  true if an output exceeded `limit`
 
 --- Runs a child process while sessions keep sending heartbeats. Use it instead of `os.execute` and `io.popen`, which
---- block the heartbeats and, without `max_block`, can cause a lock to be lost. A non-zero exit status is a result, not a failure. On
---- cancellation or timeout, the child is sent SIGTERM and then SIGKILL, and has exited when the call returns.
+--- block the heartbeats and, without `max_block`, can cause a lock to be lost. A non-zero exit status is a result,
+--- not a failure. The call returns when the child has exited and its captured outputs are closed.
+---
+--- On a timeout, cancellation or LOST, the child and its descendants get SIGTERM, and SIGKILL 5 seconds later. They have
+--- exited when the call returns. In a function that a recipe runs under a hold, they are also gone by the end of the
+--- lease, and when the program exits or is killed. Outside Linux, only the child itself is stopped.
 ---
 --- ```lua
 --- local result = assert(zk.run({ "tr", "a-z", "A-Z" }, { stdin = "hello" }))
 --- print(result.code, result.stdout) --> 0 HELLO
 --- ```
 ---
---- Errors: CANCELLED, TIMEOUT, or a system error name such as "ENOENT" if the program cannot be started.
+--- Errors: CANCELLED, LOST, TIMEOUT, or a system error name such as "ENOENT" if the program cannot be started.
 ---@param argv string[]  the program and its arguments; no shell is used
 ---@param options zklua.RunOptions|nil  input, output, environment and time limit
 ---@return zklua.RunResult|nil result  exit status and captured output

@@ -7,6 +7,7 @@
 #ifndef ZKLUA_LUA_BINDING_H
 #define ZKLUA_LUA_BINDING_H
 
+#include "base/list.h"
 #include "lua/compat.h"
 #include "lua/system.h"
 #include "wire/codec.h"
@@ -112,6 +113,7 @@ struct zkl_binding {
     struct zkl_client *core; /* NULL once collected */
     struct zkl_system *system;
     struct zkl_keepalive *keepalive; /* NULL: no thread */
+    struct zkl_list bonds;           /* of child processes to its lease: see guard.c */
     struct zkl_meter meter;
     unsigned forks;     /* of this process when the client was made */
     bool busy;          /* inside event or output: see check_driver in client.c */
@@ -296,6 +298,12 @@ int zkl_predict_reconfig(lua_State *L);
 
 /* broken_pipe.c: core.survive_broken_pipes */
 int zkl_survive_broken_pipes(lua_State *L);
+/* guard.c: core.spawn */
+void zkl_register_guard(lua_State *L);
+int zkl_spawn_guarded(lua_State *L);
+/* Call before the session is closed, which ends its lease at once. Blocks for up to a second. */
+void zkl_kill_bound_children(struct zkl_binding *binding);
+
 /* fork.c: core.isolate_socket, core.isolate_loop */
 int zkl_isolate_socket(lua_State *L);
 bool zkl_isolate_descriptor(int fd); /* for any thread; false: see errno */

@@ -126,6 +126,7 @@ int zkl_new_client(lua_State *L)
     memset(binding, 0, sizeof *binding);
     binding->system = zkl_system_hold(zkl_system_of(L));
     binding->forks = zkl_fork_count();
+    zkl_list_init(&binding->bonds);
     lua_pushvalue(L, ZKL_UPVALUE_METATABLE);
     lua_setmetatable(L, -2);
     int self = lua_gettop(L);
@@ -160,6 +161,7 @@ int zkl_method_gc(lua_State *L)
 {
     struct zkl_binding *binding = lua_touserdata(L, 1);
     struct zkl_allocator allocator = zkl_meter_allocator(&binding->meter);
+    zkl_kill_bound_children(binding);
     if (binding->keepalive != NULL) zkl_end_keepalive(binding);
     if (binding->core != NULL) zkl_client_free(binding->core);
     binding->core = NULL;
@@ -419,6 +421,7 @@ static int method_close(lua_State *L)
 {
     struct zkl_binding *binding = check_driver(L);
     int64_t timeout_ms = zkl_arg_time_ms(L, ZKL_ARG(2, "timeout"));
+    zkl_kill_bound_children(binding);
     int64_t now_ms = time_of(binding);
     zkl_client_close(binding->core, now_ms,
                      timeout_ms > ZKL_NEVER - now_ms ? ZKL_NEVER : now_ms + timeout_ms);

@@ -9,17 +9,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/bounds.h"
 #include "client/handover.h"
 #include "host/portable.h"
+#include "process/shared_memory.h"
 
 enum {
     /* How long a recalled thread waits for the answer to its ConnectRequest. A server that took it
      * after the program's would move the session away from the program. */
     RECALL_MAX_MS = 500,
     CLOSE_MAX_MS = 1000, /* it may need a new connection */
+    RENEWALS_PER_TIMEOUT = 10,
     TEXT_COUNT = 9
 };
 
@@ -34,6 +37,7 @@ struct zkl_keepalive {
     struct zkl_access access; /* the thread's */
     int64_t max_block_ms;
     int wake[2]; /* a pipe to the thread */
+    atomic_llong *shared_lease;
 
     pthread_mutex_t mutex; /* guards the rest; never held across I/O */
     bool is_ended;         /* the thread frees all this */
@@ -49,6 +53,7 @@ struct zkl_keepalive {
     bool has_served;   /* it had such a link at some time since the last check-in */
     bool is_taken;     /* it has sent a ConnectRequest since the program was last connected */
     int64_t spent_ms;  /* of max_block since then, up to the last check-in */
+    int64_t margin_ms; /* see zkl_keepalive_set_margin */
     uint32_t takeovers;
     size_t endpoint; /* the thread's server */
     char trouble[ZKL_TROUBLE_SIZE];
@@ -103,6 +108,7 @@ static void destroy(struct zkl_keepalive *keepalive)
     for (size_t i = 0; i < 2; i++) {
         if (keepalive->wake[i] >= 0) close(keepalive->wake[i]);
     }
+    if (keepalive->shared_lease != NULL) munmap(keepalive->shared_lease, sizeof(atomic_llong));
     zkl_tls_context_free(keepalive->access.tls);
     zkl_client_free(keepalive->model);
     pthread_mutex_destroy(&keepalive->mutex);
@@ -123,12 +129,13 @@ static int64_t blocked_ms(const struct zkl_keepalive *keepalive)
 }
 
 /* A block may last a third of the session timeout without a takeover, unless that would leave less
- * than a third of the lease for connecting. */
+ * than a third of the lease for connecting, before the margin. */
 static int64_t takeover_ms(const struct zkl_keepalive *keepalive)
 {
     int64_t third_ms = keepalive->program.timeout_ms / 3;
+    int64_t needed_ms = keepalive->program.lease.valid_until_ms - keepalive->margin_ms;
     int64_t due_ms = lesser(keepalive->seen_ms + interval_ms(keepalive) + third_ms,
-                            keepalive->program.lease.valid_until_ms - third_ms);
+                            needed_ms - third_ms);
     return due_ms > blocked_ms(keepalive) ? due_ms : blocked_ms(keepalive);
 }
 
@@ -189,6 +196,7 @@ static int64_t report(struct zkl_keepalive *keepalive, struct zkl_client *clone,
         *lease = info.lease;
         keepalive->has_lease = keepalive->has_served = true;
     }
+    atomic_store(keepalive->shared_lease, lease->valid_until_ms);
     keepalive->endpoint = info.endpoint;
     if (end == ZKL_REASON_EXPIRED || end == ZKL_REASON_AUTH) keepalive->is_refused = true;
     snprintf(keepalive->trouble, sizeof keepalive->trouble, "%s", trouble);
@@ -198,11 +206,31 @@ static int64_t report(struct zkl_keepalive *keepalive, struct zkl_client *clone,
     return until_ms;
 }
 
+/* Pings are too rare for a large margin, so this renews the lease as often as the program would.
+ * Returns when the next renewal is due. */
+static int64_t renew(struct zkl_keepalive *keepalive, struct zkl_client *clone, int64_t due_ms)
+{
+    struct zkl_client_info info;
+    int64_t now_ms = clock_ms();
+    lock(keepalive);
+    bool is_wanted = keepalive->margin_ms > 0 && keepalive->mode == SERVING && keepalive->has_link;
+    unlock(keepalive);
+    if (!is_wanted) return ZKL_NEVER;
+    if (due_ms != ZKL_NEVER && now_ms < due_ms) return due_ms;
+    zkl_client_info(clone, &info);
+    const struct zkl_request sync = { .op = ZKL_OP_SYNC, .path = { (const uint8_t *)"/", 1 } };
+    const struct zkl_submit_options options = { .deadline_ms = ZKL_NEVER };
+    int32_t xid;
+    if (info.pending_count == 0) zkl_client_submit(clone, now_ms, &sync, &options, &xid);
+    return now_ms + info.session_timeout_ms / RENEWALS_PER_TIMEOUT + 1;
+}
+
 /* Drives a clone until it has ended or is no longer wanted. Returns true if it has ended. */
 static bool serve(struct zkl_keepalive *keepalive, struct zkl_client *clone,
                   struct zkl_keepalive_link *link)
 {
     enum zkl_reason end = ZKL_REASON_NONE;
+    int64_t renewal_ms = ZKL_NEVER;
     for (;;) {
         int64_t now_ms = clock_ms();
         if (zkl_keepalive_link_advance(link, now_ms)) {
@@ -218,6 +246,8 @@ static bool serve(struct zkl_keepalive *keepalive, struct zkl_client *clone,
         }
         int64_t until_ms = report(keepalive, clone, end, zkl_keepalive_link_trouble(link));
         if (clock_ms() >= until_ms) return end != ZKL_REASON_NONE;
+        renewal_ms = renew(keepalive, clone, renewal_ms);
+        until_ms = lesser(until_ms, renewal_ms);
         struct pollfd socket;
         until_ms = lesser(until_ms, zkl_keepalive_link_flush(link, &socket, now_ms));
         wait_for(keepalive, socket, lesser(until_ms, zkl_client_deadline(clone)));
@@ -361,8 +391,9 @@ struct zkl_keepalive *zkl_keepalive_start(const struct zkl_access *access, int64
     keepalive->max_block_ms = max_block_ms;
     keepalive->wake[0] = keepalive->wake[1] = -1;
     zkl_keepalive_check_in(keepalive, client);
+    keepalive->shared_lease = zkl_map_shared(sizeof(atomic_llong));
     if (copy_texts(&keepalive->access) && open_pipe(keepalive->wake) &&
-        zkl_start_thread(run, keepalive)) {
+        keepalive->shared_lease != NULL && zkl_start_thread(run, keepalive)) {
         return keepalive;
     }
     destroy(keepalive);
@@ -373,6 +404,19 @@ void zkl_keepalive_take_lease(struct zkl_keepalive *keepalive, struct zkl_client
 {
     lock(keepalive);
     take_lease(keepalive, client);
+    unlock(keepalive);
+}
+
+const atomic_llong *zkl_keepalive_shared_lease(const struct zkl_keepalive *keepalive)
+{
+    return keepalive->shared_lease;
+}
+
+void zkl_keepalive_set_margin(struct zkl_keepalive *keepalive, int64_t margin_ms)
+{
+    lock(keepalive);
+    if (margin_ms > keepalive->margin_ms) wake(keepalive);
+    keepalive->margin_ms = margin_ms;
     unlock(keepalive);
 }
 

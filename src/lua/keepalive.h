@@ -12,6 +12,8 @@
 #ifndef ZKLUA_LUA_KEEPALIVE_H
 #define ZKLUA_LUA_KEEPALIVE_H
 
+#include <stdatomic.h>
+
 #include "lua/keepalive_link.h"
 
 /* A program that is not blocked checks in at least this often in a session timeout. */
@@ -27,6 +29,11 @@ struct zkl_keepalive *zkl_keepalive_start(const struct zkl_access *access, int64
 bool zkl_keepalive_check_in(struct zkl_keepalive *keepalive, struct zkl_client *client);
 /* Gives the client the thread's lease. That is no check-in: the program still counts as blocked. */
 void zkl_keepalive_take_lease(struct zkl_keepalive *keepalive, struct zkl_client *client);
+/* The end of the thread's lease, in memory that a process forked from now on shares. */
+const atomic_llong *zkl_keepalive_shared_lease(const struct zkl_keepalive *keepalive);
+/* Makes the thread keep more than `margin_ms` of the lease, because a guard stops its child then.
+ * 0: no child is bound to the lease. */
+void zkl_keepalive_set_margin(struct zkl_keepalive *keepalive, int64_t margin_ms);
 /* How many ConnectRequests the thread has sent. That is no check-in either. */
 uint32_t zkl_keepalive_takeovers(struct zkl_keepalive *keepalive);
 /* Copies why the thread last had no connection, or "". */

@@ -256,6 +256,7 @@ static const luaL_Reg functions[] = {
     { "output_file", zkl_output_file },
     { "private_file", zkl_private_file },
     { "forks", core_forks },
+    { "spawn", zkl_spawn_guarded },
     { "isolate_socket", zkl_isolate_socket },
     { "isolate_loop", zkl_isolate_loop },
     { "lookup", zkl_lookup },
@@ -525,6 +526,7 @@ int luaopen_zklua_core(lua_State *L)
     zkl_register_listing(L, scans);
     zkl_register_output_file(L);
     zkl_register_private_file(L);
+    zkl_register_guard(L);
     lua_newtable(L);
     int metatable = lua_gettop(L);
     push_words(L);

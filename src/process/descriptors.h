@@ -1,8 +1,19 @@
-/* Closes the file descriptors that a forked process has inherited. */
+/* File descriptors around a fork. */
 #ifndef ZKLUA_PROCESS_DESCRIPTORS_H
 #define ZKLUA_PROCESS_DESCRIPTORS_H
 
+#include <stdbool.h>
+
 /* Closes `first` and every higher descriptor. */
 void zkl_close_from(int first);
+
+/* Closes every descriptor that is not in `kept`. */
+void zkl_close_except(const int *kept, int count);
+
+/* Closes the descriptor unless it is -1, and sets it to -1. Preserves errno. */
+void zkl_close_once(int *file);
+
+/* Opens a close-on-exec socket pair above the standard descriptors. Sets errno on failure. */
+bool zkl_open_pair(int ends[2]);
 
 #endif

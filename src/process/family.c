@@ -1,18 +1,18 @@
-#define _POSIX_C_SOURCE 200809L /* kill */
+/* A guard without a heap (detach.h) calls zkl_family_signal, so that uses neither malloc nor stdio. */
+#include "process/platform.h"
 
 #include "process/family.h"
 
 #include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include "process/procfs.h"
 
 enum { READINGS_MAX = 5 };
 
@@ -29,47 +29,15 @@ struct processes {
     size_t room;
 };
 
-/* Reads the beginning of /proc/PID/NAME and ends it with a zero. Returns its size; 0: the process has
- * ended, or is hidden from us; -1: we cannot look. */
-static ssize_t read_start(pid_t pid, const char *name, char *text, size_t size)
-{
-    char path[64];
-    snprintf(path, sizeof path, "/proc/%ld/%s", (long)pid, name);
-    int file = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t length = file < 0 ? -1 : read(file, text, size - 1);
-    int reason = errno;
-    if (file >= 0) close(file);
-    text[length < 0 ? 0 : length] = '\0';
-    if (length >= 0) return length;
-    bool is_gone = reason == ENOENT || reason == ESRCH || reason == EACCES || reason == EPERM;
-    return is_gone ? 0 : -1;
-}
-
-/* As read_start. */
-static ssize_t read_process(pid_t pid, struct process *process)
-{
-    char text[512];
-    char state;
-    long parent;
-    ssize_t size = read_start(pid, "stat", text, sizeof text);
-    if (size <= 0) return size;
-    const char *name_end = strrchr(text, ')'); /* the name may hold anything */
-    if (name_end == NULL || sscanf(name_end, ") %c %ld", &state, &parent) != 2) return 0;
-    *process = (struct process) {
-        .pid = pid,
-        .parent = (pid_t)parent,
-        .has_ended = state == 'Z' || state == 'X',
-    };
-    return size;
-}
-
-/* Whether it runs the same file as we do. */
+/* Whether it runs the same file as we do or, since we may be another Lua host, one named zklua. */
 static bool is_zklua(pid_t pid)
 {
-    char path[64];
+    char path[ZKL_PROC_PATH_SIZE], file[4096] = "";
     struct stat ours;
     struct stat its;
-    snprintf(path, sizeof path, "/proc/%ld/exe", (long)pid);
+    zkl_proc_path(path, pid, "exe");
+    const char *name = readlink(path, file, sizeof file - 1) > 0 ? strrchr(file, '/') : NULL;
+    if (name != NULL && strcmp(name, "/zklua") == 0) return true;
     return stat("/proc/self/exe", &ours) == 0 && stat(path, &its) == 0 &&
            ours.st_dev == its.st_dev && ours.st_ino == its.st_ino;
 }
@@ -79,58 +47,78 @@ static bool is_helper(pid_t pid)
 {
     static const char arguments[] = "server\0--local"; /* and the zero behind it */
     char line[512];
-    ssize_t size = read_start(pid, "cmdline", line, sizeof line);
+    ssize_t size = zkl_proc_read(pid, "cmdline", line, sizeof line);
     size_t first = strlen(line) + 1;
     return size >= (ssize_t)(first + sizeof arguments) &&
            memcmp(line + first, arguments, sizeof arguments) == 0 && is_zklua(pid);
 }
 
-static bool add(struct processes *all, const struct process *process)
+/* The index of `pid`, or where to insert it: the list is sorted. */
+static size_t position(const struct processes *all, pid_t pid)
+{
+    size_t low = 0, high = all->count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (all->list[middle].pid < pid) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static bool contains(const struct processes *all, pid_t pid)
+{
+    size_t at = position(all, pid);
+    return at < all->count && all->list[at].pid == pid;
+}
+
+static void free_list(const struct processes *all)
+{
+    if (all->list != NULL) munmap(all->list, all->room * sizeof *all->list);
+}
+
+static bool add(struct processes *all, struct process process)
 {
     if (all->count == all->room) {
         size_t room = all->room == 0 ? 256 : 2 * all->room;
-        struct process *list = realloc(all->list, room * sizeof *list);
-        if (list == NULL) return false;
+        struct process *list = mmap(NULL, room * sizeof *list, PROT_READ | PROT_WRITE,
+                                    MAP_PRIVATE | MAP_ANON, -1, 0);
+        if (list == MAP_FAILED) return false;
+        if (all->count > 0) memcpy(list, all->list, all->count * sizeof *list);
+        free_list(all);
         all->list = list;
         all->room = room;
     }
-    all->list[all->count++] = *process;
+    size_t at = position(all, process.pid);
+    memmove(all->list + at + 1, all->list + at, (all->count++ - at) * sizeof process);
+    all->list[at] = process;
     return true;
+}
+
+static bool read_process(int pid, void *all)
+{
+    struct zkl_proc_stat about;
+    ssize_t size = zkl_proc_stat(pid, &about);
+    if (size <= 0) return size == 0;
+    struct process process = { .pid = pid, .parent = about.parent, .has_ended = about.is_zombie };
+    return add(all, process);
 }
 
 /* Whether all could be read that there is to see. */
 static bool read_once(struct processes *all)
 {
-    struct dirent *entry;
-    struct process process;
-    bool is_whole = true;
     all->count = 0;
-    DIR *directory = opendir("/proc");
-    if (directory == NULL) return false;
-    while (is_whole && (entry = readdir(directory)) != NULL) {
-        if (!isdigit((unsigned char)entry->d_name[0])) continue;
-        ssize_t size = read_process((pid_t)atol(entry->d_name), &process);
-        is_whole = size == 0 || (size > 0 && add(all, &process));
-    }
-    closedir(directory);
-    return is_whole;
-}
-
-static int compare(const void *a, const void *b)
-{
-    pid_t one = ((const struct process *)a)->pid;
-    pid_t other = ((const struct process *)b)->pid;
-    return (one > other) - (one < other);
+    return zkl_proc_each("/proc", read_process, all);
 }
 
 /* A child that was read before its parent ended, and the parent not any more: nobody would find it. */
 static bool has_gap(const struct processes *all)
 {
-    qsort(all->list, all->count, sizeof *all->list, compare);
     for (size_t i = 0; i < all->count; i++) {
-        struct process parent = { .pid = all->list[i].parent };
-        if (parent.pid == 0) continue; /* outside of what we see */
-        if (!bsearch(&parent, all->list, all->count, sizeof parent, compare)) return true;
+        pid_t parent = all->list[i].parent; /* 0: outside of what we see */
+        if (parent != 0 && !contains(all, parent)) return true;
     }
     return false;
 }
@@ -148,16 +136,11 @@ static bool read_all(struct processes *all)
  * has its number. One that is deeper down comes up when those above it have ended. */
 static void add_hidden(struct processes *all, pid_t parent)
 {
-    char name[64];
     char text[4096];
-    char *end;
-    snprintf(name, sizeof name, "task/%ld/children", (long)parent);
-    if (parent == 0 || read_start(parent, name, text, sizeof text) <= 0) return;
-    for (char *at = text; (end = strchr(at, ' ')) != NULL; at = end + 1) {
-        struct process child = { .pid = (pid_t)atol(at), .parent = parent };
-        size_t i = 0;
-        while (i < all->count && all->list[i].pid != child.pid) i++;
-        if (i == all->count) add(all, &child);
+    if (parent == 0 || zkl_proc_read(parent, "task/#/children", text, sizeof text) <= 0) return;
+    for (const char *at = text; strchr(at, ' ') != NULL; at++) {
+        struct process child = { .pid = (pid_t)zkl_proc_number(&at, 10), .parent = parent };
+        if (child.pid > 0 && !contains(all, child.pid)) add(all, child);
     }
 }
 
@@ -174,8 +157,8 @@ static void mark(struct processes *all, pid_t parent)
 
 bool zkl_family_is_seen(void)
 {
-    struct process self;
-    return read_process(getpid(), &self) > 0 && self.parent == getppid();
+    struct zkl_proc_stat self;
+    return zkl_proc_stat(getpid(), &self) > 0 && self.parent == getppid();
 }
 
 struct zkl_family zkl_family_signal(pid_t root, const pid_t spared[2], int signal)
@@ -200,14 +183,14 @@ struct zkl_family zkl_family_signal(pid_t root, const pid_t spared[2], int signa
             family.refused = one->pid;
         }
     }
-    free(all.list);
+    free_list(&all);
     return family;
 }
 
 void zkl_family_name(pid_t pid, char *text, size_t size)
 {
     char name[32];
-    ssize_t length = read_start(pid, "comm", name, sizeof name);
+    ssize_t length = zkl_proc_read(pid, "comm", name, sizeof name);
     name[strcspn(name, "\n")] = '\0';
     for (char *at = name; *at != '\0'; at++) { /* whoever runs there has chosen it */
         if (!isprint((unsigned char)*at)) *at = '?';

@@ -1,6 +1,6 @@
 /* The processes below one: its children, theirs, and so on, whatever group or session they have made
  * their own. Processes whose parent has ended come to the next subreaper above them, which is how
- * none is missed: see front.h. */
+ * none is missed: see run_guard.h and main/supervisor/front.h. */
 #ifndef ZKLUA_PROCESS_FAMILY_H
 #define ZKLUA_PROCESS_FAMILY_H
 

@@ -1,5 +1,6 @@
 --- Child processes of the uv scheduler.
 local uv = require "luv"
+local core = require "zklua.core"
 local net = require "zklua.scheduler.uv_net"
 
 local M = {}
@@ -30,7 +31,7 @@ local function collect(scheduler, pipe, limit, finish)
   end
 end
 
--- This process's environment with `changes` over it, as libuv wants it.
+-- This process's environment with `changes` over it, as core.spawn wants it.
 local function environment(changes)
   if not changes then
     return nil
@@ -45,9 +46,9 @@ local function environment(changes)
   return list
 end
 
-local function rest_of(argv)
+local function strings(argv)
   local words = {}
-  for i = 2, #argv do
+  for i = 1, #argv do
     words[#words + 1] = tostring(argv[i])
   end
   return words
@@ -63,69 +64,122 @@ local function feed(scheduler, pipe, bytes)
   end)
 end
 
---- Adds `run_process` to a uv scheduler.
-function M.attach(scheduler)
-  --- Starts argv[1] with the rest as arguments. options: stdin, env, cwd, limit (bytes of each
-  --- output), capture_stdout, capture_stderr. `done(result)` is called from the loop once the
-  --- process has ended and its outputs are read.
-  --- Returns a function that sends a signal; or nil, message, CODE.
-  function scheduler.run_process(argv, options, done)
-    local result, readers, left = {}, {}, 1 -- the exit, and each output
-    local stdin = options.stdin and uv.new_pipe(false)
-    local outputs = {}
-    local function finish()
-      left = left - 1
-      if left > 0 then
-        return
-      end
-      for name, read in pairs(readers) do
-        local cut
-        result[name], cut = read()
-        result.truncated = result.truncated or cut or nil
-      end
-      done(result)
+local function open(fd)
+  local pipe = uv.new_pipe(false)
+  uv.pipe_open(pipe, fd)
+  net.isolate(pipe)
+  return pipe
+end
+
+-- Calls changed(state) whenever the guard reports something, until it has exited.
+local function follow(scheduler, guard, control, changed)
+  local poll = assert(uv.new_poll(control))
+  net.isolate(poll)
+  uv.poll_start(poll, "r", function()
+    scheduler._enter()
+    local state = guard:state()
+    if state.ended then
+      scheduler._close(poll)
+      guard:close()
     end
-    for name, fd in pairs({ stdout = 1, stderr = 2 }) do
-      outputs[name] = options["capture_" .. name] and uv.new_pipe(false) or fd
+    changed(state)
+    scheduler._leave()
+  end)
+end
+
+-- Calls fn() when the loop has read all input that is pending now, and the tasks have seen it.
+local function after_input(scheduler, fn)
+  scheduler.daemon(function()
+    scheduler.sleep(0)
+    scheduler.sleep(0)
+    fn()
+  end)
+end
+
+local function run(scheduler, argv, options, done)
+  local guard, control, stdin, stdout, stderr = core.spawn(options, strings(argv), environment(options.env),
+    options.leases)
+  if not guard then
+    local message, code = uv.translate_sys_error(control)
+    return nil, message, code
+  end
+  local state, pipes, readers, unread = {}, {}, {}, 0
+  local is_stopped, is_done = false, false
+
+  local function finish()
+    if is_done then
+      return
     end
-    local handle, problem, code
-    handle, problem, code = uv.spawn(tostring(argv[1]), {
-      args = rest_of(argv),
-      stdio = { stdin or nil, outputs.stdout, outputs.stderr },
-      env = environment(options.env),
-      cwd = options.cwd,
-    }, function(status, signal)
-      scheduler._enter()
-      result.code, result.signal = status, signal
-      scheduler._close(handle)
+    is_done = true
+    local result = { code = state.code, signal = state.signal }
+    for name, read in pairs(readers) do
+      local cut
+      result[name], cut = read()
+      result.truncated = result.truncated or cut or nil
+    end
+    for name, pipe in pairs(pipes) do
+      if is_stopped or name ~= "stdin" then -- a daemon may still be reading
+        scheduler._close(pipe)
+      end
+    end
+    done(result)
+  end
+
+  local function advance()
+    if state.ended and (unread == 0 or is_stopped or state.lapsed) then
       finish()
-      scheduler._leave()
-    end)
-    if not handle then
-      for _, pipe in ipairs({ stdin or 0, outputs.stdout, outputs.stderr }) do
-        if type(pipe) == "userdata" then
-          scheduler._close(pipe)
-        end
-      end
-      code = code or tostring(problem):match("^E[A-Z0-9]+") or "NOTSTARTED"
-      return nil, tostring(problem), code
+    elseif state.ended == "killed" then
+      after_input(scheduler, finish)
+    elseif state.code and unread == 0 then
+      after_input(scheduler, function() -- the Ctrl-C that ended the child also cancels its task, which then calls stop
+        guard:complete()
+      end)
     end
-    for name, pipe in pairs(outputs) do
-      if type(pipe) == "userdata" then
-        net.isolate(pipe)
-        left = left + 1
-        readers[name] = collect(scheduler, pipe, options.limit, finish)
-      end
+  end
+
+  for name, fd in pairs({ stdout = stdout, stderr = stderr }) do
+    if fd >= 0 then
+      pipes[name], unread = open(fd), unread + 1
+      readers[name] = collect(scheduler, pipes[name], options.limit, function()
+        unread = unread - 1
+        advance()
+      end)
     end
-    if stdin then
-      net.isolate(stdin)
-      feed(scheduler, stdin, options.stdin)
+  end
+  if stdin >= 0 then
+    pipes.stdin = open(stdin)
+    feed(scheduler, pipes.stdin, options.stdin)
+  end
+  follow(scheduler, guard, control, function(new)
+    local old = state
+    state = new
+    if new.lapsed and not old.lapsed then
+      options.on_lapse(new.lapsed)
     end
-    return function(signal)
-      if not uv.is_closing(handle) then
-        uv.process_kill(handle, signal)
-      end
+    if new.refused and not old.refused then
+      options.warn(("cannot signal process %s, which belongs to another user"):format(new.refused))
     end
+    if new.ended == "killed" then
+      options.warn("its guard process was killed, so some of its processes may still be running")
+    end
+    advance()
+  end)
+  return {
+    stop = function()
+      is_stopped = true
+      guard:stop()
+      advance()
+    end,
+    set_leases = function(leases)
+      guard:set_leases(leases)
+    end,
+  }
+end
+
+--- Adds `run_process` to a uv scheduler. task/child.lua has its contract.
+function M.attach(scheduler)
+  function scheduler.run_process(argv, options, done)
+    return run(scheduler, argv, options, done)
   end
 end
 

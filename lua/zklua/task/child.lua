@@ -1,4 +1,14 @@
 --- zk.run: a child process, while tasks and sessions live on.
+---
+--- `scheduler.run_process(argv, options, done)` returns a process, or nil, message, CODE. It calls back only later.
+--- * `options` has stdin, env, cwd, limit, capture_stdout, capture_stderr, and the fields below.
+--- * `process.stop()` sends SIGTERM to the child and its descendants, and SIGKILL `options.kill_after` seconds later.
+--- * `options.leases` is a list of zklua.core.ChildLease, and `process.set_leases(list)` gives their new values. At a
+---   lease's margins the processes get those signals even if the program is paused, and `options.on_lapse(index)` is
+---   called before `done`. Unless all leases are over, they get SIGKILL when the program exits.
+--- * `options.warn(message)` reports processes that cannot be stopped.
+--- * `done({ code, signal, stdout, stderr, truncated })` is called once: when the child has exited and its outputs have
+---   ended, or when the signalled processes are gone.
 local deadlines = require "zklua.task.deadline"
 local check = require "zklua.base.check"
 local readable = require "zklua.base.readable"
@@ -33,18 +43,60 @@ local function check_arguments(argv, options)
   end
 end
 
--- Ends the child and waits until it has ended; nothing reaches the caller meanwhile.
-local function stop(runtime, task, kill, done)
+local function describe(leases)
+  local list = {}
+  for i, lease in ipairs(leases) do
+    local session = lease.session
+    local is_over = lease.is_over or session:forked()
+    local stop_margin, kill_margin = lease:margins()
+    list[i] = { core = session.core, ends = is_over and 0 or session:valid_until(), is_over = is_over,
+      stop_margin = stop_margin, kill_margin = kill_margin }
+  end
+  return list
+end
+
+-- Starts the child under the task's leases. Returns a table with `stop`, which later gets `result` and perhaps
+-- `has_lapsed`; or nil, CODE.
+local function start(runtime, task, argv, options)
+  local child, leases, removers = {}, task:leases(), {}
+  local process, _, code = runtime.scheduler.run_process(argv, {
+    stdin = options.stdin, cwd = options.cwd, env = options.env,
+    limit = options.limit or OUTPUT_MAX,
+    capture_stdout = options.stdout ~= "inherit",
+    capture_stderr = options.stderr == "capture",
+    kill_after = KILL_AFTER,
+    leases = describe(leases),
+    on_lapse = function(index)
+      child.has_lapsed = true
+      leases[index]:expire()
+    end,
+    warn = function(message)
+      runtime.scheduler.daemon(runtime.log, runtime, "warning", ("%s: %s (run)"):format(argv[1], message))
+    end,
+  }, function(result)
+    for _, remove in ipairs(removers) do
+      remove()
+    end
+    child.result = result
+    task.wake:set()
+  end)
+  if not process then
+    return nil, code
+  end
+  for i, lease in ipairs(leases) do
+    removers[i] = lease:on_change(function()
+      process.set_leases(describe(leases))
+    end)
+  end
+  child.stop = process.stop
+  return child
+end
+
+-- Stops the child and its descendants, and waits until they are gone; nothing reaches the caller meanwhile.
+local function stop(task, child)
   tasks.enter(tasks.scope(task, { barrier = true }), function()
-    kill("sigterm")
-    local deadline = runtime:now() + KILL_AFTER
-    while not done() and runtime:now() < deadline do
-      task:park(deadline)
-    end
-    if not done() then
-      kill("sigkill")
-    end
-    while not done() do
+    child.stop()
+    while not child.result do
       task:park(nil)
     end
   end)
@@ -63,35 +115,29 @@ function M.run(runtime, argv, options)
     wrong("run: this host cannot start processes")
   end
   local deadline = deadlines.after(runtime:now(), options.timeout)
-  local result
-  local kill
-  kill, message, code = runtime.scheduler.run_process(argv, {
-    stdin = options.stdin, cwd = options.cwd, env = options.env,
-    limit = options.limit or OUTPUT_MAX,
-    capture_stdout = options.stdout ~= "inherit",
-    capture_stderr = options.stderr == "capture",
-  }, function(ended)
-    result = ended
-    task.wake:set()
-  end)
-  if not kill then
+  local child
+  child, code = start(runtime, task, argv, options)
+  if not child then
     local place = options.cwd and " in " .. options.cwd or ""
     return nil, ("%s: cannot start %s%s (run)"):format(code, argv[1], place), code
   end
-  while not result do
+  while not child.result do
     message, code = task:interrupted()
     if not code and deadline and runtime:now() >= deadline then
       code = "TIMEOUT"
       message = ("TIMEOUT: %s did not exit within %g s (run)"):format(argv[1], options.timeout)
     end
     if code then
-      stop(runtime, task, kill, function()
-        return result
-      end)
+      stop(task, child)
       return nil, message, code
     end
     task:park(deadline)
   end
+  if child.has_lapsed then -- its exit status may only mean that it has cleaned up
+    message, code = task:interrupted()
+    return nil, message or ("LOST: the lease ran out, so %s was stopped (run)"):format(argv[1]), code or "LOST"
+  end
+  local result = child.result
   if result.signal ~= 0 then
     result.code = 128 + result.signal
   end

@@ -1,4 +1,4 @@
-#define _GNU_SOURCE /* CLOCK_BOOTTIME, MAP_ANONYMOUS */
+#define _GNU_SOURCE /* CLOCK_BOOTTIME */
 
 #include "main/supervisor/front.h"
 
@@ -9,16 +9,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "main/interrupt.h"
-#include "process/family.h"
 #include "main/supervisor/command_lock.h"
 #include "main/title.h"
+#include "process/family.h"
+#include "process/shared_memory.h"
 
 /* After how many microseconds we look again whether somebody lives. */
 enum {
@@ -344,11 +344,8 @@ static void on_asked(int signal, siginfo_t *about, void *context)
 int zkl_front_split(void)
 {
     sigset_t signals;
-    shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (shared == MAP_FAILED) {
-        shared = NULL;
-        return -1;
-    }
+    shared = zkl_map_shared(sizeof *shared);
+    if (shared == NULL) return -1;
     remember(shared);
     zkl_command_lock_prepare();
     signal(SIGCHLD, SIG_DFL); /* who ignores it cannot wait */

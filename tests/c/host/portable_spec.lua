@@ -3,7 +3,7 @@ local program = require("support.program")
 local uv = require("luv")
 local zkserver = require("support.zkserver")
 
--- The module of this build, with src/host/portable.c compiled as for macOS and BSD.
+-- The module of this build, with src/host/portable.c and src/process compiled as for macOS and BSD.
 describe("the POSIX fallbacks #once", function()
   local place
 
@@ -30,11 +30,11 @@ describe("the POSIX fallbacks #once", function()
     sh([[
       mkdir "$place/zklua"
       for source in $(find $(sed -nE 's/^(platform|binding) +//p' src/module_folders.txt) -name '*.c'); do
-        [ $source = src/host/portable.c ] ||
+        [ $source = src/host/portable.c ] || [ ${source%/*} = src/process ] ||
           find "$build/CMakeFiles/zklua_binding.dir" "$build/CMakeFiles/zklua_platform.dir" -path "*/$source.o"
       done >"$place/objects"
       cc -std=c11 -Wall -Wextra -Wpedantic -Wconversion -Werror -DZKLUA_PORTABLE -Isrc -Isrc/include -fPIC -shared \
-        src/host/portable.c @"$place/objects" "$build/libzklua_core.a" -o "$place/zklua/core.so" \
+        src/host/portable.c src/process/*.c @"$place/objects" "$build/libzklua_core.a" -o "$place/zklua/core.so" \
         $(sed -nE 's/^ZKLUA_LIBRARY_(crypto|deflate):FILEPATH=//p' "$build/CMakeCache.txt") \
         -Wl,-z,nodelete -Wl,--exclude-libs,ALL]])
   end)
@@ -55,6 +55,12 @@ describe("the POSIX fallbacks #once", function()
   it("let two processes share a lock and a queue", function()
     local port = zkserver.shared().connect_string:match(":(%d+)$")
     assert.equal("two processes shared a lock and a queue\n", lua({ "tools/share_check.lua", "localhost:" .. port }))
+  end)
+
+  it("run a child, and stop it without waiting for its pipes", function()
+    assert.equal("a\tTIMEOUT\n", evaluate([[local zk = require "zklua"
+      local _, _, code = zk.run({ "sh", "-c", "while echo; do sleep 0.1; done & wait" }, { timeout = 0.1 })
+      print(zk.run({ "cat" }, { stdin = "a" }).stdout, code)]]))
   end)
 
   it("read the monotonic clock", function()

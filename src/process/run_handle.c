@@ -1,0 +1,116 @@
+#include "process/platform.h"
+
+#include "process/run_handle.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "host/portable.h"
+#include "process/descriptors.h"
+#include "process/detach.h"
+#include "process/family.h"
+#include "process/procfs.h"
+#include "process/shared_memory.h"
+
+enum { KILL_ROUNDS_MAX = 1000 }; /* a millisecond apart */
+
+static size_t shared_size(int lease_count)
+{
+    return sizeof(struct zkl_run) + (size_t)lease_count * sizeof(struct zkl_run_lease);
+}
+
+bool zkl_run_open(struct zkl_run_handle *handle, int lease_count)
+{
+    struct zkl_run *run = zkl_map_shared(shared_size(lease_count));
+    *handle = (struct zkl_run_handle) { .run = run, .control = -1 };
+    if (run == NULL) return false;
+    run->status = -1;
+    run->program = getpid();
+    run->lease_count = lease_count;
+    return true;
+}
+
+static int fork_guard(struct zkl_run_handle *handle, struct zkl_spawn *spawn, const int outputs[2])
+{
+    int control[2];
+    sigset_t all, before;
+    bool is_instrumented = zkl_is_instrumented();
+    if (!zkl_open_pair(control)) return errno;
+    for (int i = 0; i < 2; i++) fcntl(control[i], F_SETFL, O_NONBLOCK);
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    pid_t guard = fork();
+    if (guard == 0) zkl_run_guard(handle->run, spawn, control[1], outputs, is_instrumented);
+    int reason = errno;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    close(control[1]);
+    handle->control = control[0];
+    if (guard < 0) return reason;
+    handle->guard = guard;
+    struct pollfd started = { control[0], POLLIN, 0 };
+    while (poll(&started, 1, -1) < 0 && errno == EINTR) continue;
+    return handle->run->error;
+}
+
+int zkl_run_start(struct zkl_run_handle *handle, struct zkl_spawn *spawn, const bool piped[3],
+                  int ends[3])
+{
+    int error = 0;
+    for (int i = 0; i < 3; i++) {
+        int pair[2] = { -1, -1 };
+        if (piped[i] && !zkl_open_pair(pair)) error = errno;
+        ends[i] = pair[0];
+        spawn->files[i] = pair[1];
+    }
+    if (error == 0) error = fork_guard(handle, spawn, ends + 1);
+    for (int i = 0; i < 3; i++) {
+        zkl_close_once(&spawn->files[i]);
+        if (error != 0) zkl_close_once(&ends[i]);
+    }
+    return error;
+}
+
+/* Without a subreaper, a process is lost when its parent exits, so all are stopped first. */
+static void kill_unguarded(const struct zkl_run *run)
+{
+    const pid_t child = run->child, none[2] = { 0, 0 };
+    struct zkl_proc_stat about;
+    if (zkl_proc_stat(child, &about) <= 0 || about.start_time != run->child_start_time) return;
+    kill(child, SIGSTOP);
+    zkl_family_signal(child, none, SIGSTOP);
+    for (int i = 0; i < KILL_ROUNDS_MAX && zkl_family_signal(child, none, SIGKILL).heard; i++)
+        poll(NULL, 0, 1);
+    kill(child, SIGKILL);
+}
+
+bool zkl_run_wait(struct zkl_run_handle *handle, int64_t timeout_ms)
+{
+    if (handle->guard == 0) return true;
+    int64_t until_ms = zkl_monotonic_us() / 1000 + timeout_ms;
+    while (zkl_run_drain(handle->control)) {
+        struct pollfd control = { handle->control, POLLIN, 0 };
+        int64_t left_ms = until_ms - zkl_monotonic_us() / 1000;
+        if (left_ms <= 0) return false;
+        poll(&control, 1, (int)left_ms);
+    }
+    while (waitpid(handle->guard, NULL, 0) < 0 && errno == EINTR) continue;
+    handle->guard = 0;
+    if (!handle->run->has_finished) {
+        kill_unguarded(handle->run);
+        handle->run->status = SIGKILL;
+    }
+    return true;
+}
+
+void zkl_run_close(struct zkl_run_handle *handle)
+{
+    zkl_close_once(&handle->control);
+    munmap(handle->run, shared_size(handle->run->lease_count));
+    handle->run = NULL;
+}
