@@ -211,6 +211,7 @@ local FILES = {
   { "scripts", "scripts", "core apache" },
   { "scripts", "apisix gateway nginx_upstream", "hosts" },
   { "scripts", "nginx", "hosts", "prometheus" },
+  { "scripts", "redis_sidecar", "system", "redis" },
   { "sim", "*", "core luajit" },
   { "sim", "behind endless ensemble process quorums read_only reconfig", "core luajit sanitize" },
   { "sim", "core patterns standstill", "core simulation luajit sanitize search" },

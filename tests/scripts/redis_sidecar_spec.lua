@@ -1,0 +1,173 @@
+-- scripts/redis_sidecar.lua with two real Redis servers. Every wait probes both with writes.
+local company = require("support.company")
+local file = require("support.file")
+local program = require("support.program")
+local proxies = require("support.proxy")
+local redis = require("support.redis")
+local uv = require("luv")
+
+local SCRIPT = "scripts/redis_sidecar.lua"
+local OVERLAP = "both servers are writable"
+
+-- Runs the real redis-cli, but does not exit after a promotion.
+local HANGING_CLI = [[
+#!/bin/sh
+'%s/redis-cli' "$@" || exit
+case $* in *'NO ONE') exec sleep 600 ;; esac
+]]
+
+describe(SCRIPT .. " #once", function()
+  local us, election, a, b
+
+  before_each(function()
+    us, a, b = company.new(), redis.start(), redis.start()
+    a.proxy, b.proxy = proxies.start(us.server), proxies.start(us.server)
+    election = us:client():election("/demo/redis")
+  end)
+
+  after_each(function()
+    for _, server in ipairs({ a, b }) do
+      if server.sidecar then
+        server.sidecar:kill("sigkill")
+        server.sidecar:finish()
+      end
+      server:kill()
+      server.proxy:stop()
+    end
+    us:finish()
+  end)
+
+  local function is_writable(server)
+    return server:ask("SET probe 1") == "+OK\r\n"
+  end
+
+  local function probe_until(condition, what)
+    us:eventually(function()
+      -- The third write rules out a failover between the first two.
+      assert(not (is_writable(a) and is_writable(b) and is_writable(a)), OVERLAP)
+      return condition()
+    end, what)
+  end
+
+  local function command(server, text) -- a demotion closes connections
+    probe_until(function() return server:ask(text) == "+OK\r\n" end, text)
+  end
+
+  local function becomes_primary(server)
+    command(server, "SET probe 1")
+    assert(not is_writable(server == a and b or a), OVERLAP)
+  end
+
+  local function replicates(primary, replica, value)
+    command(primary, "SET key " .. value)
+    probe_until(function() return replica:ask("GET key"):find(value) end, "replication")
+  end
+
+  local function says(server, pattern)
+    probe_until(function() return (server.sidecar.stdout .. server.sidecar.stderr):find(pattern) end, pattern)
+  end
+
+  local function both_are_candidates()
+    probe_until(function() return #assert(election:candidates()) == 2 end, "two candidates")
+  end
+
+  local function appoint(server)
+    both_are_candidates()
+    assert(election:appoint(server.address))
+  end
+
+  local function start_sidecar(server, script)
+    server.sidecar = program.start({ program.zklua(), script or SCRIPT, server.address }, { env = {
+      ZKLUA_SERVER = server.proxy.connect_string .. us.path,
+      PATH = table.concat({ server.directory, redis.BIN, os.getenv("PATH") }, ":"),
+    } })
+  end
+
+  local function start_both(script)
+    start_sidecar(a, script)
+    becomes_primary(a)
+    start_sidecar(b, script)
+    both_are_candidates()
+  end
+
+  it("never has two writable servers through appoint, partitions and SIGTERM", function()
+    start_both()
+    replicates(a, b, "first")
+    appoint(b)
+    becomes_primary(b)
+    both_are_candidates()
+
+    b.proxy:pause() -- until its session has expired
+    becomes_primary(a)
+    b.proxy:resume()
+    replicates(a, b, "second")
+    both_are_candidates()
+
+    a.proxy:refuse() -- only until it has stepped down
+    a.proxy:cut()
+    says(a, "stepped down: [^\n]*lease")
+    a.proxy:refuse(false)
+    becomes_primary(b)
+
+    b.sidecar:kill("sigterm")
+    becomes_primary(a)
+    assert.not_matches("traceback", b.sidecar:finish().stderr)
+  end)
+
+  for name, fault in pairs({
+    ["a partition"] = function() a.proxy:pause() end,
+    ["SIGTERM"] = function() a.sidecar:kill("sigterm") end,
+  }) do
+    it("has two writable servers after " .. name .. " if zk.shield is removed", function()
+      local text = file.read(SCRIPT):gsub("zk%.shield%(demote%)", "demote()")
+      start_both(file.write(a.directory .. "/unshielded.lua", text))
+      fault()
+      assert.error_matches(function() becomes_primary(b) end, OVERLAP)
+    end)
+  end
+
+  it("keeps the leadership after SIGTERM for as long as Redis rejects the demotion", function()
+    start_both()
+    command(a, "ACL SETUSER default -replicaof")
+    a.sidecar:kill("sigterm")
+    says(a, "cannot demote Redis: NOPERM")
+    says(a, "still waiting for task") -- the time limit of tasks other than the main one has passed
+    command(a, "ACL SETUSER default +replicaof")
+    becomes_primary(b)
+  end)
+
+  it("demotes Redis after an error in the leader's function", function()
+    start_both()
+    command(a, "ACL SETUSER default -role")
+    becomes_primary(b)
+    says(a, "stepped down: [^\n]*NOPERM")
+  end)
+
+  it("undoes an interrupted promotion", function()
+    assert(uv.fs_chmod(file.write(a.directory .. "/redis-cli", HANGING_CLI:format(redis.BIN)), tonumber("755", 8)))
+    start_both()
+    appoint(b)
+    becomes_primary(b)
+    assert.not_matches("^primary", a.sidecar.stdout)
+  end)
+
+  it("fails over when Redis restarts empty or stays down, and keeps the replicated data", function()
+    start_both()
+    replicates(a, b, "kept")
+    a:kill()
+    a:start()
+    becomes_primary(b)
+    probe_until(function() return a:ask("GET key"):find("kept") end, "replication")
+    b:kill()
+    becomes_primary(a)
+  end)
+
+  it("demotes a leftover primary at start-up, even without ZooKeeper", function()
+    command(a, "REPLICAOF NO ONE")
+    a.proxy:refuse()
+    start_sidecar(a)
+    probe_until(function() return a:ask("SET probe 1"):find("^%-READONLY") end, "the demotion")
+    a.proxy:refuse(false)
+    becomes_primary(a)
+  end)
+end)
