@@ -291,6 +291,7 @@ function Watches:fire(session, type, path, kinds, zxid) end
 
 --- task/task.lua
 ---@class zklua.Task
+---@field root zklua.Task  itself, or the task that has resumed this coroutine
 ---@field wake zklua.SchedulerEvent
 ---@field code zklua.Code|false  why its waits end
 ---@field message string|nil

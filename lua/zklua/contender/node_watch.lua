@@ -52,7 +52,7 @@ end
 ---@param session zklua.Session
 local function look_after(runtime, session)
   repeat
-    local young = session.young
+    local young = assert(session.young)
     session.young = {}
     runtime:sleep(SHORT)
     for _, held in ipairs(young) do
