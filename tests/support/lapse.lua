@@ -12,8 +12,7 @@ function Scene:start(name, main, options)
   end
   self[name] = self.start_process(name, function(zk)
     main(assert(zk.connect(options)), zk)
-  end, 30)
-  self[name].env = self.env
+  end, 30, self.env)
   self:run(3)
 end
 
@@ -22,6 +21,12 @@ function Scene:run(seconds)
   for _, process in ipairs({ self.holder, self.rival }) do
     assert(not process.failure, process.failure)
   end
+end
+
+--- A blocking call of the holder, from inside that process.
+function Scene:block(seconds)
+  self.world.time = self.world.time + seconds
+  self.holder.core.set_time(self.world.time, self.holder:wall())
 end
 
 --- Partitions the holder until its session has expired.
@@ -43,5 +48,5 @@ end
 return function(env)
   local world, server, start = require("support.world")()
   return setmetatable({ world = world, server = server, start_process = start, network = networks.of(world), log = "",
-    env = env or {} }, Scene)
+    env = env }, Scene)
 end

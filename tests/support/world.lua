@@ -12,12 +12,12 @@ local function quiet() end
 ---@param options zklua.sim.world.Options|nil  default: the seed 1
 ---@return table world
 ---@return table server
----@return fun(name: string, main: function, session_timeout: number|nil): table start
+---@return fun(name: string, main: function, session_timeout: number|nil, env: table|nil): table start
 return function(options)
   local world = worlds.new(options or { seed = 1 })
   local server = servers.new(world)
-  local function start(name, main, session_timeout)
-    return processes.start(world, { name = name, servers = "10.0.0.1", main = main,
+  local function start(name, main, session_timeout, env)
+    return processes.start(world, { name = name, servers = "10.0.0.1", main = main, env = env,
       connect = { session_timeout = session_timeout, log = quiet } })
   end
   return world, server, start

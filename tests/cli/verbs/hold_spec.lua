@@ -310,7 +310,7 @@ describe("a command under a lock #once", function()
     }) do
       local place = zkserver.fresh_path("work")
       assert.equal(0, run({ "queue", "put", place .. "/queue", "a" }).code)
-      for _, words in ipairs({ { "once", place .. "/job" }, { "queue", "take", "-t", "2", place .. "/queue" } }) do
+      for _, words in ipairs({ { "once", place .. "/job" }, { "queue", "take", "-t", "1", place .. "/queue" } }) do
         for _, word in ipairs({ "--", "sh", "-c", polite }) do
           words[#words + 1] = word
         end

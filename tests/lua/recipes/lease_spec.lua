@@ -310,8 +310,7 @@ describe("the lease of a hold", function()
           zk.sleep(1)
           assert(survives or scene.server:expire(c:session().id))
           if survives then scene.server:crash() end
-          scene.world.time = scene.world.time + 40
-          scene.holder.core.set_time(scene.world.time, scene.holder:wall())
+          scene:block(40)
           if survives then scene.server:start() end
           return after and after(held, c)
         end)
@@ -320,6 +319,20 @@ describe("the lease of a hold", function()
       scene:run(60)
       return result
     end
+
+    it("keeps its lock through many calls that reach into the grace period", function()
+      local rounds = 0
+      scene:start("holder", function(c, zk)
+        assert(c:lock("/x"):with({ grace = 20 }, function()
+          while rounds < 20 and zk.pause() do
+            rounds = rounds + 1
+            scene:block(7)
+          end
+        end))
+      end)
+      scene:run(200)
+      assert.same({ 20, 0 }, { rounds, scene.holder.status })
+    end)
 
     it("fails `with` if the last call has outlasted the session", function()
       assert.equal("LOST", block(false))
@@ -391,6 +404,21 @@ describe("the lease of a hold", function()
         end)
       end
     end
+
+    it("does not end a campaign with ZKLUA_API=0.1 if it passes on a lapse", function()
+      local terms = 0
+      scene = new_scene({ ZKLUA_API = "0.1" })
+      scene:start("holder", function(c, zk)
+        assert.equal("0.1", zk.runtime.api)
+        c:election("/x"):campaign(function(term)
+          terms = terms + 1
+          must(term:sleep(1000))
+        end)
+      end)
+      scene:outage()
+      scene:run(10)
+      assert.equal(2, terms)
+    end)
 
     for name, fn in pairs({
       NONODE = function(term) assert(term:set("/missing", "")) end,
