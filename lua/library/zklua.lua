@@ -807,8 +807,8 @@ local Client = {}
 ---
 --- With `repeatable`, a write is applied exactly once even if the connection is lost. After a lost reply, the client
 --- checks the outcome until the call's timeout and returns the results that the reply would have had. The outcome
---- remains unknown only after TIMEOUT, CANCELLED, CONNECTIONLOSS (no server was reachable in time) and SESSIONEXPIRED
---- (the session ended first). The error message then states that the write may have been applied.
+--- remains unknown only if the call is interrupted (TIMEOUT, CANCELLED, LOST, CLOSED), no server was reachable in time
+--- (CONNECTIONLOSS) or the session ended first (SESSIONEXPIRED). The message then says that it may have been applied.
 ---
 --- `repeatable` sends no extra requests unless a reply is lost. Each write adds about 65 bytes to the transaction log,
 --- and each in-flight write uses one small ephemeral node, which the next write reuses. These nodes are named
@@ -2849,7 +2849,8 @@ local Item = {}
 
 --- Acknowledges the item and deletes it from the queue; it also succeeds if another client has deleted the item. The
 --- outcome is checked after connection loss, so `true` is certain. After LOST, the item may have been deleted by this
---- call at the last moment, or may go to another consumer.
+--- call at the last moment, or may go to another consumer. If that LOST came from an enclosing hold, the item is
+--- released when that hold's function returns.
 ---
 --- Errors: LOST (the lease was lost), and the common errors.
 ---@return true|nil ok  true on success

@@ -24,7 +24,7 @@ M.READ = {
       .. "the client looks for another", default = "a sixth of the session timeout, from 0.4 s to 1 s" },
     { "ZKLUA_MAX_BLOCK", "seconds, or a duration such as `5m`, for which another thread keeps sessions alive while the "
       .. "program is blocked; or `off`", default = "`off`" },
-    { "ZKLUA_GRACE", "seconds, or a duration such as `500ms`: how long before the end of its lease a Lua function under "
+    { "ZKLUA_GRACE", "seconds, or a duration such as `500ms`: how long before the end of its lease a function under "
       .. "a lock gets LOST; `off`: only when the session ends. Commands keep their timing", default = "`0`" },
     { "ZKLUA_API", "`0.1`, `0.3`, `0.4`, `0.5` or `0.6`: the release whose behaviour Lua programs and commands get "
       .. "where releases conflict", default = "the current API" },

@@ -52,7 +52,7 @@ function M.checked(client, grace, inherited)
   if grace and grace ~= 0 then
     check.value(grace, "grace", "grace")
     local connection = client.connection
-    check_fit(grace, connection.session.timeout or connection.options.session_timeout,
+    check_fit(grace, assert(connection.session.timeout or connection.options.session_timeout),
       grace == core.parse_duration(os.getenv(VARIABLE) or "", 1) and VARIABLE or "grace")
   end
   return grace

@@ -18,13 +18,13 @@ end
 ---@param held zklua.Held
 ---@return string
 local function expired(held)
-  return held.lost.reason or "LOST: " .. held:_name() .. " has expired"
+  return held.lost.reason or ("LOST: %s has expired"):format(held:_name())
 end
 
 ---@param scope zklua.Scope
 ---@param lease zklua.Lease
 ---@param fn fun(held: zklua.Held): ...
----@return any ...
+---@return any, any, any ...
 local function call_in_scope(scope, lease, fn)
   scope.lease = lease
   lease:on_change(function()
@@ -105,7 +105,7 @@ end
 ---@param source { _client: zklua.Client, _grace: zklua.Grace|nil, _acquire: function }
 ---@param options any
 ---@param fn any
----@return true|nil, any ...
+---@return true|nil, any, any ...
 function M.with(source, options, fn)
   if fn == nil then
     options, fn = nil, options
