@@ -158,7 +158,7 @@ local FILES = {
   { "interop/differential", "differential", "apache" },
   { "interop/differential/config", "*", "apache" },
   { "interop/hosts", "*", "hosts luajit sanitize", "hosts utilities" },
-  { "interop/hosts", "hosts", "hosts luajit", "hosts utilities" },
+  { "interop/hosts", "hosts lease", "hosts luajit", "hosts utilities" },
   { "interop/membership", "*", "system" },
   { "interop/old_servers", "*", "apache" },
   { "interop/old_servers", "login", "apache", "sasl" },

@@ -4,6 +4,7 @@ local ensembles = require "zklua.nginx.ensemble"
 local facade = require "zklua.facade"
 local runtimes = require "zklua.runtime"
 local sorted_keys = require "zklua.base.sorted_keys"
+local step_down = require "zklua.nginx.step_down"
 local workers = require "zklua.nginx.workers"
 local wrong = require "zklua.base.wrong"
 
@@ -44,6 +45,12 @@ function M.new()
     return false
   end
 
+  local function wait_for_late_requests()
+    while is_used() do
+      runtime:sleep(0.02)
+    end
+  end
+
   local function for_each(method)
     for _, name in ipairs(sorted_keys(known)) do
       known[name][method](known[name])
@@ -54,9 +61,9 @@ function M.new()
   function scheduler.on_exit(done)
     runtime:daemon(function()
       for_each("leave")
-      while is_used() do -- a late request
-        runtime:sleep(0.02)
-      end
+      wait_for_late_requests()
+      step_down(runtime)
+      wait_for_late_requests()
       for_each("finish")
       leave(function()
         for_each("renew")
