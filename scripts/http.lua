@@ -21,7 +21,10 @@ function M.serve(address, fn)
       if word then
         socket:read_stop()
         zk.spawn(function() -- a callback cannot wait, a task can
-          socket:write("HTTP/1.0 200 OK\r\nContent-Type: text/plain\r\n\r\n" .. fn(word))
+          local answer = not server:is_closing() and fn(word)
+          if not server:is_closing() then -- connections outlive their listener, and `fn` may have waited
+            socket:write("HTTP/1.0 200 OK\r\nContent-Type: text/plain\r\n\r\n" .. answer)
+          end
           socket:shutdown(function() socket:close() end)
         end)
       elseif not text or #question > LIMIT then

@@ -8,7 +8,7 @@ local zk = require "zklua"
 
 local stay = tonumber(arg and arg[1]) or 5
 local c = assert(zk.connect({ session_timeout = 6 }))
-local lock = c:election("/distribute_lock", { mode = "static" })
+local lock = c:election("/distribute_lock", { mode = "static", grace = 0 }) -- lost when its lease ends
 
 local held, message, code = lock:latch(0)
 if code == "BUSY" then

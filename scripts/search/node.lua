@@ -17,7 +17,7 @@ local function read(file)
     index[word] = index[word] or {}
     index[word][file] = (index[word][file] or 0) + 1
   end
-  zk.pause() -- the session needs its turn
+  assert(zk.pause()) -- lets the session run, and stops here if the lock is lost
 end
 
 assert(c:ensure("/search/documents"))
@@ -35,16 +35,20 @@ end)
 local revision
 repeat
   revision = documents.revision
-  c:lock("/search/indexing"):with(function(held)
+  local ok = c:lock("/search/indexing"):with(function(held)
     me:set("indexing")
     print("indexing")
     index = {}
     for i = 2, #arg do
       read(arg[i])
     end
-    held:sleep(1) -- there might be more files
+    assert(held:sleep(1)) -- there might be more files
+    me:set("serving") -- before the next node stops serving
+    print("serving")
   end)
-  me:set("serving")
-  print("serving")
+  if not ok then
+    revision = nil -- the index may be incomplete, so start again
+    assert(zk.sleep(0.5))
+  end
 until documents:wait(function() return documents.revision ~= revision end) == nil
 c:close()

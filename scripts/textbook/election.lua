@@ -36,7 +36,8 @@ repeat -- a candidate whose session expires starts again, with a new node
     end
     if term and done then
       print(("master, term %d"):format(term.token))
-      done, message = term:sleep(tonumber(arg[1]) or 30) -- the master's work; false if the term is lost
+      local ends = zk.now() + (tonumber(arg[1]) or 30) -- work in steps: none starts after the lease
+      repeat done, message = term:sleep(0.1) until not done or zk.now() >= ends
     end
     print(done and "resigning" or message)
     node:delete()

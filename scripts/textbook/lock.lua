@@ -34,7 +34,7 @@ for _ = 1, turns do
   if held then
     local data, why, code = c:get("/textbook/counter") ---@type string|zklua.Stat|nil
     local count = (tonumber(data) or 0) + 1
-    held:sleep(seconds) -- the work; ends early if the lock is lost
+    held:sleep(seconds) -- the work; it may outlast the lock, so its only effect is the write below
     if data or code == "NONODE" then
       -- A fenced write: the server rejects it if this process has lost the lock.
       data, why = held:set("/textbook/counter", tostring(count), { create = true })
