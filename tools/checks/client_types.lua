@@ -66,6 +66,8 @@ function Client:read_children(parent, names, options, describe) end
 
 --- runtime.lua
 ---@class zklua.Runtime
+---@field tasks table<any, zklua.Task|table>  by coroutine or visitor
+---@field cancel_tasks fun(self: zklua.Runtime, message: string): zklua.Task[]
 ---@field scheduler zklua.Scheduler
 ---@field servers string|nil
 ---@field detected table<string, { kind: zklua.ServerKind, expires: number }>  by endpoints
