@@ -492,6 +492,20 @@ function Runtime:watch_stalls()
   end
 end
 
+--- Returns the leases of all functions that our own tasks run under holds, including those now in shielded code.
+---@return zklua.Lease[]
+function Runtime:leases()
+  local leases = {}
+  for _, task in pairs(self.tasks) do
+    local scope = not task.is_hosts and task.scope
+    while scope do
+      leases[#leases + 1] = scope.lease and not scope.lease.is_over and scope.lease or nil
+      scope = scope.outer
+    end
+  end
+  return leases
+end
+
 --- Cancels every task that runs, but for this one and the library's own, and returns them.
 ---@param message string|nil
 ---@return table[]

@@ -66,7 +66,6 @@ function Client:read_children(parent, names, options, describe) end
 
 --- runtime.lua
 ---@class zklua.Runtime
----@field tasks table<any, zklua.Task|table>  by coroutine or visitor
 ---@field cancel_tasks fun(self: zklua.Runtime, message: string): zklua.Task[]
 ---@field scheduler zklua.Scheduler
 ---@field servers string|nil
@@ -96,6 +95,9 @@ function Runtime:pause() end
 
 ---@return zklua.Task|nil
 function Runtime:current() end
+
+---@return zklua.Lease[]
+function Runtime:leases() end
 
 ---@param what string
 ---@return zklua.Task, string|nil message, zklua.Code|nil
@@ -196,8 +198,9 @@ function Connection:limits(options, kinds) end
 ---@param path string|nil
 ---@param detail string|integer|nil
 ---@param size integer|nil
+---@param outage table|false|nil
 ---@return nil, string message, zklua.Code
-function Connection:failed(code, message, op, path, detail, size) end
+function Connection:failed(code, message, op, path, detail, size, outage) end
 
 ---@param fn fun(state: zklua.State)
 ---@return fun() remove

@@ -246,6 +246,9 @@ function Run:end_tasks()
   self.host.interrupt()
   self:insist()
   local deadline = runtime:now() + TASKS_TIMEOUT
+  for _, lease in ipairs(runtime:leases()) do -- closing the session would start a successor during the step-down
+    deadline = math.max(deadline, runtime:now() + (lease:margins() or 0))
+  end
   for _, task in ipairs(left) do
     local ok, failure = pcall(task.wait, task, math.max(0, deadline - runtime:now()))
     if not ok then -- nobody else is told, since we wait for it
