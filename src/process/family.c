@@ -1,4 +1,4 @@
-/* A guard without a heap (detach.h) calls zkl_family_signal, so that uses neither malloc nor stdio. */
+/* A guard without a heap (detach.h) sends these signals, so the search uses neither malloc nor stdio. */
 #include "process/platform.h"
 
 #include "process/family.h"
@@ -132,16 +132,51 @@ static bool read_all(struct processes *all)
     return is_whole;
 }
 
+struct children {
+    struct processes *all;
+    pid_t parent;
+};
+
+/* Adds the children of one thread that are not in the list yet. Returns whether it has read all. */
+static bool add_children(int thread, void *user)
+{
+    const struct children *of = user;
+    char text[4096];
+    ssize_t size = zkl_proc_read(thread, "task/#/children", text, sizeof text);
+    for (const char *at = text; strchr(at, ' ') != NULL; at++) {
+        struct zkl_proc_stat about;
+        struct process child = { .pid = (pid_t)zkl_proc_number(&at, 10), .parent = of->parent };
+        if (child.pid <= 0 || contains(of->all, child.pid)) continue;
+        child.has_ended = zkl_proc_stat(child.pid, &about) > 0 && about.is_zombie;
+        if (!add(of->all, child)) return false;
+    }
+    return size >= 0 && (size_t)size < sizeof text - 16; /* a full read ends with a whole id */
+}
+
 /* With the option hidepid, /proc shows nobody who runs as another user, or has been one: its parent still
  * has its number. One that is deeper down comes up when those above it have ended. */
 static void add_hidden(struct processes *all, pid_t parent)
 {
-    char text[4096];
-    if (parent == 0 || zkl_proc_read(parent, "task/#/children", text, sizeof text) <= 0) return;
-    for (const char *at = text; strchr(at, ' ') != NULL; at++) {
-        struct process child = { .pid = (pid_t)zkl_proc_number(&at, 10), .parent = parent };
-        if (child.pid > 0 && !contains(all, child.pid)) add(all, child);
+    if (parent != 0) add_children(parent, &(struct children) { all, parent });
+}
+
+/* Reads only the descendants of `root`, which has one thread. It repeats that while it finds more,
+ * because orphans move up meanwhile. Returns false if it fails, or if the kernel lists no children. */
+static bool read_subtree(struct processes *all, pid_t root)
+{
+    char threads[ZKL_PROC_PATH_SIZE];
+    for (int reading = 0; reading < READINGS_MAX; reading++) {
+        size_t known = all->count;
+        if (!add_children(root, &(struct children) { all, root })) return false;
+        for (size_t i = 0; i < all->count; i++) {
+            struct children of = { all, all->list[i].pid };
+            zkl_proc_path(threads, of.parent, "task");
+            if (!zkl_proc_each(threads, add_children, &of) && access(threads, F_OK) == 0)
+                return false;
+        }
+        if (all->count == known) return known > 0;
     }
+    return false;
 }
 
 /* Marks the children of `parent`, and theirs. */
@@ -161,11 +196,11 @@ bool zkl_family_is_seen(void)
     return zkl_proc_stat(getpid(), &self) > 0 && self.parent == getppid();
 }
 
-struct zkl_family zkl_family_signal(pid_t root, const pid_t spared[2], int signal)
+static struct zkl_family signal_below(pid_t root, const pid_t spared[2], int signal, bool is_quick)
 {
     struct processes all = { 0 };
     struct zkl_family family = { 0 };
-    family.heard = !read_all(&all);
+    if (!is_quick || !read_subtree(&all, root)) family.heard = !read_all(&all);
     add_hidden(&all, root);
     add_hidden(&all, spared[0]);
     add_hidden(&all, spared[1]);
@@ -185,6 +220,16 @@ struct zkl_family zkl_family_signal(pid_t root, const pid_t spared[2], int signa
     }
     free_list(&all);
     return family;
+}
+
+struct zkl_family zkl_family_signal(pid_t root, const pid_t spared[2], int signal)
+{
+    return signal_below(root, spared, signal, false);
+}
+
+struct zkl_family zkl_family_signal_own(pid_t spared, int signal)
+{
+    return signal_below(getpid(), (const pid_t[]) { spared, 0 }, signal, true);
 }
 
 void zkl_family_name(pid_t pid, char *text, size_t size)

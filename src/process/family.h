@@ -21,6 +21,10 @@ bool zkl_family_is_seen(void);
  * alone. Somebody may just have been born, so who wants to end all goes on until there is none. */
 struct zkl_family zkl_family_signal(pid_t root, const pid_t spared[2], int signal);
 
+/* The same below this process, which has one thread. Where the kernel lists children, its cost does
+ * not grow with the number of processes on the machine. */
+struct zkl_family zkl_family_signal_own(pid_t spared, int signal);
+
 /* "4711 (sudo)", for people. */
 void zkl_family_name(pid_t pid, char *text, size_t size);
 

@@ -136,10 +136,9 @@ static bool reap(struct guard *guard)
 /* The child comes first: it needs no search, and must not start its next step. */
 static struct zkl_family signal_all(const struct guard *guard, int signal)
 {
-    const pid_t spared[2] = { guard->child, 0 };
     struct zkl_family family = { 0 };
     bool child_heard = guard->child != 0 && kill(guard->child, signal) == 0;
-    if (guard->sees_family) family = zkl_family_signal(getpid(), spared, signal);
+    if (guard->sees_family) family = zkl_family_signal_own(guard->child, signal);
     if (child_heard) {
         family.heard = true;
     } else if (guard->child != 0) {

@@ -239,8 +239,9 @@ describe("zk.run", function()
     assert.equal("zk-guard\n", proc(one.guard, "comm"))
     assert.matches("^zk%-guard%z*$", proc(one.guard, "cmdline"))
     eventually(function() return descriptors(one.guard) == 4 end)
+    local keeps_heap = proc(one.pid, "environ"):find("LD_PRELOAD=") or uv.fs_stat("/etc/ld.so.preload")
     eventually(function()
-      return os.getenv("LD_PRELOAD") or tonumber(proc(one.guard, "status"):match("RssAnon:%s*(%d+)")) < 16000
+      return keeps_heap or tonumber(proc(one.guard, "status"):match("RssAnon:%s*(%d+)")) < 16000
     end)
     tell(one)
     returns(one, "CANCELLED")
