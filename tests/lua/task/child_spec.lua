@@ -326,7 +326,7 @@ describe("zk.run", function()
       local proxy = proxies.start(server)
       finally(function() proxy:stop() end)
       local code = "lock({ session_timeout = 4 }):with(function() %s end)"
-      local cut_off = start(code:format("run()"), STUBBORN, { servers = proxy.connect_string })
+      start(code:format("run()"), STUBBORN, { servers = proxy.connect_string })
       local blocked = start(code:format("beside(print)"), "trap 'exit 0' TERM\n" .. TREE .. "wait")
       local stopped = start(code:format("run()"), STUBBORN)
       proxy:pause()
