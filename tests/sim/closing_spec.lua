@@ -175,7 +175,7 @@ local DISTURBANCES = {
   ["after an outage that its old session survives on the server"] = function(t)
     local session = t.c:present_session()
     t.server:crash()
-    t.world:run(t.world.time + SESSION + 0.5)
+    t.world:run(t.world.time + SESSION * 4 / 3 + 0.01) -- until the client gives up its session
     assert(not session.alive)
     t.server:start()
     while not t.c:present_session().id do
@@ -184,7 +184,7 @@ local DISTURBANCES = {
   end,
   ["during an outage"] = function(t)
     t.server:crash()
-    t.world:run(t.world.time + SESSION + 0.5)
+    t.world:run(t.world.time + SESSION * 4 / 3 + 0.01) -- until the client gives up its session
     t.world:at(t.world.time + 2 * BUSY, t.server.start, t.server)
   end,
 }

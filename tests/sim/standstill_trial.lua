@@ -39,8 +39,9 @@ local function stale_holder(run, name)
   return function(zk)
     local world, path = run.world, "/" .. name
     local c = assert(zk.connect({ session_timeout = TIMEOUT }))
-    for _ = 1, ROUNDS do
-      c:lock(path):with(function(held)
+    for round = 1, ROUNDS do
+      -- Only with grace = false does the function continue before the server has answered.
+      c:lock(path):with({ grace = round % 2 == 0 and 0 }, function(held)
         held:sleep(world:random(name) * 3)
         run.processes[name]:pause(TIMEOUT - 1 + world:random(name) * 4)
         zk.sleep(0) -- until then
