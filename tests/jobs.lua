@@ -217,7 +217,7 @@ local FILES = {
   { "sim", "core patterns standstill", "core simulation luajit sanitize search" },
   { "sim", "answers epochs", "core" },
   { "sim", "outage", "core search" },
-  { "sim", "bugs closing matrix", "simulation" },
+  { "sim", "bugs closing matrix overlap", "simulation" },
   { "sim", "determinism", "simulation", "luajit" },
   { "support", "*", "core" },
   { "support", "raw", "core apache" },

@@ -566,7 +566,8 @@ static size_t path_bytes]] },
   },
 }
 
-for _, module in ipairs({ "sim.ensemble.bugs", "sim.reconfig.bugs", "sim.failover.bugs", "sim.progress.bugs" }) do
+for _, module in ipairs({ "sim.ensemble.bugs", "sim.reconfig.bugs", "sim.failover.bugs", "sim.progress.bugs",
+  "sim.bugs_overlap" }) do
   for _, bug in ipairs(require(module)) do
     bugs[#bugs + 1] = bug
   end

@@ -10,6 +10,7 @@
 -- (the election's own, or the first in the wait queue) belongs to the session that writes.
 local histories = require("sim.history")
 local trials = require("sim.trials")
+local work = require("sim.work")
 
 local TERMS = 3
 
@@ -19,20 +20,23 @@ local function candidate(trial, name)
     local c = assert(zk.connect({ timeout = 1000 }))
     local priority = trial.mode == "dynamic" and world:pick(name, 99, 101) or nil
     local election = c:election("/jobs/leader", { id = name, mode = trial.mode, priority = priority })
+    local function lead(term)
+      for _ = 1, 3 do
+        local stat = term:set("/leader", name)
+        if stat then
+          trial.accepted[#trial.accepted + 1] =
+            { zxid = stat.mzxid, token = term.token, name = name }
+        end
+        if not stat or not term:sleep(world:random(name) * 0.2) then
+          return false
+        end
+      end
+      return true
+    end
     local terms = 0
     while terms < TERMS do
       local ok, led = election:campaign(function(term)
-        for _ = 1, 3 do
-          local stat = term:set("/leader", name)
-          if stat then
-            trial.accepted[#trial.accepted + 1] =
-              { zxid = stat.mzxid, token = term.token, name = name }
-          end
-          if not stat or not term:sleep(world:random(name) * 0.2) then
-            return false
-          end
-        end
-        return true
+        return work.run(trial, name, term, "/jobs/leader", lead)
       end)
       if ok and led then
         terms = terms + 1
@@ -103,7 +107,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial. Odd seeds elect statically.
 return function(seed, lines)
-  local trial = trials.new(seed, lines)
+  local trial = work.trial(seed, lines)
   trial.accepted = {}
   trial.mode = seed % 2 == 1 and "static" or "dynamic"
   trial:look(function(c)

@@ -17,7 +17,7 @@ local FAILED = -1
 -- Notes that `path` is another from here on; `node` nil: gone.
 local function note(self, type, path, node)
   self.changes[#self.changes + 1] = { type = type, path = path, zxid = self.zxid, node = node,
-    before = self.nodes[path], session = self.session }
+    before = self.nodes[path], session = self.session, time = self.time }
   self.nodes[path] = node
 end
 
@@ -97,7 +97,7 @@ local function read(server, look, last)
   local self = setmetatable({ nodes = {}, changes = {} }, History)
   for index, payload in ipairs(server.log) do
     local txn = bytes.txn(payload)
-    self.zxid, self.session, txn.index = txn.zxid, txn.session, index
+    self.zxid, self.session, self.time, txn.index = txn.zxid, txn.session, txn.time, index
     if last and txn.zxid > last then
       break
     end
@@ -113,7 +113,7 @@ local function read(server, look, last)
 end
 
 --- All that a simulated server did: `changes`, in order, each with its type ("created", "changed",
---- "deleted"), path, zxid, session, and the node { path, data, czxid, mzxid, owner } after it and
+--- "deleted"), path, zxid, session, time in ms, and the node { path, data, czxid, mzxid, owner } after it and
 --- `before` it; and `nodes`, what is there at the end, by path.
 ---@param last integer|nil  only what was done up to this zxid
 function M.of(server, last)

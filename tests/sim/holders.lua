@@ -1,6 +1,8 @@
 --- Workers that take something and write while they hold it, for the trials of what locks are made of.
 local histories = require "sim.history"
+local reasons = require "zklua.base.reasons"
 local trials = require "sim.trials"
+local work = require "sim.work"
 
 local TURNS = 4
 
@@ -39,14 +41,19 @@ local function with_try(source, options, fn)
 end
 
 --- As `source:with`, but with `try` for a wait of 0. Only a holder may fail with LOST: a waiter whose node was
---- deleted has to join again.
-function M.with(source, options, fn)
+--- deleted has to join again. `shares` is as in work.lua.
+function M.with(trial, name, shares, source, options, fn)
   local entered = false
   local ok, result, code = (options.wait == 0 and with_try or source.with)(source, options, function(held)
     entered = true
-    return fn(held)
+    if options.wait == 0 then -- nothing stops the code under a plain hold
+      return fn(held)
+    end
+    return work.run(trial, name, held, shares, fn)
   end)
-  assert(entered or code ~= "LOST", "a waiter did not rejoin: " .. tostring(result))
+  -- A hold can be lost before its function starts.
+  assert(entered or code ~= "LOST" or result:find(reasons.NOT_HELD, 1, true),
+    "a waiter did not rejoin: " .. tostring(result))
   return ok, result, code
 end
 
@@ -88,7 +95,7 @@ end
 --- A trial in which nothing has begun; prepare(c) makes nodes that it needs beside what `write` writes.
 ---@param prepare function|nil
 function M.new(seed, lines, prepare)
-  local trial = trials.new(seed, lines)
+  local trial = work.trial(seed, lines)
   trial.writes = {}
   trial:look(function(c)
     assert(c:create("/last", "0"))

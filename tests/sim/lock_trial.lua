@@ -43,7 +43,8 @@ local function add(trial, c, name, held)
 end
 
 local function enter(trial, c, name, patience)
-  return holders.with(c:lock(PATH, { dialect = trial.dialect }), { wait = patience }, function(held)
+  local lock = c:lock(PATH, { dialect = trial.dialect })
+  return holders.with(trial, name, PATH, lock, { wait = patience }, function(held)
     local added = add(trial, c, name, held)
     trial.began[held.token .. " leaves"] = histories.durable(trial.server)
     return added

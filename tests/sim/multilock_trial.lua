@@ -21,7 +21,11 @@ local function some(world, name)
 end
 
 local function enter(trial, c, name, patience)
-  return holders.with(c:multilock(some(trial.world, name)), { wait = patience }, function(held)
+  local paths, shares = some(trial.world, name), {}
+  for i, path in ipairs(paths) do
+    shares[i] = { subject = path }
+  end
+  return holders.with(trial, name, shares, c:multilock(paths), { wait = patience }, function(held)
     return holders.write(trial, name, held) and holders.write(trial, name, held)
   end)
 end

@@ -3,7 +3,7 @@
 -- What was noted at the server is judged, by its clock: no run begins within the period of one that had
 -- been noted as done, nor after as many failures as are allowed. That one runs at a time is said by the
 -- guard of the lock, without which no run is noted. Who finds out has an answer once all is well.
-local trials = require("sim.trials")
+local work = require("sim.work")
 
 local PATH, EVERY, TRIES = "/jobs/report", 5, 3
 
@@ -28,7 +28,9 @@ local function machine(trial)
     local c = assert(zk.connect({ timeout = 1000 }))
     repeat
       local last = trial.healing
-      local done, message, code = c:once(PATH, { every = EVERY, tries = TRIES }, job(trial, zk, name))
+      local done, message, code = c:once(PATH, { every = EVERY, tries = TRIES }, function(held)
+        return work.run(trial, name, held, PATH, job(trial, zk, name))
+      end)
       assert(done ~= nil or MAY_FAIL[code], message)
       zk.sleep(trial.world:random(name) * EVERY / 2)
     until last and (done ~= nil or code == "EXHAUSTED")
@@ -65,7 +67,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new(seed, lines)
+  local trial = work.trial(seed, lines)
   trial.runs = 0
   for i = 1, trial.world:pick("once", 2, 6) do
     trial:start("machine-" .. i, machine(trial))

@@ -4,16 +4,17 @@
 --- item and when that has returned; so it is seen whether a lock went before its work had ended.
 local histories = require "sim.history"
 local trials = require "sim.trials"
+local work = require "sim.work"
 
 local CLOSE_SESSION = -11
 
 local M = {}
 
---- Calls fn(...) and returns what it does, as the work on an item under `held`.
-function M.during(trial, held, fn, ...)
+--- Calls fn() and returns what it does, as the work of the process `name` on an item under `held`.
+function M.during(trial, name, item, held, fn)
   local run = { token = held.token }
   trial.runs[run.token] = run
-  local ok, result, message, code = pcall(fn, ...)
+  local ok, result, message, code = pcall(work.run, trial, name, held, item, fn)
   run.over = histories.durable(trial.server) -- what is not on the disk may go with a crash
   assert(ok, result)
   return result, message, code

@@ -4,18 +4,18 @@
 -- was at it. When all is well again each item has one owner, and nobody has two more than another.
 local owners = require("sim.owners")
 local trials = require("sim.trials")
+local work = require("sim.work")
 
 local PATH = "/jobs/parts"
 
 -- Writes about the item now and then, for as long as it is ours.
-local function work(trial, zk, name)
+local function handler(trial, name)
   return function(item, held)
-    return owners.during(trial, held, function()
+    return owners.during(trial, name, item, held, function()
       local path = "/about-" .. item
       while held:sleep(trial.world:random(name)) do
         held:set(path, name)
       end
-      zk.shield(zk.sleep, trial.world:random(name) * 0.5) -- it tidies up
     end)
   end
 end
@@ -27,7 +27,7 @@ local function member(trial, slot)
     local function begin()
       partition = c:partition(PATH, trial.items, { id = slot, settle = trial.settle })
       task = zk.spawn(function()
-        assert(partition:each(work(trial, zk, name)))
+        assert(partition:each(handler(trial, name)))
       end)
     end
     begin()
@@ -57,7 +57,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new(seed, lines)
+  local trial = work.trial(seed, lines, { step_down = 0.6 })
   trial.runs, trial.clients, trial.items = {}, {}, {}
   trial.settle = trial.world:random("partition") * 2
   trial:look(function(c)

@@ -10,10 +10,12 @@
 -- was removed. In most of those it is a container: by the option, or because the producers are another program.
 --
 -- A consumer has up to three tasks, with one handle or with one for each call. In half of the seeds an operator
--- deletes nodes. That excuses only the item whose own node or claim was deleted.
+-- deletes nodes. That excuses only the item whose own node or claim was deleted. In seeds with long work (work.lua),
+-- leased items are handled by `each` until the faults stop.
 local bytes = require("sim.bytes")
 local histories = require("sim.history")
 local trials = require("sim.trials")
+local work = require("sim.work")
 
 local PATH = "/jobs/queue"
 local ITEMS = 6 -- of each producer
@@ -67,17 +69,24 @@ end
 -- One task of a consumer.
 local function consume(trial, zk, name, handle)
   local idle, seen = 0, trial.consumers[name]
+  local function handle_item(item)
+    idle, seen.taken[item.data] = 0, true
+    count(trial.taken, item.data)
+    seen.finished[item.data] = zk.sleep(trial.world:random(name) * 0.5) or seen.finished[item.data]
+  end
+  while trial.lease and trial.has_long_work and not trial.healing do
+    local ok, message, code = handle():each(function(item)
+      work.run(trial, name, item, item.data, handle_item)
+    end, { wait = trial.session_timeout })
+    assert(ok or MAY_FAIL[code], message)
+  end
   -- Until everybody has gone, and nothing has come for longer than a dead worker's lease lasts.
   while idle < 3 or trial.producing > 0 do
     local item, message, code = handle():take({ wait = trial.session_timeout })
     if item then
-      local data = item.data
-      idle, seen.taken[data] = 0, true
-      count(trial.taken, data)
-      zk.sleep(trial.world:random(name) * 0.5)
-      seen.finished[data] = true
+      handle_item(item)
       if item:done() then
-        count(trial.done, data)
+        count(trial.done, item.data)
       end
     elseif not MAY_FAIL[code] then
       error(message)
@@ -236,7 +245,7 @@ end
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
   local style = ({ "ranked", "foreign", "plain" })[seed % 3 + 1]
-  local trial = trials.new(seed, lines, { reuses = style ~= "ranked" })
+  local trial = work.trial(seed, lines, { reuses = style ~= "ranked" })
   trial.put, trial.taken, trial.done, trial.consumers = {}, {}, {}, {}
   trial.style = style
   trial.container = trial.style == "plain" and trial.world:random("style") < 0.3 or nil

@@ -7,6 +7,7 @@
 -- waits, and no node is left.
 local histories = require("sim.history")
 local holders = require("sim.holders")
+local overlaps = require("support.overlaps")
 
 local PATH = "/jobs/rwlock"
 
@@ -19,10 +20,13 @@ local function enter(trial, c, name, patience)
   if world:random(name) < 0.2 then
     lock:write():revoke(1)
   end
-  return holders.with(lock[writes and "write" or "read"](lock), { wait = patience }, function(held)
+  local shares = { overlaps.rwlock(PATH, false), writes and overlaps.rwlock(PATH, true) or nil }
+  local side = lock[writes and "write" or "read"](lock)
+  return holders.with(trial, name, shares, side, { wait = patience }, function(held)
     if not holders.write(trial, name, held) then
       return false
     elseif writes and world:random(name) < 0.7 then
+      shares[2].ends = world.time
       local down, message, code = held:downgrade()
       assert(down or MAY_STAY[code], message)
     end

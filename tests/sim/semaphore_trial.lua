@@ -17,7 +17,8 @@ local function enter(trial, c, name, patience)
   end
   local semaphore = c:semaphore(PATH, settings)
   local options = { wait = patience, count = trial.world:pick(name, 1, 2) }
-  local ok, result, code = holders.with(semaphore, options, function(held)
+  local shares = { { subject = PATH, weight = options.count, limit = PERMITS } }
+  local ok, result, code = holders.with(trial, name, shares, semaphore, options, function(held)
     return holders.write(trial, name, held) and holders.write(trial, name, held)
   end)
   if code == "BADDATA" and trials.has_deleted(trial, PATH) then -- and with it the number of permits

@@ -1,7 +1,7 @@
 -- What one computes for all while things go wrong: each result is written once, is what somebody has computed,
 -- and all who ask have it. Afterwards nobody computes, and nothing but results is left.
 local histories = require("sim.history")
-local trials = require("sim.trials")
+local work = require("sim.work")
 
 local ROOT, COUNT = "/results", 5
 
@@ -12,17 +12,20 @@ local function worker(trial)
   return function(zk, name)
     local world = trial.world
     local c = assert(zk.connect({ timeout = 1000 }))
+    local function compute()
+      if not zk.sleep(world:random(name) * 3) or world:random(name) < 0.2 then
+        return nil, "it has failed", "BROKEN"
+      end
+      local result = ("%s %.6f"):format(name, zk.now())
+      trial.computed[result] = name
+      return result
+    end
     for i = 1, COUNT do
       local path = ("%s/%d"):format(ROOT, i)
       local data, ours, code
       repeat
-        data, ours, code = c:share(path, function()
-          if not zk.sleep(world:random(name) * 3) or world:random(name) < 0.2 then
-            return nil, "it has failed", "BROKEN"
-          end
-          local result = ("%s %.6f"):format(name, zk.now())
-          trial.computed[result] = name
-          return result
+        data, ours, code = c:share(path, function(held)
+          return work.run(trial, name, held, path, compute)
         end)
         assert(data or MAY_FAIL[code], ours)
       until data
@@ -54,7 +57,7 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new(seed, lines)
+  local trial = work.trial(seed, lines)
   trial.had, trial.computed = {}, {}
   for i = 1, trial.world:pick("share", 2, 8) do
     trial:start("worker-" .. i, worker(trial))

@@ -7,19 +7,20 @@
 local histories = require("sim.history")
 local owners = require("sim.owners")
 local trials = require("sim.trials")
+local work = require("sim.work")
 
 local ROOT = "/jobs"
 local TASKS = 8 -- of each who submits; every fourth never ends, every fourth always fails
-local KINDS = { "short", "endless", "short", "bad" }
+local KINDS = { "short", "endless", "short", "bad", "short", "endless", "command", "bad" }
 local TRIES = 12 -- more than one task loses its worker
 
-local function handlers(trial, zk, name)
+local function handlers(trial, name)
   local function random()
     return trial.world:random(name)
   end
   return {
     short = function(task)
-      return owners.during(trial, task.held, function()
+      return owners.during(trial, name, task.name, task.held, function()
         for i = 1, 3 do
           assert(task.held:sleep(random() * 2))
           assert(task:report(tostring(i)))
@@ -28,15 +29,15 @@ local function handlers(trial, zk, name)
       end)
     end,
     endless = function(task)
-      return owners.during(trial, task.held, function()
+      return owners.during(trial, name, task.name, task.held, function()
         while task.held:sleep(random() * 3) do
           task:report(name)
         end
-        zk.shield(zk.sleep, random() * 0.5) -- it tidies up
       end)
     end,
+    command = { "stubborn", "8" },
     bad = function(task)
-      return owners.during(trial, task.held, function()
+      return owners.during(trial, name, task.name, task.held, function()
         task.held:sleep(random())
         return nil, "it never works"
       end)
@@ -48,8 +49,8 @@ local function worker(trial, slot)
   return function(zk, name)
     local c = assert(zk.connect({ timeout = 1000 }))
     local tasks = c:tasks(ROOT)
-    local work = zk.spawn(function()
-      assert(tasks:work({ id = slot, handlers = handlers(trial, zk, name), tries = TRIES, pause = 0.5,
+    local working = zk.spawn(function()
+      assert(tasks:work({ id = slot, handlers = handlers(trial, name), tries = TRIES, pause = 0.5,
         settle = trial.settle }))
     end)
     repeat -- also what was submitted by somebody who was killed has to end
@@ -62,7 +63,7 @@ local function worker(trial, slot)
     trial.clients[name] = c
     return c, function()
       tasks:close()
-      assert(work:wait())
+      assert(working:wait())
     end
   end
 end
@@ -85,6 +86,8 @@ local function submitter(trial)
       local result, message, code = tasks:result(task.name, task.kind == "endless" and 0.1 or nil)
       if task.kind == "short" then
         assert(result == "done " .. task.data, message)
+      elseif task.kind == "command" then
+        assert(result == "", message)
       elseif task.kind == "bad" then
         assert(code == "EXHAUSTED", message or result)
       elseif trial.world:random(name) < 0.3 then
@@ -128,8 +131,9 @@ end
 
 --- One seed: true, or nil and what went wrong; and the trial.
 return function(seed, lines)
-  local trial = trials.new(seed, lines)
+  local trial = work.trial(seed, lines, { step_down = 0.6 })
   trial.runs, trial.clients = {}, {}
+  trial.duration = 20 -- also with long work, or the operator could use up the TRIES of a task
   trial.settle = trial.world:random("tasks") * 2
   for i = 1, trial.world:pick("tasks", 3, 12) do
     trial:start("worker-" .. i, worker(trial, "worker-" .. i), { replaced = true })
