@@ -1,11 +1,15 @@
 -- Recipes in real processes, each behind a proxy that delays and drops its requests and replies and breaks its
 -- connections. The server is durable and removes empty containers often, and an operator deletes holders' nodes.
 --
+-- Beside those workers, pairs of rivals run functions and processes under every recipe, some of them nested. They are
+-- cut off, paused and killed in turn, and the work of two must never overlap: see rivals.lua and activity.lua.
+--
 -- The invariants are about counts and order, so a slow machine only makes the run longer. The seed fixes the choices
 -- of faults and pauses, but not their timing; ZKLUA_STRESS_SEED selects one.
 local apache = require("support.apache")
 local program = require("support.program")
 local proxy = require("support.proxy")
+local rivals = require("interop.stress.rivals")
 local zk = require("zklua")
 
 local SEED = tonumber(os.getenv("ZKLUA_STRESS_SEED")) or os.time() % 1000000
@@ -16,6 +20,11 @@ local PERMITS = { lock = 1, election = 1, semaphore = 2 }
 local OPERATIONS = { "multi", "multi", "multi", "create", "delete", "get", "children", "multi_read" }
 local RULES = { "lose_request", "lose_reply", "hold_request", "hold_request", "hold_reply", "cut" }
 local DELETED = { "/work/lock", "/work/election", "/work/semaphore" }
+local RIVALS = {
+  default = { session_timeout = 4, faults = { "partition", "pause", "kill" } },
+  grace = { session_timeout = 4, grace = "2", faults = { "pause", "partition", "kill" } },
+  off = { session_timeout = 10, grace = "off", faults = { "partition" } }, -- overlaps by a third of the timeout
+}
 
 local function any(list)
   return list[math.random(#list)]
@@ -170,7 +179,7 @@ end
 
 describe("recipes in processes behind a lossy proxy #once #slow", function()
   local server, c
-  local workers = {}
+  local workers, contests = {}, {}
 
   lazy_setup(function()
     print(("stress test: ZKLUA_STRESS_SEED=%d"):format(SEED))
@@ -187,7 +196,14 @@ describe("recipes in processes behind a lossy proxy #once #slow", function()
         { program.zklua(), "tests/interop/stress/worker.lua", "worker-" .. i, tostring(SEED + i), tostring(timeout) },
         { env = { ZKLUA_SERVER = front.connect_string } }) }
     end
-    run(c, workers)
+    assert(zk.group(function(group)
+      for name, options in pairs(RIVALS) do
+        local contest = rivals.new(server, c, "/rivals/" .. name, options)
+        contests[name] = contest
+        group:spawn(contest.play, contest, options.faults)
+      end
+      run(c, workers)
+    end))
     assert(c:sync("/"))
   end)
 
@@ -196,6 +212,9 @@ describe("recipes in processes behind a lossy proxy #once #slow", function()
       worker.process:kill("sigkill")
       worker.process:finish()
       worker.proxy:stop()
+    end
+    for _, contest in pairs(contests) do
+      contest:stop()
     end
     if c then
       c:close()
@@ -223,6 +242,20 @@ describe("recipes in processes behind a lossy proxy #once #slow", function()
 
   it("add each amount to a counter once", function()
     check_counter(c, workers)
+  end)
+
+  it("stop a holder's function and processes before its successor starts", function()
+    assert.equal("", table.concat(contests.default.activity:overlaps(), "\n"))
+  end)
+
+  it("finish step-down code within the grace", function()
+    assert.equal("", table.concat(contests.grace.activity:overlaps(), "\n"))
+  end)
+
+  it("overlap with ZKLUA_GRACE=off, which shows that the check can fail", function()
+    local found = table.concat(contests.off.activity:overlaps(), "\n")
+    assert.matches("work of holder-1", found, 1, true)
+    assert.matches("process of holder-1", found, 1, true)
   end)
 
   for _, subject in ipairs({ "lock", "semaphore", "election" }) do
