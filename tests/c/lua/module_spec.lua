@@ -221,7 +221,7 @@ describe("zklua.core", function()
       .. "isolate_loop isolate_socket isyieldable leave_ctrl_c lock lookup majority member_reasons mix now "
       .. "output_file parse_duration parse_groups parse_properties path_spelling pid predict_reconfig "
       .. "private_file quote "
-      .. "random_hex read_input redact sasl saved_text server simulate split_member_line split_sequence stat "
+      .. "random_hex read_input redact sasl saved_text server simulate spawn split_member_line split_sequence stat "
       .. "survive_broken_pipes terminal_size tls",
       table.concat(names, " "))
   end)
