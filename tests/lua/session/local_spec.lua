@@ -238,10 +238,11 @@ describe("local:", function()
       local suspend = require("support.suspend")(place.root)
       local holder = place:start([[
         assert(assert(zk.connect()):lock("/lock"):with(function(held)
+          local began = zk.now()
           print("mine")
-          repeat assert(zk.sleep(0.01)) until not held:valid()
+          repeat assert(zk.sleep(0.01)) until zk.now() > began + 3000
           print("suspended")
-          repeat assert(zk.sleep(0.01)) until held:valid()
+          assert(zk.pause() and held:valid()) -- it is held back until the lease is renewed
         end))]], { "-timeout", "4000" }, suspend.env)
       holder:says("mine")
       suspend:set(3600)
