@@ -11,7 +11,8 @@ local STEPS = 5
 -- Fractions of the session timeout. INTERVAL + STEPS * STEP must fit before the longest grace (client/grace.lua).
 local INTERVAL = 1 / 10
 local STEP = 1 / 25
-local LATE_STEP = 1 / 10 -- after the end of the lease, when the client may have to reconnect first
+local LEAST_STEP = 1 / 100 -- after a blocking call that has left too little of the lease for STEP
+local LATE_STEP = 1 / 10 -- after one that has outlasted the lease, since the client may have to reconnect first
 
 --- Called after each step, and must not wait. It may return the latest time for its next call.
 ---@alias zklua.RenewalListener fun(has_moved: boolean): number|nil
@@ -19,12 +20,15 @@ local LATE_STEP = 1 / 10 -- after the end of the lease, when the client may have
 ---@class zklua.Renewal
 ---@field ends number  the end of the lease, as last read
 ---@field is_silent boolean  the server has not answered in time
+---@field logged number|nil  the value of `ends` when a lapse was last logged
 ---@field _session zklua.Session
 ---@field _listeners table  see base/handlers.lua
 ---@field _wake zklua.SchedulerEvent
 ---@field _steps integer  that have begun since the renewal was due
+---@field _step number  seconds of the current one
 ---@field _step_ends number
 ---@field _is_pending boolean  a sync is in flight
+---@field _must_send boolean|nil  at once, because `close` waits for a new connection only if a request does
 
 local M = {}
 
@@ -35,17 +39,33 @@ local function send(self, now)
   local xid = session.core:sync("/", now + session.timeout, false)
   if xid then
     self._is_pending = true
-    session:on_reply(xid, function()
-      self._is_pending = false
+    session:on_reply(xid, function(code)
+      self._is_pending, self._must_send = false, code == "CONNECTIONLOSS"
       self._wake:set()
     end)
   end
 end
 
--- Does what is due, and returns when to be called again.
+-- Returns the seconds of the step that begins now. The steps end within the lease if they can.
+---@param self zklua.Renewal
+---@param now number
+---@return number
+local function step_length(self, now)
+  local timeout = self._session.timeout
+  if self.is_silent then
+    return timeout * STEP
+  elseif now < self.ends then
+    return math.max(timeout * LEAST_STEP, math.min(timeout * STEP, (self.ends - now) / (STEPS - self._steps + 2)))
+  end
+  local was_blocked = self._steps == 1 or now - self._step_ends > self._step
+  return was_blocked and timeout * LATE_STEP or self._step
+end
+
+-- Does what is due, and returns when to be called again. It idles for a while without listeners, or each short hold
+-- would start a coroutine.
 ---@param self zklua.Renewal
 ---@param has_moved boolean
----@return number
+---@return number|nil
 local function advance(self, has_moved)
   local now, timeout = self._session.runtime:now(), self._session.timeout
   local due = self.ends - timeout * (1 - INTERVAL)
@@ -54,12 +74,16 @@ local function advance(self, has_moved)
   end
   if now < due then
     return due
+  elseif self._listeners:empty() then
+    return nil
   elseif now >= self._step_ends then
-    self._steps, self._step_ends = self._steps + 1, now + timeout * (now < self.ends and STEP or LATE_STEP)
+    self._steps = self._steps + 1
     self.is_silent = self.is_silent or self._steps > STEPS
-    if not self._is_pending then
-      send(self, now)
-    end
+    self._step = step_length(self, now)
+    self._step_ends, self._must_send = now + self._step, true
+  end
+  if self._must_send and not self._is_pending then
+    send(self, now)
   end
   return self._step_ends
 end
@@ -67,11 +91,14 @@ end
 ---@param self zklua.Renewal
 local function run(self)
   local session = self._session
-  while session.alive and not session:forked() and not self._listeners:empty() do
+  while session.alive and not session:forked() do
     local ends = session:valid_until()
     local has_moved = ends ~= self.ends
     self.ends = ends
     local wake_at = advance(self, has_moved)
+    if not wake_at then
+      break
+    end
     for listener in self._listeners:each() do
       wake_at = deadlines.earlier(wake_at, listener(has_moved))
     end
@@ -87,7 +114,7 @@ end
 function M.add(session, listener)
   local self, scheduler = session.renewal, session.runtime.scheduler
   if not self then
-    self = { ends = session:valid_until(), is_silent = false, _session = session, _steps = 0,
+    self = { ends = session:valid_until(), is_silent = false, _session = session, _steps = 0, _step = 0,
       _step_ends = 0, _is_pending = false, _listeners = handlers.new(), _wake = scheduler.event() }
     session.renewal = self
     scheduler.daemon(run, self)
