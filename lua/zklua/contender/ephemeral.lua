@@ -273,7 +273,7 @@ function ephemeral.remove(client, node)
   local session = node.session
   if client:is_closed() then
     return true
-  elseif session.alive and session.connected then
+  elseif session:is_responsive() then
     local _, ok, message, code = client.runtime:shield(delete_all, client, node, PATIENCE)
     if ok or not session.alive then
       parents.child_deleted(client, node.parent)

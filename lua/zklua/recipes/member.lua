@@ -301,7 +301,7 @@ function Member:close()
   self:_stop()
   local client, removal = self._client, self._removal
   self._removal = nil
-  if removal and not client:is_closed() and client:present_session().connected then
+  if removal and not client:is_closed() and client:present_session():is_responsive() then
     local _, has_ended, ok, message, code = client.runtime:shield(removal.wait, removal, PATIENCE)
     if has_ended and not ok then
       return nil, message, code

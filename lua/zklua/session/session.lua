@@ -277,6 +277,12 @@ function Session:valid_until()
   return self.alive and self.core:info().valid_until or 0
 end
 
+--- Whether a request can expect a prompt reply: the session is connected, and no renewal of its lease is overdue.
+---@return boolean
+function Session:is_responsive()
+  return self.alive and self.connected and not (self.renewal and self.renewal.is_silent)
+end
+
 --- fn(code), once, when the session has ended for good. It must not wait. Returns what takes it
 --- off.
 function Session:on_end(fn)
