@@ -2,6 +2,7 @@
 ---
 --- "Protected" is Curator's term: the name contains a UUID, by which the node is found after a lost reply. A node
 --- belongs to one session, and nothing here continues on the next. lua/library/zklua.lua has the contract.
+local added_argument = require "zklua.base.added_argument"
 local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
@@ -11,6 +12,7 @@ local exhausted = require "zklua.contender.exhausted"
 local Held = require "zklua.contender.held"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
+local plain_hold = require "zklua.contender.plain_hold"
 local retry = require "zklua.contender.retry"
 local sequences = require "zklua.base.sequence"
 local wrong = require "zklua.base.wrong"
@@ -163,14 +165,19 @@ function Node:wait_for(name, options)
   return persist(self, watch, paths.child(self._node.parent, name), client.runtime:event(), client:deadline(options))
 end
 
----@return zklua.Held
-function Node:hold()
-  if is_deleted(self) then
-    wrong(("hold: protected node %s was already deleted; create a new one"):format(self._node.path))
-  end
+local hold = plain_hold(function(self)
   self._held = self._held or Held.new(self._client, self._node,
     { what = "lock", path = self._node.parent, id = self._client.id })
   return self._held
+end)
+
+---@param options { grace: zklua.Grace|nil }|nil
+---@return zklua.Held
+function Node:hold(options)
+  if is_deleted(self) then
+    wrong(("hold: protected node %s was already deleted; create a new one"):format(self._node.path))
+  end
+  return hold(self, added_argument.options(self._client, "node:hold", options, { grace = "any" }))
 end
 
 ---@return true|nil ok, string|nil message, string|nil code

@@ -15,10 +15,12 @@
 --- Cancelled: the place of the reader is noted, its lock given up. Costs: an entry one request, the first of an
 --- object two; a reader two or three for each change, and one to note its place. Trimming: a list each tenth of
 --- `keep`, some ten questions, and two requests for each hundred.
+local added_argument = require "zklua.base.added_argument"
 local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local exhausted = require "zklua.contender.exhausted"
+local graces = require "zklua.client.grace"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local readers = require "zklua.recipes.journal.reader"
@@ -31,7 +33,7 @@ local TRIMMED, TRIMMED_AT_ONCE = 1000, 100 -- entries by one call, and by one tr
 
 local STEMS = { "entry-" }
 
-local OPTIONS = { keep = "seconds" }
+local OPTIONS = { keep = "seconds", grace = "grace" }
 local APPEND = check.kinds({ repeatable = "boolean" })
 
 local Journal = {}
@@ -44,7 +46,7 @@ function M.new(client, path, options)
   paths.check_below_root(path, "path")
   options = check.options(options, OPTIONS)
   return setmetatable({ _client = client, _path = path, _entry = path .. "/entry-", _readers = path .. "-readers",
-    _keep = options.keep or math.huge, _due = 0 }, Journal)
+    _keep = options.keep or math.huge, _due = 0, _grace = graces.checked(client, options.grace) }, Journal)
 end
 
 -- The numbers of the first `count` entries from the number `from` on, in order.
@@ -241,10 +243,12 @@ function Journal:read(number, options)
   return found or nil, message, code
 end
 
-function Journal:each(name, fn)
+function Journal:each(name, fn, options)
   check.value(name, "string", "the first argument, reader,")
   check.value(fn, "function", "fn")
-  return readers.each(self, paths.named(self._readers, name, "reader"), fn)
+  options = added_argument.options(self._client, "journal:each", options, { grace = "any" })
+  return readers.each(self, paths.named(self._readers, name, "reader"), fn,
+    graces.of_function(self._client, options.grace, self._grace))
 end
 
 function Journal:readers(options)

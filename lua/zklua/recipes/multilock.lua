@@ -39,13 +39,14 @@ end
 -- Returns the strictest of the locks' own grace periods: false only if all have that.
 ---@return zklua.Grace|nil
 local function strictest_grace(locks)
-  local grace = false
+  local grace, inherited = false, 0
   for _, lock in ipairs(locks) do
     if grace == false or lock._grace and lock._grace > (grace or -1) then
       grace = lock._grace
     end
+    inherited = lock._grace == nil and lock._client.connection.options.grace or inherited
   end
-  return grace
+  return grace and math.max(grace, inherited)
 end
 
 ---@param locks (zklua.Lock|string)[]

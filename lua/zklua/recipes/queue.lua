@@ -17,6 +17,7 @@
 --- told, SESSIONEXPIRED. Cancelled or timed out it has taken nothing. The limit is looked at before
 --- each `put`: producers at once can exceed it.
 --- Requests: to put 1, with a delay 2; to take a batch of items 2 and its share of a reading; to finish one 2.
+local added_argument = require "zklua.base.added_argument"
 local aside = require "zklua.recipes.queue.aside"
 local colon = require "zklua.base.colon"
 local clock = require "zklua.recipes.queue.clock"
@@ -48,7 +49,7 @@ Queue.__index = Queue
 ---@param options any
 local function check_grace_applies(has_leases, options)
   if not has_leases and graces.split(options) then
-    wrong("grace requires leases: with lease = false, an item cannot be lost to another worker")
+    wrong("grace cannot be used with lease = false, where an item cannot be lost to another worker")
   end
 end
 
@@ -193,9 +194,11 @@ function Queue:take(options)
 end
 
 --- `for item in queue:items() do`; ends when this handle is closed or the task cancelled.
-function Queue:items()
+function Queue:items(options)
+  options = added_argument.options(self._client, "queue:items", options, { grace = "any" })
+  options.wait = math.huge
   return function()
-    local item, message, code = self:take(math.huge)
+    local item, message, code = self:take(options)
     if not item and code ~= "CLOSED" and code ~= "CANCELLED" then
       error(message, 2)
     end

@@ -119,13 +119,13 @@ local function follow(journal, path, fn, held)
 end
 
 --- fn(entry) for each that the reader at `path` has not had, until it returns something other than nil.
-function M.each(journal, path, fn)
+function M.each(journal, path, fn, grace)
   local client = journal._client
   while true do
     local ended -- what fn has ended it with: that counts, even if the lock is lost by then
     local ok, message, code = client:ensure(path, { deadline = client:never() })
     if ok then
-      ok, message, code = client:lock(path, { container = false }):with(FOREVER, function(held)
+      ok, message, code = client:lock(path, { container = false, grace = grace }):with(FOREVER, function(held)
         local results = follow(journal, path, fn, held)
         ended = results[1] ~= nil and results
         return results[2], results[3]
