@@ -362,7 +362,7 @@ function Runtime:timeout(seconds, fn, ...)
   local task = self:waiter("timeout")
   local scope = tasks.scope(task, {
     limit = deadlines.after(self.scheduler.now(), seconds),
-    limit_message = ("TIMEOUT: timed out after %g s (zk.timeout)"):format(seconds),
+    limit_message = ("TIMEOUT: timed out after %g s %s"):format(seconds, reasons.IN_TIMEOUT),
   })
   return in_time(scope, tasks.enter(scope, fn, ...))
 end

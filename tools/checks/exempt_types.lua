@@ -25,15 +25,16 @@
 ---@field _scopes integer|nil
 ---@field _is_shared boolean|nil
 ---@field _wake zklua.Event|nil
----@field _leases zklua.Lease[]|nil
----@field _plain_lease zklua.Lease|nil
----@field _pending_writes integer|nil
----@field _shown_lapse number|nil
+---@field _leases zklua.Lease[]|nil  of the work under it, the outermost first
+---@field _plain_lease zklua.Lease|nil  see plain_hold.lua
+---@field _pending_writes integer|nil  the part of `_depth` that bookkeeping.lua keeps
+---@field _shown_lapse number|nil  the end of the lease when `valid` last found it over
 ---@field _name fun(self: zklua.Held): string
 ---@field _paths fun(self: zklua.Held): string[]
 ---@field _verify fun(self: zklua.Held, path: string, stat: any)
 ---@field _loss_message fun(self: zklua.Held, reason: string): string
 ---@field _lose_because fun(self: zklua.Held, reason: string)
+---@field _ignores_lease fun(self: zklua.Held): boolean
 ---@field _lapse fun(self: zklua.Held)
 ---@field _drop fun(self: zklua.Held)
 ---@field _gone fun(self: zklua.Held): nil, string, string

@@ -9,6 +9,7 @@ return {
   IN_C_FUNCTION = "inside a C function",
   IN_PLAIN_COROUTINE = "inside a coroutine that was not created with zk.coroutine",
   NO_REPLY = "timed out waiting for a reply",
+  IN_TIMEOUT = "(zk.timeout)",
   NOT_HELD = "is no longer held",
   LAPSED = "its lease could not be renewed in time", -- `once` stores this one: do not reword it
   OTHER_DIALECT = "is a contender in the dialect",

@@ -195,12 +195,12 @@ end
 
 -- Whether the program has chosen `grace = false`, for its innermost work under the hold or for the client.
 ---@return boolean
-local function ignores_lease(held)
-  local lease = held._leases and held._leases[#held._leases]
+function Held:_ignores_lease()
+  local lease = self._leases and self._leases[#self._leases]
   if lease then
     return not lease:margins()
   end
-  return held._client.connection.options.grace == false
+  return self._client.connection.options.grace == false
 end
 
 function Held:sleep(seconds)
@@ -212,7 +212,7 @@ function Held:sleep(seconds)
       break
     elseif lost == nil then
       return nil, message, code
-    elseif not self._over and (session:valid() or ignores_lease(self)) then
+    elseif not self._over and (session:valid() or self:_ignores_lease()) then
       return true
     end
     seconds = session.timeout * RECHECK -- until the lease is renewed or the hold is lost

@@ -12,11 +12,12 @@ local renewals = require "zklua.session.renewal"
 ---@field held zklua.Held
 ---@field session zklua.Session
 ---@field reason string|nil  the message of LOST, once the lease has lapsed or the hold is lost
----@field has_lapsed boolean
+---@field has_lapsed boolean|nil
 ---@field is_over boolean  the work has ended, or the hold was released
 ---@field _grace zklua.Grace
 ---@field _sets_lost boolean
----@field _changes table  see base/handlers.lua
+---@field scope zklua.Scope|nil  of the function that gets LOST
+---@field _changes table|nil  see base/handlers.lua
 ---@field _renewal zklua.Renewal|nil  nil with grace = false
 ---@field _stop_renewing fun()|nil
 local Lease = {}
@@ -26,8 +27,10 @@ local M = {}
 
 ---@param self zklua.Lease
 local function changed(self)
-  for fn in self._changes:each() do
-    fn()
+  if self._changes then
+    for fn in self._changes:each() do
+      fn()
+    end
   end
 end
 
@@ -36,8 +39,11 @@ end
 ---@param sets_lost boolean  a lapse sets `held.lost`, and so stops all work under the hold
 ---@return zklua.Lease
 function M.new(held, grace, sets_lost)
-  local self = setmetatable({ held = held, session = held._node.session, reason = held.lost.reason, has_lapsed = false,
-    is_over = held._over == "released", _grace = grace, _sets_lost = sets_lost, _changes = handlers.new() }, Lease)
+  local self = setmetatable({ held = held, session = held._node.session, is_over = held._over == "released",
+    _grace = grace, _sets_lost = sets_lost }, Lease)
+  if held.lost.reason then
+    self.reason = held.lost.reason
+  end
   held._leases = held._leases or {}
   table.insert(held._leases, self)
   if grace and not held._over then
@@ -65,6 +71,7 @@ end
 ---@param fn fun()
 ---@return fun() remove
 function Lease:on_change(fn)
+  self._changes = self._changes or handlers.new()
   return self._changes:add(fn)
 end
 
@@ -92,7 +99,23 @@ function Lease:stop(reason)
   end
   if not self.reason then
     self.reason, self.has_lapsed = reason, not self.held._over
+    if self.scope then
+      self.scope:cancel(reason, "LOST")
+      -- The function may see `held.lost` and return, and fenced writes could still record its work as complete.
+      self.scope.told = self.scope.told or self.has_lapsed
+    end
     changed(self)
+  end
+end
+
+-- Logs only the first of the holds that lapse in one outage, since a session can have thousands.
+---@param self zklua.Lease
+local function log_lapse(self)
+  local renewal, connection = self._renewal, self.held._client.connection
+  if renewal and renewal.logged ~= renewal.ends then
+    renewal.logged = renewal.ends
+    self.session.runtime.scheduler.daemon(connection.log, connection, "warning",
+      ("stopping the work under %s: %s"):format(self.held:_name(), reasons.LAPSED))
   end
 end
 
@@ -101,8 +124,11 @@ function Lease:expire()
   if self.is_over then
     return
   elseif not self.session.alive then
-    self.held:_lose_because("the session has ended")
-  elseif self._sets_lost then
+    return self.held:_lose_because("the session has ended")
+  end
+  log_lapse(self)
+  self.session.runtime.lapsed_at = self.session.runtime:now() -- for outage.lua
+  if self._sets_lost then
     self.held:_lapse()
   else
     self:stop(self.held:_loss_message(reasons.LAPSED))

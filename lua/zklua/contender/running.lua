@@ -3,6 +3,7 @@ local check = require "zklua.base.check"
 local errors = require "zklua.base.errors"
 local graces = require "zklua.client.grace"
 local leases = require "zklua.contender.lease"
+local outage = require "zklua.contender.outage"
 local reentry = require "zklua.contender.reentry"
 
 local unpack = table.unpack or unpack
@@ -23,40 +24,37 @@ end
 
 ---@param scope zklua.Scope
 ---@param lease zklua.Lease
----@param fn fun(held: zklua.Held): ...
+---@param fn fun(held: zklua.Held, ...): ...
+---@param ... any
 ---@return any, any, any ...
-local function call_in_scope(scope, lease, fn)
-  scope.lease = lease
-  lease:on_change(function()
-    if lease.reason then
-      scope:cancel(lease.reason, "LOST")
-      -- The function may see `held.lost` and return, and fenced writes could still record its work as complete.
-      scope.told = scope.told or lease.has_lapsed
-    end
-  end)
+local function call_in_scope(scope, lease, fn, ...)
+  scope.lease, lease.scope = lease, scope
   scope.task:hold_back()
   if lease.reason then
     return nil, lease.reason, "LOST"
   end
-  return fn(lease.held)
+  return fn(lease.held, ...)
 end
 
---- Calls `fn(held)` unless the hold is lost, and does not release it.
+--- Calls `fn(held, ...)` unless the hold is lost, and does not release it.
 ---@param held zklua.Held
 ---@param grace zklua.Grace
----@param fn fun(held: zklua.Held): ...
+---@param fn fun(held: zklua.Held, ...): ...
 ---@param is_step boolean|nil  it is one step of the work under the hold, so a lapse stops only `fn`
+---@param ... any
 ---@return table results  those of pcall
 ---@return string|nil reason  the message of LOST, if the function got it
-function M.call(held, grace, fn, is_step)
+function M.call(held, grace, fn, is_step, ...)
   local runtime = held._client.runtime
   local lease = leases.new(held, grace, not is_step and held._depth == 1) -- an outer hold has its own rule
-  local results = pack(pcall(runtime.scope, runtime, call_in_scope, lease, fn))
+  local results = pack(pcall(runtime.scope, runtime, call_in_scope, lease, fn, ...))
   lease:close()
   -- The end of a session fails the requests in flight before it ends the hold. That error says no more than LOST.
   if not results[1] and held._over ~= "released" and not held:valid()
     and errors.code_of(results[2]) == "SESSIONEXPIRED" then
     results = pack(true, nil, expired(held), "LOST")
+  elseif not results[1] and lease.reason and outage.is_lapse(results[2]) then -- an inner hold has lapsed with this one
+    results = pack(true, nil, lease.reason, "LOST")
   end
   return results, lease.reason
 end
@@ -74,6 +72,13 @@ local function confirmed(held, ...)
   return ...
 end
 
+---@param held zklua.Held
+---@param fn fun(held: zklua.Held): ...
+---@return any ...
+local function call_confirmed(held, fn)
+  return confirmed(held, fn(held))
+end
+
 --- As `call`, but then releases the hold, and raises what `fn` raised.
 ---@param held zklua.Held
 ---@param grace zklua.Grace
@@ -84,9 +89,7 @@ function M.run(held, grace, fn)
   graces.check_granted(held, grace)
   held._scoped = true -- see reentry.lua
   held._scopes = (held._scopes or 0) + 1
-  local results, reason = M.call(held, grace, function()
-    return confirmed(held, fn(held))
-  end)
+  local results, reason = M.call(held, grace, call_confirmed, false, fn)
   held._scopes = held._scopes - 1
   if not reason and held._over ~= "released" and not held:valid() then
     reason = expired(held)

@@ -12,6 +12,7 @@
 --- Guarantees: one runs at a time, as a lock has it; after one that has succeeded, none begins within the
 --- period; of those that fail, no more than `tries`. Does not guarantee that a run which has done its
 --- work is noted: if the session ends at that moment, another runs again.
+--- A run that a lapse of the lease has stopped does not count as an attempt.
 --- Errors: EXHAUSTED (`tries` have failed), BUSY (`wait` is over while another runs), LOST (the lock went
 --- while it ran, or before its success was noted), and a call's.
 --- Cancelled while waiting: nothing was done. While it runs: a run that has failed, whatever fn says, for
@@ -23,9 +24,9 @@ local colon = require "zklua.base.colon"
 local containers = require "zklua.contender.containers"
 local errors = require "zklua.base.errors"
 local graces = require "zklua.client.grace"
+local outage = require "zklua.contender.outage"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
-local reasons = require "zklua.base.reasons"
 local retry = require "zklua.contender.retry"
 local running = require "zklua.contender.running"
 local seat = require "zklua.contender.seat"
@@ -71,13 +72,6 @@ local function text_of(state, id, reason)
   return ("%s %s%s"):format(state, id, reason and "\n" .. reason or "")
 end
 
--- A run that was stopped by a lapse of its lease does not count as an attempt.
----@param reason string|nil
----@return boolean
-local function is_lapse(reason)
-  return reason ~= nil and reason:sub(-#reasons.LAPSED) == reasons.LAPSED
-end
-
 -- Whether to run now: true; false and who has; or nil, message, code. `at` is when we came.
 local function look(self, held, at)
   local runs, message, code = read_runs(self)
@@ -93,7 +87,7 @@ local function look(self, held, at)
     end
     if run.state == "ok" then
       last, tries = run, 0
-    elseif at - run.start < self._every and not is_lapse(run.reason) then
+    elseif at - run.start < self._every and not outage.is_lapse(run.reason) then
       tries = tries + 1
     end
   end
@@ -191,7 +185,8 @@ local function attempt(self, held, fn)
   local task = self._client.runtime:current()
   why, reason = task:cut_short()
   if failure or reason then
-    note_at_last(self, held, record, "failed", is_lapse(why) and why or failure or why)
+    local lapse = outage.is_lapse(why) and why or failure and outage.lapse_behind(held, failure, held._since)
+    note_at_last(self, held, record, "failed", lapse or failure or why)
     if not results[1] then
       error(results[2], 0)
     elseif failure then

@@ -15,8 +15,7 @@
 --- last has returned, or his session has ended; none is forgotten, and each ends in a result or in Failed.
 --- Does not guarantee that a task runs once: a worker that dies has not finished, and who loses his
 --- session as he finishes is followed by another. A handler that stood still (a long computation, a paused
---- machine) learns late that it has lost its task: `task.held` has guarded writes for that. The commands
---- of a worker that was killed by SIGKILL may live on.
+--- machine) learns late that it has lost its task: `task.held` has guarded writes for that.
 ---
 --- Workers run their own functions and commands; a node only names which. Connection loss: goes on. Loss of
 --- the session: its tasks are taken over, and it takes others on the next one. Cancellation: all is let go.

@@ -93,7 +93,7 @@ describe("the lease of a hold", function()
         end)
       end)
       scene:partition()
-      assert.is_true(left > 8.9, left) -- a release waits for 0.5 s
+      assert.near(10, left, 0.01)
     end)
   end
 
@@ -128,6 +128,89 @@ describe("the lease of a hold", function()
     end, nil, 0)
     scene:partition()
     assert.near(7, runs[1].left, 0.01)
+  end)
+
+  it("counts the client's grace for a multilock's locks that have none", function()
+    local runs = contend(function(c, _, fn)
+      return c:multilock({ "/x", c:lock("/y", { grace = 2 }) }):with(fn)
+    end, nil, 0, { grace = 7 })
+    scene:partition()
+    assert.near(7, runs[1].left, 0.01)
+  end)
+
+  it("sets `lost` of a multilock's parts", function()
+    local is_lost
+    scene:start("holder", function(c)
+      RECIPES.multilock(c, nil, function(held)
+        held.lost:wait()
+        is_lost = held.parts[1].lost:is_set()
+      end)
+    end)
+    scene:outage()
+    assert.is_true(is_lost)
+  end)
+
+  for name, wait in pairs({
+    ["c:journal"] = function(c, fn) c:journal("/j", { grace = 15 }):each("r", fn) end,
+    ["journal:each"] = function(c, fn) c:journal("/j"):each("r", fn, { grace = 15 }) end,
+    ["queue:items"] = function(c, fn) fn(c:queue("/q"):items({ grace = 15 })()) end,
+    ["node:hold"] = function(c, fn) fn(assert(c:create_protected("/q/n-")):hold({ grace = 15 })) end,
+  }) do
+    it("takes a grace in " .. name, function()
+      local left
+      scene:start("holder", function(c, zk)
+        assert(c:journal("/j"):append("a") and c:queue("/q"):put("a"))
+        wait(c, function(held)
+          (held.lost or zk.event()):wait()
+          left = left or c.connection.session:valid_until() - zk.now()
+        end)
+      end)
+      scene:outage()
+      assert.near(15, left, 0.01)
+    end)
+  end
+
+  it("is logged once when it lapses, and fails an outer `with` whose function asserts an inner one", function()
+    local code
+    scene:start("holder", function(c, zk)
+      code = select(3, c:lock("/x"):with(function()
+        must(c:lock("/y"):with(function() zk.sleep(1000) end))
+      end))
+      zk.sleep(1)
+    end)
+    scene:outage()
+    assert.equal("LOST", code)
+    assert.equal(1, select(2, scene.log:gsub("could not be renewed", "")))
+  end)
+
+  it("lets `share` compute again after a lapse", function()
+    local calls, result = 0, nil
+    scene:start("holder", function(c, zk)
+      result = c:share("/x", function()
+        calls = calls + 1
+        return (calls > 1 or must(zk.sleep(1000))) and "done"
+      end)
+    end)
+    scene:outage()
+    scene:run(10)
+    assert.same({ 2, "done" }, { calls, result })
+  end)
+
+  it("lets a client that closes just after a connection loss end its session", function()
+    local healed_at, taken_at
+    scene:start("holder", function(c, zk)
+      c:lock("/x"):with(function(held)
+        repeat zk.sleep(0.01) until held.doubt
+        healed_at = scene.world.time
+        scene.network:heal()
+        c:close()
+      end)
+    end)
+    scene:start("rival", function(c)
+      taken_at = c:lock("/x"):acquire() and scene.world.time
+    end)
+    scene:partition()
+    assert.near(healed_at, taken_at, 3)
   end)
 
   it("is renewed every tenth of the timeout, only while a function runs", function()
@@ -199,12 +282,18 @@ describe("the lease of a hold", function()
         assert(not first or c:tasks("/x"):submit("a", ""))
         c:tasks("/x"):work({ tries = 1, handlers = { a = function(task) return fn(task.held) end } })
       end,
-      once = function(c, fn) c:once("/x", { tries = 1 }, fn) end,
+      once = function(c, fn) pcall(c.once, c, "/x", { tries = 1 }, fn) end,
     }
     local ENDINGS = {
       returns = function(held) held:sleep(1000) end,
       raises = function(held) must(held:sleep(1000)) end,
       fails = function(held) return nil, tostring(held:sleep(1000)) end,
+      ["asserts a request"] = function(held, c)
+        while held:sleep(1) do must(c:set("/", "", { timeout = 2 })) end
+      end,
+      ["asserts an inner lock"] = function(held, c)
+        must(c:lock("/inner", { grace = 18 }):with(function() held:sleep(1000) end))
+      end,
     }
     for name, job in pairs(JOBS) do
       for how, ending in pairs(ENDINGS) do
@@ -215,7 +304,7 @@ describe("the lease of a hold", function()
               local function run()
                 job(c, function(held)
                   calls = calls + 1
-                  return ending(held)
+                  return ending(held, c)
                 end, calls == 0)
               end
               for _ = 1, 2 do
@@ -228,6 +317,38 @@ describe("the lease of a hold", function()
           end)
         end
       end
+
+      it(("but spends one in %s on a failed request without a lapse"):format(name), function()
+        local calls = 0
+        scene:start("holder", function(c)
+          for _ = 1, 2 do
+            job(c, function(held)
+              calls = calls + 1
+              ENDINGS["asserts a request"](held, c)
+            end, calls == 0)
+          end
+        end, { on_error = function() end })
+        scene:outage(10)
+        scene:run(30)
+        assert.equal(1, calls)
+      end)
+    end
+
+    for _, name in ipairs({ "queue", "tasks" }) do
+      it(("but spends one in %s on the use of a hold that lapsed before"):format(name), function()
+        local calls = 0
+        scene:start("holder", function(c)
+          local old = assert(c:lock("/old"):acquire({ grace = 0 }))
+          old.lost:wait()
+          JOBS[name](c, function()
+            calls = calls + 1
+            return nil, calls < 3 and old.lost.reason or nil
+          end, true)
+        end)
+        scene:outage()
+        scene:run(30)
+        assert.equal(1, calls)
+      end)
     end
   end)
 
@@ -334,6 +455,51 @@ describe("the lease of a hold", function()
       assert.same({ 20, 0 }, { rounds, scene.holder.status })
     end)
 
+    for _, seconds in ipairs({ 20, 25, 28 }) do
+      it(("ends on time if a call of %d s returns in a partition"):format(seconds), function()
+        local left
+        scene:start("holder", function(c, zk)
+          c:lock("/x"):with(function(held)
+            local ends = held:valid_until()
+            scene.network:part({ "holder" })
+            scene:block(seconds)
+            zk.sleep(1000)
+            left = ends - zk.now()
+          end)
+        end)
+        scene:run(60)
+        assert.near(0.6, left, 0.5)
+      end)
+    end
+
+    it("leaves time to reconnect after a pause beyond the lease", function()
+      local runs = contend(RECIPES.lock, nil, 0)
+      scene.holder:pause(31)
+      scene:outage(36)
+      scene:run(30)
+      assert.same({ { from = runs[1].from } }, runs)
+    end)
+
+    for name, wait in pairs({
+      ["starts a task"] = function(zk, pause, fn) zk.group(function(group) group:spawn(fn) pause() end) end,
+      ["returns from a group"] = function(zk, pause, fn) zk.group(function(group) group:spawn(pause) end) fn() end,
+    }) do
+      it(name .. " only after the server has answered", function()
+        local is_valid
+        scene:start("holder", function(c, zk)
+          c:lock("/x"):with(function(held)
+            wait(zk, function()
+              scene.server:crash()
+              scene:block(35)
+              scene.server:start()
+            end, function() is_valid = held:valid() end)
+          end)
+        end)
+        scene:run(60)
+        assert.is_true(is_valid)
+      end)
+    end
+
     it("fails `with` if the last call has outlasted the session", function()
       assert.equal("LOST", block(false))
     end)
@@ -387,7 +553,7 @@ describe("the lease of a hold", function()
   describe("and an error in the function", function()
     for _, name in ipairs({ "election", "partition" }) do
       for how, options in pairs({ default = {}, repeatable = { repeatable = true }, fast = { fail_fast = true } }) do
-        it(("does not end %s if it passes on an outage, with %s requests"):format(name, how), function()
+        it(("does not end %s if an outage caused it, with %s requests"):format(name, how), function()
           local terms = 0
           scene:start("holder", function(c)
             RECIPES[name](c, nil, function(held)
@@ -405,7 +571,33 @@ describe("the lease of a hold", function()
       end
     end
 
-    it("does not end a campaign with ZKLUA_API=0.1 if it passes on a lapse", function()
+    for how, write in pairs({
+      ["zk.timeout"] = function(term, zk) must(zk.timeout(2, term.set, term, "/", "")) end,
+      ["zk.timeout alone"] = function(term, zk) must(zk.timeout(2, function() term:set("/", "") end)) end,
+      ["a longer message"] = function(term)
+        local ok, message = term:set("/", "", { timeout = 2 })
+        must(ok, ("cannot write (%s)"):format(message))
+      end,
+      ["its code"] = function(term)
+        local ok, _, code = term:set("/", "", { timeout = 2 })
+        must(ok, code)
+      end,
+    }) do
+      it("does not end a campaign if it reports a hung server through " .. how, function()
+        local terms = 0
+        scene:start("holder", function(c, zk)
+          c:election("/x"):campaign(function(term)
+            terms = terms + 1
+            while term:sleep(0.1) do write(term, zk) end
+          end)
+        end)
+        scene.server:pause(how == "zk.timeout" and 2.3 or 5)
+        scene:run(20)
+        assert.equal(2, terms)
+      end)
+    end
+
+    it("does not end a campaign with ZKLUA_API=0.1 if a lapse caused it", function()
       local terms = 0
       scene = new_scene({ ZKLUA_API = "0.1" })
       scene:start("holder", function(c, zk)
@@ -454,7 +646,7 @@ describe("the lease of a hold", function()
     scene:start("holder", function(c)
       assert.error_matches(function() c:lock("/x"):with({ grace = 5000 }, error) end, "maxSessionTimeout")
       assert.same({}, (c:lock("/x"):contenders()))
-      assert.error_matches(function() c:queue("/q", { lease = false, grace = 1 }) end, "grace requires leases")
+      assert.error_matches(function() c:queue("/q", { lease = false, grace = 1 }) end, "grace cannot be used")
     end, { session_timeout = 10000, wait = false })
     assert.equal(0, scene.holder.status)
   end)

@@ -4,6 +4,7 @@
 --- stopped from outside, or by a lapse of its lease, takes its count back: the item had no part in that.
 local bookkeeping = require "zklua.contender.bookkeeping"
 local graces = require "zklua.client.grace"
+local outage = require "zklua.contender.outage"
 local retry = require "zklua.contender.retry"
 local running = require "zklua.contender.running"
 
@@ -51,6 +52,13 @@ local function attempt(item, fn, grace)
   return task:cut_short() or item.lost and item.lost.reason -- it may not have looked
 end
 
+-- Whether the failure `why` belongs to a lapse of the item's lease, or of a hold inside the function.
+---@param why string
+---@return boolean
+local function has_lapsed(item, why, grace)
+  return running.call(item, grace, outage.lapse_behind, false, why, item._since)[2] ~= nil or item.lost:is_set()
+end
+
 -- Sees to one item: true, or nil, message, code.
 local function work(item, fn, options)
   local client, tries, before = item._client, options.tries, item.tries
@@ -70,7 +78,7 @@ local function work(item, fn, options)
   local stopped = client.runtime:current():interrupted()
   if not why then
     return settle(item, "done")
-  elseif item.lost and (stopped or item.lost:is_set()) then
+  elseif item.lost and (stopped or has_lapsed(item, why, options.grace)) then
     if tries then
       settle(item, "_count", before)
     end

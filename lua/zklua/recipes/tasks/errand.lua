@@ -13,6 +13,7 @@ local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local core = require "zklua.core"
 local command = require "zklua.recipes.tasks.command"
+local outage = require "zklua.contender.outage"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local status = require "zklua.recipes.tasks.status"
@@ -133,7 +134,7 @@ end
 -- The result; or nil, why it has failed, and a code.
 local function attempt(self, handler)
   local runtime, connection = self._client.runtime, self._client.connection
-  local task = runtime:current()
+  local task, began = runtime:current(), runtime:now()
   local ok, result, message, code = pcall(runtime.scope, runtime, function()
     if type(handler) == "table" then
       return command(runtime, handler, self.held, { stdin = self.data,
@@ -150,7 +151,9 @@ local function attempt(self, handler)
     result, message = nil, ("its result of %d bytes does not fit into a node; see request_max"):format(#result)
   end
   local why = tostring(ok and message or result)
-  if not task:interrupted() then
+  if outage.lapse_behind(self.held, why, began) then
+    return nil, why, "LOST"
+  elseif not task:interrupted() then
     local told = ("task %s has failed: %s"):format(self.name, why)
     if ok then
       connection:log("warning", told)
