@@ -14,11 +14,12 @@
 ---   `cache:get`, `cache:children` and the `zk.path` functions.
 --- * **Common errors.** Every call that contacts the server can fail with CONNECTIONLOSS, TIMEOUT, NOTCONNECTED,
 ---   CANCELLED, CLOSED, SESSIONEXPIRED, AUTHFAILED, LIMIT or THROTTLEDOP. Each function lists the codes that it adds.
+---   In a function under a lock or other hold, every call that waits can also fail with LOST; see `zklua.Grace`.
 --- * **Callbacks.** A function that runs your callback (`lock:with`, `election:campaign`, `task:wait`, `zk.group`,
 ---   `zk.timeout`, `zk.shield`) returns `true` followed by the callback's results, or its own `nil, message, code`.
 ---   `assert` therefore works whatever the callback returns. An error raised in the callback is raised again. The
 ---   exception is an error that only reports an interrupted wait, as `assert(call())` raises it: that error is returned
----   as TIMEOUT, LOST or CANCELLED. `update` and the `each` methods document their own results.
+---   as TIMEOUT, LOST or CANCELLED. `update`, `campaign` and the `each` methods document their own results.
 --- * **Following changes.** Live values, settings and journals pass each value to a callback with `each(fn)`. Caches,
 ---   groups, elections and service discovery return a stream of states from `changes()`.
 --- * **Invalid arguments** and other programming errors raise an error at the caller's line. Examples are a wrong type,
@@ -79,14 +80,16 @@
 --- | timeout of a call | the session timeout | `timeout` of the call or of the client |
 --- | timeout of a recipe's wait | none | `timeout` or `wait` of the call |
 --- | heartbeat (ping) interval | a third of the session timeout, at most 10 s | fixed |
+--- | lease renewal interval, while a function runs under a hold | a tenth of the session timeout | fixed |
+--- | that function gets LOST in an outage | 1 s before the session can expire, or a tenth of the session timeout if that is less | `grace` |
 --- | silence before the client looks for another server | a sixth of the session timeout, from 0.4 s to 1 s | `failover_delay` |
 --- | time limit of a connection attempt | 2 s if the host does not respond, 4 s if the server accepts the connection but sends nothing; after the first pass through the list, each server gets its share of the timeout | fixed |
 --- | connection is considered dead, even if no other server is serving | after 2/3 of the session timeout without a response | fixed |
 --- | client considers its session expired | after 4/3 of the session timeout without a response, the second half of it disconnected; and no sooner than a third of the timeout after a server first refused a connection. A client that was paused itself asks a server first | fixed |
---- | delay between connection attempts | random, below 0.4 s at first and growing to below 5 s | fixed |
+--- | delay between connection attempts | random, below 0.4 s at first and growing to below 5 s; shorter as the end of the lease approaches | fixed |
 --- | wait in `c:close` | 5 s, or the call timeout if that is shorter | `c:close(timeout)` |
 --- | stall warning | when the event loop is blocked for a third of the session timeout | sent to `log` |
---- | time from SIGTERM to SIGKILL for a child process | 5 s | fixed |
+--- | time from SIGTERM to SIGKILL for a child process | 5 s; it can differ under a hold: see `zk.run` | fixed |
 ---@class zklua
 local zk = {}
 
@@ -172,7 +175,7 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---| "CLOSED" # the client, stream, queue or other object was closed, directly or together with its client
 ---| "NOTCONNECTED" # there was no connection. A write was not sent, so it is safe to retry
 ---| "BUSY" # the lock has another holder, and the time to wait for it has passed
----| "LOST" # the lock or lease was lost. Stop working: it may already have another holder
+---| "LOST" # the hold was lost, or its lease lapsed. Stop working. A write may have been applied if it was already sent
 ---| "EMPTY" # queue: no item arrived in time
 ---| "FULL" # queue: the queue has reached its `limit`
 ---| "FOREIGN" # the path has nodes in another library's format. The message shows one of them, and the `dialect` needed
@@ -408,8 +411,9 @@ function Group:cancel() end
 ---@return any ...  the results of `fn`; on failure, the error message and code
 function zk.timeout(seconds, fn, ...) end
 
---- Runs `fn(...)` in the current task, protected from cancellation and from any enclosing `zk.timeout`. Use it for
---- cleanup, and give the calls inside their own timeouts.
+--- Runs `fn(...)` in the current task, protected from cancellation, from any enclosing `zk.timeout`, and from the LOST
+--- of an enclosing hold. Use it for cleanup, and give the calls inside their own timeouts. A child that `zk.run` starts
+--- inside is not bound to that hold's lease, so it can outlive the hold and the program.
 ---
 --- ```lua
 --- assert(c:create("/scratch"))
@@ -595,9 +599,10 @@ function Channel:close() end
 --- block the heartbeats and, without `max_block`, can cause a lock to be lost. A non-zero exit status is a result,
 --- not a failure. The call returns when the child has exited and its captured outputs are closed.
 ---
---- On a timeout, cancellation or LOST, the child and its descendants get SIGTERM, and SIGKILL 5 seconds later. They have
+--- On a timeout, cancellation or LOST, the child and its descendants get SIGTERM, and then SIGKILL. They have
 --- exited when the call returns. In a function that a recipe runs under a hold, they are also gone by the end of the
---- lease, and when the program exits or is killed. Outside Linux, only the child itself is stopped.
+--- lease, and when the program exits or is killed. Outside Linux, only the child itself is stopped. The manual's
+--- section "Child processes" (docs/developing/concurrency.md#child-processes) has the timing and the exceptions.
 ---
 --- ```lua
 --- local result = assert(zk.run({ "tr", "a-z", "A-Z" }, { stdin = "hello" }))
@@ -1818,15 +1823,17 @@ zk.layouts = {} ---@type zklua.Layout[]
 --- * If the session survives, the node stays until the function returns, and fenced writes in `zk.shield` still work.
 ---   The attempt does not count towards `tries`.
 --- * If the program was blocked or paused, the function's waits are suspended while the client asks the server, for up
----   to half of the session timeout. If the session is alive, the function continues.
+---   to half of the session timeout. If the session is alive, the function continues. But if the lease ran out while a
+---   child of `zk.run` was bound to it, the child's guard process has stopped it, and the function gets LOST.
 --- * With `false`, LOST comes only when the node is deleted or the client gives up its session, usually a third of the
 ---   timeout after the end of the lease. Only fencing then protects a resource.
 ---
 --- A hold from `acquire`, `try`, `latch` or `take` lapses only if the call or the recipe has `grace`. Then `held.lost` is
---- set, and the hold is released when the grace period is over, unless the program releases it sooner.
+--- set, and the hold is released when the grace period is over, unless the program releases it sooner. Other waits and
+--- children of `zk.run` are not stopped.
 ---@alias zklua.Grace number|false
 
---- A lock, leadership term or lease that this client holds.
+--- A hold: a lock, permit, leadership term or queue item that this client holds.
 ---
 --- To guarantee mutual exclusion, use fencing. Either pass `token` to the protected resource and have it reject smaller
 --- tokens, or use the fenced writes below. `valid()` alone is only advisory, because clocks drift and processes can
@@ -1870,10 +1877,10 @@ local Held = {}
 ---@return boolean valid  true if the lock is still held
 function Held:valid(options) end
 
---- Returns the time until which `valid` stays true if no server responds again. This is the end of the lease. For work
---- that needs time to stop, see `zklua.Grace`.
----@return number deadline  a time on the `zk.now()` clock; 0 once the lock is no longer held
----@return number timeout  the session timeout in seconds; the deadline is this long after each answered ping
+--- Returns the end of the session's lease: the earliest time at which the session can expire. A lapse makes `valid`
+--- false before then, but does not change this time; see `zklua.Grace`.
+---@return number deadline  a time on the `zk.now()` clock; 0 once the lock is released, or its node or session is gone
+---@return number timeout  the session timeout in seconds; the deadline is this long after each answered ping or sync
 function Held:valid_until() end
 
 --- Sleeps, but wakes immediately if the lock is lost. Unless `grace` is false, it never returns true after the end of
@@ -1980,7 +1987,7 @@ function Held:release() end
 ---  in kazoo, and that pattern needs `sees`: without it, zklua fails with FOREIGN
 ---@field reentrant boolean|nil  allow the task that holds the lock to acquire it again; default false, in which case
 ---  that raises an error
----@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
+---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
 
 --- Returns a fair, exclusive distributed lock. Missing parent nodes are created when the lock is acquired.
 ---
@@ -2028,13 +2035,15 @@ local Lock = {}
 ---@field timeout number|nil  another name for `wait`
 ---@field deadline number|nil  alternative to `wait`: a time on the `zk.now()` clock
 
+--- The option of every call that takes a hold.
+---@class zklua.GraceOptions
+---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
+
 --- Options of a call that waits for a hold.
----@class zklua.AcquireOptions: zklua.WaitOptions
----@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
+---@class zklua.AcquireOptions: zklua.WaitOptions, zklua.GraceOptions
 
 --- Options of `lock:try`.
----@class zklua.LockTryOptions: zklua.CallOptions
----@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
+---@class zklua.LockTryOptions: zklua.CallOptions, zklua.GraceOptions
 
 --- Acquires the lock, runs `fn(held)` and releases the lock. Succeeds if the lock was held until `fn` returned. An
 --- error in `fn` is raised again after the release.
@@ -2198,7 +2207,7 @@ function WriteHeld:downgrade() end
 ---  the data of `path`
 ---@field id string|nil  identifies the holder to other clients; default: the client's `id`
 ---@field dialect "curator"|"kazoo"|nil  node layout; default "curator"
----@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
+---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
 
 --- Returns a counting semaphore: a lock with a fixed number of permits, which are granted in order of arrival.
 ---
@@ -2374,7 +2383,7 @@ function Multilock:try(options) end
 ---  the next leader, but does not displace the current one. If all priorities are equal, the longest-waiting candidate
 ---  is next. Otherwise, a candidate that has let others go first may end up behind its equals
 ---@field fallback string|nil  the ID that `leader` reports when ZooKeeper is unreachable
----@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
+---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
 
 --- Returns a leader election, in which one of many candidates is the leader and another takes over when it fails
 --- (failover). Guarantees and failure handling are those of `c:lock`. A leadership term is a `zklua.Held`.
@@ -2410,7 +2419,7 @@ local Election = {}
 --- `campaign` returns. If `fn` raises an error, the leader steps down and the error is raised again.
 ---
 --- If leadership is lost, the waits inside `fn` fail with LOST; see `zklua.Grace`. After `fn` has returned, the
---- client becomes a candidate again. It also does if `fn` raises an error that only passes on the loss of a connection
+--- client becomes a candidate again. It also does if `fn` raises an error that is caused by the loss of a connection
 --- or hold, as `assert(term:set(...))` does in an outage: LOST, CONNECTIONLOSS, NOTCONNECTED, SESSIONEXPIRED, or the
 --- TIMEOUT of a request. That error ends the term and is logged.
 ---
@@ -2422,7 +2431,7 @@ local Election = {}
 ---
 --- Errors: CANCELLED, CLOSED, FOREIGN, and the common errors.
 ---@param fn fun(term: zklua.Held): ...  runs while this candidate is the leader
----@param options { grace: zklua.Grace|nil }|nil  seconds to step down before the lease ends; may also precede `fn`
+---@param options zklua.GraceOptions|nil  time to step down; may also precede `fn`
 ---@return true|nil ok  true on success
 ---@return any ...  the results of `fn`; on failure, the error message and code
 function Election:campaign(fn, options) end
@@ -2568,7 +2577,7 @@ function Election:appoint(id, options) end
 ---  other consumers do not support leases, set `lease = false`
 ---@field container boolean|nil  true: create the queue's missing parents as containers, which the server deletes when
 ---  they are empty; default false, which creates persistent nodes
----@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
+---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
 
 --- The item format of a queue. All clients of a path must use the same dialect.
 ---
@@ -2611,7 +2620,7 @@ function Election:appoint(id, options) end
 --- A queue that is deleted numbers its next items from 0 again. A late acknowledgement, or a late take with
 --- `lease = false`, does not touch the new item of the same name: the first consumer of a queue raises the data versions
 --- of `PATH` and `PATH-claims`, keeping their data, and each delete checks both. That consumer also deletes up to 1,000
---- claims of the earlier queue, whose leases are then lost. The item is also read just before it is deleted. ZooKeeper
+--- claims of the earlier queue, whose consumers then get LOST. The item is also read just before it is deleted. ZooKeeper
 --- cannot delete by `czxid`, so in these cases that read is the only check, and an item that is replaced between the
 --- read and the delete is deleted:
 ---
@@ -2756,7 +2765,7 @@ function Queue:peek(options) end
 ---@field pause number|nil  seconds before a failed item is requeued; default 1
 ---@field wait number|nil  return `true` after this many seconds without an item, once the server has confirmed
 ---  that none is ready; default: no limit
----@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
+---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
 
 --- Runs a consumer: calls `fn(item)` for each item, in separate tasks. The item is complete when `fn` returns. `fn` can
 --- also finish the item itself with `done`, `release` or `fail`.
@@ -2776,7 +2785,8 @@ function Queue:peek(options) end
 --- executable exits with status 1, even if a later attempt succeeded. Returning nil and a message does not cause that.
 ---
 --- An attempt is counted when it starts, across all consumers. It counts if the consumer is killed or loses its
---- session, because the item may be the cause. It does not count if the consumer is cancelled. Without leases an item
+--- session, because the item may be the cause. It does not count if the consumer is cancelled, or if the session
+--- survives a lapse (see `zklua.Grace`). With `lease = false` an item
 --- is never retried: a failed item is dead-lettered, and an item that may have been lost (see `take`) is logged.
 ---
 --- After `queue:close()`, `each` returns `true` once the items in progress are complete. If it is cancelled, it
@@ -2840,7 +2850,8 @@ function Queue:close() end
 
 --- An item taken from a queue. Finish it once, with `done`, `release` or `fail`; after that, `done` and `fail` fail
 --- with LOST. With `lease = false` nothing is held, and the item has only these three methods, `retry`, `data` and
---- `path`. The lease is lost when the session ends, or when the item's claim in `PATH-claims` is deleted.
+--- `path`. The item is lost when the session ends, or when its claim in `PATH-claims` is deleted. In `queue:each`, or
+--- with `grace`, it is also lost when the session's lease lapses; see `zklua.Grace`.
 ---@class zklua.Item: zklua.Held
 ---@field data string  the item's data
 ---@field path string  path of the item's node
@@ -2852,7 +2863,7 @@ local Item = {}
 --- call at the last moment, or may go to another consumer. If that LOST came from an enclosing hold, the item is
 --- released when that hold's function returns.
 ---
---- Errors: LOST (the lease was lost), and the common errors.
+--- Errors: LOST (the item is no longer held), and the common errors.
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
@@ -2873,7 +2884,7 @@ function Item:done() end
 ---@return zklua.Code|nil code  error code
 function Item:release() end
 
---- Like `release`, but fails with LOST if the lease was lost. With `lease = false` it enqueues the current value of
+--- Like `release`, but fails with LOST if the item is no longer held. With `lease = false` it enqueues the current value of
 --- `item.data`.
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
@@ -3237,7 +3248,7 @@ function MemberGroup:wait(count, options) end
 ---@field id string|nil  identifies who ran the job to other clients; default: the client's `id`
 ---@field container boolean|nil  create `path/lock` and its missing parents as containers; default
 ---  true. The records of runs are always persistent
----@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
+---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
 
 --- Runs a job on only one of many machines, once per period. A typical use is a cron job that is installed on ten
 --- machines. With `fn`, this is a shorthand for `c:once(path, options):run(fn)`.
@@ -3866,7 +3877,7 @@ function Ids:next(options) end
 ---@field container boolean|nil  false creates `PATH/members`, `PATH/locks` and their missing parents as persistent
 ---  nodes; default true: as containers, which the server deletes when they are empty. An item's lock is always a
 ---  container
----@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
+---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
 
 --- Divides items such as shards among the members of a group, so that each item has one owner at a time. When a member
 --- joins or leaves, as few items as possible move. An item gets a new owner only after the previous owner's work on it,
@@ -3900,12 +3911,12 @@ local Partition = {}
 ---
 --- When an item must move, the waits inside `fn` fail with CANCELLED or LOST, and the item is released when `fn`
 --- returns. Put cleanup that needs to wait in `zk.shield`. If `fn` returns earlier, the member keeps the item. An error
---- in `fn` releases all items and is raised here, unless it only passes on an outage, as in `election:campaign`. Then
+--- in `fn` releases all items and is raised here, unless it is caused by an outage, as in `election:campaign`. Then
 --- it is logged, and the item is assigned again.
 ---
 --- Errors: CANCELLED, CLOSED, SESSIONEXPIRED (if the session is not renewed).
 ---@param fn fun(item: string, held: zklua.Held): any  works on one item; `held` is the item's lock
----@param options { grace: zklua.Grace|nil }|nil  seconds to stop the work before the lease ends
+---@param options zklua.GraceOptions|nil  time to stop the work
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
@@ -3931,7 +3942,7 @@ function Partition:close() end
 ---@field container boolean|nil  false creates `PATH/Workers` and `PATH/Locks` as persistent nodes; default true: as
 ---  containers, which the server deletes when they are empty. The other folders are always persistent, and a task's
 ---  lock is always a container
----@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
+---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
 
 --- Returns a pool of durable tasks that survive the failure of their workers. Any client can submit a task. Workers
 --- divide the tasks among themselves, take over those of a worker that dies, and hand some back when it returns. For
@@ -4056,7 +4067,7 @@ function Tasks:list(options) end
 ---@field pause number|nil  seconds before a failed task is retried; default 5
 ---@field settle number|nil  seconds from a worker joining or leaving until tasks are rebalanced; default 1
 ---@field results integer|nil  number of results to retain; default 1000
----@field grace zklua.Grace|nil  seconds to stop the work before the lease ends
+---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
 
 --- A task, as passed to a placement `policy`.
 ---@class zklua.Placed
@@ -4078,7 +4089,9 @@ function Tasks:list(options) end
 ---   raises an error, which is sent to `on_error`, or returns nil and a message, which is logged.
 --- * **A command** reads the task's data from standard input and writes the result to standard output. Trailing
 ---   newlines are removed, as by a shell's `$(...)`. It fails if its exit status is not 0. `ZKLUA_TASK` is the task's
----   name, `ZKLUA_TOKEN_DECIMAL` is the fencing token, and `ZKLUA_TOKEN` is the same token in hexadecimal.
+---   name, `ZKLUA_TOKEN_DECIMAL` is the fencing token, and `ZKLUA_TOKEN` is the same token in hexadecimal. In an
+---   outage, it is stopped like a child of `zk.run` with a `grace` of 6 s, or half of the session timeout if that is
+---   less. A longer `grace` stops it sooner; a shorter one or `false` has no effect on it.
 ---
 --- A failed task is retried after `pause` seconds, and dead-lettered after `tries` attempts. An attempt also counts if
 --- its worker is killed, because the task may be the cause.

@@ -24,8 +24,9 @@ M.READ = {
       .. "the client looks for another", default = "a sixth of the session timeout, from 0.4 s to 1 s" },
     { "ZKLUA_MAX_BLOCK", "seconds, or a duration such as `5m`, for which another thread keeps sessions alive while the "
       .. "program is blocked; or `off`", default = "`off`" },
-    { "ZKLUA_GRACE", "seconds, or a duration such as `500ms`: how long before the end of its lease a function under "
-      .. "a lock gets LOST; `off`: only when the session ends. Commands keep their timing", default = "`0`" },
+    { "ZKLUA_GRACE", "seconds, a duration such as `500ms`, or `off`: how long before the end of the session's lease a "
+      .. "function under a lock gets LOST. With `off`, it gets LOST only when the session ends or the lock's node is "
+      .. "deleted. Commands keep their timing", default = "`0`" },
     { "ZKLUA_API", "`0.1`, `0.3`, `0.4`, `0.5` or `0.6`: the release whose behaviour Lua programs and commands get "
       .. "where releases conflict", default = "the current API" },
   } },
@@ -103,6 +104,7 @@ M.READ = {
     { "XDG_STATE_HOME", "directory that contains the server's `zklua/data` and the console's `zklua/history`",
       default = "`~/.local/state`" },
     { "PATH", "searched for `bash`, and by `preflight` for `zkServer.sh`" },
+    { "LD_PRELOAD", "if set, the guard process of `zk.run` keeps its copy of the program's memory" },
     { "TMPDIR", "directory for temporary files", default = "`/tmp`" },
     { "VISUAL", "editor that `edit` opens", default = "`EDITOR`" },
     { "EDITOR", "editor that `edit` opens if `VISUAL` is not set", default = "`vi`" },
