@@ -1819,18 +1819,20 @@ zk.layouts = {} ---@type zklua.Layout[]
 --- * The client renews the lease every tenth of the session timeout. If that fails, the lease *lapses* `grace` seconds
 ---   before its end, and at least 1 s before it (a tenth of a timeout below 10 s).
 --- * Then `held.lost` is set, waits fail with LOST and children of `zk.run` are stopped. That includes the tasks of
----   `zk.group`, but not those of `zk.spawn`, or code in `zk.shield`.
+---   `zk.group`, but not those of `zk.spawn`, or code in `zk.shield`. The client logs one warning for each lapse, however
+---   many holds it ends.
 --- * If the session survives, the node stays until the function returns, and fenced writes in `zk.shield` still work.
----   The attempt does not count towards `tries`.
+---   The attempt does not count towards `tries`, even if the same outage made the function fail before the lapse. Nor
+---   does one that fails with the lapse of an inner hold. A failure in an outage too short for a lapse does count.
 --- * If the program was blocked or paused, the function's waits are suspended while the client asks the server, for up
 ---   to half of the session timeout. If the session is alive, the function continues. But if the lease ran out while a
 ---   child of `zk.run` was bound to it, the child's guard process has stopped it, and the function gets LOST.
 --- * With `false`, LOST comes only when the node is deleted or the client gives up its session, usually a third of the
 ---   timeout after the end of the lease. Only fencing then protects a resource.
 ---
---- A hold from `acquire`, `try`, `latch` or `take` lapses only if the call or the recipe has `grace`. Then `held.lost` is
---- set, and the hold is released when the grace period is over, unless the program releases it sooner. Other waits and
---- children of `zk.run` are not stopped.
+--- A hold from `acquire`, `try`, `latch`, `take`, `queue:items` or `node:hold` lapses only if the call or the recipe has
+--- `grace`. Then `held.lost` is set, and the hold is released when the grace period is over, unless the program releases
+--- it sooner. Other waits and children of `zk.run` are not stopped.
 ---@alias zklua.Grace number|false
 
 --- A hold: a lock, permit, leadership term or queue item that this client holds.
@@ -2035,7 +2037,7 @@ local Lock = {}
 ---@field timeout number|nil  another name for `wait`
 ---@field deadline number|nil  alternative to `wait`: a time on the `zk.now()` clock
 
---- The option of every call that takes a hold.
+--- The `grace` option of a call that takes a hold.
 ---@class zklua.GraceOptions
 ---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
 
@@ -2431,7 +2433,7 @@ local Election = {}
 ---
 --- Errors: CANCELLED, CLOSED, FOREIGN, and the common errors.
 ---@param fn fun(term: zklua.Held): ...  runs while this candidate is the leader
----@param options zklua.GraceOptions|nil  time to step down; may also precede `fn`
+---@param options { grace: zklua.Grace|nil }|nil  time to step down; may also precede `fn`
 ---@return true|nil ok  true on success
 ---@return any ...  the results of `fn`; on failure, the error message and code
 function Election:campaign(fn, options) end
@@ -2704,8 +2706,10 @@ function Queue:take(options) end
 ---   if item.data == "last job" then jobs:close() end
 --- end
 --- ```
+---@param options { grace: zklua.Grace|nil }|nil  as for `take`: a lapse sets `item.lost`, but does not interrupt the
+---  loop's body
 ---@return fun(): zklua.Item|nil iterator  takes the next item, for a generic `for`
-function Queue:items() end
+function Queue:items(options) end
 
 --- Options of `queue:size`.
 ---@class zklua.SizeOptions: zklua.CallOptions
@@ -3617,6 +3621,7 @@ function Settings:each(fn) end
 ---@class zklua.JournalOptions
 ---@field keep number|nil  retention time in seconds; default: forever. Writers delete old entries periodically, so an
 ---  entry can remain up to 10% longer
+---@field grace zklua.Grace|nil  seconds for a reader to stop its work before the session's lease ends
 
 --- Returns an append-only log with a single order. Any number of writers can append, and each named reader resumes
 --- after the last entry that it processed.
@@ -3695,8 +3700,9 @@ function Journal:read(number, options) end
 --- Errors: CANCELLED, CLOSED, NOAUTH (also at an entry that the reader may not read).
 ---@param reader string  name of the reader; must be a valid node name
 ---@param fn fun(entry: zklua.Entry): any  processes one entry; returns nil to continue
+---@param options { grace: zklua.Grace|nil }|nil  time to stop the work
 ---@return any ...  the results of the last call of `fn`
-function Journal:each(reader, fn) end
+function Journal:each(reader, fn, options) end
 
 --- Returns the position of each reader.
 ---@param options zklua.CallOptions|nil  time limit of the call
@@ -3916,7 +3922,7 @@ local Partition = {}
 ---
 --- Errors: CANCELLED, CLOSED, SESSIONEXPIRED (if the session is not renewed).
 ---@param fn fun(item: string, held: zklua.Held): any  works on one item; `held` is the item's lock
----@param options zklua.GraceOptions|nil  time to stop the work
+---@param options { grace: zklua.Grace|nil }|nil  time to stop the work
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
@@ -4238,8 +4244,9 @@ function ProtectedNode:wait_for(name, options) end
 ---   held:release()
 --- end
 --- ```
----@return zklua.Held held  valid until the node is deleted or its session ends
-function ProtectedNode:hold() end
+---@param options { grace: zklua.Grace|nil }|nil  as for `lock:acquire`
+---@return zklua.Held held  valid until the node is deleted, its session ends or, with `grace`, its lease lapses
+function ProtectedNode:hold(options) end
 
 --- Deletes the node, and releases the result of `node:hold()`. The call cannot be cancelled. If the client is
 --- disconnected, it returns immediately and the node is deleted after reconnecting. Deleting twice is harmless.
