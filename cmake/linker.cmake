@@ -28,6 +28,7 @@ endfunction()
 # A Lua module is never unloaded, so that a leak report can name its frames. Its host provides Lua's symbols.
 function(zklua_link_module target)
   zklua_link_option(${target} NODELETE -Wl,-z,nodelete)
+  zklua_link_option(${target} RELRO -Wl,-z,relro,-z,now) # src/process/detach.h needs it
   zklua_link_option(${target} GC_SECTIONS -Wl,--gc-sections)
   zklua_link_option(${target} EXCLUDE_LIBS -Wl,--exclude-libs,ALL)
   if(APPLE)

@@ -32,10 +32,10 @@ echo "$sources" | xargs -P "$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 1)" 
     -c @source@ -o $out/objects/@source@.o
 
 # Not every system has these linker options and libraries. nodelete keeps the module's fork handlers and threads valid
-# after the Lua state is closed.
+# after the Lua state is closed. src/process/detach.h needs -z now.
 echo 'int zkl_probe;' >$out/objects/probe.c
 optional=
-for option in -Wl,-z,nodelete -Wl,--gc-sections -Wl,--exclude-libs,ALL -ldl -lpthread; do
+for option in -Wl,-z,nodelete -Wl,-z,relro,-z,now -Wl,--gc-sections -Wl,--exclude-libs,ALL -ldl -lpthread; do
     if $CC $CFLAGS $LIBFLAG $LDFLAGS -o $out/objects/probe.so $out/objects/probe.c $option 2>/dev/null; then
         optional="$optional $option"
     fi

@@ -15,7 +15,7 @@ bool zkl_is_instrumented(void);
  * page would otherwise become a private copy when the parent writes to it.
  *
  * Afterwards, call only system call wrappers, mem* and str*. The process must not be instrumented,
- * and its symbols must be bound: Lua loads modules with RTLD_NOW, and zklua is linked with -z now. */
+ * and its symbols must be bound: the module and the executable are linked with -z now. */
 void zkl_detach_heap(void);
 
 #endif

@@ -227,6 +227,31 @@ describe("zklua.core", function()
   end)
 end)
 
+-- It drops its heap: see src/process/detach.h.
+describe("the guard of zk.run #once", function()
+  local program = require("support.program")
+
+  it("needs no lazy binding", function()
+    assert.matches("NOW", program.run({ "readelf", "-d", (package.searchpath("zklua.core", package.cpath)) }).stdout)
+  end)
+
+  it("calls only system call wrappers and string functions", function()
+    local allowed = [[ _exit access chdir clone close dup2 environ execvp fcntl fork getpgrp getpid getppid kill madvise
+      memchr memcmp memcpy memmove memset mmap munmap open pause poll prctl pthread_self read readlink send setsid
+      shutdown sigaction sigdelset sigemptyset sigfillset signal sigprocmask socketpair stat strchr strcmp strcspn
+      strlen strncmp strncpy strrchr strspn strstr syscall sysconf waitpid write zkl_monotonic_us __errno_location ]]
+    local output = os.tmpname()
+    finally(function() os.remove(output) end)
+    local result = program.run({ "sh", "-c", [[cc -shared -nostdlib -fPIC -fvisibility=hidden -fno-stack-protector \
+      -ffunction-sections -Wl,--gc-sections,-u,zkl_run_guard -Isrc -Isrc/include src/process/*.c -o "$0" &&
+      nm -Du "$0"]], output })
+    assert.matches("waitpid", result.stdout .. result.stderr)
+    for name in result.stdout:gmatch("U (%S+)") do
+      assert(allowed:find("%s" .. name .. "%s"), name .. " may need the heap")
+    end
+  end)
+end)
+
 describe("a module that was built for another Lua #once", function()
   it("is named as the cause #extra", function()
     local program = require("support.program")
