@@ -10,6 +10,7 @@
 #include "host/portable.h"
 #include "lua/binding.h"
 #include "lua/keepalive.h"
+#include "process/descriptors.h"
 #include "process/family.h"
 #include "process/run_handle.h"
 
@@ -207,6 +208,8 @@ void zkl_register_guard(lua_State *L)
         { "close", guard_close },           { NULL, NULL },
     };
     zkl_new_class(L, class, guard_close, methods);
+    /* Before luv is loaded: after a fork, libuv aborts if its loop has one of these descriptors. */
+    zkl_open_standard_files();
 }
 
 /* --- core.spawn ----------------------------------------------------------------------------- */

@@ -72,3 +72,12 @@ bool zkl_open_pair(int ends[2])
     zkl_close_once(&ends[1]);
     return false;
 }
+
+bool zkl_open_standard_files(void)
+{
+    static const int modes[] = { O_WRONLY, O_RDONLY, O_RDWR };
+    for (int i = 0; i <= STDERR_FILENO; i++) {
+        if (fcntl(i, F_GETFD) < 0 && open("/dev/null", modes[i]) != i) return false;
+    }
+    return true;
+}

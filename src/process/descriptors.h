@@ -16,4 +16,8 @@ void zkl_close_once(int *file);
 /* Opens a close-on-exec socket pair above the standard descriptors. Sets errno on failure. */
 bool zkl_open_pair(int ends[2]);
 
+/* Opens /dev/null for each closed standard descriptor, so that no other file gets its number. Reading
+ * standard input and writing standard output still fail. Sets errno on failure. */
+bool zkl_open_standard_files(void);
+
 #endif
