@@ -196,7 +196,15 @@ bool zkl_family_is_seen(void)
     return zkl_proc_stat(getpid(), &self) > 0 && self.parent == getppid();
 }
 
-static struct zkl_family signal_below(pid_t root, const pid_t spared[2], int signal, bool is_quick)
+static bool hears_ctrl_c(pid_t pid, pid_t group)
+{
+    struct zkl_proc_stat about;
+    return zkl_proc_stat(pid, &about) > 0 && about.group == group &&
+           (about.ignored_signals & ZKL_PROC_SIGNAL(SIGINT)) == 0;
+}
+
+static struct zkl_family signal_below(pid_t root, const pid_t spared[2], pid_t interrupted,
+                                      int signal, bool is_quick)
 {
     struct processes all = { 0 };
     struct zkl_family family = { 0 };
@@ -209,6 +217,7 @@ static struct zkl_family signal_below(pid_t root, const pid_t spared[2], int sig
         const struct process *one = &all.list[i];
         if (!one->is_below || one->pid == spared[0] || one->pid == spared[1]) continue;
         if (is_helper(one->pid)) continue;
+        if (interrupted != 0 && hears_ctrl_c(one->pid, interrupted)) continue;
         /* One whose first thread has ended looks like a zombie, too, and has to hear of it. */
         int reason = kill(one->pid, signal) == 0 ? 0 : errno;
         if (one->has_ended || reason == ESRCH) continue;
@@ -224,12 +233,12 @@ static struct zkl_family signal_below(pid_t root, const pid_t spared[2], int sig
 
 struct zkl_family zkl_family_signal(pid_t root, const pid_t spared[2], int signal)
 {
-    return signal_below(root, spared, signal, false);
+    return signal_below(root, spared, 0, signal, false);
 }
 
-struct zkl_family zkl_family_signal_own(pid_t spared, int signal)
+struct zkl_family zkl_family_signal_own(const pid_t spared[2], pid_t interrupted, int signal)
 {
-    return signal_below(getpid(), (const pid_t[]) { spared, 0 }, signal, true);
+    return signal_below(getpid(), spared, interrupted, signal, true);
 }
 
 void zkl_family_name(pid_t pid, char *text, size_t size)

@@ -22,8 +22,9 @@ bool zkl_family_is_seen(void);
 struct zkl_family zkl_family_signal(pid_t root, const pid_t spared[2], int signal);
 
 /* The same below this process, which has one thread. Where the kernel lists children, its cost does
- * not grow with the number of processes on the machine. */
-struct zkl_family zkl_family_signal_own(pid_t spared, int signal);
+ * not grow with the number of processes on the machine. Unless `interrupted` is 0, that process group
+ * got SIGINT, and its members are spared too, except for those that ignore SIGINT. */
+struct zkl_family zkl_family_signal_own(const pid_t spared[2], pid_t interrupted, int signal);
 
 /* "4711 (sudo)", for people. */
 void zkl_family_name(pid_t pid, char *text, size_t size);

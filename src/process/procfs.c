@@ -77,6 +77,8 @@ ssize_t zkl_proc_stat(pid_t pid, struct zkl_proc_stat *about)
     char state = *zkl_proc_skip(name_end, 1);
     *about = (struct zkl_proc_stat) {
         .parent = (pid_t)stat_field(name_end, 4),
+        .group = (pid_t)stat_field(name_end, 5),
+        .ignored_signals = stat_field(name_end, 33),
         .is_zombie = state == 'Z' || state == 'X',
         .start_time = stat_field(name_end, 22),
         .arguments = (uintptr_t)stat_field(name_end, 48),

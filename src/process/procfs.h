@@ -8,8 +8,12 @@
 
 enum { ZKL_PROC_PATH_SIZE = 64 };
 
+/* A signal's bit in a set. */
+#define ZKL_PROC_SIGNAL(number) (UINT64_C(1) << ((number)-1))
+
 struct zkl_proc_stat {
-    pid_t parent;
+    pid_t parent, group;
+    uint64_t ignored_signals;
     bool is_zombie;
     uint64_t start_time; /* distinguishes processes with the same id */
     uintptr_t arguments, arguments_end;

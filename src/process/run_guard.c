@@ -17,6 +17,7 @@
 #include "process/detach.h"
 #include "process/family.h"
 #include "process/procfs.h"
+#include "process/witness.h"
 
 #define NEVER INT64_MAX
 
@@ -36,8 +37,11 @@ struct guard {
     struct zkl_run *run;
     struct pollfd files[FILE_COUNT]; /* -1 once the other end is closed */
     pid_t child;                     /* 0 once it is reaped */
+    pid_t witness;
+    pid_t group; /* of the program */
     bool sees_family;
     int64_t kill_ms; /* NEVER until the guard begins to stop the processes */
+    int64_t first_kill_ms; /* NEVER until it sends SIGKILL */
 };
 
 struct deadlines {
@@ -133,18 +137,35 @@ static bool reap(struct guard *guard)
     return ended == 0;
 }
 
+static struct zkl_family signal_descendants(const struct guard *guard, pid_t interrupted,
+                                            int signal)
+{
+    const pid_t spared[2] = { guard->child, guard->witness };
+    if (!guard->sees_family) return (struct zkl_family) { 0 };
+    return zkl_family_signal_own(spared, interrupted, signal);
+}
+
 /* The child comes first: it needs no search, and must not start its next step. */
 static struct zkl_family signal_all(const struct guard *guard, int signal)
 {
-    struct zkl_family family = { 0 };
     bool child_heard = guard->child != 0 && kill(guard->child, signal) == 0;
-    if (guard->sees_family) family = zkl_family_signal_own(guard->child, signal);
+    struct zkl_family family = signal_descendants(guard, 0, signal);
     if (child_heard) {
         family.heard = true;
     } else if (guard->child != 0) {
         family.refused = guard->child;
     }
     return family;
+}
+
+/* Sends SIGTERM, but not to the commands that a handler of SIGTERM or Ctrl-C runs to clean up. The child
+ * is stopped during the search, so that it starts neither those nor its next step. */
+static void terminate(const struct guard *guard)
+{
+    if (guard->child != 0) kill(guard->child, SIGSTOP);
+    signal_descendants(guard, zkl_witness_saw_ctrl_c(guard->witness) ? guard->group : 0, SIGTERM);
+    if (guard->child != 0) kill(guard->child, SIGTERM);
+    signal_all(guard, SIGCONT);
 }
 
 static struct deadlines read_deadlines(const struct zkl_run *run)
@@ -171,10 +192,7 @@ static int64_t stop(struct guard *guard, const struct deadlines *due, int64_t no
 {
     if (guard->kill_ms == NEVER) {
         guard->kill_ms = now_ms + guard->run->kill_after_ms;
-        if (now_ms < due->kill_ms) {
-            signal_all(guard, SIGTERM);
-            signal_all(guard, SIGCONT);
-        }
+        if (now_ms < due->kill_ms) terminate(guard);
     }
     int64_t kill_ms = lesser(guard->kill_ms, due->kill_ms);
     struct zkl_family left = signal_all(guard, now_ms < kill_ms ? 0 : SIGKILL);
@@ -183,7 +201,9 @@ static int64_t stop(struct guard *guard, const struct deadlines *due, int64_t no
         left = signal_all(guard, now_ms < kill_ms ? 0 : SIGKILL);
     if (!left.heard && left.refused == 0) return 0;
     if (now_ms < kill_ms) return kill_ms;
-    if (left.heard) return now_ms + AFTER_KILL_MS;
+    guard->first_kill_ms = lesser(guard->first_kill_ms, now_ms);
+    if (left.heard) /* the pause doubles, since a process in the kernel can take long to die */
+        return now_ms + lesser(AFTER_KILL_MS + now_ms - guard->first_kill_ms, WAIT_MAX_MS);
     if (guard->run->refused == 0) report(guard, &guard->run->refused, left.refused);
     return due->is_bound || guard->child != 0 ? now_ms + WAIT_MAX_MS : 0;
 }
@@ -197,12 +217,14 @@ static int64_t step(struct guard *guard, int64_t now_ms)
     bool is_complete = run->is_complete, is_orphan = guard->files[CONTROL].fd < 0;
     struct deadlines due = read_deadlines(run);
     if (is_orphan && due.is_bound) due.kill_ms = 0;
-    bool was_killed = guard->child == 0 && WIFSIGNALED(status);
-    if (guard->kill_ms != NEVER || run->must_stop || (was_killed && due.is_bound))
+    bool has_output_ended = is_complete ||
+                            (guard->files[STDOUT].fd < 0 && guard->files[STDERR].fd < 0);
+    /* A descendant such as tee may still have to pass on the error message. */
+    bool has_failed = guard->child == 0 && status != 0 && (WIFSIGNALED(status) || has_output_ended);
+    if (guard->kill_ms != NEVER || run->must_stop || (has_failed && due.is_bound))
         return stop(guard, &due, now_ms);
     /* A successful command is complete even if the program is blocked. */
-    if (is_complete || (status == 0 && guard->files[STDOUT].fd < 0 && guard->files[STDERR].fd < 0))
-        return 0;
+    if (is_complete || (status == 0 && has_output_ended)) return 0;
     if (is_orphan) return due.is_bound ? stop(guard, &due, now_ms) : 0;
     if (now_ms < due.stop_ms) return due.stop_ms;
     report(guard, &run->lapsed, due.lease + 1);
@@ -249,6 +271,7 @@ static bool start(struct guard *guard, struct zkl_spawn *spawn, bool is_instrume
     if (!zkl_open_pair(signals)) return false;
     guard->child = zkl_spawn_prepare(spawn, !is_instrumented);
     if (guard->child < 0) return false;
+    guard->witness = zkl_witness_start(!is_instrumented);
     /* A new process group would not do: when the child exits, the program's group could become
      * orphaned, and a stopped program would get SIGHUP. */
     setsid();
@@ -278,7 +301,9 @@ void zkl_run_guard(struct zkl_run *run, struct zkl_spawn *spawn, int control, co
                    { -1, POLLIN, 0 },
                    { outputs[0], POLLHUP, 0 },
                    { outputs[1], POLLHUP, 0 } },
+        .group = getpgrp(),
         .kill_ms = NEVER,
+        .first_kill_ms = NEVER,
     };
     spawn->error = &run->error;
     if (start(&guard, spawn, is_instrumented)) {
@@ -286,6 +311,7 @@ void zkl_run_guard(struct zkl_run *run, struct zkl_spawn *spawn, int control, co
     } else {
         run->error = errno;
     }
+    zkl_witness_stop(guard.witness);
     run->has_finished = true;
     /* Unread bytes would reset the connection, and luv prints the error of a polled socket. */
     shutdown(control, SHUT_RD);

@@ -3,9 +3,10 @@
  *     program     runs Lua
  *      guard      a fork of it, with another name and session; a subreaper
  *       child     in the program's process group and session, with its terminal
+ *       witness   in that group too: see witness.h
  *
  * The guard stops the child and its descendants when the program asks for that. While a lease binds
- * them, it also does so when that lease runs out, the program exits, or a signal kills the child. It
+ * them, it also does so when that lease runs out, the program exits, or the child fails. It
  * exits when they are gone. It leaves them running if the command completes, or if the program exits
  * and no lease binds them.
  *
