@@ -107,7 +107,7 @@ function core.isolate_loop(of_luv) end
 --- A lease that binds a child process. Times are seconds on the scheduler's clock.
 ---@class zklua.core.ChildLease
 ---@field core zklua.core.Client  of its session; closing it kills the child first, if there is a deadline
----@field ends number  0: the session has ended
+---@field ends number  0: the session has ended; math.huge: it cannot expire
 ---@field stop_margin number|nil  how long before `ends` SIGTERM is due; nil: there is no deadline
 ---@field kill_margin number|nil  the same for SIGKILL
 ---@field is_over boolean  it no longer binds the child

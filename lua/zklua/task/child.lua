@@ -18,7 +18,13 @@ local wrong = require "zklua.base.wrong"
 local M = {}
 
 local OUTPUT_MAX = 64 * 1024 * 1024 -- bytes kept of each output; more is read and dropped
-local KILL_AFTER = 5 -- seconds from SIGTERM to SIGKILL
+local KILL_AFTER = 5 -- seconds from SIGTERM to SIGKILL, unless the grace gives more
+local STEP_DOWN_SHARE = 1 / 6 -- of the grace; it is left for the code after zk.run
+local BURST_MAX = 0.005 -- seconds of starting children, after which the loop must poll
+
+--- The seconds that each runtime has spent starting children since its loop has polled.
+---@type table<zklua.Runtime, number>
+local bursts = setmetatable({}, { __mode = "k" })
 
 local OPTIONS = {
   stdin = "string", stdout = "string", stderr = "string", env = "table", cwd = "string",
@@ -43,29 +49,61 @@ local function check_arguments(argv, options)
   end
 end
 
-local function describe(leases)
-  local list = {}
+---@param lease zklua.Lease
+---@return number
+local function end_of(lease)
+  local session = lease.session
+  if session.alive and not lease.reason and session.connection.endpoints[1]:find("^memory:") then
+    return math.huge -- that server is blocked together with the program, so no successor can start
+  end
+  return session:valid_until()
+end
+
+---@param leases zklua.Lease[]
+---@param shares_grace boolean
+---@return zklua.core.ChildLease[], number kill_after
+local function describe(leases, shares_grace)
+  local list, kill_after = {}, KILL_AFTER
   for i, lease in ipairs(leases) do
     local session = lease.session
     local is_over = lease.is_over or session:forked()
     local stop_margin, kill_margin = lease:margins()
-    list[i] = { core = session.core, ends = is_over and 0 or session:valid_until(), is_over = is_over,
+    if shares_grace and stop_margin and kill_margin then
+      kill_margin = math.max(kill_margin, stop_margin * STEP_DOWN_SHARE)
+      kill_after = math.max(kill_after, stop_margin - kill_margin)
+    end
+    list[i] = { core = session.core, ends = is_over and 0 or end_of(lease), is_over = is_over,
       stop_margin = stop_margin, kill_margin = kill_margin }
   end
-  return list
+  return list, kill_after
+end
+
+---@param runtime zklua.Runtime
+---@param seconds number  0 in virtual time
+local function add_to_burst(runtime, seconds)
+  if bursts[runtime] then
+    bursts[runtime] = bursts[runtime] + seconds
+  elseif seconds > 0 then
+    bursts[runtime] = seconds
+    runtime.scheduler.daemon(function()
+      runtime.scheduler.sleep(0)
+      bursts[runtime] = nil
+    end)
+  end
 end
 
 -- Starts the child under the task's leases. Returns a table with `stop`, which later gets `result` and perhaps
 -- `has_lapsed`; or nil, CODE.
-local function start(runtime, task, argv, options)
+local function start(runtime, task, argv, options, shares_grace)
   local child, leases, removers = {}, task:leases(), {}
+  local described, kill_after = describe(leases, shares_grace)
   local process, _, code = runtime.scheduler.run_process(argv, {
     stdin = options.stdin, cwd = options.cwd, env = options.env,
     limit = options.limit or OUTPUT_MAX,
     capture_stdout = options.stdout ~= "inherit",
     capture_stderr = options.stderr == "capture",
-    kill_after = KILL_AFTER,
-    leases = describe(leases),
+    kill_after = kill_after,
+    leases = described,
     on_lapse = function(index)
       child.has_lapsed = true
       leases[index]:expire()
@@ -85,7 +123,7 @@ local function start(runtime, task, argv, options)
   end
   for i, lease in ipairs(leases) do
     removers[i] = lease:on_change(function()
-      process.set_leases(describe(leases))
+      process.set_leases((describe(leases, shares_grace)))
     end)
   end
   child.stop = process.stop
@@ -102,11 +140,13 @@ local function stop(task, child)
   end)
 end
 
---- { code, signal, stdout, stderr }; or nil, message, CODE. See library/zklua.lua.
-function M.run(runtime, argv, options)
+local function run(runtime, argv, options, shares_grace)
   options = options or {}
   check_arguments(argv, options)
   local task = runtime:waiter("run")
+  while (bursts[runtime] or 0) > BURST_MAX and not task:interrupted() do
+    runtime:pause()
+  end
   local message, code = task:interrupted()
   if code then
     return nil, message, code
@@ -114,9 +154,11 @@ function M.run(runtime, argv, options)
   if not runtime.scheduler.run_process then
     wrong("run: this host cannot start processes")
   end
-  local deadline = deadlines.after(runtime:now(), options.timeout)
+  local began = runtime:now()
+  local deadline = deadlines.after(began, options.timeout)
   local child
-  child, code = start(runtime, task, argv, options)
+  child, code = start(runtime, task, argv, options, shares_grace)
+  add_to_burst(runtime, runtime:now() - began)
   if not child then
     local place = options.cwd and " in " .. options.cwd or ""
     return nil, ("%s: cannot start %s%s (run)"):format(code, argv[1], place), code
@@ -142,6 +184,20 @@ function M.run(runtime, argv, options)
     result.code = 128 + result.signal
   end
   return readable.record(result)
+end
+
+--- { code, signal, stdout, stderr }; or nil, message, CODE. See library/zklua.lua.
+function M.run(runtime, argv, options)
+  return run(runtime, argv, options, true)
+end
+
+--- As `run`, for a command that no step-down code follows. It gets KILL_AFTER seconds, or the rest of its leases.
+---@param runtime zklua.Runtime
+---@param argv string[]
+---@param options zklua.RunOptions
+---@return table|nil result, string|nil message, string|nil code
+function M.run_command(runtime, argv, options)
+  return run(runtime, argv, options, false)
 end
 
 return M

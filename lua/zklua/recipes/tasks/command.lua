@@ -14,7 +14,7 @@ local GRACE = 6 -- seconds that it has then, or half of the session's timeout
 return function(runtime, words, held, options)
   local grace = math.min(GRACE, select(2, held:valid_until()) / 2)
   local results, lost = running.call(held, grace, function()
-    return child.run(runtime, words, options)
+    return child.run_command(runtime, words, options)
   end, true)
   local result, message, code = results[2], results[3], results[4]
   if not results[1] then
