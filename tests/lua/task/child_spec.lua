@@ -167,6 +167,33 @@ describe("zk.run", function()
     assert.same(before, count())
   end)
 
+  it("works in a host whose standard files are closed", function()
+    local code = [[assert(require("zklua").run({ "sh", "-c", "true >&2 && cat" }, { stdin = "x" }).stdout == "x")]]
+    for _, closed in ipairs({ "<&-", ">&-", "2>&-", "<&- >&- 2>&-" }) do
+      assert.equal(0, sh('"$LUA" -e "$CODE" ' .. closed, { env = { LUA = child.INTERPRETER, CODE = code,
+        LUA_PATH = package.path, LUA_CPATH = package.cpath } }).code, closed)
+    end
+  end)
+
+  it("lets the loop poll during a burst of starts", function()
+    local core, starts, seen = require("zklua.core"), 0, nil
+    local spawn = core.spawn
+    finally(function() core.spawn = spawn end)
+    function core.spawn(...)
+      starts = starts + 1
+      uv.sleep(20)
+      return spawn(...)
+    end
+    zk.group(function(group)
+      for _ = 1, 5 do
+        group:spawn(sh, "true")
+      end
+      group:spawn(function() zk.pause() seen = starts end)
+    end)
+    assert.equal(5, starts)
+    assert.is_true(seen < 5)
+  end)
+
   it("prints nothing when an order races with the guard's exit", function()
     assert.equal("", program.run({ program.zklua(), "-e",
       'for i = 1, 100 do zk.run({ "true" }, { timeout = i / 1e5 }) end' }).stderr)
@@ -179,6 +206,15 @@ describe("zk.run", function()
       tell(one)
       returns(one, "CANCELLED")
     end
+  end)
+
+  it("spares the commands of the child's SIGTERM handler", function()
+    local one = start("beside(function(task) task:cancel() end)", [[
+      trap 'sleep 0.2; echo cleanup $?. >&2; exit' TERM
+      for i in $(seq 200); do sleep 300 & done # they make the search slow
+      (echo "guard $PPID tree $$." >&2); wait]])
+    tell(one)
+    assert.equal("0", one:says("cleanup (%d+)%.", "stderr"))
   end)
 
   it("kills what ignores SIGTERM #slow #once", function()
@@ -216,6 +252,21 @@ describe("zk.run", function()
       eventually(function() return proc(one.pid, "stat"):find("%) S") end)
       uv.kill(-one.pid, "sigint")
       wait_until_gone(one.tree)
+    end
+  end)
+
+  it("spares a SIGINT handler's commands after Ctrl-C, but not after a SIGINT to the program alone", function()
+    local script = [[sh -c 'trap "echo got TERM. >&2; exit" TERM; trap "sleep 0.3; echo got INT\$?. >&2; exit" INT
+      sleep 300 & echo "guard $0 tree $$ $!." >&2; wait' $PPID; true]]
+    for _, host in ipairs({ child.INTERPRETER, program.zklua() }) do
+      for sign, expected in pairs({ [-1] = "INT0", [1] = "TERM" }) do
+        local one = start("lock():with(function() run() end)", script, { host = { host } })
+        eventually(function() return proc(one.pid, "stat"):find("%) S") end)
+        eventually(function() return proc(one.tree[2], "comm") == "sleep\n" end)
+        uv.kill(sign * one.pid, "sigint")
+        assert.equal(expected, one:says("got (%w+)%.", "stderr"))
+        returns(one, "CANCELLED")
+      end
     end
   end)
 
@@ -314,11 +365,41 @@ describe("zk.run", function()
       end
     end)
 
-    it("leaves the daemon of a command that exits, but not of one that is killed", function()
+    it("leaves the daemon of a command only if that succeeds", function()
       for last, result in pairs({ ["exit 0"] = "0", ["exit 3"] = "3", ["kill -9 $$"] = "137" }) do
         local one = start(HOLD, 'sleep 300 >&- 2>&- & echo "guard $PPID tree $!." >&2; ' .. last)
         one:finish()
-        returns(one, result, result ~= "137" and one.tree)
+        returns(one, result, result == "0" and one.tree)
+      end
+    end)
+
+    it("reads the output of a failed command to its end", function()
+      local c = assert(zk.connect("memory:"))
+      finally(function() c:close() end)
+      assert(c:lock("/child"):with(function()
+        assert.equal("late\n", sh("(sleep 0.1; echo late) & exit 3").stdout)
+      end))
+    end)
+
+    it("keeps the child of a blocked program on memory:", function()
+      local one = start("lock({ session_timeout = 1 }):with(function() beside(print) end)",
+        'echo "guard $PPID tree $$." >&2; sleep 1.2', { servers = "memory:" })
+      wait_until_gone(one.tree)
+      tell(one)
+      returns(one, "0")
+    end)
+
+    it("gives the child five sixths of the grace", function()
+      local core, c = require("zklua.core"), assert(zk.connect("memory:", { session_timeout = 30 }))
+      local spawn, times = core.spawn, nil
+      finally(function() core.spawn = spawn c:close() end)
+      function core.spawn(options, ...)
+        times = { options.leases[1].stop_margin, options.leases[1].kill_margin, options.kill_after }
+        return spawn(options, ...)
+      end
+      for grace, expected in pairs({ [0] = { 1, 0.25, 5 }, [3] = { 3, 0.5, 5 }, [12] = { 12, 2, 10 } }) do
+        assert(c:lock("/child"):with({ grace = grace }, function() sh("true") end))
+        assert.same(expected, times)
       end
     end)
 
