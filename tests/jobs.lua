@@ -199,7 +199,7 @@ local FILES = {
   { "lua/session", "tls", "apache luajit sanitize", "apache nginx utilities" },
   { "lua/session", "login_refused", "system luajit sanitize", "sasl utilities" },
   { "lua/task", "*", "core luajit" },
-  { "lua/task", "child", "core system luajit sanitize" },
+  { "lua/task", "bound_child child", "core system luajit sanitize" },
   { "lua/testing", "*", "core luajit sanitize" },
   { "lua/users", "*", "core luajit" },
   { "package", "*", "package" },
