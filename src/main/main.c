@@ -3,7 +3,6 @@
 #define _POSIX_C_SOURCE 200809L
 
 #include <errno.h>
-#include <fcntl.h>
 #include <lauxlib.h>
 #include <lualib.h>
 #include <poll.h>
@@ -22,6 +21,7 @@
 #include "main/server/server.h"
 #include "main/supervisor/front.h"
 #include "main/title.h"
+#include "process/descriptors.h"
 
 static int complain(const char *what, const char *why)
 {
@@ -122,18 +122,6 @@ static void close_lua(lua_State *L)
     lua_close(L);
 }
 
-/* Whoever started us may have closed some of the three. The next file that is opened would have
- * the number of standard error, and what is said there would go into it. What takes the place of the
- * other two fails as a closed one does: `set /a - <&-` must not empty the node. */
-static bool open_standard_files(void)
-{
-    static const int modes[] = { O_WRONLY, O_RDONLY, O_RDWR };
-    for (int i = 0; i <= STDERR_FILENO; i++) {
-        if (fcntl(i, F_GETFD) < 0 && open("/dev/null", modes[i]) != i) return false;
-    }
-    return true;
-}
-
 /* Whether all that the program has written has gone where it was to go; says so if not. A reader that
  * wants no more, as `head`, is none to tell. */
 static bool output_has_arrived(void)
@@ -166,14 +154,14 @@ int main(int argc, char **argv)
     if (is_server || (argc > 0 && (zkl_is_entrypoint(argv[0]) || zkl_is_zk_server(argv[0]))))
         obey_signals_as_init();
     if (argc > 0 && zkl_is_entrypoint(argv[0])) {
-        if (!open_standard_files()) return complain("/dev/null", strerror(errno));
+        if (!zkl_open_standard_files()) return complain("/dev/null", strerror(errno));
         return zkl_entrypoint_main(argc, argv);
     }
     zkl_title_begin(argc, argv);
     if (!is_server && zkl_front_is_needed(argc, argv) && zkl_front_split() != 0) {
         return complain("cannot start", strerror(errno));
     }
-    if (!open_standard_files()) return complain("/dev/null", strerror(errno));
+    if (!zkl_open_standard_files()) return complain("/dev/null", strerror(errno));
     /* Needs no Lua, and is to answer within milliseconds. */
     if (is_server) return zkl_server_main(argc - 1, argv + 1);
     if (argc > 0 && zkl_is_zk_server(argv[0])) {
