@@ -24,6 +24,7 @@ local OPTIONS = check.kinds({ container = "boolean" })
 ---@field _client zklua.Client
 ---@field _node zklua.Ephemeral
 ---@field _sequence integer
+---@field _held zklua.Held|nil
 local Node = {}
 Node.__index = Node
 
@@ -165,11 +166,15 @@ function Node:wait_for(name, options)
   return persist(self, watch, paths.child(self._node.parent, name), client.runtime:event(), client:deadline(options))
 end
 
-local hold = plain_hold(function(self)
+---@param self zklua.protected.Node
+---@return zklua.Held
+local function held_of(self)
   self._held = self._held or Held.new(self._client, self._node,
     { what = "lock", path = self._node.parent, id = self._client.id })
   return self._held
-end)
+end
+
+local hold = plain_hold(held_of)
 
 ---@param options { grace: zklua.Grace|nil }|nil
 ---@return zklua.Held
