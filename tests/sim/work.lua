@@ -70,7 +70,7 @@ local function keep_working(trial, process, runs)
   end
 end
 
--- Returns whether the child was stubborn. It then uses up the grace, so only an outermost function starts such a one.
+-- Returns whether the child was stubborn. It then uses most of the grace, so only an outermost function starts one.
 local function run_child(trial, process, runs)
   local is_stubborn = #runs == 1 and trial.world:random(CHANCE) < 0.5
   local seconds = math.min(3 * trial.session_timeout * trial.world:random(CHANCE), trial.duration - trial.world.time)
