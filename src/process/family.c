@@ -196,15 +196,15 @@ bool zkl_family_is_seen(void)
     return zkl_proc_stat(getpid(), &self) > 0 && self.parent == getppid();
 }
 
-static bool hears_ctrl_c(pid_t pid, pid_t group)
+static bool was_signalled(pid_t pid, const struct zkl_signalled *before)
 {
     struct zkl_proc_stat about;
-    return zkl_proc_stat(pid, &about) > 0 && about.group == group &&
-           (about.ignored_signals & ZKL_PROC_SIGNAL(SIGINT)) == 0;
+    return zkl_proc_stat(pid, &about) > 0 && about.group == before->group &&
+           (before->signals & ~about.ignored_signals) != 0;
 }
 
-static struct zkl_family signal_below(pid_t root, const pid_t spared[2], pid_t interrupted,
-                                      int signal, bool is_quick)
+static struct zkl_family signal_below(pid_t root, const pid_t spared[2],
+                                      const struct zkl_signalled *before, int signal, bool is_quick)
 {
     struct processes all = { 0 };
     struct zkl_family family = { 0 };
@@ -217,7 +217,7 @@ static struct zkl_family signal_below(pid_t root, const pid_t spared[2], pid_t i
         const struct process *one = &all.list[i];
         if (!one->is_below || one->pid == spared[0] || one->pid == spared[1]) continue;
         if (is_helper(one->pid)) continue;
-        if (interrupted != 0 && hears_ctrl_c(one->pid, interrupted)) continue;
+        if (before != NULL && was_signalled(one->pid, before)) continue;
         /* One whose first thread has ended looks like a zombie, too, and has to hear of it. */
         int reason = kill(one->pid, signal) == 0 ? 0 : errno;
         if (one->has_ended || reason == ESRCH) continue;
@@ -233,12 +233,13 @@ static struct zkl_family signal_below(pid_t root, const pid_t spared[2], pid_t i
 
 struct zkl_family zkl_family_signal(pid_t root, const pid_t spared[2], int signal)
 {
-    return signal_below(root, spared, 0, signal, false);
+    return signal_below(root, spared, NULL, signal, false);
 }
 
-struct zkl_family zkl_family_signal_own(const pid_t spared[2], pid_t interrupted, int signal)
+struct zkl_family zkl_family_signal_own(const pid_t spared[2], const struct zkl_signalled *before,
+                                        int signal)
 {
-    return signal_below(getpid(), spared, interrupted, signal, true);
+    return signal_below(getpid(), spared, before, signal, true);
 }
 
 void zkl_family_name(pid_t pid, char *text, size_t size)

@@ -5,6 +5,7 @@
 #define ZKLUA_PROCESS_FAMILY_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 /* Who has not ended yet. */
@@ -21,10 +22,17 @@ bool zkl_family_is_seen(void);
  * alone. Somebody may just have been born, so who wants to end all goes on until there is none. */
 struct zkl_family zkl_family_signal(pid_t root, const pid_t spared[2], int signal);
 
+/* The signals that a process group has already got, as ZKL_PROC_SIGNAL bits. */
+struct zkl_signalled {
+    pid_t group;
+    uint64_t signals;
+};
+
 /* The same below this process, which has one thread. Where the kernel lists children, its cost does
- * not grow with the number of processes on the machine. Unless `interrupted` is 0, that process group
- * got SIGINT, and its members are spared too, except for those that ignore SIGINT. */
-struct zkl_family zkl_family_signal_own(const pid_t spared[2], pid_t interrupted, int signal);
+ * not grow with the number of processes on the machine. Unless `before` is NULL, the members of that
+ * group are spared too, except for those that ignore its signals. */
+struct zkl_family zkl_family_signal_own(const pid_t spared[2], const struct zkl_signalled *before,
+                                        int signal);
 
 /* "4711 (sudo)", for people. */
 void zkl_family_name(pid_t pid, char *text, size_t size);

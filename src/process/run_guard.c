@@ -28,6 +28,7 @@
 enum {
     KEEP_HEAP_MS = 20, /* a short command does not pay for dropping it */
     AFTER_KILL_MS = 2,
+    AFTER_FAILURE_MS = 1000, /* a descendant such as tee may still have to pass on the error */
     WAIT_MAX_MS = 200, /* poll does not count time in suspend, and only children send SIGCHLD */
 };
 
@@ -40,6 +41,7 @@ struct guard {
     pid_t witness;
     pid_t group; /* of the program */
     bool sees_family;
+    int64_t failed_ms; /* NEVER until a bound child fails */
     int64_t kill_ms; /* NEVER until the guard begins to stop the processes */
     int64_t first_kill_ms; /* NEVER until it sends SIGKILL */
 };
@@ -137,19 +139,19 @@ static bool reap(struct guard *guard)
     return ended == 0;
 }
 
-static struct zkl_family signal_descendants(const struct guard *guard, pid_t interrupted,
-                                            int signal)
+static struct zkl_family signal_descendants(const struct guard *guard,
+                                            const struct zkl_signalled *before, int signal)
 {
     const pid_t spared[2] = { guard->child, guard->witness };
     if (!guard->sees_family) return (struct zkl_family) { 0 };
-    return zkl_family_signal_own(spared, interrupted, signal);
+    return zkl_family_signal_own(spared, before, signal);
 }
 
 /* The child comes first: it needs no search, and must not start its next step. */
 static struct zkl_family signal_all(const struct guard *guard, int signal)
 {
     bool child_heard = guard->child != 0 && kill(guard->child, signal) == 0;
-    struct zkl_family family = signal_descendants(guard, 0, signal);
+    struct zkl_family family = signal_descendants(guard, NULL, signal);
     if (child_heard) {
         family.heard = true;
     } else if (guard->child != 0) {
@@ -163,7 +165,9 @@ static struct zkl_family signal_all(const struct guard *guard, int signal)
 static void terminate(const struct guard *guard)
 {
     if (guard->child != 0) kill(guard->child, SIGSTOP);
-    signal_descendants(guard, zkl_witness_saw_ctrl_c(guard->witness) ? guard->group : 0, SIGTERM);
+    struct zkl_signalled before = { guard->group, zkl_witness_signals(guard->witness) };
+    before.signals &= ZKL_PROC_SIGNAL(SIGINT) | ZKL_PROC_SIGNAL(SIGTERM);
+    signal_descendants(guard, &before, SIGTERM);
     if (guard->child != 0) kill(guard->child, SIGTERM);
     signal_all(guard, SIGCONT);
 }
@@ -219,10 +223,14 @@ static int64_t step(struct guard *guard, int64_t now_ms)
     if (is_orphan && due.is_bound) due.kill_ms = 0;
     bool has_output_ended = is_complete ||
                             (guard->files[STDOUT].fd < 0 && guard->files[STDERR].fd < 0);
-    /* A descendant such as tee may still have to pass on the error message. */
     bool has_failed = guard->child == 0 && status != 0 && (WIFSIGNALED(status) || has_output_ended);
-    if (guard->kill_ms != NEVER || run->must_stop || (has_failed && due.is_bound))
-        return stop(guard, &due, now_ms);
+    if (guard->kill_ms != NEVER || run->must_stop) return stop(guard, &due, now_ms);
+    if (has_failed && due.is_bound) {
+        guard->failed_ms = lesser(guard->failed_ms, now_ms);
+        int64_t stop_ms = lesser(guard->failed_ms + AFTER_FAILURE_MS, due.stop_ms);
+        return now_ms < stop_ms && WIFEXITED(status) && !is_orphan ? stop_ms
+                                                                   : stop(guard, &due, now_ms);
+    }
     /* A successful command is complete even if the program is blocked. */
     if (is_complete || (status == 0 && has_output_ended)) return 0;
     if (is_orphan) return due.is_bound ? stop(guard, &due, now_ms) : 0;
@@ -302,6 +310,7 @@ void zkl_run_guard(struct zkl_run *run, struct zkl_spawn *spawn, int control, co
                    { outputs[0], POLLHUP, 0 },
                    { outputs[1], POLLHUP, 0 } },
         .group = getpgrp(),
+        .failed_ms = NEVER,
         .kill_ms = NEVER,
         .first_kill_ms = NEVER,
     };

@@ -58,13 +58,13 @@ void zkl_witness_stop(pid_t witness)
 
 #endif
 
-bool zkl_witness_saw_ctrl_c(pid_t witness)
+uint64_t zkl_witness_signals(pid_t witness)
 {
     static const char label[] = "ShdPnd:\t";
     char status[8192];
     zkl_proc_read(witness, "status", status, sizeof status);
     const char *at = strstr(status, label);
-    if (at == NULL) return false;
+    if (at == NULL) return 0;
     at += strlen(label);
-    return (zkl_proc_number(&at, 16) & ZKL_PROC_SIGNAL(SIGINT)) != 0;
+    return zkl_proc_number(&at, 16);
 }

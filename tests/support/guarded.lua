@@ -23,6 +23,10 @@ local PRELUDE = [[
     local result, _, code = zk.run({ "sh", "-c", os.getenv("SCRIPT") }, options)
     print("result " .. (code or result.code))
   end
+  local function run_in_loop(options) -- in lua5.4, a SIGINT outside the event loop raises an error
+    zk.spawn(function() zk.sleep(0.05) print("looping") end)
+    run(options)
+  end
   local function beside(fn) -- runs the script, and calls fn(task) when the spec says so
     zk.group(function(group)
       local task = group:spawn(run)

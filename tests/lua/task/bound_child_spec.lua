@@ -82,6 +82,13 @@ describe("zk.run under a hold", function()
     end))
   end)
 
+  it("lets the descendants of a failed command finish writing to an inherited output", function()
+    local one = start("lock():with(function() run({ stdout = 'inherit' }) end)",
+      '(sleep 0.05; echo late) & echo "guard $PPID tree $!." >&2; exit 3')
+    returns(one, "3")
+    assert.matches("^late", one.stdout)
+  end)
+
   it("keeps the child of a blocked program on memory:", function()
     local one = start("lock({ session_timeout = 1 }):with(function() beside(print) end)",
       'echo "guard $PPID tree $$." >&2; sleep 1.2', { servers = "memory:" })

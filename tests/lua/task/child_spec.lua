@@ -139,7 +139,8 @@ describe("zk.run", function()
 
   it("stops background processes at Ctrl-C", function()
     for _, host in ipairs({ child.INTERPRETER, program.zklua() }) do
-      local one = start("run({ stdout = 'inherit' })", TREE .. "wait", { host = { host } })
+      local one = start("run_in_loop({ stdout = 'inherit' })", TREE .. "wait", { host = { host } })
+      one:says("looping")
       eventually(function() return proc(one.pid, "stat"):find("%) S") end)
       uv.kill(-one.pid, "sigint")
       wait_until_gone(one.tree)
@@ -151,7 +152,8 @@ describe("zk.run", function()
       sleep 300 & echo "guard $0 tree $$ $!." >&2; wait' $PPID; true]]
     for _, host in ipairs({ child.INTERPRETER, program.zklua() }) do
       for sign, expected in pairs({ [-1] = "INT0", [1] = "TERM" }) do
-        local one = start("lock():with(function() run() end)", script, { host = { host } })
+        local one = start("lock():with(function() run_in_loop() end)", script, { host = { host } })
+        one:says("looping")
         eventually(function() return proc(one.pid, "stat"):find("%) S") end)
         eventually(function() return proc(one.tree[2], "comm") == "sleep\n" end)
         uv.kill(sign * one.pid, "sigint")
@@ -159,6 +161,19 @@ describe("zk.run", function()
         returns(one, "CANCELLED")
       end
     end
+  end)
+
+  it("spares a SIGTERM handler's commands after a SIGTERM to the process group", function()
+    local one = start("lock():with(function() run_in_loop() end)", [[
+      trap 'trap : TERM; sh -c "echo cleaning >&2; sleep 0.5 && echo got 0. >&2"; echo got end. >&2; exit' TERM
+      sleep 300 & echo "guard $PPID tree $$ $!." >&2; wait]], { host = { program.zklua() } })
+    one:says("looping")
+    eventually(function() return proc(one.tree[2], "comm") == "sleep\n" end)
+    uv.kill(one.guard, "sigstop") -- so that the handler comes first
+    uv.kill(-one.pid, "sigterm")
+    one:says("cleaning", "stderr")
+    uv.kill(one.guard, "sigcont")
+    assert.equal("0", one:says("got (%w+)%.", "stderr"))
   end)
 
   it("forwards the child's signal to $PPID", function()
