@@ -8,7 +8,7 @@
 -- have the service manager stop Redis when the sidecar exits. Nor can it demote a hung Redis in time.
 -- Replication is asynchronous, so a failover can lose writes: many, if the replica was far behind.
 -- After the first start, only a Redis with the key MARKER is promoted, since an empty one would erase its replicas.
--- If none has that key, as after FLUSHALL, delete the node STARTED.
+-- If none has that key, as after a restart of all, delete the node STARTED.
 local zk = require "zklua"
 
 local ADDRESS = "^(.+):(%d+)$"
@@ -51,6 +51,11 @@ local function may_promote()
   return redis("REPLICAOF", host, port) -- a Redis that refuses this could not be demoted
 end
 
+---@type fun(has_started: any): any
+local function mark(has_started)
+  return redis("SET", MARKER, "1") and (has_started or assert(c:ensure(STARTED)))
+end
+
 zk.shield(demote) -- a killed sidecar may have left a primary
 local follower = zk.spawn(follow)
 repeat -- in the main task, whose cleanup after SIGTERM has no time limit
@@ -61,10 +66,11 @@ repeat -- in the main task, whose cleanup after SIGTERM has no time limit
       follower:cancel()
       follower:wait()
       assert(redis("REPLICAOF", "NO", "ONE"))
-      if redis("SET", MARKER, "1") then assert(c:ensure(STARTED)) end
+      local has_started = mark()
       print("primary")
       while assert(redis("ROLE")):find("^master") do
         assert(term:sleep(0.5))
+        has_started = mark(has_started) -- Redis may have refused or evicted the key
       end
       return "Redis is no longer the primary" -- it has restarted, perhaps empty: let a replica take over
     end)

@@ -176,6 +176,12 @@ describe(SCRIPT .. " #once", function()
     probe_until(function() return a:ask("GET key"):find("first") end, "replication")
   end)
 
+  it("writes its marker again after an eviction", function()
+    start_both()
+    a:ask("DEL sidecar:marker")
+    probe_until(function() return a:ask("EXISTS sidecar:marker"):find("1") end, "the marker")
+  end)
+
   it("reports a hung replica, and passes the leadership on", function()
     start_both()
     b.process:kill("sigstop")
