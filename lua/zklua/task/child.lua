@@ -21,10 +21,7 @@ local OUTPUT_MAX = 64 * 1024 * 1024 -- bytes kept of each output; more is read a
 local KILL_AFTER = 5 -- seconds from SIGTERM to SIGKILL, unless the grace gives more
 local STEP_DOWN_SHARE = 1 / 6 -- of the grace; it is left for the code after zk.run
 local BURST_MAX = 0.005 -- seconds of starting children, after which the loop must poll
-
---- The seconds that each runtime has spent starting children since its loop has polled.
----@type table<zklua.Runtime, number>
-local bursts = setmetatable({}, { __mode = "k" })
+local BURST_PAUSE = 0.0005 -- seconds for each task that waits for that, so that wake-ups do not grow with their number
 
 local OPTIONS = {
   stdin = "string", stdout = "string", stderr = "string", env = "table", cwd = "string",
@@ -81,13 +78,13 @@ end
 ---@param runtime zklua.Runtime
 ---@param seconds number  0 in virtual time
 local function add_to_burst(runtime, seconds)
-  if bursts[runtime] then
-    bursts[runtime] = bursts[runtime] + seconds
+  if runtime.burst then
+    runtime.burst = runtime.burst + seconds
   elseif seconds > 0 then
-    bursts[runtime] = seconds
+    runtime.burst = seconds
     runtime.scheduler.daemon(function()
       runtime.scheduler.sleep(0)
-      bursts[runtime] = nil
+      runtime.burst = nil
     end)
   end
 end
@@ -144,8 +141,10 @@ local function run(runtime, argv, options, shares_grace)
   options = options or {}
   check_arguments(argv, options)
   local task = runtime:waiter("run")
-  while (bursts[runtime] or 0) > BURST_MAX and not task:interrupted() do
-    runtime:pause()
+  while (runtime.burst or 0) > BURST_MAX and not task:interrupted() do
+    runtime.delayed_starts = (runtime.delayed_starts or 0) + 1
+    task:sleep_until(runtime:now() + runtime.delayed_starts * BURST_PAUSE)
+    runtime.delayed_starts = runtime.delayed_starts - 1
   end
   local message, code = task:interrupted()
   if code then
