@@ -1824,6 +1824,7 @@ zk.layouts = {} ---@type zklua.Layout[]
 --- * If the session survives, the node stays until the function returns, and fenced writes in `zk.shield` still work.
 ---   The attempt does not count towards `tries`, even if the same outage made the function fail before the lapse. Nor
 ---   does one that fails with the lapse of an inner hold. A failure in an outage too short for a lapse does count.
+---   To tell these apart, `once` returns from such a failure only when the server answers or the session ends.
 --- * If the program was blocked or paused, the function's waits are suspended while the client asks the server, for up
 ---   to half of the session timeout. If the session is alive, the function continues. But if the lease ran out while a
 ---   child of `zk.run` was bound to it, the child's guard process has stopped it, and the function gets LOST.

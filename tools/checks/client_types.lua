@@ -72,7 +72,9 @@ function Client:read_children(parent, names, options, describe) end
 ---@field detected table<string, { kind: zklua.ServerKind, expires: number }>  by endpoints
 ---@field detected_count integer
 ---@field told_of_max_block boolean
----@field lapsed_at number|nil  when the lease of a hold last lapsed
+---@field lost_at number|nil  when a hold was last lost, or its lease lapsed
+---@field burst number|nil  seconds spent starting children since the loop has polled
+---@field delayed_starts integer|nil  calls of zk.run that wait for it to poll
 ---@field kept table<zklua.Session, integer>|nil  see session/keepalive.lua
 ---@field drain_period number|nil  of `zklua register`
 ---@field adapt_client (fun(client: zklua.Client): zklua.Client)|nil  see api_0_1.lua

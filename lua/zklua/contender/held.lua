@@ -77,6 +77,7 @@ end
 
 ---@param message string
 local function set_lost(held, message)
+  held._client.runtime.lost_at = held._client.runtime:now() -- for outage.lua
   held.lost:set(message)
   for _, lease in ipairs(held._leases or {}) do
     lease:stop(message)

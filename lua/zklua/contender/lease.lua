@@ -110,10 +110,10 @@ end
 
 -- Logs only the first of the holds that lapse in one outage, since a session can have thousands.
 ---@param self zklua.Lease
-local function log_lapse(self)
+local function note_lapse(self)
   local renewal, connection = self._renewal, self.held._client.connection
-  if renewal and renewal.logged ~= renewal.ends then
-    renewal.logged = renewal.ends
+  if renewal and renewal.lapsed ~= renewal.ends then
+    renewal.lapsed = renewal.ends
     self.session.runtime.scheduler.daemon(connection.log, connection, "warning",
       ("stopping the work under %s: %s"):format(self.held:_name(), reasons.LAPSED))
   end
@@ -126,8 +126,8 @@ function Lease:expire()
   elseif not self.session.alive then
     return self.held:_lose_because("the session has ended")
   end
-  log_lapse(self)
-  self.session.runtime.lapsed_at = self.session.runtime:now() -- for outage.lua
+  note_lapse(self)
+  self.session.runtime.lost_at = self.session.runtime:now() -- for outage.lua
   if self._sets_lost then
     self.held:_lapse()
   else

@@ -14,7 +14,16 @@ local PROBE = 1 -- seconds in which a healthy server answers
 ---@param text string
 ---@return string|nil
 local function code_in(text)
-  return errors.code_of(text) or errors.code_of((text:gsub("%f[%w_/]%u+%f[^%w_]", ": %0:")))
+  return errors.code_of((text:gsub("%f[%w_/]%u+:", ": %0")))
+    or errors.code_of(((": " .. text):match("[:(] ?(%u+)%)?$") or "") .. ":")
+end
+
+-- A hold that was lost before the function was called would fail every attempt, without end.
+---@param held zklua.Held
+---@param began number
+---@return boolean
+local function is_loss_since(held, began)
+  return (held._client.runtime.lost_at or -math.huge) >= began
 end
 
 ---@param held zklua.Held
@@ -30,7 +39,7 @@ local function is_outage(held, failure)
   elseif held.doubt or held.lost:is_set() then
     return true
   elseif code == "LOST" then -- not after the use of a released lock
-    return held.asked:is_set() or text:find(reasons.NOT_HELD, 1, true) ~= nil
+    return held.asked:is_set() or text:find(reasons.NOT_HELD, 1, true) ~= nil and is_loss_since(held, held._since)
   elseif text:find(reasons.NO_REPLY, 1, true) or text:find(reasons.IN_TIMEOUT .. " (", 1, true) then
     return true -- it names a request
   end
@@ -54,8 +63,8 @@ end
 ---@return string|nil
 function M.lapse_behind(held, failure, began)
   local client = held._client
-  if M.is_lapse(failure) then -- a hold that lapsed earlier would fail every attempt, without end
-    return (client.runtime.lapsed_at or -math.huge) >= began and failure or nil
+  if M.is_lapse(failure) then
+    return is_loss_since(held, began) and failure or nil
   elseif held._over or held:_ignores_lease() or not is_outage(held, failure) then
     return nil
   end

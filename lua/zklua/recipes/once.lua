@@ -27,6 +27,7 @@ local graces = require "zklua.client.grace"
 local outage = require "zklua.contender.outage"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
+local reasons = require "zklua.base.reasons"
 local retry = require "zklua.contender.retry"
 local running = require "zklua.contender.running"
 local seat = require "zklua.contender.seat"
@@ -87,7 +88,7 @@ local function look(self, held, at)
     end
     if run.state == "ok" then
       last, tries = run, 0
-    elseif at - run.start < self._every and not outage.is_lapse(run.reason) then
+    elseif at - run.start < self._every and run.reason ~= reasons.LAPSED then
       tries = tries + 1
     end
   end
@@ -185,8 +186,8 @@ local function attempt(self, held, fn)
   local task = self._client.runtime:current()
   why, reason = task:cut_short()
   if failure or reason then
-    local lapse = outage.is_lapse(why) and why or failure and outage.lapse_behind(held, failure, held._since)
-    note_at_last(self, held, record, "failed", lapse or failure or why)
+    local lapse = outage.is_lapse(why) or failure and outage.lapse_behind(held, failure, held._since)
+    note_at_last(self, held, record, "failed", lapse and reasons.LAPSED or failure or why)
     if not results[1] then
       error(results[2], 0)
     elseif failure then

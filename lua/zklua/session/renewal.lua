@@ -7,12 +7,12 @@ local deadlines = require "zklua.task.deadline"
 local handlers = require "zklua.base.handlers"
 
 local STEPS = 5
+local LEAST_STEP = 0.3 -- seconds, after a blocking call that has left too little of the lease for STEP
 
 -- Fractions of the session timeout. INTERVAL + STEPS * STEP must fit before the longest grace (client/grace.lua).
 local INTERVAL = 1 / 10
 local STEP = 1 / 25
-local LEAST_STEP = 1 / 100 -- after a blocking call that has left too little of the lease for STEP
-local LATE_STEP = 1 / 10 -- after one that has outlasted the lease, since the client may have to reconnect first
+local LATE_STEP = 1 / 10 -- after a blocking call that has outlasted the lease, when the client must reconnect
 
 --- Called after each step, and must not wait. It may return the latest time for its next call.
 ---@alias zklua.RenewalListener fun(has_moved: boolean): number|nil
@@ -20,7 +20,7 @@ local LATE_STEP = 1 / 10 -- after one that has outlasted the lease, since the cl
 ---@class zklua.Renewal
 ---@field ends number  the end of the lease, as last read
 ---@field is_silent boolean  the server has not answered in time
----@field logged number|nil  the value of `ends` when a lapse was last logged
+---@field lapsed number|nil  the value of `ends` when the lease of a hold last lapsed
 ---@field _session zklua.Session
 ---@field _listeners table  see base/handlers.lua
 ---@field _wake zklua.SchedulerEvent
@@ -55,7 +55,7 @@ local function step_length(self, now)
   if self.is_silent then
     return timeout * STEP
   elseif now < self.ends then
-    return math.max(timeout * LEAST_STEP, math.min(timeout * STEP, (self.ends - now) / (STEPS - self._steps + 2)))
+    return math.min(timeout * STEP, math.max(LEAST_STEP, (self.ends - now) / (STEPS - self._steps + 2)))
   end
   local was_blocked = self._steps == 1 or now - self._step_ends > self._step
   return was_blocked and timeout * LATE_STEP or self._step

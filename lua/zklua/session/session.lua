@@ -277,10 +277,10 @@ function Session:valid_until()
   return self.alive and self.core:info().valid_until or 0
 end
 
---- Whether a request can expect a prompt reply: the session is connected, and no renewal of its lease is overdue.
+--- Whether a request can expect a prompt reply: the session is connected, and has had a reply since any lapse.
 ---@return boolean
 function Session:is_responsive()
-  return self.alive and self.connected and not (self.renewal and self.renewal.is_silent)
+  return self.alive and self.connected and not (self.renewal and self.renewal.lapsed == self.renewal.ends)
 end
 
 --- fn(code), once, when the session has ended for good. It must not wait. Returns what takes it

@@ -183,6 +183,19 @@ describe("the lease of a hold", function()
     assert.equal(1, select(2, scene.log:gsub("could not be renewed", "")))
   end)
 
+  it("lets a release wait for a slow server if nothing has lapsed", function()
+    local held
+    scene:start("holder", function(c, zk)
+      assert(c:lock("/x"):with(function()
+        scene.server:pause(12)
+        zk.sleep(11.8)
+      end))
+      held = c:lock("/x"):try()
+    end)
+    scene:run(20)
+    assert.truthy(held)
+  end)
+
   it("lets `share` compute again after a lapse", function()
     local calls, result = 0, nil
     scene:start("holder", function(c, zk)
@@ -334,16 +347,18 @@ describe("the lease of a hold", function()
       end)
     end
 
-    for _, name in ipairs({ "queue", "tasks" }) do
+    for _, name in ipairs({ "queue", "tasks", "once" }) do
       it(("but spends one in %s on the use of a hold that lapsed before"):format(name), function()
         local calls = 0
         scene:start("holder", function(c)
           local old = assert(c:lock("/old"):acquire({ grace = 0 }))
           old.lost:wait()
-          JOBS[name](c, function()
-            calls = calls + 1
-            return nil, calls < 3 and old.lost.reason or nil
-          end, true)
+          for _ = 1, 2 do
+            JOBS[name](c, function()
+              calls = calls + 1
+              return nil, calls < 3 and old.lost.reason or nil
+            end, true)
+          end
         end)
         scene:outage()
         scene:run(30)
@@ -597,6 +612,18 @@ describe("the lease of a hold", function()
       end)
     end
 
+    it("ends a campaign if it uses a hold that was lost before the term", function()
+      local failure
+      scene:start("holder", function(c)
+        local old = assert(c:lock("/old"):acquire({ grace = 0 }))
+        old.lost:wait()
+        failure = select(2, pcall(RECIPES.election, c, nil, function() must(old:sleep(1)) end))
+      end)
+      scene:outage()
+      scene:run(10)
+      assert.matches("LOST: lock /old", failure)
+    end)
+
     it("does not end a campaign with ZKLUA_API=0.1 if a lapse caused it", function()
       local terms = 0
       scene = new_scene({ ZKLUA_API = "0.1" })
@@ -616,6 +643,7 @@ describe("the lease of a hold", function()
       NONODE = function(term) assert(term:set("/missing", "")) end,
       TIMEOUT = function(_, zk) assert(zk.timeout(1, zk.sleep, 2)) end,
       ["was released"] = function(term) term:release() must(term:set("/", "")) end,
+      ["state is NOTCONNECTED"] = function() error("state is NOTCONNECTED") end,
       ["a bug"] = function(term) error(term:sleep(1000) or "a bug") end,
     }) do
       it("ends a campaign if it has another cause: " .. name, function()
