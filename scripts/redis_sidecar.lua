@@ -6,13 +6,11 @@
 -- Always start Redis like that: as a replica of itself, it is read-only until its sidecar promotes it.
 -- A killed or paused sidecar cannot demote its Redis, which then stays writable beside the next primary:
 -- have the service manager stop Redis when the sidecar exits. Nor can it demote a hung Redis in time.
--- Replication is asynchronous, so a failover can lose writes: many, if the replica was far behind.
--- After the first start, only a Redis with the key MARKER is promoted, since an empty one would erase its replicas.
--- If none has that key, as after a restart of all, delete the node STARTED.
+-- Replication is asynchronous, so a failover can lose writes. Any Redis can be promoted, and an empty one
+-- then erases its replicas: turn on persistence, and let a new Redis replicate before a failover.
 local zk = require "zklua"
 
 local ADDRESS = "^(.+):(%d+)$"
-local MARKER, STARTED = "sidecar:marker", "/demo/redis-started"
 local host, port = (arg[1] or ""):match(ADDRESS)
 assert(host, "usage: redis_sidecar.lua HOST:PORT")
 local c = assert(zk.connect({ session_timeout = 6, wait = false }))
@@ -20,8 +18,8 @@ local election = c:election("/demo/redis", { id = arg[1], grace = 3 }) -- 3 s to
 
 ---@type fun(...: string): string|nil, string
 local function redis(...) -- without -e, redis-cli exits with status 0 after an error reply
-  local r, why = zk.run({ "redis-cli", "-e", "-h", host, "-p", port, ... }, { stderr = "capture", timeout = 1 })
-  return r and r.code == 0 and r.stdout or nil, (r and r.stderr or why or ""):match("[^\n]*")
+  local r, why = zk.run({ "redis-cli", "-e", "-h", host, "-p", port, ... }, { stderr = "capture" })
+  return r and r.code == 0 and r.stdout or nil, r and r.stderr or why or ""
 end
 
 local function demote() -- keeps trying, and so keeps the leadership, until Redis is read-only or down
@@ -29,48 +27,28 @@ local function demote() -- keeps trying, and so keeps the leadership, until Redi
     redis("CLIENT", "KILL", "TYPE", "normal") -- an interrupted promotion may still be in a connection
     local ok, why = redis("REPLICAOF", host, port)
     if ok or why:find("Connection refused") then return end
-    print("cannot demote Redis: " .. why)
+    print("cannot demote Redis: " .. why:match("[^\n]*"))
   until not zk.sleep(0.2)
 end
 
 local function follow()
   repeat -- also when the leader is unchanged, because Redis may have restarted
     local leader = election:leader()
-    if leader then
-      local ok, why = redis("REPLICAOF", leader.id:match(ADDRESS))
-      if not ok and not why:find("^CANCELLED") then print("cannot follow the leader: " .. why) end
-    end
+    if leader then redis("REPLICAOF", leader.id:match(ADDRESS)) end
   until not zk.sleep(0.5)
-end
-
----@return any ok, string why
-local function may_promote()
-  local count, why = redis("EXISTS", MARKER)
-  if not count then return nil, why end
-  if count == "0\n" and c:exists(STARTED) ~= false then return nil, "Redis has not replicated the key " .. MARKER end
-  return redis("REPLICAOF", host, port) -- a Redis that refuses this could not be demoted
-end
-
----@type fun(has_started: any): any
-local function mark(has_started)
-  return redis("SET", MARKER, "1") and (has_started or assert(c:ensure(STARTED)))
 end
 
 zk.shield(demote) -- a killed sidecar may have left a primary
 local follower = zk.spawn(follow)
 repeat -- in the main task, whose cleanup after SIGTERM has no time limit
   assert(election:campaign(function(term)
-    local ok, obstacle = may_promote()
-    if not ok then return print("not promoted: " .. obstacle) end
     local _, why = pcall(function()
       follower:cancel()
       follower:wait()
       assert(redis("REPLICAOF", "NO", "ONE"))
-      local has_started = mark()
       print("primary")
       while assert(redis("ROLE")):find("^master") do
         assert(term:sleep(0.5))
-        has_started = mark(has_started) -- Redis may have refused or evicted the key
       end
       return "Redis is no longer the primary" -- it has restarted, perhaps empty: let a replica take over
     end)
