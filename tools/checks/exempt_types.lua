@@ -21,6 +21,7 @@
 ---@field _node zklua.Ephemeral
 ---@field _over "released"|"lost"|nil
 ---@field _depth integer
+---@field _since number
 ---@field _scoped boolean|nil
 ---@field _scopes integer|nil
 ---@field _is_shared boolean|nil
