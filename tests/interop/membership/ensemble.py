@@ -96,7 +96,7 @@ class Ensemble:
     async def settle(self, joiners=()):
         """Waits until all members and the joiners serve. Returns the leader."""
         began = revived = self.clock()
-        attempt, tick = 0, self.servers[1].tick_ms / 1000
+        attempt, tick = 0, self.servers[min(self.servers)].tick_ms / 1000
         while True:
             self.check_processes()
             self.repair({*self.members, *joiners})

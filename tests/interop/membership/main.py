@@ -73,7 +73,7 @@ class Run:
             command = apache_command(options.faults > 0) if is_apache else [os.path.abspath(options.zklua), "server"]
             servers[number] = Server(number, is_apache, net.enter(number) + command, folder, options.tick,
                                      options.faults > 0)
-        self.ensemble = Ensemble(servers, net, self.random, self.clock)
+        self.servers, self.ensemble = servers, Ensemble(servers, net, self.random, self.clock)
         self.history = history.History(options.apache)
         self.load = load.Load(self.history, self.clock, random.Random(options.seed), options.sabotage != "no-sync")
         self.outcomes, self.faults, self.windows = Counter(), Counter(), defaultdict(list)
@@ -204,12 +204,12 @@ def show(listed):
     return " ".join(str(number) if listed[number].votes else f"({number})" for number in sorted(listed))
 
 
-def main():
-    options = parse_options()
+def execute(create_run, options):
+    """Performs a run in a temporary folder. Returns the exit status."""
     signal.signal(signal.SIGTERM, lambda *_: os._exit(143))  # process 1 of a namespace would ignore it
     folder = Path(tempfile.mkdtemp(prefix="zklua-membership-"))
     print(f"seed {options.seed}, files in {folder}", flush=True)
-    run = Run(options, folder)
+    run = create_run(options, folder)
     try:
         asyncio.run(run.run())
         passed = run.report()
@@ -217,7 +217,7 @@ def main():
         print(f"FAILED: {failure}")
         passed = False
     finally:
-        for server in run.ensemble.servers.values():
+        for server in run.servers.values():
             server.kill()
     if passed and not options.keep:
         shutil.rmtree(folder)
@@ -225,4 +225,4 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(execute(Run, parse_options()))

@@ -45,6 +45,12 @@ class Network:
         ip(*(f"rule add {rule}" for rule in rules))
         self.rules += rules
 
+    def abort(self, number, peers):
+        """Aborts a server's connections to the peers. Returns whether there were any, and the kernel can do that."""
+        selection = " or ".join(f"dst {host(peer)}" for peer in peers)
+        command = [*self.enter(number), "ss", "--kill", "--tcp", "--numeric", "--no-header", selection]
+        return bool(subprocess.run(command, capture_output=True, check=True).stdout)
+
     def heal(self):
         if self.rules:
             ip(*(f"rule del {rule}" for rule in self.rules))

@@ -15,12 +15,15 @@ SYNC_LIMIT, INIT_LIMIT = 5, 20
 APACHE_JARS = "build/apache/usr/share/java"
 
 
-def apache_command(impatient):
-    class_path = os.environ.get("ZKLUA_SPECS_APACHE") or ":".join(
+def apache_class_path():
+    return os.environ.get("ZKLUA_SPECS_APACHE") or ":".join(
         f"{os.path.realpath(APACHE_JARS)}/{name}.jar" for name in ("zookeeper-jute", "zookeeper"))
+
+
+def apache_command(impatient):
     # By default, a server that has been partitioned repeats its vote only once a minute.
     election = ["-Dzookeeper.fastleader.maxNotificationInterval=500"] if impatient else []
-    return ["java", "-cp", class_path + ":/usr/share/java/slf4j-simple.jar", "-Xmx256m", "-XX:+UseSerialGC",
+    return ["java", "-cp", apache_class_path() + ":/usr/share/java/slf4j-simple.jar", "-Xmx256m", "-XX:+UseSerialGC",
             "-XX:-UsePerfData", "-XX:TieredStopAtLevel=1", "-Djava.net.preferIPv4Stack=true",
             "-Dorg.slf4j.simpleLogger.showDateTime=true", "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS",
             *election, "org.apache.zookeeper.server.quorum.QuorumPeerMain"]
