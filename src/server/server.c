@@ -90,6 +90,7 @@ static void init_lists(struct zkl_server *server)
     zkl_list_init(&server->changed);
     zkl_list_init(&server->handshakes);
     zkl_list_init(&server->stopped);
+    zkl_list_init(&server->blocked);
     zkl_list_init(&server->resting);
     zkl_list_init(&server->early);
     zkl_list_init(&server->logins.asked);

@@ -321,8 +321,10 @@ int64_t zkl_connection_session(const struct zkl_connection *connection)
 
 /* --- the end ------------------------------------------------------------------ */
 
-void zkl_deferred_free(struct zkl_server *server, struct zkl_deferred *deferred)
+void zkl_deferred_free(struct zkl_connection *connection, struct zkl_deferred *deferred)
 {
+    struct zkl_server *server = connection->server;
+    connection->reserved -= deferred->reserved;
     zkl_list_remove(&deferred->link);
     server->deferred_bytes -= deferred->size;
     zkl_release(&server->connections_account.hook, deferred, sizeof *deferred + deferred->size);
@@ -331,7 +333,7 @@ void zkl_deferred_free(struct zkl_server *server, struct zkl_deferred *deferred)
 static void forget_deferred(struct zkl_connection *connection)
 {
     while (!zkl_list_empty(&connection->deferred)) {
-        zkl_deferred_free(connection->server,
+        zkl_deferred_free(connection,
                           ZKL_LIST_ELEMENT(connection->deferred.next, struct zkl_deferred, link));
     }
 }

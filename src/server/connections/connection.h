@@ -28,12 +28,10 @@ struct zkl_operation {
     void (*serve)(const struct zkl_read *read);
 };
 
-/* What has to wait so that answers keep their order: a read behind its session's write, a sync;
- * and, while the output is full, the answers to proposals behind such reads. */
+/* What has to wait so that answers keep their order: a read behind its session's write, a sync. */
 enum zkl_deferred_kind {
     ZKL_DEFERRED_REQUEST, /* bytes: header and record */
-    ZKL_DEFERRED_CODE,    /* an answer that is nothing but `code` */
-    ZKL_DEFERRED_ANSWER   /* bytes: a frame, ready to go out */
+    ZKL_DEFERRED_CODE     /* an answer that is nothing but `code` */
 };
 struct zkl_deferred {
     struct zkl_list link;
@@ -43,6 +41,7 @@ struct zkl_deferred {
     int64_t asked_ms;           /* when it came in */
     int32_t xid, code;
     enum zkl_ending ending;     /* of the connection, once this is answered */
+    uint64_t reserved;          /* bytes of output that its reply is expected to need */
     size_t size;
     uint8_t bytes[];
 };
@@ -66,6 +65,11 @@ struct zkl_read_ahead {
     size_t unscanned;   /* bytes at the end of `input`, from the start of a frame */
     bool has_room;      /* for more input, as of the last scan */
     bool peer_closed;
+};
+
+/* requests/reply_size.c: the sizes of a connection's writes since it last had none pending. */
+struct zkl_write_sizes {
+    uint64_t largest, total;
 };
 
 /* Idle, with a session, all of it fits into 1 KB. */
@@ -99,8 +103,10 @@ struct zkl_connection {
     struct zkl_watch_list watches;
     struct zkl_list proposals;     /* of zkl_proposal.on_connection, oldest first */
     struct zkl_list deferred;
+    uint64_t reserved;             /* by all of `deferred` */
+    struct zkl_write_sizes write_sizes;
     struct zkl_list waiting;       /* in a proposal's waiters, or a session's close_waiters */
-    struct zkl_list stopped;       /* in server->stopped */
+    struct zkl_list stopped;       /* in server->stopped, or in server->blocked */
     struct zkl_list resting;       /* in server->resting, or in server->early */
     struct zkl_list pinged;        /* in server->forwards, while pings wait */
     uint8_t pings, pings_given;    /* so many, of which the leader was asked for these */
@@ -135,7 +141,7 @@ void zkl_connection_update(struct zkl_connection *connection);
 bool zkl_connection_takes(const struct zkl_connection *connection);
 
 /* Removes it from its connection's list. */
-void zkl_deferred_free(struct zkl_server *server, struct zkl_deferred *deferred);
+void zkl_deferred_free(struct zkl_connection *connection, struct zkl_deferred *deferred);
 
 void zkl_connection_end(struct zkl_connection *connection, enum zkl_ending ending);
 /* All there are, at once. */
@@ -156,6 +162,8 @@ void zkl_connection_asks(struct zkl_connection *connection);
 void zkl_connection_answered(struct zkl_connection *connection);
 /* Whether a write may be taken from it now; if not, its input waits for those before. */
 bool zkl_connection_may_write(struct zkl_connection *connection);
+/* Takes no more requests from it until its own are answered. No other connection waits behind it. */
+void zkl_connection_block(struct zkl_connection *connection);
 /* Whether one that was stopped may go on; and it is the next that is asked. */
 bool zkl_connection_goes_on(const struct zkl_connection *connection);
 void zkl_connection_soon(struct zkl_connection *connection);

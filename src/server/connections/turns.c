@@ -1,6 +1,7 @@
-/* Whose requests are looked at now. Who has to wait stands in one of three lists of the server, and
+/* Whose requests are looked at now. Who has to wait stands in one of four lists of the server, and
  * its input waits with it: in `stopped` while too much waits for the disk or the leader, in
- * `resting` for its turn to ask for much work, in `early` until this server is as far as it is. */
+ * `blocked` while it waits for its own requests, in `resting` for its turn to ask for much work, in
+ * `early` until this server is as far as it is. */
 #include "server/connections/connection.h"
 
 #define NODES_PER_REST_MS 200 /* looked at in less than a tenth of that time */
@@ -30,6 +31,12 @@ bool zkl_connection_may_write(struct zkl_connection *connection)
     if (!writes_are_full(server)) return true;
     zkl_list_push(&server->stopped, &connection->stopped);
     return false;
+}
+
+void zkl_connection_block(struct zkl_connection *connection)
+{
+    zkl_list_remove(&connection->stopped);
+    zkl_list_push(&connection->server->blocked, &connection->stopped);
 }
 
 bool zkl_connection_goes_on(const struct zkl_connection *connection)

@@ -151,6 +151,7 @@ static void take_request(struct zkl_connection *connection, struct zkl_slice bod
         }
         break;
     case ZKL_WRITES:
+        zkl_reply_size_note_write(connection, body.size);
         if (zkl_learns(server)) {
             forward_write(connection, header, &reader);
         } else {

@@ -4,8 +4,12 @@
  * an earlier request of its session is not answered yet: then it is deferred until that one's
  * proposal is applied. A sync is deferred behind all proposals there are, at a learner behind the
  * leader's answer to it, at a leader also behind a quorum's confirmation. So answers leave in
- * the order of their requests, and nobody waits for another session's disk. Where reads behind an
- * earlier write are held up by a full output, the answer to a proposal goes in between them.
+ * the order of their requests, and nobody waits for another session's disk.
+ *
+ * A deferred read must run before its connection's next write is applied, even if the output is full
+ * by then. So it reserves room for its reply (reply_size.c), and a connection that has no more room
+ * is blocked until all its requests are answered.
+ *
  * A ping has no place in that order: clients match its answer by a reserved xid, and ignore its zxid.
  * Only the C client up to 3.4.6 does not; it is among those that send no readOnly byte.
  *
@@ -72,36 +76,32 @@ static void wait_for_first(struct zkl_connection *connection)
     }
 }
 
-/* In no list yet. NULL: out of memory, and the connection is ending. */
-static struct zkl_deferred *make(struct zkl_connection *connection, enum zkl_deferred_kind kind,
-                                 int64_t after_turn, size_t size)
+/* Behind all others. NULL: out of memory, and the connection is ending. */
+static struct zkl_deferred *defer(struct zkl_connection *connection, const struct turn *turn,
+                                  enum zkl_deferred_kind kind, struct zkl_slice bytes)
 {
     struct zkl_server *server = connection->server;
     struct zkl_deferred *deferred =
-        zkl_allocate(&server->connections_account.hook, sizeof *deferred + size);
+        zkl_allocate(&server->connections_account.hook, sizeof *deferred + bytes.size);
     if (deferred == NULL) {
         zkl_connection_starve(connection, "out of memory for its request");
         return NULL;
     }
     *deferred = (struct zkl_deferred) {
         .kind = kind,
-        .after_turn = after_turn,
+        .after_turn = turn->number,
+        .after = turn->after,
         .asked_ms = server->clock.now_ms,
-        .size = size,
+        .reserved = kind == ZKL_DEFERRED_REQUEST ? zkl_reply_size_predict(connection, bytes) : 0,
+        .size = bytes.size,
     };
-    server->deferred_bytes += size;
-    return deferred;
-}
-
-/* Behind all others. NULL as above. */
-static struct zkl_deferred *defer(struct zkl_connection *connection, const struct turn *turn,
-                                  enum zkl_deferred_kind kind, struct zkl_slice bytes)
-{
-    struct zkl_deferred *deferred = make(connection, kind, turn->number, bytes.size);
-    if (deferred == NULL) return NULL;
-    deferred->after = turn->after;
     if (bytes.size > 0) memcpy(deferred->bytes, bytes.base, bytes.size);
     zkl_list_push(&connection->deferred, &deferred->link);
+    server->deferred_bytes += bytes.size;
+    connection->reserved += deferred->reserved;
+    if (zkl_connection_waiting(connection) + connection->reserved > ZKL_OUTPUT_STOP) {
+        zkl_connection_block(connection);
+    }
     zkl_connection_asks(connection);
     wait_for_first(connection);
     return deferred;
@@ -148,7 +148,6 @@ static void serve(struct zkl_connection *connection, struct zkl_slice body, int6
 static void answer_deferred(struct zkl_connection *connection, const struct zkl_deferred *deferred)
 {
     struct zkl_slice bytes = { deferred->bytes, deferred->size };
-    uint8_t *room;
     switch (deferred->kind) {
     case ZKL_DEFERRED_REQUEST:
         serve(connection, bytes, connection->server->clock.now_ms - deferred->asked_ms);
@@ -156,29 +155,29 @@ static void answer_deferred(struct zkl_connection *connection, const struct zkl_
     case ZKL_DEFERRED_CODE:
         zkl_reply_header(connection, deferred->xid, deferred->code);
         break;
-    case ZKL_DEFERRED_ANSWER:
-        room = zkl_connection_room(connection, bytes.size);
-        if (room == NULL) return;
-        memcpy(room, bytes.base, bytes.size);
-        zkl_connection_commit(connection, bytes.size);
-        break;
     }
     if (deferred->ending != ZKL_STAYS) zkl_connection_end(connection, deferred->ending);
+}
+
+/* A read whose turn has come may wait for room in the output only if no write follows it. */
+static bool waits_for_room(const struct zkl_connection *connection)
+{
+    return zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP &&
+           zkl_list_empty(&connection->proposals);
 }
 
 void zkl_order_resume(struct zkl_connection *connection)
 {
     struct zkl_server *server = connection->server;
     while (connection->phase == ZKL_CONNECTION_OPEN && !zkl_list_empty(&connection->deferred) &&
-           zkl_connection_waiting(connection) <= ZKL_OUTPUT_STOP) {
+           !waits_for_room(connection)) {
         struct zkl_deferred *deferred =
             ZKL_LIST_ELEMENT(connection->deferred.next, struct zkl_deferred, link);
         if (deferred->after_turn > server->turn) break;
         zkl_list_remove(&deferred->link);
-        server->deferred_bytes -= deferred->size;
         zkl_connection_answered(connection);
         answer_deferred(connection, deferred);
-        zkl_release(&server->connections_account.hook, deferred, sizeof *deferred + deferred->size);
+        zkl_deferred_free(connection, deferred);
     }
     if (connection->phase == ZKL_CONNECTION_OPEN) wait_for_first(connection);
 }
@@ -228,32 +227,6 @@ bool zkl_order_ends(const struct zkl_connection *connection)
 
 /* --- answers to proposals ----------------------------------------------------- */
 
-/* Behind what was deferred for earlier proposals, before what is for this one and later ones. */
-static void defer_answer(struct zkl_connection *connection, const struct zkl_proposal *proposal,
-                         size_t size, enum zkl_ending ending)
-{
-    int64_t turn = proposal->turn;
-    struct zkl_deferred *deferred = make(connection, ZKL_DEFERRED_ANSWER, turn, size);
-    if (deferred == NULL) return;
-    deferred->ending = ending;
-    struct zkl_writer writer = { deferred->bytes, size, 0 };
-    zkl_reply_write(&writer, proposal);
-    struct zkl_list *before = &connection->deferred;
-    while (before->previous != &connection->deferred &&
-           ZKL_LIST_ELEMENT(before->previous, struct zkl_deferred, link)->after_turn >= turn) {
-        before = before->previous;
-    }
-    zkl_list_push(before, &deferred->link);
-    zkl_connection_asks(connection);
-}
-
-static bool held_up(const struct zkl_connection *connection, const struct zkl_proposal *proposal)
-{
-    return !zkl_list_empty(&connection->deferred) &&
-           ZKL_LIST_ELEMENT(connection->deferred.next, struct zkl_deferred, link)->after_turn <
-               proposal->turn;
-}
-
 void zkl_order_answer(struct zkl_connection *connection, const struct zkl_proposal *proposal)
 {
     enum zkl_ending ending =
@@ -261,10 +234,6 @@ void zkl_order_answer(struct zkl_connection *connection, const struct zkl_propos
     struct zkl_writer writer = { NULL, 0, 0 };
     zkl_reply_write(&writer, proposal);
     size_t size = writer.size;
-    if (held_up(connection, proposal)) {
-        defer_answer(connection, proposal, size, ending);
-        return;
-    }
     writer = (struct zkl_writer) { zkl_connection_room(connection, size), size, 0 };
     if (writer.base == NULL) return;
     zkl_reply_write(&writer, proposal);

@@ -121,16 +121,33 @@ bool zkl_connection_defer_close(struct zkl_connection *connection)
 
 /* --- the periodic check ---------------------------------------------------------- */
 
-static uint32_t find_allowance(const struct zkl_list *stopped)
+static uint32_t count_of(const struct zkl_list *list)
 {
     uint32_t count = 0;
-    for (const struct zkl_list *link = stopped->next; link != stopped; link = link->next) count++;
-    return count > ALLOWANCES_MAX / ALLOWANCE_MAX ? ALLOWANCES_MAX / count : ALLOWANCE_MAX;
+    for (const struct zkl_list *link = list->next; link != list; link = link->next) count++;
+    return count;
 }
 
 int64_t zkl_read_ahead_deadline(const struct zkl_server *server)
 {
-    return zkl_list_empty(&server->stopped) ? ZKL_NEVER : server->read_ahead_ms;
+    bool is_idle = zkl_list_empty(&server->stopped) && zkl_list_empty(&server->blocked);
+    return is_idle ? ZKL_NEVER : server->read_ahead_ms;
+}
+
+static void check_all(struct zkl_list *list, uint32_t allowance)
+{
+    struct zkl_list *next, *link = list->next;
+    for (; link != list; link = next) {
+        struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection, stopped);
+        next = link->next; /* an answer can end the connection */
+        struct zkl_read_ahead *ahead = &connection->read_ahead;
+        ahead->allowance = allowance;
+        scan(connection);
+        /* With a full output, the client shows that it is alive by reading. */
+        bool is_full = zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP;
+        if (!ahead->has_room && !ahead->peer_closed && !is_full) renew(connection);
+        zkl_connection_update(connection);
+    }
 }
 
 void zkl_read_ahead_tick(struct zkl_server *server)
@@ -138,15 +155,9 @@ void zkl_read_ahead_tick(struct zkl_server *server)
     if (server->clock.now_ms < zkl_read_ahead_deadline(server)) return;
     int64_t interval_ms = server->options.session_timeout_min_ms / CHECKS_PER_TIMEOUT + 1;
     server->read_ahead_ms = server->clock.now_ms + zkl_earlier(interval_ms, INTERVAL_MAX_MS);
-    uint32_t allowance = find_allowance(&server->stopped);
-    struct zkl_list *next, *link = server->stopped.next;
-    for (; link != &server->stopped; link = next) {
-        struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection, stopped);
-        next = link->next; /* an answer can end the connection */
-        struct zkl_read_ahead *ahead = &connection->read_ahead;
-        ahead->allowance = allowance;
-        scan(connection);
-        if (!ahead->has_room && !ahead->peer_closed) renew(connection);
-        zkl_connection_update(connection);
-    }
+    uint32_t count = count_of(&server->stopped) + count_of(&server->blocked);
+    uint32_t allowance = count > ALLOWANCES_MAX / ALLOWANCE_MAX ? ALLOWANCES_MAX / count
+                                                                : ALLOWANCE_MAX;
+    check_all(&server->stopped, allowance);
+    check_all(&server->blocked, allowance);
 }

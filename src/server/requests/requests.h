@@ -101,6 +101,12 @@ void zkl_moves_hear(struct zkl_connection *connection);
  * behind its header. */
 void zkl_request_keep(struct zkl_connection *connection, int32_t op, struct zkl_reader reader);
 
+/* reply_size.c */
+/* Call it before the write becomes a proposal. */
+void zkl_reply_size_note_write(struct zkl_connection *connection, size_t size);
+/* `body` is the header and record of a read. */
+uint64_t zkl_reply_size_predict(const struct zkl_connection *connection, struct zkl_slice body);
+
 /* order.c */
 /* A request without a transaction: now, or in its turn. */
 void zkl_order_read(struct zkl_connection *connection, int32_t op, struct zkl_slice body);

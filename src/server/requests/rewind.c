@@ -62,7 +62,7 @@ static bool put_deferred(struct zkl_connection *connection, struct zkl_buffer *f
             return false;
         }
         zkl_connection_answered(connection);
-        zkl_deferred_free(connection->server, deferred);
+        zkl_deferred_free(connection, deferred);
     }
     return true;
 }

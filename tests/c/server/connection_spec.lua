@@ -164,7 +164,7 @@ describe("a connection", function()
       assert.is_true(h.server:count().memory_bytes < 24 * MIB)
       c.stuck = false
       c:take_output()
-      h:drain()
+      h:settle()
       local answers = c:receive()
       assert.are.equal(44, #answers)
       assert.are.equal(first, answers[1].xid)

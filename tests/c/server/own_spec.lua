@@ -107,10 +107,12 @@ describe("what is the connection's own", function()
     end)
 
     it("no more often where they are still being made", function()
-      c:create("/e", { flags = 1 })
-      assert.are.equal(2, ask(c, "/none", 3))
+      for i = 1, 101 do
+        c:create("/e" .. i, { flags = 1 })
+      end
+      assert.are.equal(101 + 1, ask(c, "/none", 3))
       h:after(100)
-      assert.are.equal(2, #c:receive()) -- one is few
+      assert.are.equal(1, #c:receive())
     end)
   end)
 

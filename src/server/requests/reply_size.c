@@ -1,0 +1,69 @@
+/* Predicts the size of the reply to a deferred read, for order.c. The read will see the writes that
+ * are pending now, so any write of its own connection is assumed to change the node that it reads.
+ * Other sessions can make the prediction too low; then ZKL_OUTPUT_CLOSE limits the output. */
+#include "server/requests/requests.h"
+#include "server/transactions/overlay.h"
+
+enum { FIXED_SIZE = 128, UNKNOWN_SIZE = ZKL_OUTPUT_STOP };
+
+void zkl_reply_size_note_write(struct zkl_connection *connection, size_t size)
+{
+    struct zkl_write_sizes *writes = &connection->write_sizes;
+    if (zkl_list_empty(&connection->proposals)) *writes = (struct zkl_write_sizes) { 0 };
+    if (size > writes->largest) writes->largest = size;
+    writes->total += size;
+}
+
+static uint64_t larger(uint64_t one, uint64_t other)
+{
+    return one > other ? one : other;
+}
+
+/* The size of the node's data, ACL or list of children. */
+static uint64_t content_size(const struct zkl_connection *connection,
+                             const struct zkl_request *request)
+{
+    const struct zkl_server *server = connection->server;
+    if (request->path.base == NULL) return 0;
+    const struct zkl_node *node = zkl_tree_find(&server->tree, request->path);
+    struct zkl_write_sizes own = { 0 };
+    if (!zkl_list_empty(&connection->proposals)) own = connection->write_sizes;
+    if (request->op == ZKL_OP_GET_DATA) {
+        struct zkl_record prepared;
+        zkl_overlay_look(server->prep.overlay, &server->tree, request->path, &prepared);
+        return larger(larger(own.largest, node != NULL ? node->data_size : 0),
+                      prepared.exists ? (uint64_t)prepared.stat.data_length : 0);
+    }
+    if (request->op == ZKL_OP_GET_ACL) {
+        return own.largest + (node != NULL ? zkl_acls_list(server->tree.acls, node->acl).size : 0);
+    }
+    if (node == NULL) return own.total;
+    return own.total + 4 * (uint64_t)zkl_node_children_count(node) + zkl_node_names_size(node);
+}
+
+uint64_t zkl_reply_size_predict(const struct zkl_connection *connection, struct zkl_slice body)
+{
+    struct zkl_reader reader = { body.base, body.base + body.size, false };
+    struct zkl_request_header header;
+    struct zkl_request request, part;
+    zkl_request_header_read(&reader, &header);
+    zkl_request_read(&reader, header.op, &request);
+    uint64_t size = FIXED_SIZE + body.size;
+    if (reader.failed) return size;
+    switch (header.op) {
+    case ZKL_OP_GET_DATA:
+    case ZKL_OP_GET_ACL:
+    case ZKL_OP_GET_CHILDREN:
+    case ZKL_OP_GET_CHILDREN2:
+        return size + content_size(connection, &request);
+    case ZKL_OP_MULTI_READ:
+        while (zkl_multi_next_operation(&request.operations, &part)) {
+            size += FIXED_SIZE + content_size(connection, &part);
+        }
+        return size;
+    case ZKL_OP_GET_EPHEMERALS:
+        return size + UNKNOWN_SIZE;
+    default:
+        return size;
+    }
+}

@@ -1,0 +1,127 @@
+-- Pipelines whose replies do not fit into a connection's output.
+local ensemble = require("c.server.ensemble")
+local host = require("c.server.host")
+
+local LARGE = ("x"):rep(500000)
+local MIB = 1024 * 1024
+
+for _, role in ipairs({ "standalone server", "leader", "follower" }) do
+  describe("a pipeline at a " .. role, function()
+    local all, h, c, other
+
+    before_each(function()
+      if role == "standalone server" then
+        h = host.new()
+        all, c, other = h, h:attach(), h:attach()
+      else
+        all = ensemble.new(1)
+        h = all.members[role == "leader" and 1 or 2]
+        c, other = all:attach(h), all:attach(h)
+      end
+      other:create("/x")
+      other:create("/big")
+      all:settle()
+      other:receive()
+    end)
+
+    after_each(function()
+      all:free()
+    end)
+
+    --- Sends a write, `count` reads of /big, and a read and a write of /x. The client reads no reply yet.
+    local function send(count, name, fields)
+      c.stuck = true
+      c:set("/x", "old")
+      for _ = 1, count do
+        c:send(name or "get", fields or { path = "/big" })
+      end
+      c:get("/x", true)
+      c:set("/x", "new")
+      all:settle()
+    end
+
+    local function expect_order()
+      c.stuck = false
+      c:take_output()
+      all:settle()
+      local replies = c:receive()
+      assert.are.equal("changed", table.remove(replies, #replies - 1).event)
+      assert.are.equal("old", replies[#replies - 1].result.data)
+      assert.are.equal(c.xid, #replies)
+      for i, reply in ipairs(replies) do
+        assert.are.same({ i, 0 }, { reply.xid, reply.code })
+        assert.is_true(i == 1 or tonumber(reply.zxid) >= tonumber(replies[i - 1].zxid))
+      end
+    end
+
+    local function expect_bounded_order()
+      assert.is_true(h.server:count().memory_bytes < 16 * MIB)
+      expect_order()
+    end
+
+    it("does not let a write pass large reads", function()
+      other:set("/big", LARGE)
+      all:settle()
+      send(40)
+      expect_bounded_order()
+    end)
+
+    it("does not let it pass reads of a value that the pipeline itself makes large", function()
+      c:set("/big", LARGE)
+      send(40, "multi_read", { operations = { { op = host.op.get, path = "/big" } } })
+      expect_bounded_order()
+    end)
+
+    it("does not let it pass listings that the pipeline itself makes large", function()
+      for i = 1, 50 do
+        c:create("/big/" .. LARGE:sub(1, 10000) .. i)
+      end
+      send(40, "get_children")
+      expect_bounded_order()
+    end)
+
+    it("does not let it pass reads of a value that another session is making large", function()
+      other:set("/big", LARGE)
+      send(40)
+      if role == "follower" then -- it has not learned of that write yet
+        expect_order()
+      else
+        expect_bounded_order()
+      end
+    end)
+
+    it("commits small writes together, although there are reads between them", function()
+      for _ = 1, 200 do
+        c:set("/x", "value")
+        c:get("/x")
+      end
+      assert.are.equal(400, h.server:count().outstanding)
+    end)
+
+    it("of a client that does not read leaves the other sessions their pipelines", function()
+      c:set("/big", LARGE)
+      send(2000)
+      local before = h.server:count().outstanding
+      for _ = 1, 100 do
+        other:set("/x", "other")
+      end
+      assert.are.equal(before + 100, h.server:count().outstanding)
+      all:settle()
+      assert.are.equal(100, #other:receive())
+    end)
+
+    it("does not keep the session of a client that has stopped reading", function()
+      other:set("/big", LARGE)
+      other:send("close")
+      send(2000)
+      for _ = 1, 130 do
+        all:set_time(h.now + 100)
+        for _, member in ipairs(all.members or { h }) do
+          member.server:tick()
+        end
+        all:settle()
+      end
+      assert.are.equal(0, h.server:count().sessions)
+    end)
+  end)
+end
