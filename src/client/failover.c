@@ -45,7 +45,6 @@ static bool awaits_read(const struct zkl_client *client)
 
 static bool may_leave(const struct zkl_client *client)
 {
-    static const uint8_t no_password[ZKL_PASSWORD_SIZE];
     const struct zkl_session *session = &client->session;
     if (client->failover.delay_ms == ZKL_FAILOVER_OFF || session->endpoints.count < 2 ||
         client->adaptation.single_link || main_attempt(client)->phase == ZKL_PHASE_NONE) {
@@ -58,7 +57,7 @@ static bool may_leave(const struct zkl_client *client)
     }
     /* On a read-only server the second link looks for a writable one already. ClickHouse Keeper,
      * which a C program does not detect, cannot resume a session and gives it no password. */
-    return !session->readonly && memcmp(session->password, no_password, ZKL_PASSWORD_SIZE) != 0;
+    return !session->readonly && zkl_session_has_password(session);
 }
 
 /* Whether the server owes an answer to a login, to credentials or to restored watches. */

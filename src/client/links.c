@@ -3,8 +3,16 @@
 #include <string.h>
 
 #include "client/internal.h"
+#include "wire/early_ping.h"
+#include "wire/writer.h"
 
 /* --- handshake and ping ------------------------------------------------------ */
+
+static void write_record(struct zkl_writer *writer, const struct zkl_request *request)
+{
+    zkl_request_write(writer, request);
+    if (request->op == ZKL_OP_PING && request->flags != 0) zkl_write_i32(writer, request->flags);
+}
 
 /* Measured first. */
 bool zkl_client_write_request(struct zkl_client *client, size_t index, int32_t xid,
@@ -13,7 +21,7 @@ bool zkl_client_write_request(struct zkl_client *client, size_t index, int32_t x
     struct zkl_buffer *prelude = &client->links[index].prelude;
     struct zkl_request_header header = { xid, request->op };
     struct zkl_writer writer = { NULL, 0, 0 };
-    zkl_request_write(&writer, request);
+    write_record(&writer, request);
     size_t size = 4 + ZKL_REQUEST_HEADER_SIZE + writer.size;
     if (!zkl_buffer_reserve(prelude, size)) {
         zkl_client_fail_link(client, index, ZKL_REASON_NOMEM, "out of memory for a request", false);
@@ -22,7 +30,7 @@ bool zkl_client_write_request(struct zkl_client *client, size_t index, int32_t x
     writer = (struct zkl_writer) { zkl_buffer_end(prelude), size, 0 };
     size_t start = zkl_frame_begin(&writer);
     zkl_request_header_write(&writer, &header);
-    zkl_request_write(&writer, request);
+    write_record(&writer, request);
     zkl_frame_end(&writer, start);
     ZKL_ASSERT(writer.size == size);
     zkl_buffer_commit(prelude, size);
@@ -64,9 +72,13 @@ void zkl_client_send_handshake(struct zkl_client *client, size_t index)
 void zkl_client_send_ping(struct zkl_client *client)
 {
     size_t main = client->session.main;
-    struct zkl_request request = { .op = ZKL_OP_PING };
+    struct zkl_attempt *attempt = &client->session.attempts[main];
+    /* ClickHouse Keeper would read a ping's record as the start of the next frame. */
+    bool asks_early = !attempt->has_pinged && zkl_session_has_password(&client->session);
+    struct zkl_request request = { .op = ZKL_OP_PING, .flags = asks_early ? ZKL_EARLY_PING : 0 };
     if (!zkl_client_write_request(client, main, ZKL_XID_PING, &request)) return;
-    client->session.attempts[main].ping_ms = client->now_ms;
+    attempt->ping_ms = client->now_ms;
+    attempt->has_pinged = true;
 }
 
 /* --- AUTH and REARM ----------------------------------------------------------- */

@@ -464,6 +464,12 @@ static int64_t ping_time(const struct zkl_session *session, bool backlog)
     return greater(due_ms, link->ping_after_ms);
 }
 
+bool zkl_session_has_password(const struct zkl_session *session)
+{
+    static const uint8_t zeros[ZKL_PASSWORD_SIZE];
+    return memcmp(session->password, zeros, sizeof zeros) != 0;
+}
+
 bool zkl_session_needs_ping(const struct zkl_session *session, int64_t now_ms)
 {
     return ping_time(session, false) <= now_ms;

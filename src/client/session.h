@@ -63,6 +63,7 @@ struct zkl_attempt { /* one link, as the session sees it */
     int64_t heard_ms, sent_ms;
     int64_t ping_ms;      /* when the ping in flight was sent, or ZKL_NEVER */
     int64_t ping_after_ms; /* the next one is not sent before this */
+    bool has_pinged;
 };
 
 /* What time has brought. */
@@ -170,6 +171,8 @@ void zkl_session_start_anonymous(struct zkl_session *session, int64_t patience_m
 void zkl_session_answered_at(struct zkl_session *session, int64_t sent_ms);
 /* Whether a ping is due on the main link, and none is in flight. */
 bool zkl_session_needs_ping(const struct zkl_session *session, int64_t now_ms);
+/* False at ClickHouse Keeper, whose passwords are all zeros. */
+bool zkl_session_has_password(const struct zkl_session *session);
 void zkl_session_heard(struct zkl_session *session, size_t index, int64_t now_ms);
 void zkl_session_sent(struct zkl_session *session, size_t index, int64_t now_ms);
 
