@@ -358,6 +358,7 @@ static int method_event(lua_State *L)
         [ZKL_NEWS_LOGIN] = "login",
         [ZKL_NEWS_TTL] = "ttl",
         [ZKL_NEWS_TTL_353] = "ttl353",
+        [ZKL_NEWS_LEASE] = "lease",
         [ZKL_NEWS_MULTI_READ] = "multiread",
     };
     struct zkl_hosted *hosted = zkl_check_server(L);

@@ -259,7 +259,7 @@ void zkl_apply(struct zkl_server *server, struct zkl_proposal *proposal)
         .proposal = proposal,
         .zxid = proposal->header.zxid,
         .learned = proposal->learned,
-        .told = server->serving || server->hold.active,
+        .told = server->serving || server->holds,
     };
     ZKL_ASSERT(server->zxid < effects.zxid);
     server->zxid = effects.zxid;

@@ -5,7 +5,7 @@
  * in the same order: with its transaction, which takes the proposal's place (commit.c), or with a
  * SYNC. A sync is over once all that was learned before its answer has happened here.
  *
- * A leader keeps its own clients' syncs, pings and resumed sessions in the same lists: see
+ * A leader keeps its own clients' syncs and resumed sessions in the same lists: see
  * requests/leader_syncs.c. */
 #ifndef ZKLUA_SERVER_FORWARDS_H
 #define ZKLUA_SERVER_FORWARDS_H
@@ -32,11 +32,7 @@ struct zkl_forwards {
     size_t given_bytes;     /* of those that the leader has */
     struct zkl_list comers; /* connections whose session it is to be asked about */
     struct zkl_list asked;  /* it was */
-    struct zkl_list pings;  /* connections that wait for the answer to one (requests/pings.c) */
-    struct zkl_list pings_given; /* which hangs on a question that the leader has */
-    bool asks_for_pings;
-    bool asks_anyway;    /* zkl_server_ask_leader */
-    int64_t batch_round; /* at a leader: the round that confirms `pings_given` and `asked` */
+    int64_t batch_round;    /* at a leader: the round that confirms `asked` and the leases' batch */
 };
 
 /* requests/forward.c */

@@ -64,7 +64,7 @@ void zkl_hold_begin(struct zkl_server *server)
             continue;
         }
         keeps_any = each->held = true;
-        zkl_list_remove(&each->pinged);
+        zkl_lease_await(each);
         zkl_connection_update(each);
     }
     if (!keeps_any) {
@@ -73,15 +73,14 @@ void zkl_hold_begin(struct zkl_server *server)
         return;
     }
     zkl_forwards_suspend(server);
-    if (server->hold.active) return; /* a role that ends before it serves gains no time */
-    server->hold = (struct zkl_hold) { true, server->clock.now_ms + server->options.tick_time_ms };
+    server->holds = true;
 }
 
 void zkl_server_end_hold(struct zkl_server *server, struct zkl_clock clock)
 {
-    if (!server->hold.active) return;
+    if (!server->holds) return;
     server->clock = clock;
-    server->hold.active = false;
+    server->holds = false;
     for (struct zkl_connection *each = NULL; (each = next_held(server, each));) {
         zkl_connection_end(each, ZKL_CLOSE_AT_ONCE);
     }
@@ -102,8 +101,8 @@ static bool has_whole_history(const struct zkl_server *server, int64_t epoch)
 
 void zkl_hold_rejoin(struct zkl_server *server, int64_t epoch)
 {
-    if (!server->hold.active) return;
-    if (server->clock.now_ms >= server->hold.until_ms || !has_whole_history(server, epoch)) {
+    if (!server->holds) return;
+    if (!has_whole_history(server, epoch)) {
         zkl_server_end_hold(server, server->clock);
         return;
     }
@@ -115,20 +114,17 @@ void zkl_hold_rejoin(struct zkl_server *server, int64_t epoch)
         each->unproven = true;
         each->session->askers = ZKL_ASKERS_HERE;
         /* A new leader knows only the timeout that the session was created with. */
-        zkl_sessions_touch(&server->sessions, each->session, server->clock.now_ms);
+        zkl_lease_renew_now(each);
     }
     zkl_forwards_forget(server);
 }
 
 void zkl_hold_release(struct zkl_server *server)
 {
-    if (!server->hold.active || !zkl_lets_clients_in(server)) return;
-    server->hold.active = false;
+    if (!server->holds || !zkl_lets_clients_in(server)) return;
+    server->holds = false;
     for (struct zkl_connection *each = NULL; (each = next_held(server, each));) {
-        int pings = each->pings;
         each->held = false;
-        each->pings = each->pings_given = 0;
-        while (pings-- > 0) zkl_ping_take(each);
         zkl_connection_show(each);
         zkl_connection_soon(each);
     }

@@ -2,16 +2,12 @@
  *
  * Before an election, a member applies its whole log, which may end with transactions that are never
  * committed. They fire watches and answer requests as usual, but a held connection sends none of that
- * output. It is sent only if the member serves again with the same history, which proves all of it. */
+ * output. It is sent only if the member serves again with the same history, which proves all of it.
+ * Its lease (connections/lease.h) keeps running meanwhile. */
 #ifndef ZKLUA_SERVER_HOLD_H
 #define ZKLUA_SERVER_HOLD_H
 
 #include "zklua/server.h"
-
-struct zkl_hold {
-    bool active;
-    int64_t until_ms;
-};
 
 /* When a role ends. Closes the connections that cannot be kept. */
 void zkl_hold_begin(struct zkl_server *server);

@@ -115,7 +115,7 @@ void zkl_server_list_versioned_members(struct zkl_server *server, struct zkl_sli
     uint8_t *data = node != NULL ? zkl_pool_take(&tree->pool, list.size) : NULL;
     if (data == NULL) return;
     /* A client that reconnects notices a new list when it sets its watches again; a held one cannot. */
-    if (server->hold.active &&
+    if (server->holds &&
         (node->data_size != list.size || memcmp(node->data, list.base, list.size) != 0)) {
         zkl_reply_event(server, ZKL_WATCH_CHANGED, zkl_text("/zookeeper/config"), node->acl,
                         server->zxid);
@@ -146,6 +146,7 @@ void zkl_server_start(struct zkl_server *server, struct zkl_clock clock)
 
 static void stop_serving(struct zkl_server *server)
 {
+    zkl_leases_cancel_batch(&server->leases);
     zkl_prep_forget_unshown(server);
     zkl_history_cut(&server->history, zkl_prep_last_zxid(server));
     zkl_list_remove(&server->reap_cursor);
@@ -157,7 +158,7 @@ static void stop_serving(struct zkl_server *server)
 void zkl_server_retire(struct zkl_server *server, struct zkl_clock clock)
 {
     server->clock = clock;
-    server->hold.active = false;
+    server->holds = false;
     zkl_connection_end_all(server);
     if (zkl_is_read_only(server)) zkl_sessions_free(&server->read_only_sessions);
     zkl_forwards_forget(server);
@@ -195,7 +196,7 @@ int64_t zkl_server_deadline(const struct zkl_server *server)
                                   zkl_connection_early_deadline(server));
         if (!zkl_learns(server)) deadline_ms = zkl_earlier(deadline_ms, zkl_reap_deadline(server));
     }
-    if (server->hold.active) deadline_ms = zkl_earlier(deadline_ms, server->hold.until_ms);
+    deadline_ms = zkl_earlier(deadline_ms, zkl_leases_deadline(&server->leases));
     deadline_ms = zkl_earlier(deadline_ms, zkl_connection_rest_deadline(server));
     deadline_ms = zkl_earlier(deadline_ms, zkl_read_ahead_deadline(server));
     if (zkl_list_empty(&server->handshakes)) return deadline_ms;
@@ -244,7 +245,6 @@ void zkl_server_tick(struct zkl_server *server, struct zkl_clock clock)
 {
     server->clock = clock;
     if (server->failed) return;
-    if (clock.now_ms >= server->hold.until_ms) zkl_server_end_hold(server, clock);
     bool judges = server->serving && zkl_judges(server);
     if (zkl_is_read_only(server)) zkl_read_only_expire(server);
     zkl_read_ahead_tick(server);

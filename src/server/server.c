@@ -96,6 +96,7 @@ static void init_lists(struct zkl_server *server)
     zkl_list_init(&server->logins.asked);
     zkl_list_init(&server->reap_cursor);
     zkl_forwards_init(&server->forwards);
+    zkl_leases_init(&server->leases, &server->connections_account.hook);
     zkl_map_init(&server->addresses, &server->connections_account.hook);
     zkl_blocks_init(&server->blocks, &server->connections_account);
 }

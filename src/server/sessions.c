@@ -277,6 +277,10 @@ void zkl_sessions_restart(struct zkl_sessions *sessions, int64_t now_ms, bool le
         take_out(sessions, session);
         session->closing = false;
         session->askers = ZKL_ASKERS_ANY;
+        /* Its lease at another member may rely on the logged timeout. */
+        if (session->connection == NULL && session->timeout_ms < session->logged_timeout_ms) {
+            session->timeout_ms = session->logged_timeout_ms;
+        }
     }
     sessions->learns = learns;
     if (learns) return;

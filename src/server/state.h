@@ -4,6 +4,7 @@
 #define ZKLUA_SERVER_STATE_H
 
 #include "server/audit.h"
+#include "server/connections/lease.h"
 #include "server/connections/watches.h"
 #include "server/forwards.h"
 #include "server/history.h"
@@ -105,7 +106,7 @@ struct zkl_server {
     struct zkl_clock clock;         /* of the current call */
     enum zkl_role role;             /* while `serving` */
     int64_t epoch;                  /* in which it serves, or served last */
-    struct zkl_hold hold;
+    bool holds;                     /* connections between two roles: hold.h */
     bool serving, failed;
     bool heard_password;            /* in the current feed */
     bool opening;                   /* a leader whose first transaction is not committed yet */
@@ -122,6 +123,7 @@ struct zkl_server {
     struct zkl_sessions read_only_sessions; /* while the role is ZKL_READ_ONLY: read_only.h */
     struct zkl_watches_table watches;
     struct zkl_forwards forwards;
+    struct zkl_leases leases;
     int64_t zxid;                   /* committed */
     int64_t turn;                   /* over, with all before it: requests/order.c */
     /* While a log is replayed: transactions below fuzzy_zxid are not compared with their digest,

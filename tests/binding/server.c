@@ -90,6 +90,7 @@ static void read_options(lua_State *L, struct zkl_server_options *options)
         .apache_passwords = zkl_testing_bool_field(L, 1, "apache_passwords"),
         .ttl_nodes = zkl_testing_bool_field(L, 1, "ttl_nodes"),
         .enforce_quota = zkl_testing_bool_field(L, 1, "enforce_quota"),
+        .early_pings = zkl_testing_bool_field(L, 1, "early_pings"),
         .skip_acl = zkl_testing_bool_field(L, 1, "skip_acl"),
         .reconfig_enabled = zkl_testing_bool_field(L, 1, "reconfig_enabled"),
         .local_sessions = zkl_testing_bool_field(L, 1, "local_sessions"),
@@ -457,7 +458,7 @@ static int server_event(lua_State *L)
     static const char *const KINDS[] = { "none",    "new",   "moved",  "closed",   "expired",
                                          "refused", "ahead", "limit",  "protocol", "slow",
                                          "nomem",   "stall", "full",   "late",     "digest",
-                                         "login",   "ttl",   "ttl353", "multiread" };
+                                         "login",   "ttl",   "ttl353", "lease",    "multiread" };
     struct zkl_server *server = to_object(L)->server;
     struct zkl_server_event event;
     zkl_server_peek_event(server, &event);

@@ -224,9 +224,6 @@ static bool ping(struct zkl_member *member)
             zkl_channel_end(following->channel, known ? ZKL_MEMBER_LOST : ZKL_MEMBER_REFUSED, why);
             timed_out = true;
         } else if (following->stage >= ZKL_ASKED) {
-            bool missed = following->channel->heard_ms < following->pinged_ms;
-            following->missed_pings = missed ? following->missed_pings + 1 : 0;
-            following->pinged_ms = member->clock.now_ms;
             zkl_channel_say(following->channel, ZKL_PACKET_PING, leader->logged, ZKL_NO_DATA);
         }
     }
@@ -243,23 +240,6 @@ static bool is_deserted(const struct zkl_member *member)
     if (leader->phase >= ZKL_OPENING) return !zkl_leader_has_quorum(member, ZKL_HOLDS);
     return leader->epoch != 0 &&
            member->clock.now_ms - leader->quorum_ms >= member->options.tick_time_ms;
-}
-
-/* Whether a quorum may have elected another leader early, which is about to expire the sessions of our
- * clients. Most client libraries take any reply for proof of their session, so reads have to stop, too.
- * Counting pings leaves out a pause of this process. */
-static bool may_be_replaced(const struct zkl_member *member)
-{
-    const struct zkl_member_options *options = &member->options;
-    int64_t limit_ms = (int64_t)options->failover_delay_ms + options->tick_time_ms / 2;
-    struct zkl_ids silent;
-    if (options->failover_delay_ms == ZKL_FAILOVER_OFF) return false;
-    zkl_ids_clear(&silent);
-    for (struct zkl_following *each = NULL; (each = zkl_next_of(member->leader, each));) {
-        int64_t silent_ms = (int64_t)each->missed_pings * (options->tick_time_ms / 2);
-        if (each->probes && silent_ms > limit_ms) zkl_ids_add(&silent, each->channel->id);
-    }
-    return silent.count > 0 && zkl_config_is_quorum(member->config, &silent);
 }
 
 /* Whether this voter votes for data of a later epoch. He would win the next election, and all that was
@@ -297,9 +277,6 @@ static const char *find_end(struct zkl_member *member)
     }
     if (is_outdated(member)) return "stopped leading: a voter has accepted a later epoch";
     if (is_deserted(member)) return "stopped leading: quorum lost, too few followers remain";
-    if (may_be_replaced(member)) {
-        return "stopped leading: a quorum does not respond, and may have elected another leader";
-    }
     if (leader->phase >= ZKL_OPENING && zkl_server_epoch_spent(member->server)) {
         return "stopped leading: the zxid counter of this epoch is exhausted";
     }
@@ -348,7 +325,7 @@ enum zkl_leader_outcome zkl_leader_tick(struct zkl_member *member)
     const char *why = find_end(member);
     if (why != NULL) {
         zkl_member_leave(member, why);
-        bool hears_too_few = timed_out || may_be_replaced(member) || leader->phase == ZKL_GATHERING;
+        bool hears_too_few = timed_out || leader->phase == ZKL_GATHERING;
         return hears_too_few ? ZKL_LEADER_HEARS_TOO_FEW : ZKL_LEADER_TICKED;
     }
     zkl_leader_run_rounds(member);

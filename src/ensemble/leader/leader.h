@@ -64,9 +64,6 @@ struct zkl_following {
     int64_t reconfig;                     /* proposed to it, and its commit not yet; 0: none */
     int64_t requested;                    /* the last valid reconfig that it has forwarded */
     int64_t stored_list;                  /* the last version that it has reported; 0: none */
-    bool probes;                          /* so it takes part in early failover */
-    int64_t pinged_ms;                    /* the last time */
-    int32_t missed_pings;                 /* in a row, with nothing heard after them */
     struct zkl_patience patience;
     struct zkl_learner_pings pings;
     struct zkl_buffer answers; /* struct zkl_answer, in order */

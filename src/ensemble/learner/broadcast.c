@@ -166,7 +166,7 @@ static void on_revalidate(struct zkl_member *member, struct zkl_slice data)
     if (session_id == ZKL_SESSION_OF_NOBODY) {
         for (size_t at = ZKL_REVALIDATED_SIZE; at + sizeof(int64_t) <= data.size;
              at += sizeof(int64_t)) {
-            zkl_server_drop_pings(member->server, zkl_load_i64(data.base + at));
+            zkl_server_not_renewed(member->server, zkl_load_i64(data.base + at));
         }
     }
     if (member->relay != NULL && session_id != 0 && zkl_relay_answer(member, session_id, valid))

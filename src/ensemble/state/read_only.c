@@ -14,17 +14,23 @@ void zkl_read_only_restart(struct zkl_member *member)
 {
     if (member->read_only.serves) zkl_server_retire(member->server, member->clock);
     member->read_only = (struct zkl_read_only) { .begin_ms = ZKL_NEVER };
-    /* A new or wiped member would tell its clients that no node exists, and a foreign one would
-     * show them the nodes of another ensemble. Suspect data may lack acknowledged writes. */
-    bool has_data = member->held.zxid > 0 && !zkl_identity_is_foreign(member) &&
-                    !zkl_member_data_is_suspect(member);
-    if (member->options.read_only && member->state == ZKL_LOOKING && has_data) schedule(member);
+    if (member->state == ZKL_LOOKING) schedule(member);
+}
+
+/* A new or wiped member would tell its clients that no node exists, and a foreign one would
+ * show them the nodes of another ensemble. Suspect data may lack acknowledged writes. */
+static bool has_data(const struct zkl_member *member)
+{
+    return member->held.zxid > 0 && !zkl_identity_is_foreign(member) &&
+           !zkl_member_data_is_suspect(member);
 }
 
 void zkl_read_only_tick(struct zkl_member *member)
 {
     if (member->clock.now_ms < member->read_only.begin_ms) return;
     zkl_server_end_hold(member->server, member->clock);
+    member->read_only.begin_ms = ZKL_NEVER;
+    if (!member->options.read_only || !has_data(member)) return;
     if (!zkl_server_serve_read_only(member->server, member->clock)) {
         schedule(member);
         return;

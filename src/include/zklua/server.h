@@ -19,7 +19,8 @@
  * Promises (each is an assertion or a property of the simulation):
  *  - nothing leaves that is not durable: no reply, event, zxid or session; prep judges a
  *    request by the tree plus all that was prepared before it, readers see the tree only;
- *  - what a connection's owner sent is answered in the order it came (auth may overtake);
+ *  - what a connection's owner sent is answered in the order it came (auth may overtake, and
+ *    so may pings if the client asks for that);
  *  - an event leaves before any reply that could show what it tells;
  *  - committed cannot fail: prep has reserved what it needs. Where a reply or an event finds
  *    no memory, that connection is closed;
@@ -105,6 +106,7 @@ struct zkl_server_options {
     bool omits_session_paths;       /* closeSessionTxn.enabled=false */
     bool ignores_digests;           /* digest.enabled=false: those of a disk or a leader */
     bool logs_multi_create2;        /* create2InMulti.enabled */
+    bool early_pings;               /* earlyPingReplies */
     bool enforce_quota, skip_acl, reconfig_enabled;
     bool local_sessions;            /* localSessionsEnabled: as a leader, it accepts writes of
                                        sessions that only a learner knows */
@@ -424,7 +426,7 @@ bool zkl_server_epoch_spent(const struct zkl_server *server);
 /* Every connection is to be closed at once; what waits on them is never answered. What next_txn
  * has given can still be committed, what it has not is forgotten. */
 void zkl_server_retire(struct zkl_server *server, struct zkl_clock clock);
-/* Like retire, but connections with a session are held for up to one tick: they keep their watches, and
+/* Like retire, but connections with a session are held while their leases last: they keep their watches, and
  * are neither read nor given new output. They continue at the next serve, which declares that every
  * transaction applied meanwhile is in the ensemble's history: otherwise call end_hold first. Requests
  * that the history does not answer are then repeated, unless they could take effect twice; in that case
@@ -493,7 +495,7 @@ void zkl_server_judge_reconfigs(struct zkl_server *server, struct zkl_reconfig_j
 /* No session has this id. A learner asks its leader for it, behind what it has said of others: the answer
  * shows that all of that was taken. */
 #define ZKL_SESSION_OF_NOBODY (-1)
-/* Has a learner ask that question even if no ping waits, unless it is unanswered. */
+/* Has a learner ask that question even if no lease needs it, unless it is unanswered. */
 void zkl_server_ask_leader(struct zkl_server *server);
 
 /* What a learner's clients want of the leader: first who comes with a session, then requests in the
@@ -520,8 +522,8 @@ bool zkl_server_next_touched(struct zkl_server *server, int64_t *session_id, int
 void zkl_server_synced(struct zkl_server *server, struct zkl_clock clock);
 void zkl_server_revalidated(struct zkl_server *server, int64_t session_id, bool valid,
                             struct zkl_clock clock);
-/* The leader did not renew this session: the pings that wait for it are never answered. */
-void zkl_server_drop_pings(struct zkl_server *server, int64_t session_id);
+/* The leader did not renew this session: its answer extends no lease and confirms no ping. */
+void zkl_server_not_renewed(struct zkl_server *server, int64_t session_id);
 
 /* At the leader, from the learner with this zkl_learner_number: a REQUEST that is not a
  * sync. It becomes exactly one transaction, an error if need be. A session that is another
@@ -572,10 +574,11 @@ enum zkl_news {
                                   At most once a minute, and until the next the text stays */
     ZKL_NEWS_DIGEST,           /* behind the leader's transaction `number` the tree is not what the
                                   leader's was; told again once it has been */
-    ZKL_NEWS_LOGIN,     /* refused, and `detail` says why; so are `number` more since the last that
+    ZKL_NEWS_LOGIN,   /* refused, and `detail` says why; so are `number` more since the last that
                                   was told. At most one a second; the text stays until the next */
-    ZKL_NEWS_TTL,       /* the tree has TTL nodes, and `ttl_nodes` is off; once */
-    ZKL_NEWS_TTL_353,   /* it has TTL nodes of Apache 3.5.3, and `ttl_353` is off; once */
+    ZKL_NEWS_TTL,     /* the tree has TTL nodes, and `ttl_nodes` is off; once */
+    ZKL_NEWS_TTL_353, /* it has TTL nodes of Apache 3.5.3, and `ttl_353` is off; once */
+    ZKL_NEWS_LEASE,   /* closed before its session, of `number` ms, can expire; `detail` says why */
     ZKL_NEWS_MULTI_READ /* rejected: its reply of `number` bytes exceeds `limit`; at most once a
                            minute */
 };

@@ -53,6 +53,7 @@ const struct zkl_cfg_key zkl_cfg_keys[] = {
     { "maxSessionTimeout", NUMBER(session_timeout_max_ms, -1), UNSET(-1), .without_file = "60000",
       .flags = FILE_ONLY },
     { "globalOutstandingLimit", "1000", NUMBER(outstanding, 1), .syntax = DECODED_INT, .below = 1 },
+    { "earlyPingReplies", "false", SWITCH(early_pings, STRICT) }, /* zklua only */
     { "jute.maxbuffer", DIGITS(ZKL_REQUEST_SIZE_MAX_DEFAULT), WITH(zkl_cfg_request_size),
       RANGE(1024, INT32_MAX), .syntax = DECODED_INT, .below = USE_DEFAULT, .flags = BARE_PROPERTY },
     { "jute.maxbuffer.extrasize", NUMBER(txn_extra_size, 1), .syntax = DECODED_INT, .below = 1024,

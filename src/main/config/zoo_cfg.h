@@ -120,7 +120,7 @@ struct zkl_zoo_cfg {
     int32_t slow_sync_ms, slow_request_ms, outstanding, request_size_max;
     int64_t memory_mib_max;                                 /* 0: none */
     bool autocreate, db_autocreate, trust_empty_snapshot;
-    bool ttl_353, logs_session_paths, logs_multi_create2, writes_digest;
+    bool ttl_353, logs_session_paths, logs_multi_create2, writes_digest, early_pings;
     enum zkl_compression compression; /* of snapshots */
     int32_t data_file_mode;           /* 0600 or 0640 */
     int32_t multi_read_max; /* jute.maxbuffer, even above ZKL_REQUEST_SIZE_LIMIT; 0: not set */

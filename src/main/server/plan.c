@@ -175,6 +175,7 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
             .ttl_353 = cfg->ttl_353 && cfg->ttl_nodes,
             .omits_session_paths = !cfg->logs_session_paths,
             .ignores_digests = !cfg->writes_digest,
+            .early_pings = cfg->early_pings,
             .logs_multi_create2 = cfg->logs_multi_create2,
             .enforce_quota = cfg->enforce_quota,
             .skip_acl = cfg->skip_acl,

@@ -108,7 +108,8 @@ static void init_connection(struct zkl_connection *connection, struct zkl_server
     zkl_list_init(&connection->proposals);
     zkl_list_init(&connection->deferred);
     zkl_list_init(&connection->waiting);
-    zkl_list_init(&connection->pinged);
+    zkl_list_init(&connection->lease.link);
+    connection->lease.place.index = ZKL_HEAP_NOWHERE;
     zkl_list_init(&connection->stopped);
     zkl_list_init(&connection->resting);
     zkl_watch_list_init(&connection->watches, connection);
@@ -378,7 +379,7 @@ void zkl_connection_end(struct zkl_connection *connection, enum zkl_ending endin
     server->outstanding -= connection->outstanding;
     connection->outstanding = 0;
     zkl_list_remove(&connection->waiting);
-    zkl_list_remove(&connection->pinged);
+    zkl_lease_forget(connection);
     zkl_list_remove(&connection->stopped);
     zkl_list_remove(&connection->resting);
     /* Who does not take its last output is not waited for. */
@@ -411,8 +412,21 @@ void zkl_connection_starve(struct zkl_connection *connection, const char *detail
     zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
 }
 
+void zkl_connection_end_lease(struct zkl_connection *connection)
+{
+    bool is_idle = connection->session != NULL && zkl_list_empty(&connection->lease.link);
+    zkl_news(connection->server, ZKL_NEWS_LEASE, connection, connection->session_id,
+             connection->timeout_ms,
+             is_idle ? "this server has read no request or heartbeat from the client"
+                     : "no leader with a quorum has renewed it; check the other members");
+    zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
+}
+
 void zkl_connection_expire(struct zkl_server *server)
 {
+    for (struct zkl_connection *due; (due = zkl_leases_tick(server)) != NULL;) {
+        zkl_connection_end_lease(due);
+    }
     while (!zkl_list_empty(&server->handshakes)) {
         struct zkl_connection *connection =
             ZKL_LIST_ELEMENT(server->handshakes.next, struct zkl_connection, in_time);

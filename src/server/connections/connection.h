@@ -58,7 +58,15 @@ struct zkl_login {
 /* Of a connection, that wait for a leader's word; what is above that is not answered. */
 #define ZKL_PINGS_MAX 100
 
-/* requests/read_ahead.c: the pings in the input of a stopped connection. */
+/* requests/pings.c */
+struct zkl_pings {
+    bool are_early;
+    bool is_confirmed;   /* the next ordered ping */
+    uint8_t unconfirmed; /* at most one, unless they are early */
+    uint8_t covered;     /* of these, by the batch in flight */
+};
+
+/* requests/read_ahead.c: the early pings in the input of a stopped connection. */
 struct zkl_read_ahead {
     uint32_t allowance; /* bytes that are read beyond the first frame; 0: none */
     uint32_t pings;     /* the first so many in `input` were taken already */
@@ -108,8 +116,8 @@ struct zkl_connection {
     struct zkl_list waiting;       /* in a proposal's waiters, or a session's close_waiters */
     struct zkl_list stopped;       /* in server->stopped, or in server->blocked */
     struct zkl_list resting;       /* in server->resting, or in server->early */
-    struct zkl_list pinged;        /* in server->forwards, while pings wait */
-    uint8_t pings, pings_given;    /* so many, of which the leader was asked for these */
+    struct zkl_lease lease;
+    struct zkl_pings pings;
     size_t outstanding;            /* requests that are not answered: proposals and deferred */
     struct zkl_buffer input;       /* the beginning of a frame; frames while reading is stopped */
     struct zkl_read_ahead read_ahead;
@@ -149,6 +157,8 @@ void zkl_connection_end_all(struct zkl_server *server);
 /* For bytes that are not ZooKeeper's, or because memory is refused. */
 void zkl_connection_refuse(struct zkl_connection *connection, int64_t number, const char *detail);
 void zkl_connection_starve(struct zkl_connection *connection, const char *detail);
+/* Ends it at once, because its session may expire soon (lease.h). */
+void zkl_connection_end_lease(struct zkl_connection *connection);
 /* It is answered, or there is nobody left to answer. */
 void zkl_connection_forget_login(struct zkl_connection *connection);
 /* Those that took too long: before a session, or to take their last output. */
@@ -162,7 +172,8 @@ void zkl_connection_asks(struct zkl_connection *connection);
 void zkl_connection_answered(struct zkl_connection *connection);
 /* Whether a write may be taken from it now; if not, its input waits for those before. */
 bool zkl_connection_may_write(struct zkl_connection *connection);
-/* Takes no more requests from it until its own are answered. No other connection waits behind it. */
+/* Takes no more requests from it until its own are answered, or its ping is confirmed. No other
+ * connection waits behind it. */
 void zkl_connection_block(struct zkl_connection *connection);
 /* Whether one that was stopped may go on; and it is the next that is asked. */
 bool zkl_connection_goes_on(const struct zkl_connection *connection);

@@ -145,8 +145,7 @@ void zkl_forward_claim(struct zkl_server *server, struct zkl_proposal *learned)
     }
     struct zkl_forwarding *forwarding = zkl_forwarding_first(&server->forwards.writes);
     if (forwarding == NULL || !is_answer(learned, forwarding)) return;
-    if (server->hold.active && learned->header.zxid >> 32 > server->epoch)
-        return; /* not its leader's */
+    if (server->holds && learned->header.zxid >> 32 > server->epoch) return; /* not its leader's */
     struct zkl_proposal *asked = &forwarding->proposal;
     end_syncs_before(server, asked->turn);
     if (learned->header.type == ZKL_OP_MULTI) set_answers(learned, forwarding);
@@ -173,9 +172,9 @@ void zkl_forward_claim(struct zkl_server *server, struct zkl_proposal *learned)
 void zkl_server_revalidated(struct zkl_server *server, int64_t session_id, bool valid,
                             struct zkl_clock clock)
 {
-    struct zkl_list *link = server->forwards.asked.next;
     server->clock = clock;
-    if (session_id == ZKL_SESSION_OF_NOBODY) zkl_pings_answer(server);
+    if (session_id == ZKL_SESSION_OF_NOBODY) zkl_intake_confirmed(server);
+    struct zkl_list *link = server->forwards.asked.next;
     for (; link != &server->forwards.asked; link = link->next) { /* as a rule it is the first */
         struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection, waiting);
         if (connection->session_id != session_id) continue;

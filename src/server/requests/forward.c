@@ -14,8 +14,6 @@ void zkl_forwards_init(struct zkl_forwards *forwards)
     zkl_list_init(&forwards->synced);
     zkl_list_init(&forwards->comers);
     zkl_list_init(&forwards->asked);
-    zkl_list_init(&forwards->pings);
-    zkl_list_init(&forwards->pings_given);
 }
 
 struct zkl_forwarding *zkl_forwarding_first(const struct zkl_list *list)
@@ -117,7 +115,8 @@ bool zkl_server_next_forward(struct zkl_server *server, struct zkl_forward *forw
         };
         return true;
     }
-    if (zkl_pings_ask(server)) {
+    if (server->leases.is_due && !server->leases.is_in_flight) {
+        zkl_leases_begin_batch(server);
         *forward = (struct zkl_forward) {
             .kind = ZKL_FORWARD_REVALIDATE,
             .session_id = ZKL_SESSION_OF_NOBODY,
@@ -171,5 +170,4 @@ void zkl_forwards_forget(struct zkl_server *server)
         }
     }
     forwards->late_count = 0;
-    forwards->asks_for_pings = false;
 }

@@ -27,6 +27,10 @@ static void attach(struct zkl_connection *connection, struct zkl_server_session 
     session->askers = ZKL_ASKERS_HERE;
     zkl_moves_attached(connection);
     zkl_list_remove(&connection->in_time);
+    if (!zkl_lease_attach(connection)) {
+        zkl_connection_end_lease(connection);
+        return;
+    }
     zkl_reply_connect(connection, session);
 }
 
@@ -62,7 +66,6 @@ static void reattach(struct zkl_connection *connection, struct zkl_server_sessio
         zkl_connection_end(session->connection, ZKL_CLOSE_AT_ONCE);
     }
     session->timeout_ms = timeout_ms;
-    zkl_sessions_touch(zkl_client_sessions(server), session, server->clock.now_ms);
     attach(connection, session);
 }
 
@@ -219,6 +222,8 @@ void zkl_handshake_take(struct zkl_connection *connection, struct zkl_slice body
         return;
     }
     connection->old_client = !record.has_readonly;
+    /* The C client up to 3.4.6, which is among the old ones, cannot take early replies. */
+    connection->pings.are_early = server->options.early_pings && !connection->old_client;
     server->tally.handshakes++;
     if (record.last_zxid_seen > server->zxid) {
         turn_away(connection, &record);
@@ -227,6 +232,10 @@ void zkl_handshake_take(struct zkl_connection *connection, struct zkl_slice body
     connection->timeout_ms = clamp_timeout(&server->options, record.timeout_ms);
     if (zkl_is_read_only(server)) {
         take_read_only(connection, &record);
+        return;
+    }
+    if (server->role != ZKL_STANDALONE && !zkl_lease_begin(connection)) {
+        zkl_connection_starve(connection, "out of memory for its session");
         return;
     }
     if (record.session_id != 0) {
@@ -246,6 +255,5 @@ void zkl_handshake_session_made(struct zkl_connection *connection,
 {
     ZKL_ASSERT(connection->phase == ZKL_CONNECTION_ATTACHING);
     attach(connection, session);
-    zkl_sessions_touch(&connection->server->sessions, session, connection->server->clock.now_ms);
     start_reading(connection);
 }

@@ -93,13 +93,10 @@ static void take_close(struct zkl_connection *connection, int32_t xid)
 }
 
 /* In read-only mode. false: the request is handled as in any other mode. */
-static bool take_read_only(struct zkl_connection *connection, struct zkl_request_header header,
-                           struct zkl_slice body)
+static bool take_read_only(struct zkl_connection *connection, struct zkl_request_header header)
 {
     struct zkl_server *server = connection->server;
-    if (header.op == ZKL_OP_PING) {
-        zkl_order_read(connection, header.op, body);
-    } else if (header.op == ZKL_OP_CLOSE_SESSION) {
+    if (header.op == ZKL_OP_CLOSE_SESSION) {
         /* Only a quorum can close a session of the ensemble. */
         struct zkl_server_session *session = connection->session;
         bool is_global = zkl_sessions_find(&server->sessions, session->id) != NULL;
@@ -133,7 +130,8 @@ static void take_request(struct zkl_connection *connection, struct zkl_slice bod
     }
     struct zkl_server_session *session = connection->session;
     if (session == NULL || session->closing) return; /* it has ended: nothing is answered */
-    zkl_sessions_touch(zkl_client_sessions(server), session, server->clock.now_ms);
+    bool has_renewed = header.op == ZKL_OP_PING && connection->pings.is_confirmed;
+    if (!has_renewed) zkl_lease_renew(connection);
     if (zkl_order_ends(connection)) return;
     if (operation->kind == ZKL_ASKS_FOR_SASL) {
         zkl_login_sasl(connection, header.xid, &reader);
@@ -141,11 +139,11 @@ static void take_request(struct zkl_connection *connection, struct zkl_slice bod
     }
     if (!zkl_login_lets_in(connection, header.xid)) return;
     if (zkl_rates_due(&server->rates)) zkl_request_keep(connection, header.op, reader);
-    if (zkl_is_read_only(server) && take_read_only(connection, header, body)) return;
+    if (zkl_is_read_only(server) && take_read_only(connection, header)) return;
     switch (operation->kind) {
     case ZKL_READS:
-        if (header.op == ZKL_OP_PING && server->role != ZKL_STANDALONE) {
-            zkl_ping_take(connection);
+        if (header.op == ZKL_OP_PING) {
+            zkl_ping_take(connection, body);
         } else {
             zkl_order_read(connection, header.op, body);
         }
@@ -200,6 +198,7 @@ static bool may_take(struct zkl_connection *connection, struct zkl_slice body)
     if (body.size < ZKL_REQUEST_HEADER_SIZE) return true;
     int32_t op = zkl_load_i32(body.base + OP_AT);
     if (zkl_operation_of(op)->kind == ZKL_WRITES) return zkl_connection_may_write(connection);
+    if (op == ZKL_OP_PING) return zkl_ping_may_take(connection, body);
     if (op != ZKL_OP_GET_EPHEMERALS) return true;
     size_t nodes = zkl_read_toil(connection, body);
     if (nodes == 0) return true;
@@ -352,6 +351,23 @@ void zkl_intake_wake(struct zkl_server *server)
     }
 }
 
+void zkl_intake_confirmed(struct zkl_server *server)
+{
+    struct zkl_leases *leases = &server->leases;
+    leases->is_in_flight = false;
+    while (!zkl_list_empty(&leases->batch)) {
+        struct zkl_connection *connection = ZKL_LIST_ELEMENT(leases->batch.next,
+                                                             struct zkl_connection, lease.link);
+        if (!zkl_lease_extend(connection, leases->batch_ms)) {
+            zkl_connection_end_lease(connection);
+        } else if (zkl_pings_confirm(connection)) {
+            zkl_list_remove(&connection->stopped);
+            go_on(connection);
+        }
+        zkl_connection_update(connection);
+    }
+}
+
 void zkl_intake_rested(struct zkl_server *server)
 {
     while (zkl_connection_rest_deadline(server) <= server->clock.now_ms) {
@@ -392,18 +408,11 @@ void zkl_connection_login(struct zkl_connection *connection, const struct zkl_lo
 
 /* A connection is not read while its output is backed up, so its pings are not seen. A client that
  * keeps taking a large reply is alive, however long the transfer lasts. */
-static void renew_reader(struct zkl_connection *connection)
-{
-    struct zkl_server *server = connection->server;
-    struct zkl_server_session *session = connection->session;
-    if (connection->phase != ZKL_CONNECTION_OPEN || connection->held) return;
-    if (session == NULL || session->closing) return;
-    zkl_sessions_touch(zkl_client_sessions(server), session, server->clock.now_ms);
-}
-
 void zkl_connection_sent(struct zkl_connection *connection, size_t size)
 {
-    if (size > 0 && zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP) renew_reader(connection);
+    if (size > 0 && !connection->held && zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP) {
+        zkl_lease_renew(connection);
+    }
     zkl_connection_wrote(connection, size);
     if (connection->phase != ZKL_CONNECTION_ENDING) {
         zkl_order_resume(connection);

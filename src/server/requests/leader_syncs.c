@@ -1,22 +1,22 @@
-/* What a leader's own clients wait for: syncs, pings and resumed sessions. A leader that was replaced
+/* What a leader's own clients wait for: syncs, leases and resumed sessions. A leader that was replaced
  * without noticing has stale data and no longer decides when sessions expire. So each of them waits
  * until a quorum has confirmed the leadership after it arrived.
  *
  * They pass through the lists of server/forwards.h like a learner's. Syncs: `fresh`, then `syncs`
- * while their round is unconfirmed, then `synced` until all earlier proposals are applied. Pings and
- * resumed sessions form one batch at a time, in `pings_given` and `asked`. */
+ * while their round is unconfirmed, then `synced` until all earlier proposals are applied. Resumed
+ * sessions wait in `asked` for the same round as the batch of connections/lease.h. */
 #include "server/requests/requests.h"
 #include "server/sync_rounds.h"
 
-static bool can_begin_batch(const struct zkl_forwards *forwards)
+static bool can_begin_batch(const struct zkl_server *server)
 {
-    return !forwards->asks_for_pings &&
-           !(zkl_list_empty(&forwards->pings) && zkl_list_empty(&forwards->comers));
+    return !server->leases.is_in_flight &&
+           (server->leases.is_due || !zkl_list_empty(&server->forwards.comers));
 }
 
 bool zkl_server_needs_round(const struct zkl_server *server)
 {
-    return !zkl_list_empty(&server->forwards.fresh) || can_begin_batch(&server->forwards);
+    return !zkl_list_empty(&server->forwards.fresh) || can_begin_batch(server);
 }
 
 void zkl_server_begin_round(struct zkl_server *server, int64_t round)
@@ -28,18 +28,17 @@ void zkl_server_begin_round(struct zkl_server *server, int64_t round)
         zkl_list_remove(&sync->proposal.link);
         zkl_list_push(&forwards->syncs, &sync->proposal.link);
     }
-    if (!can_begin_batch(forwards)) return;
-    zkl_pings_ask(server);
+    if (!can_begin_batch(server)) return;
+    zkl_leases_begin_batch(server);
     zkl_list_join(&forwards->asked, &forwards->comers);
-    forwards->asks_for_pings = true;
     forwards->batch_round = round;
 }
 
 void zkl_sessions_confirm_round(struct zkl_server *server, int64_t round)
 {
     struct zkl_forwards *forwards = &server->forwards;
-    if (!forwards->asks_for_pings || round < forwards->batch_round) return;
-    zkl_pings_answer(server);
+    if (!server->leases.is_in_flight || round < forwards->batch_round) return;
+    zkl_intake_confirmed(server);
     zkl_order_resume_all(&forwards->asked);
 }
 

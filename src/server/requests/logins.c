@@ -192,13 +192,10 @@ static bool name_client(struct zkl_connection *connection, const struct zkl_logi
 
 void zkl_login_answered(struct zkl_connection *connection, const struct zkl_login_answer *said)
 {
-    struct zkl_server *server = connection->server;
     int32_t xid = connection->login->xid;
     zkl_connection_forget_login(connection);
     /* Its pings have waited, too. */
-    if (connection->session != NULL) {
-        zkl_sessions_touch(&server->sessions, connection->session, server->clock.now_ms);
-    }
+    zkl_lease_renew(connection);
     if (said->result == ZKL_LOGIN_REFUSED) {
         refuse(connection, xid, said->why);
     } else if (said->result == ZKL_LOGIN_GOES_ON || name_client(connection, said)) {

@@ -67,7 +67,7 @@ void zkl_moves_note(struct zkl_server *server, const struct zkl_proposal *propos
     const struct zkl_txn_header *header = &proposal->header;
     if (proposal->connection != NULL) {
         proposal->connection->unproven = false;
-        if (!zkl_moves_rejected(proposal) && !server->hold.active)
+        if (!zkl_moves_rejected(proposal) && !server->holds)
             proposal->connection->superseded = false;
         return;
     }

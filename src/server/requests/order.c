@@ -10,9 +10,6 @@
  * by then. So it reserves room for its reply (reply_size.c), and a connection that has no more room
  * is blocked until all its requests are answered.
  *
- * A ping has no place in that order: clients match its answer by a reserved xid, and ignore its zxid.
- * Only the C client up to 3.4.6 does not; it is among those that send no readOnly byte.
- *
  * What is waited for has a turn, a number that grows, and turns are over in that order. Prep gives
  * one to each proposal. A learner gives one to what it forwards, long before there is a zxid. */
 #include <string.h>
@@ -212,7 +209,8 @@ void zkl_order_read(struct zkl_connection *connection, int32_t op, struct zkl_sl
         zkl_connection_starve(connection, "out of memory for its request");
         return;
     }
-    if ((op != ZKL_OP_PING || connection->old_client) && must_wait(connection, op, &turn)) {
+    bool is_early = op == ZKL_OP_PING && connection->pings.are_early;
+    if (!is_early && must_wait(connection, op, &turn)) {
         defer(connection, &turn, ZKL_DEFERRED_REQUEST, body);
     } else {
         serve(connection, body, 0);

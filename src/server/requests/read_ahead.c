@@ -2,8 +2,8 @@
  *
  * While too much waits for the disk or the leader, connections are stopped (connections/turns.c).
  * Normally that lasts a millisecond. Those that a periodic check finds stopped read on into their
- * input buffer, up to a limit, and the pings in it are taken ahead of the other requests. The frames
- * stay where they are, and are skipped in their turn.
+ * input buffer, up to a limit, which renews their sessions. Early pings in it (pings.c) are taken ahead
+ * of the other requests. The frames stay where they are, and are skipped in their turn.
  *
  * At the limit, the server cannot tell whether the client is alive, so it renews the session. */
 #include "base/moment.h"
@@ -28,28 +28,17 @@ static bool is_ping(struct zkl_slice body)
 static bool may_take_pings(const struct zkl_connection *connection)
 {
     const struct zkl_server *server = connection->server;
-    if (connection->old_client && server->role == ZKL_STANDALONE) return false; /* see order.c */
     return zkl_lets_clients_in(server) && connection->session != NULL &&
            !connection->session->closing && !zkl_order_ends(connection) &&
            (connection->let_in || server->options.auth_schemes.size == 0) &&
            zkl_connection_waiting(connection) <= ZKL_OUTPUT_STOP;
 }
 
-static void renew(struct zkl_connection *connection)
-{
-    struct zkl_server *server = connection->server;
-    zkl_server_renew(server, connection->session_id, server->clock);
-}
-
 static void take_ping(struct zkl_connection *connection, struct zkl_slice body)
 {
     connection->read_ahead.pings++;
-    renew(connection);
-    if (connection->server->role == ZKL_STANDALONE) {
-        zkl_order_read(connection, ZKL_OP_PING, body);
-    } else {
-        zkl_ping_take(connection);
-    }
+    zkl_lease_renew(connection);
+    zkl_ping_take(connection, body);
 }
 
 /* false: it cannot go on. An invalid frame is rejected in its turn. */
@@ -65,7 +54,7 @@ static bool take_pings(struct zkl_connection *connection)
         if (size < 0) return true;
         struct zkl_slice body = { at + LENGTH_SIZE, (size_t)size };
         ahead->unscanned -= LENGTH_SIZE + body.size;
-        if (is_ping(body)) take_ping(connection, body);
+        if (is_ping(body) && zkl_ping_is_early(connection, body)) take_ping(connection, body);
     }
     return false;
 }
@@ -90,7 +79,7 @@ void zkl_read_ahead_appended(struct zkl_connection *connection, size_t size)
 {
     connection->read_ahead.unscanned += size;
     if (connection->read_ahead.allowance == 0 || zkl_list_empty(&connection->stopped)) return;
-    renew(connection);
+    zkl_lease_renew(connection);
     scan(connection);
 }
 
@@ -145,7 +134,7 @@ static void check_all(struct zkl_list *list, uint32_t allowance)
         scan(connection);
         /* With a full output, the client shows that it is alive by reading. */
         bool is_full = zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP;
-        if (!ahead->has_room && !ahead->peer_closed && !is_full) renew(connection);
+        if (!ahead->has_room && !ahead->peer_closed && !is_full) zkl_lease_renew(connection);
         zkl_connection_update(connection);
     }
 }

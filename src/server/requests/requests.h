@@ -11,6 +11,8 @@
 void zkl_intake_wake(struct zkl_server *server);
 void zkl_intake_rested(struct zkl_server *server);
 void zkl_intake_early(struct zkl_server *server);
+/* The batch of leases is confirmed: extends them, and continues with their pings. */
+void zkl_intake_confirmed(struct zkl_server *server);
 
 /* logins.c: who a client is. An auth packet, a token of SASL; the reader is behind the header. */
 void zkl_login_auth(struct zkl_connection *connection, int32_t xid, struct zkl_reader *reader);
@@ -46,11 +48,13 @@ int zkl_request_prepare(struct zkl_server *server, const struct zkl_asker *asker
 bool zkl_request_ends_session(const struct zkl_request *request, int64_t *id);
 
 /* pings.c */
-/* In an ensemble, in place of its answer. */
-void zkl_ping_take(struct zkl_connection *connection);
-/* Whether a learner's leader is to be asked now, for those who wait. Then it has answered. */
-bool zkl_pings_ask(struct zkl_server *server);
-void zkl_pings_answer(struct zkl_server *server);
+/* Notes whether this ping asks for early replies. Returns whether it gets one. */
+bool zkl_ping_is_early(struct zkl_connection *connection, struct zkl_slice body);
+/* false: the connection is blocked until the ping is confirmed. */
+bool zkl_ping_may_take(struct zkl_connection *connection, struct zkl_slice body);
+void zkl_ping_take(struct zkl_connection *connection, struct zkl_slice body);
+/* Its batch is confirmed: answers early pings. true: an ordered ping may be taken now. */
+bool zkl_pings_confirm(struct zkl_connection *connection);
 
 /* read_ahead.c */
 /* Lets stopped connections read ahead, and renews the sessions of those that cannot. */

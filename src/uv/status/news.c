@@ -85,6 +85,11 @@ static void tell(const struct zkl_host *host, const struct zkl_server_event *eve
     case ZKL_NEWS_NOMEM:
         zkl_log(ZKL_LOG_CHATTER, "disconnected %s: %s", peer, detail);
         break;
+    case ZKL_NEWS_LEASE:
+        zkl_log(ZKL_LOG_CHATTER,
+                "disconnected %s before session 0x%llx (timeout %lld ms) can expire: %s", peer,
+                session, number, detail);
+        break;
     case ZKL_NEWS_STALL:
         zkl_log(ZKL_LOG_WARNING,
                 "this server was paused for %lld ms; session timeouts were extended by that time",

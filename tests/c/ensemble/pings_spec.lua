@@ -5,6 +5,7 @@ local leaders = require("support.leader")
 local led = require("c.ensemble.led")
 
 local SYNC, PING, CLOSE = 9, 11, -11
+local EARLY = (">i4"):pack(1)
 local NOBODY, LISTS_ENDED = -1, 1
 
 --- A serving leader of `voters` servers, its followers, and a client with a session.
@@ -22,8 +23,8 @@ local function set(learners, field, value)
   end
 end
 
-local function send(stage, client, xid, op)
-  stage.server:feed(client, (">s4"):pack((">i4i4"):pack(xid, op)))
+local function send(stage, client, xid, op, record)
+  stage.server:feed(client, (">s4"):pack((">i4i4"):pack(xid, op) .. (record or "")))
   stage:turn()
 end
 
@@ -103,12 +104,12 @@ describe("a ping at the leader", function()
     assert.equal(2, followers[1].pings - before)
   end)
 
-  it("is answered behind a write while every disk hangs", function()
+  it("that is early is answered behind a write while every disk hangs", function()
     local stage, followers, client = serving(3)
     stage.disk = false
     set(followers, "lazy", true)
     stage:create(client, "/a")
-    send(stage, client, -2, PING)
+    send(stage, client, -2, PING, EARLY)
     assert.equal(2, stage:answered(client))
     assert.equal(-2, (">i4"):unpack(stage.answers[client]:sub(-16)))
   end)
@@ -313,14 +314,14 @@ for _, observer in ipairs({ false, true }) do
 end
 
 describe("a follower with a zklua leader", function()
-  it("answers pings behind writes while every disk hangs", function()
+  it("answers early pings behind writes while every disk hangs", function()
     local members = group.new({ 1, 2, 3 })
     local client, other = members:client(1), members:client(1)
     members.stalled = { true, true, true }
     group.create(client, "/a")
     other:ask(CLOSE, "")
     members:settle()
-    ping(client)
+    client:ask(PING, EARLY)
     members:settle()
     assert.equal(1, #client.replies)
     assert.equal(-2, client.replies[1].xid)

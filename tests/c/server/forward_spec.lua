@@ -167,7 +167,7 @@ describe("a client of a learner", function()
       e:settle()
       c:receive()
       pass(13000)
-      assert.are.equal("after output", c.gone)
+      assert.are.equal("at once", c.gone)
       c:feed(late)
       assert.are.equal(0, e.leader.server:count().sessions)
     end)
@@ -175,7 +175,7 @@ describe("a client of a learner", function()
     -- A client counts from its pings until when nobody can have ended its session.
     it("live for certain when the leader has heard of it, and their pings are answered then", function()
       local learner = e.learners[1]
-      c:send("ping")
+      c:ping_early()
       c:get("/")
       assert.are.same({ "1 OK" }, c:brief()) -- reads are answered here
       e:forward(learner)
@@ -216,7 +216,7 @@ describe("a client of a learner", function()
       e:settle()
       d:brief()
       for _ = 1, 300 do
-        d:send("ping")
+        d:ping_early()
       end
       e:settle()
       assert.are.equal(100, #d:brief())

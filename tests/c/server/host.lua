@@ -263,6 +263,12 @@ function client:send(name, fields, xid)
   return xid
 end
 
+--- Sends a ping that asks for early replies, as zklua's client does.
+function client:ping_early()
+  self:expect(-2, host.op.ping)
+  self:feed("\0\0\0\12" .. host.request_frame(-2, host.op.ping):sub(5) .. "\0\0\0\1")
+end
+
 --- The answer with this xid is one to `op`.
 function client:expect(xid, op)
   self.asked[xid] = self.asked[xid] or {}

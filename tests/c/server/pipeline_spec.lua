@@ -90,6 +90,19 @@ for _, role in ipairs({ "standalone server", "leader", "follower" }) do
       end
     end)
 
+    it("has its pings answered in their places", function()
+      c:send("ping")
+      c:get("/x")
+      c:set("/x", "new")
+      c:send("ping")
+      c:send("ping")
+      c:send("sync", { path = "/" })
+      c:send("ping")
+      c:send("close")
+      all:settle()
+      assert.are.same({ "-2 OK", "1 OK", "2 OK", "-2 OK", "-2 OK", "3 OK", "-2 OK", "4 OK" }, c:brief())
+    end)
+
     it("commits small writes together, although there are reads between them", function()
       for _ = 1, 200 do
         c:set("/x", "value")

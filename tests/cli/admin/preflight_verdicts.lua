@@ -28,6 +28,7 @@ M.APPLIED = [[
   metricsProvider.httpHost=127.0.0.1 metricsProvider.httpPort=1 metricsProvider.exportJvmInfo=false
 
   memoryLimitInMb=64 autopurge.history=1d autopurge.historySize=2G request.warningthresholdms=1 dataFileMode=0640
+  earlyPingReplies=true
   create2InMulti.enabled=true sessionPassword=apache failoverDelay=0 digestUsersFile=/users audit.file=/audit
   audit.size=1G
 ]]

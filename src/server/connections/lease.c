@@ -1,0 +1,184 @@
+/* See lease.h. */
+#include "base/moment.h"
+#include "server/connections/connection.h"
+#include "server/read_only.h"
+
+enum {
+    BATCHES_PER_TIMEOUT = 10, /* for a client that keeps sending requests */
+    /* The margin is at least this part of the timeout, for the close to reach the client. */
+    MARGIN_MIN_DIVISOR = 20,
+    /* Without a confirmation, this part of the remaining lease is left for the client to move. */
+    MARGIN_DIVISOR = 3
+};
+
+void zkl_leases_init(struct zkl_leases *leases, const struct zkl_allocator *allocator)
+{
+    zkl_heap_init(&leases->deadlines, allocator);
+    zkl_list_init(&leases->waiting);
+    zkl_list_init(&leases->batch);
+    leases->due_ms = ZKL_NEVER;
+}
+
+/* A later leader knows only the timeout that the session was created with. */
+static int64_t shortest_timeout_ms(const struct zkl_connection *connection)
+{
+    if (connection->session == NULL) return connection->timeout_ms;
+    return zkl_earlier(connection->timeout_ms, connection->session->logged_timeout_ms);
+}
+
+static void schedule_close(struct zkl_connection *connection, int64_t margin_ms)
+{
+    struct zkl_heap *deadlines = &connection->server->leases.deadlines;
+    struct zkl_lease *lease = &connection->lease;
+    int64_t min_ms = shortest_timeout_ms(connection) / MARGIN_MIN_DIVISOR;
+    zkl_heap_remove(deadlines, &lease->place);
+    zkl_heap_insert(deadlines, &lease->place,
+                    lease->end_ms - (margin_ms > min_ms ? margin_ms : min_ms));
+}
+
+static void schedule_batch(struct zkl_server *server, int64_t due_ms)
+{
+    struct zkl_leases *leases = &server->leases;
+    leases->due_ms = zkl_earlier(leases->due_ms, due_ms);
+    if (leases->due_ms <= server->clock.now_ms) leases->is_due = true;
+    if (leases->is_due) leases->due_ms = ZKL_NEVER;
+}
+
+static void await_since(struct zkl_connection *connection, int64_t since_ms)
+{
+    struct zkl_lease *lease = &connection->lease;
+    zkl_list_push(&connection->server->leases.waiting, &lease->link);
+    schedule_close(connection, (lease->end_ms - since_ms) / MARGIN_DIVISOR);
+    schedule_batch(connection->server,
+                   lease->confirmed_ms + shortest_timeout_ms(connection) / BATCHES_PER_TIMEOUT + 1);
+}
+
+/* --- one connection -------------------------------------------------------------- */
+
+bool zkl_lease_begin(struct zkl_connection *connection)
+{
+    struct zkl_server *server = connection->server;
+    struct zkl_lease *lease = &connection->lease;
+    if (!zkl_heap_reserve(&server->leases.deadlines)) return false;
+    lease->renewed_ms = lease->covered_ms = lease->confirmed_ms = server->clock.now_ms;
+    lease->end_ms = server->clock.now_ms + connection->timeout_ms;
+    schedule_close(connection, 0);
+    return true;
+}
+
+void zkl_lease_forget(struct zkl_connection *connection)
+{
+    struct zkl_heap *deadlines = &connection->server->leases.deadlines;
+    zkl_list_remove(&connection->lease.link);
+    zkl_heap_remove(deadlines, &connection->lease.place);
+    if (deadlines->count == 0) zkl_heap_free(deadlines);
+}
+
+bool zkl_lease_applies(const struct zkl_connection *connection)
+{
+    return connection->lease.place.index != ZKL_HEAP_NOWHERE;
+}
+
+void zkl_lease_await(struct zkl_connection *connection)
+{
+    if (zkl_lease_applies(connection) && zkl_list_empty(&connection->lease.link)) {
+        await_since(connection, connection->server->clock.now_ms);
+    }
+}
+
+static void touch(struct zkl_connection *connection)
+{
+    struct zkl_server *server = connection->server;
+    zkl_sessions_touch(zkl_client_sessions(server), connection->session, server->clock.now_ms);
+    connection->lease.renewed_ms = server->clock.now_ms;
+}
+
+void zkl_lease_renew(struct zkl_connection *connection)
+{
+    if (connection->session == NULL || connection->session->closing) return;
+    touch(connection);
+    zkl_lease_await(connection);
+}
+
+void zkl_lease_renew_now(struct zkl_connection *connection)
+{
+    zkl_lease_renew(connection);
+    schedule_batch(connection->server, connection->server->clock.now_ms);
+}
+
+bool zkl_lease_extend(struct zkl_connection *connection, int64_t began_ms)
+{
+    struct zkl_lease *lease = &connection->lease;
+    int64_t end_ms = zkl_earlier(lease->covered_ms + connection->timeout_ms, /* this leader */
+                                 began_ms + shortest_timeout_ms(connection)); /* a later one */
+    if (connection->server->clock.now_ms >= zkl_earlier(lease->end_ms, end_ms)) return false;
+    zkl_list_remove(&lease->link);
+    lease->end_ms = end_ms;
+    lease->confirmed_ms = began_ms;
+    bool can_grow = end_ms < lease->renewed_ms + connection->timeout_ms;
+    if (can_grow || connection->held) {
+        await_since(connection, began_ms);
+    } else {
+        schedule_close(connection, 0);
+    }
+    return true;
+}
+
+bool zkl_lease_attach(struct zkl_connection *connection)
+{
+    touch(connection);
+    return !zkl_lease_applies(connection) ||
+           zkl_lease_extend(connection, connection->lease.confirmed_ms);
+}
+
+void zkl_server_not_renewed(struct zkl_server *server, int64_t session_id)
+{
+    const struct zkl_server_session *session = zkl_sessions_find(&server->sessions, session_id);
+    if (session == NULL || session->connection == NULL) return;
+    zkl_list_remove(&session->connection->lease.link);
+}
+
+/* --- all connections ------------------------------------------------------------- */
+
+void zkl_server_ask_leader(struct zkl_server *server)
+{
+    if (!server->leases.is_in_flight) schedule_batch(server, server->clock.now_ms);
+}
+
+void zkl_leases_begin_batch(struct zkl_server *server)
+{
+    struct zkl_leases *leases = &server->leases;
+    zkl_list_join(&leases->batch, &leases->waiting);
+    for (struct zkl_list *link = leases->batch.next; link != &leases->batch; link = link->next) {
+        struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection,
+                                                             lease.link);
+        connection->lease.covered_ms = connection->lease.renewed_ms;
+        connection->pings.covered = connection->pings.unconfirmed;
+    }
+    leases->batch_ms = server->clock.now_ms;
+    leases->due_ms = ZKL_NEVER;
+    leases->is_due = false;
+    leases->is_in_flight = true;
+}
+
+void zkl_leases_cancel_batch(struct zkl_leases *leases)
+{
+    zkl_list_join(&leases->waiting, &leases->batch);
+    leases->is_in_flight = leases->is_due = false;
+    leases->due_ms = ZKL_NEVER;
+}
+
+int64_t zkl_leases_deadline(const struct zkl_leases *leases)
+{
+    const struct zkl_heap_item *first = zkl_heap_first(&leases->deadlines);
+    return first != NULL ? zkl_earlier(first->deadline_ms, leases->due_ms) : ZKL_NEVER;
+}
+
+struct zkl_connection *zkl_leases_tick(struct zkl_server *server)
+{
+    const struct zkl_heap_item *first = zkl_heap_first(&server->leases.deadlines);
+    if (zkl_list_empty(&server->leases.waiting)) server->leases.due_ms = ZKL_NEVER;
+    schedule_batch(server, ZKL_NEVER);
+    if (first == NULL || first->deadline_ms > server->clock.now_ms) return NULL;
+    return ZKL_LIST_ELEMENT(first->place, struct zkl_connection, lease.place);
+}

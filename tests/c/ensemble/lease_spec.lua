@@ -1,0 +1,108 @@
+-- A member closes a connection before its session can expire elsewhere. In virtual time; tickTime is 2 s.
+local codec = require("c.wire.codec")
+local group = require("c.ensemble.group")
+
+local EXISTS, PING, STEP = 3, 11, 0.05
+local FOLLOWER, OTHER, LEADER, OBSERVER = 1, 2, 3, 4
+
+for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVER }) do
+  describe("a client of the " .. role, function()
+    local all
+    before_each(function()
+      all = group.new({ 1, 2, 3, 4 }, { observers = { [OBSERVER] = true } })
+      assert.equal("1 following, 2 following, 3 leading, 4 observing", all:roles())
+    end)
+
+    local function connect(timeout, earlier)
+      local client = all.hosts[id]:connect(earlier and earlier.session, earlier and earlier.password, timeout * 1000)
+      all:settle()
+      return client
+    end
+
+    --- Lets time pass while the client is connected, for at most `seconds`. Returns how long that was.
+    local function run(client, seconds, reads)
+      local begun = all.now
+      while not client.ended and all.now < begun + seconds do
+        if reads then
+          client:ask(EXISTS, codec.str("/") .. "\0")
+        end
+        all:wait(STEP)
+        for _, member in pairs(all.hosts) do
+          member.server:tick()
+        end
+        all:settle()
+      end
+      return all.now - begun
+    end
+
+    local function isolate()
+      for other in pairs(all.hosts) do
+        all:cut(id, other)
+      end
+    end
+
+    local function expect_closed_in_time(client, timeout, reads)
+      run(client, timeout, reads)
+      assert.equal("at once", client.ended)
+      assert.equal(1, all.hosts[OTHER].server:info().sessions)
+    end
+
+    for _, timeout in ipairs({ 4, 10 }) do
+      it(("that reads through a partition has a third of its %d s left to move"):format(timeout), function()
+        local client = connect(timeout)
+        run(client, 2 * timeout, true)
+        isolate()
+        assert.is_true(run(client, timeout / 2, true) >= timeout / 2)
+        expect_closed_in_time(client, timeout / 6 + STEP, true)
+      end)
+
+      it(("that starts to read after a partition is disconnected within its %d s"):format(timeout), function()
+        local client = connect(timeout)
+        run(client, timeout / 2)
+        isolate()
+        expect_closed_in_time(client, timeout * 0.4, true)
+      end)
+    end
+
+    it("that sends nothing is disconnected just before its session expires", function()
+      local client = connect(10)
+      assert.near(9.5, run(client, 10), 2 * STEP)
+    end)
+
+    it("stays connected although it pings late, after one read", function()
+      local client = connect(10)
+      for _ = 1, 3 do
+        run(client, 0.5)
+        client:ask(EXISTS, codec.str("/") .. "\0")
+        run(client, 9.2)
+        client:ask(PING, "")
+      end
+      all:settle()
+      assert.same({ 6 }, { #client.replies, client.ended })
+    end)
+
+    it("that resumed with a longer timeout may be idle for that, but a partition ends it by the shorter", function()
+      local client = connect(40, connect(4))
+      run(client, 20)
+      assert.is_nil(client.ended)
+      isolate()
+      expect_closed_in_time(client, 3)
+    end)
+
+    it("with a long timeout is sent away once its member finds no leader", function()
+      local client = connect(40)
+      isolate()
+      expect_closed_in_time(client, 13.1, true)
+    end)
+
+    if id ~= LEADER then
+      it("with the shortest timeout stays connected while a hung leader is replaced", function()
+        local client = connect(4)
+        run(client, 1, true)
+        all.hosts[LEADER] = nil
+        run(client, 8, true)
+        assert.same({ client.xid }, { #client.replies, client.ended })
+      end)
+    end
+  end)
+end
