@@ -172,8 +172,8 @@ return {
   {
     name = "pings-answered-alone", trial = "believer", apache = "",
     what = "a learner answers pings itself, even while it is partitioned from its leader",
-    { file = "src/server/requests/intake.c",
-      from = "if (header.op == ZKL_OP_PING && server->role != ZKL_STANDALONE) {", to = "if (false) {" },
+    { file = "src/server/requests/pings.c",
+      from = "if (pings->are_early && zkl_lease_applies(connection)) {", to = "if (false) {" },
   },
   {
     name = "reads-prove-life", trial = "believer", apache = "",
@@ -210,7 +210,7 @@ return {
   {
     name = "held-watches-silent", trial = "ensemble", apache = "",
     what = "transactions that are applied during an election fire no watches",
-    { file = "src/server/effects.c", from = "server->serving || server->hold.active", to = "server->serving" },
+    { file = "src/server/effects.c", from = "server->serving || server->holds", to = "server->serving" },
   },
   {
     name = "released-while-opening", spec = "tests/c/server/hold_spec.lua", apache = "",

@@ -9,7 +9,7 @@ return {
     name = "stays-when-silent", trial = "failover",
     what = "the client waits for a silent server for two thirds of the session timeout",
     { file = "src/client/failover.c",
-      from = "return !session->readonly && memcmp(", to = "return session->readonly && memcmp(" },
+      from = "return !session->readonly && ", to = "return session->readonly && " },
   },
   {
     name = "waits-for-handshake", trial = "failover",
