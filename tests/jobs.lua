@@ -160,6 +160,7 @@ local FILES = {
   { "interop/hosts", "*", "hosts luajit sanitize", "hosts utilities" },
   { "interop/hosts", "hosts lease", "hosts luajit", "hosts utilities" },
   { "interop/membership", "*", "system" },
+  { "interop/membership", "locks", "apache" },
   { "interop/old_servers", "*", "apache" },
   { "interop/old_servers", "login", "apache", "sasl" },
   { "interop/resty", "*", "hosts" },
