@@ -118,6 +118,18 @@ describe("order", function()
       assert.are.same({ "1 OK" }, c:brief())
     end)
 
+    it("gives a read no identity that was added after it", function()
+      c:ask("auth", { scheme = "digest", data = "u:p" })
+      c:ask("create", { path = "/secret", acl = { { permissions = 31, scheme = "auth", id = "" } } })
+      local d = h:attach()
+      d:create("/a")
+      d:get("/secret")
+      d:send("auth", { scheme = "digest", data = "u:p" })
+      d:get("/secret")
+      h:settle()
+      assert.are.same({ "1 OK", "2 NOAUTH", "-4 OK", "3 OK" }, d:brief())
+    end)
+
     it("holds for refusals that need no transaction", function()
       c:create("/a")                                           -- 1
       c:send("check", { path = "/a", version = -1 })           -- 2
