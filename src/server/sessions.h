@@ -25,6 +25,7 @@ struct zkl_server_session {
     int64_t askers;                /* at a leader, who may ask in its name: a learner's clients, by
                                     its number, or one of these two */
     int64_t left_zxid; /* of its last logged move, if that was to another server; or 0 */
+    int64_t filter_paid_ms; /* when its allowance for getEphemerals is full again: requests/own.c */
     struct zkl_list close_waiters; /* connections that re-attach to a closing session */
     size_t prepared_count;       /* its transactions that are not yet applied */
     struct zkl_list prepared;    /* prep's list of them; in use while there are some */

@@ -204,7 +204,7 @@ static bool may_take(struct zkl_connection *connection, struct zkl_slice body)
     if (zkl_operation_of(op)->kind == ZKL_WRITES) return zkl_connection_may_write(connection);
     if (op == ZKL_OP_PING) return zkl_ping_may_take(connection, body);
     if (op != ZKL_OP_GET_EPHEMERALS) return true;
-    size_t nodes = zkl_read_toil(connection, body);
+    size_t nodes = zkl_read_toil(connection);
     if (nodes == 0) return true;
     if (!zkl_connection_may_toil(connection)) return false;
     zkl_connection_toiled(connection->server, nodes);

@@ -41,38 +41,26 @@ static bool write_owned_path(struct zkl_writer *writer, const struct zkl_node *n
     return false;
 }
 
-enum { FEW_FILTERED = 100, FEW_BYTES_FILTERED = 8192 };
+/* A prefix makes the reply short, but all of the session's paths are still built. The bytes that are
+ * filtered out count against the session's allowance: 8 MiB at once, and as much each second. */
+enum { FILTERED_BYTES_PER_MS = 8192, ALLOWANCE_MS = 1024 };
 
-/* Looks no further than at a few itself. */
-static bool owns_few(const struct zkl_owner *owner)
+static void charge_filtered(const struct zkl_read *read, size_t size)
 {
-    size_t size = 0;
-    if (owner == NULL) return true;
-    if (owner->count > FEW_FILTERED) return false;
-    for (struct zkl_list *link = owner->nodes.next; link != &owner->nodes; link = link->next) {
-        const struct zkl_node *node = zkl_owned_node(link);
-        for (; node != NULL && size <= FEW_BYTES_FILTERED; node = node->parent) {
-            size += 1 + node->name_size;
-        }
-    }
-    return size <= FEW_BYTES_FILTERED;
+    struct zkl_server_session *session = read->connection->session;
+    int64_t now_ms = read->server->clock.now_ms;
+    if (session == NULL) return;
+    if (session->filter_paid_ms < now_ms) session->filter_paid_ms = now_ms;
+    session->filter_paid_ms += (int64_t)(size / FILTERED_BYTES_PER_MS);
 }
 
-/* Of getEphemerals with a prefix all are looked at, however few begin with it. What the session's
- * writes that are on their way will add is not known yet. */
-size_t zkl_read_toil(const struct zkl_connection *connection, struct zkl_slice body)
+size_t zkl_read_toil(const struct zkl_connection *connection)
 {
-    struct zkl_reader reader = { body.base, body.base + body.size, false };
-    struct zkl_request_header header;
-    struct zkl_request request;
-    zkl_request_header_read(&reader, &header);
-    if (reader.failed || header.op != ZKL_OP_GET_EPHEMERALS) return 0;
-    zkl_request_read(&reader, header.op, &request);
-    if (reader.failed || ephemerals_prefix(request.path).size == 0) return 0;
-    const struct zkl_owner *owner =
-        zkl_tree_owner(&connection->server->tree, connection->session_id);
-    if (connection->session->prepared_count == 0 && owns_few(owner)) return 0;
-    return owner != NULL ? owner->count : 1;
+    const struct zkl_server *server = connection->server;
+    const struct zkl_server_session *session = connection->session;
+    if (session == NULL || session->filter_paid_ms <= server->clock.now_ms + ALLOWANCE_MS) return 0;
+    const struct zkl_owner *owner = zkl_tree_owner(&server->tree, session->id);
+    return owner != NULL ? owner->count : 0;
 }
 
 void zkl_read_ephemerals(const struct zkl_read *read)
@@ -98,6 +86,7 @@ void zkl_read_ephemerals(const struct zkl_read *read)
         }
     }
     zkl_store_i32(count_at, count);
+    charge_filtered(read, writer.capacity - writer.size);
     zkl_reply_end(read->connection, &writer);
 }
 

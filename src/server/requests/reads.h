@@ -37,8 +37,8 @@ static inline const struct zkl_operation *zkl_operation_of(int32_t op)
 }
 
 /* own.c */
-/* How many nodes this request looks at, if that may be much work for few bytes; else 0. */
-size_t zkl_read_toil(const struct zkl_connection *connection, struct zkl_slice body);
+/* How many nodes a getEphemerals looks at, if the session has used up its allowance; else 0. */
+size_t zkl_read_toil(const struct zkl_connection *connection);
 /* false: the request is answered with why not, or the connection is ending. */
 bool zkl_read_watch(const struct zkl_read *read, struct zkl_slice path, uint32_t kind);
 void zkl_read_add_watch(const struct zkl_read *read);

@@ -48,37 +48,50 @@ describe("what is the connection's own", function()
       return #client:receive()
     end
 
-    it("once in a while, whoever asks, in the order of asking", function()
-      local d, other = h:attach(), h:attach()
-      for i = 1, 101 do
-        create("/e" .. i, { flags = 1 })
-        d:ask("create", { path = "/d" .. i, acl = host.OPEN_ACL, flags = 1 })
+    --- Gives the client `count` nodes, whose paths make one search use up its allowance.
+    local function own_much(client, name, count)
+      local parent = "/" .. name:rep(math.floor(12e6 / count))
+      client:create(parent)
+      for i = 1, count do
+        client:create(parent .. "/" .. i, { flags = 1 })
       end
-      assert.are.equal(5, ask(c, "/", 5)) -- all of them: the answer is as long as the work
+      h:settle()
+      client:receive()
+    end
+
+    it("at once, by many sessions and behind writes", function()
+      for session = 1, 5 do
+        local client = h:attach()
+        for i = 1, 120 do
+          client:create(("/e%d-%d"):format(session, i), { flags = 1 })
+        end
+        assert.are.equal(120 + 5, ask(client, "/none", 5))
+      end
+    end)
+
+    it("in turns by the sessions that have used up their allowance, and at once by the others", function()
+      local d, other = h:attach(), h:attach()
+      own_much(c, "c", 100)
+      own_much(d, "d", 100)
+      other:ask("create", { path = "/other", acl = host.OPEN_ACL, flags = 1 })
+      assert.are.equal(2, ask(c, "/none", 4))
+      assert.are.equal(1, ask(d, "/none", 2))
       assert.are.equal(5, ask(other, "/none", 5))
-      assert.are.equal(1, ask(c, "/none", 3))
-      assert.are.equal(0, ask(d, "/none", 1))
-      c:set("/e1", "x")
+      c:set("/other", "x")
       h:after(99)
       assert.are.equal(0, #c:receive() + #d:receive())
-      assert.are.equal("OK", other:code("exists", { path = "/e1" }))
       for _, answers in ipairs({ { 1, 0 }, { 0, 1 }, { 2, 0 } }) do
         h:after(answers[1] == 1 and 1 or 100)
         assert.are.same(answers, { #c:receive(), #d:receive() })
       end
-      d:close() -- also while it waits
       assert.are.equal(0, ask(c, "/none", 1))
-      c:close()
+      c:close() -- while it waits
       h:after(1000)
     end)
 
     it("the more rarely, the more there are", function()
-      for i = 1, 2000 do
-        c:create("/e" .. i, { flags = 1 })
-      end
-      h:settle()
-      c:receive()
-      assert.are.equal(1, ask(c, "/none", 2))
+      own_much(c, "c", 2000)
+      assert.are.equal(2, ask(c, "/none", 3))
       h:after(109)
       assert.are.equal(0, #c:receive())
       h:after(1)
@@ -86,33 +99,16 @@ describe("what is the connection's own", function()
     end)
 
     it("no more often on new connections", function()
-      for i = 1, 101 do
-        create("/e" .. i, { flags = 1 })
-      end
-      assert.are.equal(1, ask(c, "/none", 1))
-      local again = h:connect()
-      again:handshake({ session_id = c.session, password = c.password })
-      h:settle()
-      assert.are.equal(c.session, again:receive()[1].session)
+      own_much(c, "c", 100)
+      assert.are.equal(2, ask(c, "/none", 2))
+      local again = h:attach({ session_id = c.session, password = c.password })
       assert.are.equal(0, ask(again, "/none", 1))
     end)
 
-    it("no more often where few have long paths", function()
-      local long = "/" .. ("p"):rep(8192)
-      create(long)
-      create(long .. "/e", { flags = 1 })
-      assert.are.equal(1, ask(c, "/none", 3))
-      h:after(100)
-      assert.are.equal(1, #c:receive())
-    end)
-
-    it("no more often where they are still being made", function()
-      for i = 1, 101 do
-        c:create("/e" .. i, { flags = 1 })
-      end
-      assert.are.equal(101 + 1, ask(c, "/none", 3))
-      h:after(100)
-      assert.are.equal(1, #c:receive())
+    it("no more often behind a write", function()
+      own_much(c, "c", 100)
+      c:create("/e")
+      assert.are.equal(1 + 2, ask(c, "/none", 10))
     end)
   end)
 
