@@ -230,6 +230,9 @@ static void expire_sessions(struct zkl_server *server)
         int64_t until_ms = server->spared_until_ms;
         if (until_ms != 0 && now_ms < until_ms + session->timeout_ms) {
             zkl_sessions_touch(&server->sessions, session, until_ms);
+        } else if (now_ms < session->leased_ms) {
+            zkl_sessions_touch(&server->sessions, session,
+                               session->leased_ms - session->timeout_ms);
         } else {
             expire_session(server, session);
         }

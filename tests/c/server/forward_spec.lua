@@ -190,6 +190,16 @@ describe("a client of a learner", function()
       assert.are.same({ "-2 OK", "-2 OK" }, c:brief())
     end)
 
+    it("outlast their lease although a late report has a shorter timeout", function()
+      local server = e.leader.server
+      server:touch(c.session, 10000)
+      server:touch(c.session, 4000)
+      e.leader:after(10000)
+      assert.are.equal(1, server:count().sessions)
+      e.leader:after(2000)
+      assert.are.equal(0, server:count().sessions)
+    end)
+
     it("have no answer to a ping that came after their end", function()
       assert(e.leader.server:expire(c.session))
       e:propose()
