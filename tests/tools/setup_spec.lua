@@ -68,8 +68,8 @@ describe("tools/setup #once", function()
 
   it("lists its groups", function()
     assert.equal(
-      "busted utilities sasl apache luajit hosts nginx browser clickhouse prometheus redis clang package chroot lua55 "
-        .. "zig lint ",
+      "busted utilities sasl apache luajit hosts nginx browser clickhouse prometheus redis spin clang package chroot "
+        .. "lua55 zig lint ",
       (setup_with({}, "--list").stdout:gsub("\n", " ")))
   end)
 
