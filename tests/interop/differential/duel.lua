@@ -1,15 +1,12 @@
 --- One sequence on two servers at the same time, and the verdict: what differs and is not known.
 local compare = require("interop.differential.compare")
 local known = require("interop.differential.known")
-local peer = require("interop.differential.peer")
 local player = require("interop.differential.player")
 local uv = require("luv")
 
 local duel = {}
 
 local NUDGE_MS = 1000
-local PING = 11
-local CODE_AT = 13 -- in a reply's header
 
 local Duel = {}
 Duel.__index = Duel
@@ -69,25 +66,9 @@ local function together(players, work)
   return results
 end
 
--- A zklua server answers a ping without waiting for earlier requests, at any place among the others.
-local function take_pings(transcript)
-  local pings = {}
-  for _, stream in pairs(transcript.streams) do
-    for i = #stream, 1, -1 do
-      if stream[i].kind == "reply" and stream[i].request.op == PING then
-        local reply = table.remove(stream, i)
-        pings[#pings + 1] = { request = reply.request, code = peer.i32_at(reply.body, CODE_AT) }
-      end
-    end
-  end
-  return pings
-end
-
 local function judge(self, left, right, shared)
-  take_pings(left)
-  local pings = take_pings(right)
   local differing, frames, zxids = compare.transcripts(left, right, shared)
-  local verdict = { failures = {}, known = {}, frames = frames, pings = pings }
+  local verdict = { failures = {}, known = {}, frames = frames }
   local context = {
     known_zxid = function(zxid) return zxids.left_of[zxid] ~= nil end,
     connections = #left.streams,
@@ -107,7 +88,7 @@ local function judge(self, left, right, shared)
 end
 
 --- Plays a sequence that has the servers for itself.
----@return table verdict  { failures = frames, known = { name = count }, frames = all frames, pings }
+---@return table verdict  { failures = frames, known = { name = count }, frames = all frames }
 function Duel:play(sequence)
   local transcripts = together(self.players, function(each) return each:play(sequence) end)
   return judge(self, transcripts[1], transcripts[2], false)

@@ -100,9 +100,6 @@ local function arena(self, setup)
 end
 
 local function count_replies(self, verdict)
-  for _, ping in ipairs(verdict.pings) do
-    self.right_hits:reply(ping.request, ping)
-  end
   for _, frame in ipairs(verdict.frames) do
     if frame.kind == "reply" and frame.right and frame.left and frame.where.stream ~= "tree" then
       self.left_hits:reply(frame.request, frame.left)
