@@ -264,15 +264,34 @@ local function order_events(items, first, last)
   end
 end
 
+-- The index of the first event that has the zxid of the last one.
+local function last_transaction(items, first, last)
+  local zxid
+  for i = last, first, -1 do
+    if items[i].kind == "event" then
+      zxid = zxid or items[i].body:sub(5, 12)
+      if items[i].body:sub(5, 12) ~= zxid then
+        return i + 1
+      end
+    end
+  end
+  return first
+end
+
 local function in_order(stream)
   local items, first, closing = {}, 1, false
+  local last_reply = 0 -- events before it do not come from a closeSession after it
   for i, item in ipairs(stream) do
     items[i] = item
     if item.kind == "reply" and item.request.op == CLOSE_SESSION then
       closing = true
+    elseif item.kind == "reply" and not closing then
+      last_reply = i
     elseif item.kind == "mark" or item.kind == "end" then
-      if item.unordered or closing then
-        order_events(items, first, i)
+      if item.unordered == "last transaction" then
+        order_events(items, last_transaction(items, first, i), i)
+      elseif item.unordered or closing then
+        order_events(items, item.unordered and first or math.max(first, last_reply), i)
       end
       first, closing = i + 1, false
     end
@@ -296,7 +315,7 @@ function Pair:frame(where, left, right)
   local frame = {
     where = where, kind = left and left.kind or right.kind, request = (left or right).request,
     left = left and READERS[left.kind](left), right = right and READERS[right.kind](right),
-    fields = {},
+    fields = {}, size = #(right and right.body or ""),
   }
   if not left or not right or left.kind ~= right.kind or xid_of(left) ~= xid_of(right) then
     frame.fields[1] = "kind"
@@ -390,6 +409,27 @@ function Pair:late_answers()
   end
 end
 
+--- Returns a frame for the first reply or event of a connection whose zxid is lower than an earlier one.
+---@param number integer
+---@param stream table[]
+---@return table|nil
+local function falling_zxid(number, stream)
+  local highest
+  for i, item in ipairs(stream) do
+    local header = (item.kind == "reply" or item.kind == "event")
+      and wire.decode(item.body:sub(1, HEADER_SIZE), "reply_header")
+    if header and header.zxid and header.zxid ~= NO_ZXID then
+      if highest and compare.zxid_less(header.zxid, highest) then
+        return {
+          where = { stream = number, index = i }, kind = "zxids", fields = { "falling" }, request = item.request,
+          right = { zxid = header.zxid, after = highest },
+        }
+      end
+      highest = header.zxid
+    end
+  end
+end
+
 --- The frames in which two transcripts of one sequence differ, each with `fields`, the names of
 --- what differs; and all frames. `shared`: other sequences ran at the same time.
 ---@return table[] differing, table[] frames, table zxids
@@ -426,6 +466,9 @@ function compare.transcripts(left, right, shared)
       where = { stream = "all", index = 0 }, kind = "zxids", fields = { "order" },
       left = { zxid = disorder[1] }, right = { zxid = disorder[2] },
     }
+  end
+  for number = 1, count do
+    differing[#differing + 1] = falling_zxid(number, right.streams[number] or {})
   end
   return differing, pair.frames, pair.zxids
 end

@@ -82,6 +82,8 @@ describe("two transcripts", function()
       { "reply: result.stat.mzxid" } },
     { "in the order of zxids", { got(1, 6, { czxid = 5 }) }, { got(1, 6, { czxid = 7 }) },
       { "zxids: order" } },
+    { "in a zxid that falls, even on both servers", { reply(DELETE, 1, 6, 0), event(1, "/a", 5) },
+      { reply(DELETE, 1, 6, 0), event(1, "/a", 5) }, { "zxids: falling" } },
     { "in an event", { event(1, "/a", 5) }, { event(2, "/a", 5) }, { "event: type" } },
     { "in an event's path", { event(1, "/a", 5) }, { event(1, "/b", 5) }, { "event: path" } },
     { "in an event that is missing", { event(1, "/a", 5), reply(DELETE, 1, 5, 0) },
@@ -125,6 +127,15 @@ describe("two transcripts", function()
       { two, one, closed, { kind = "end" } }))
     local ordered = { kind = "mark" }
     assert.are.equal(2, #differing({ one, two, ordered }, { two, one, ordered }))
+  end)
+
+  it("differ in the order of events before the transaction that closes a session", function()
+    local one, two, later = event(2, "/a", 5), event(2, "/b", 5), event(2, "/c", 6)
+    local mark = { kind = "mark", unordered = "last transaction" }
+    assert.are.same({}, differing({ one, two, mark }, { two, one, mark }))
+    assert.are.equal(2, #differing({ one, two, later, mark }, { two, one, later, mark }))
+    local deleted, closed, ended = reply(DELETE, 1, 5, 0), reply(CLOSE, 2, 6, 0), { kind = "end" }
+    assert.are.equal(2, #differing({ one, two, deleted, closed, ended }, { two, one, deleted, closed, ended }))
   end)
 
   it("agree in whose write was last when other sequences ran beside them", function()

@@ -2,10 +2,10 @@ local run = require("interop.differential.run")
 local servers = require("interop.differential.servers")
 
 -- All that was printed, for a failure's message.
-local function play(seed, count, words, kinds_max)
+local function play(seed, count, words, kinds_max, pipelines)
   local printed = {}
   local result = run.run(seed, count, {
-    servers = words, kinds_max = kinds_max,
+    servers = words, kinds_max = kinds_max, pipelines = pipelines,
     write = function(text) printed[#printed + 1] = text end,
   })
   return result, table.concat(printed)
@@ -21,6 +21,16 @@ describe("zklua server", function()
     assert.is_true(result.lapses > 20)
     assert.are.same({}, result.missing, "answers that never came")
   end)
+
+  -- Each pair of seeds has one pipeline with pings and one without.
+  for i, word in ipairs({ "zklua", "zklua-leader", "zklua-follower", "zklua-observer" }) do
+    it("answers deep pipelines in Apache's order: " .. word .. " #slow #once", function()
+      local result, printed = play(11 + 2 * i, 2, { "apache", word }, nil, true)
+      assert.are.equal(0, result.failures, printed)
+      assert.is_true(result.reply_bytes > 16 * 2 ^ 20, printed)
+      assert.is_true(result.events > 20, printed)
+    end)
+  end
 
   it("starts again after all that, as Apache does #slow #once", function()
     local pair, words = {}, {}
@@ -55,6 +65,12 @@ describe("the comparison #once", function()
       { "zklua", "zklua+znode.container.checkIntervalMs=86400000" })
     assert.are.equal(1, result.failures)
     assert.is_truthy(printed:find("/reap%-1/"), printed)
+  end)
+
+  it("finds ping replies that overtake other replies", function()
+    local result, printed = play(1, 1, { "zklua", "zklua+earlyPingReplies=true" }, nil, true)
+    assert.are.equal(1, result.failures)
+    assert.is_truthy(printed:find("xid=-2", 1, true), printed)
   end)
 
   for _, altered in ipairs({

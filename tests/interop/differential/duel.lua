@@ -66,7 +66,8 @@ local function together(players, work)
   return results
 end
 
-local function judge(self, left, right, shared)
+-- `strict`: no rule of known.lua applies.
+local function judge(self, left, right, shared, strict)
   local differing, frames, zxids = compare.transcripts(left, right, shared)
   local verdict = { failures = {}, known = {}, frames = frames }
   local context = {
@@ -76,7 +77,7 @@ local function judge(self, left, right, shared)
     at_least = self.servers[1].at_least,
   }
   for _, frame in ipairs(differing) do
-    local names = known.explanations(frame, context)
+    local names = not strict and known.explanations(frame, context)
     for _, name in ipairs(names or {}) do
       verdict.known[name] = (verdict.known[name] or 0) + 1
     end
@@ -91,7 +92,7 @@ end
 ---@return table verdict  { failures = frames, known = { name = count }, frames = all frames }
 function Duel:play(sequence)
   local transcripts = together(self.players, function(each) return each:play(sequence) end)
-  return judge(self, transcripts[1], transcripts[2], false)
+  return judge(self, transcripts[1], transcripts[2], false, sequence.is_pipeline)
 end
 
 --- Plays sequences that mostly wait, side by side.

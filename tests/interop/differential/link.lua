@@ -64,6 +64,17 @@ local function receive(self, bytes)
   wake(self)
 end
 
+-- Reads until the connection is closed, or until `limit` bytes have arrived and `on_limit` stops it.
+local function start_reading(self, limit, on_limit)
+  self._socket:read_start(function(problem, bytes)
+    limit = limit and bytes and limit - #bytes
+    if limit and limit <= 0 then
+      on_limit()
+    end
+    receive(self, not problem and bytes or nil)
+  end)
+end
+
 --- Frames go to `on_frame`, or all bytes as they come when `raw`. `owner` keeps `failure` when a
 --- coroutine that was woken here fails.
 ---@param owner table
@@ -84,9 +95,7 @@ function link.open(owner, port, on_frame, raw)
       return
     end
     self.connected = true
-    socket:read_start(function(problem, bytes)
-      receive(self, not problem and bytes or nil)
-    end)
+    start_reading(self)
     wake(self)
   end)
   self:wait(function() return self.connected end)
@@ -133,6 +142,23 @@ function Link:nudge()
   wake(self)
 end
 
+--- Reads slowly: for each stall, nothing for `time_ms`, and then about `then_bytes`. Returns at once.
+---@param stalls { time_ms: integer, then_bytes: integer }[]
+---@param index integer|nil  of the first stall
+function Link:throttle(stalls, index)
+  index = index or 1
+  local stall = stalls[index]
+  if self.closed or not stall then
+    return
+  end
+  self._socket:read_stop()
+  self._stall_timer = self._stall_timer or uv.new_timer()
+  uv.update_time()
+  self._stall_timer:start(stall.time_ms, 0, function()
+    start_reading(self, stall.then_bytes, function() self:throttle(stalls, index + 1) end)
+  end)
+end
+
 function Link:write(bytes)
   if not self.closed then
     self._socket:write(bytes)
@@ -153,6 +179,9 @@ function Link:close()
   self.closed = true
   if not self._socket:is_closing() then
     self._socket:close()
+    if self._stall_timer then
+      self._stall_timer:close()
+    end
   end
 end
 

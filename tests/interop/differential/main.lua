@@ -2,11 +2,12 @@
 local run = require("interop.differential.run")
 
 local function usage()
-  io.stderr:write("usage: tools/differential SEED COUNT [--servers LEFT,RIGHT]\n")
+  io.stderr:write("usage: tools/differential [--pipelines] SEED COUNT [--servers LEFT,RIGHT]\n")
   os.exit(2)
 end
 
 local words, list = { "apache", "zklua" }, {}
+local pipelines = false
 local i = 1
 while arg[i] do
   if arg[i] == "--servers" and arg[i + 1] then
@@ -15,6 +16,8 @@ while arg[i] do
       words[#words + 1] = word
     end
     i = i + 1
+  elseif arg[i] == "--pipelines" then
+    pipelines = true
   else
     list[#list + 1] = tonumber(arg[i])
   end
@@ -27,7 +30,8 @@ end
 
 io.stdout:setvbuf("line")
 local ok, result = pcall(run.run, seed, count, {
-  servers = words, shrink = true, write = function(text) io.stdout:write(text) end,
+  servers = words, pipelines = pipelines, shrink = not pipelines,
+  write = function(text) io.stdout:write(text) end,
 })
 if not ok then
   io.stderr:write("differential: ", tostring(result), "\n")

@@ -6,7 +6,8 @@
 ---   { kind = "event", body = }
 ---   { kind = "stray", body = }                belongs to no request
 ---   { kind = "silence", missing = n }         requests that were not answered
----   { kind = "mark", unordered = bool }       all events of what came before are in
+---   { kind = "mark", unordered = bool }       all events of what came before are in. With "last transaction"
+---                                             for true, only its events may come in any order.
 ---   { kind = "end" }                          closed, by whichever side
 --- in `tree` the replies to a walk over all that the sequence left behind, in `aside` what
 --- errands.lua brings home, and in `late` the answers that a server may give or not.
@@ -14,6 +15,7 @@
 --- All methods that talk run inside a coroutine.
 local errands = require("interop.differential.errands")
 local janitor = require("interop.differential.janitor")
+local link = require("interop.differential.link")
 local peer = require("interop.differential.peer")
 local uv = require("luv")
 local wire = require("zklua_testing").wire
@@ -22,6 +24,7 @@ local player = {}
 
 local PING, CLOSE_SESSION = -2, -11
 local TIMEOUT_MS = 40000
+local BATCH_GAP_MS = 5
 local WORLD = { { permissions = 31, scheme = "world", id = "anyone" } }
 
 local Player = {}
@@ -83,6 +86,18 @@ function steps.send(_, run, step)
   if session and step.requests[1].op == CLOSE_SESSION then
     session.ended = true
   end
+end
+
+function steps.pipeline(self, run, step)
+  local sender = run.peers[step.connection]
+  for i, batch in ipairs(step.batches) do
+    sender:send(batch)
+    if i == 1 then
+      sender.link:throttle(step.stalls)
+    end
+    link.pause(self, BATCH_GAP_MS)
+  end
+  sender:settle(step.closes)
 end
 
 -- If a session reconnects while Apache ZooKeeper still closes its old connection, the server can forget the new one,

@@ -3,6 +3,7 @@ local compare = require("interop.differential.compare")
 local duel = require("interop.differential.duel")
 local generator = require("interop.differential.generator")
 local hits = require("interop.differential.hits")
+local pipelines = require("interop.differential.pipelines")
 local servers = require("interop.differential.servers")
 local shrink = require("interop.differential.shrink")
 local uv = require("luv")
@@ -61,8 +62,9 @@ end
 
 local function report_failure(self, sequence, verdict)
   local write = self.write
-  write(("sequence %d differs (%s servers); again: tools/differential %d 1 --servers %s\n"):format(
-    sequence.seed, sequence.setup, sequence.seed, table.concat(self.words, ",")))
+  write(("sequence %d differs (%s servers); again: tools/differential %s%d 1 --servers %s\n"):format(
+    sequence.seed, sequence.setup, self.pipelines and "--pipelines " or "", sequence.seed,
+    table.concat(self.words, ",")))
   for i, frame in ipairs(verdict.failures) do
     if i > 3 then
       write(("  and %d more\n"):format(#verdict.failures - 3))
@@ -104,6 +106,7 @@ local function count_replies(self, verdict)
     if frame.kind == "reply" and frame.right and frame.left and frame.where.stream ~= "tree" then
       self.left_hits:reply(frame.request, frame.left)
       self.right_hits:reply(frame.request, frame.right)
+      self.reply_bytes = self.reply_bytes + frame.size
       self.requests = self.requests + (frame.request.xid > 0 and 1 or 0)
     elseif frame.kind == "late" and frame.left then
       self.late_hits:reply(frame.request, frame.left)
@@ -165,7 +168,7 @@ local function play_waiting(self)
 end
 
 function Run:sequence(seed)
-  local sequence = generator.sequence(seed)
+  local sequence = (self.pipelines and pipelines or generator).sequence(seed)
   if sequence.setup ~= "brief" then
     judge(self, sequence, replay(self, sequence))
   elseif self.given then
@@ -200,11 +203,15 @@ local function summary(self, seconds)
   local write = self.write
   write(("\n%s by operation and code:\n%s\n"):format(self.words[2], self.right_hits:report()))
   local missing = self.right_hits:missing()
-  write("never seen: " .. (#missing > 0 and table.concat(missing, ", ") or "none") .. "\n")
-  write(("behind the end of a session %s answered:\n%s\n"):format(self.words[1],
-    self.late_hits:report()))
-  write("words: " .. by_name(self.words_asked) .. "\n")
-  write(("waits for what ends by itself: %d\n"):format(self.lapses))
+  if self.pipelines then
+    write(("%.0f MiB of replies\n"):format(self.reply_bytes / 2 ^ 20))
+  else
+    write("never seen: " .. (#missing > 0 and table.concat(missing, ", ") or "none") .. "\n")
+    write(("behind the end of a session %s answered:\n%s\n"):format(self.words[1],
+      self.late_hits:report()))
+    write("words: " .. by_name(self.words_asked) .. "\n")
+    write(("waits for what ends by itself: %d\n"):format(self.lapses))
+  end
   local names = {}
   for name in pairs(self.known) do
     names[#names + 1] = name
@@ -224,13 +231,13 @@ end
 ---@param seed integer
 ---@param count integer
 ---@param options { servers: string[], write: fun(text: string), shrink: boolean|nil,
----  kinds_max: integer|nil }
----@return table result  { failures, sequences, requests, events, known, missing }
+---  kinds_max: integer|nil, pipelines: boolean|nil }
+---@return table result  { failures, sequences, requests, reply_bytes, events, known, missing }
 function run.run(seed, count, options)
   local self = setmetatable({
-    words = options.servers, write = options.write, shrinks = options.shrink,
+    words = options.servers, write = options.write, shrinks = options.shrink, pipelines = options.pipelines,
     long = count >= LONG, arenas = {}, known = {}, kinds = {}, kinds_count = 0,
-    sequences = 0, requests = 0, events = 0, failures = 0,
+    sequences = 0, requests = 0, reply_bytes = 0, events = 0, failures = 0,
     left_hits = hits.new(), right_hits = hits.new(), late_hits = hits.new(),
     waiting = {}, skipped = 0, words_asked = {}, lapses = 0,
     given = servers.is_given(options.servers[1]) or servers.is_given(options.servers[2]),

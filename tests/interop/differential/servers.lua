@@ -1,6 +1,7 @@
 --- The servers a run compares. A server is named by a word: "apache" or "zklua", started in a
 --- directory of their own and stopped at the end, maybe with more lines of zoo.cfg as in
---- "apache+key=value"; or "127.0.0.1:PORT" for one that is there.
+--- "apache+key=value"; or "127.0.0.1:PORT" for one that is there. "zklua-leader", "zklua-follower" and
+--- "zklua-observer" are that member of a zklua ensemble with three voters and an observer.
 local apache = require("support.apache")
 local java = require("support.java")
 
@@ -68,7 +69,28 @@ local function start_zklua(config)
   return require("support.zkserver").start({ config = config })
 end
 
-local STARTERS = { apache = start_apache, observer = start_observer, zklua = start_zklua }
+---@param mode string  as `srvr` prints it
+---@return fun(config: table): table
+local function member_starter(mode)
+  return function(config)
+    local ensemble = apache.ensemble(4, {
+      config = config, ours = { true, true, true, true }, observers = { [4] = true },
+    })
+    for _, member in ipairs(ensemble.servers) do
+      if member:mode() == mode then
+        return { port = member.port, stop = function() ensemble:stop() end }
+      end
+    end
+    error("the ensemble has no " .. mode .. ensemble:describe())
+  end
+end
+
+local STARTERS = {
+  apache = start_apache, observer = start_observer, zklua = start_zklua,
+  ["zklua-leader"] = member_starter("leader"),
+  ["zklua-follower"] = member_starter("follower"),
+  ["zklua-observer"] = member_starter("observer"),
+}
 
 --- Whether a word names a server that is there, with a configuration of its own.
 ---@param word string
