@@ -28,7 +28,7 @@ describe("clients of a follower stay connected when the leader is killed #slow #
     { name = "with Apache ZooKeeper as the leader before and after", at = 1, apache = { [2] = true, [3] = true } },
   }) do
     it(case.name, function()
-      -- Connections are held for one tick, which has to be enough for a JVM on a busy machine.
+      -- Held connections are closed after a tick without a leader, which has to suffice for a busy JVM.
       local all, clients = processes.new("tickTime=15000"), {}
       finally(function()
         for _, client in ipairs(clients) do

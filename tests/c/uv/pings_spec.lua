@@ -1,11 +1,13 @@
 -- Pings at a real standalone server whose disk hangs.
 local uv = require("luv")
+local ports = require("support.ports")
 local program = require("support.program")
 local slow_disk = require("support.slow_disk")
 local talk = require("support.talk")
 local zkserver = require("support.zkserver")
 
 local CREATE, EXISTS, PING, PING_XID = 1, 3, 11, -2
+local EARLY = "\0\0\0\1"
 
 describe("a server whose disk hangs", function()
   local dir, server, disk, link
@@ -34,12 +36,12 @@ describe("a server whose disk hangs", function()
   end
 
   local function ping()
-    link:send(PING_XID, PING, "")
+    link:send(PING_XID, PING, EARLY)
     assert.equal(PING_XID, (link:reply()))
   end
 
   for _, count in ipairs({ 1, 3000 }) do -- globalOutstandingLimit is 1000
-    it(("answers pings behind %d writes"):format(count), function()
+    it(("answers early pings behind %d writes"):format(count), function()
       write_while_it_hangs(count)
       ping()
       ping()
@@ -50,6 +52,21 @@ describe("a server whose disk hangs", function()
       ping()
     end)
   end
+
+  it("answers any client's ping early with earlyPingReplies", function()
+    link:close()
+    server:stop("sigkill")
+    local file = assert(io.open(dir .. "/zoo.cfg", "w"))
+    file:write("dataDir=", dir, "/data\nclientPort=", ports.reserve(1)[1], "\nclientPortAddress=127.0.0.1\n",
+      "admin.enableServer=false\nearlyPingReplies=true\n")
+    file:close()
+    server = zkserver.serve({ program.zklua(), "server", dir .. "/zoo.cfg" }, { env = disk.env })
+    link = talk.open(server.port)
+    link:handshake()
+    write_while_it_hangs(1)
+    link:send(PING_XID, PING, "")
+    assert.equal(PING_XID, (link:reply()))
+  end)
 
   it("executes the requests that it has read ahead from a client that has left", function()
     local reader = talk.open(server.port)
