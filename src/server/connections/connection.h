@@ -77,7 +77,7 @@ struct zkl_read_ahead {
 
 /* requests/reply_size.c: the sizes of a connection's writes since it last had none pending. */
 struct zkl_write_sizes {
-    uint64_t largest, total;
+    uint32_t largest, total; /* `total` stops at ZKL_OUTPUT_STOP */
 };
 
 /* Idle, with a session, all of it fits into 1 KB. */
@@ -91,6 +91,7 @@ struct zkl_connection {
     int64_t since_ms;              /* it is on that list */
     int32_t timeout_ms;            /* of its session, as it may have it */
     struct zkl_peer peer;
+    struct zkl_pings pings;
     struct zkl_address *address;   /* NULL: not counted */
     enum zkl_connection_phase phase;
     enum zkl_ending ending;
@@ -100,13 +101,13 @@ struct zkl_connection {
     bool superseded;               /* requests/moves.c: its client seems to have left it */
     bool unproven;                 /* it was held, and none of its writes has been answered since */
     bool old_client;               /* its handshake had no readOnly byte */
+    bool let_in;                   /* it has an identity of options.auth_schemes */
     struct zkl_server_session *session; /* NULL until attached, and when it has ended */
     int64_t session_id;            /* stays: what is deferred may be answered after the end */
     int64_t attached_zxid;         /* the last one known here when it got its session */
     int64_t heard_ms;              /* of its last input */
     size_t rewound;                /* frames at the front of `input` that were counted before */
     struct zkl_identities identities;
-    bool let_in;                   /* it has an identity of options.auth_schemes */
     struct zkl_login *login;       /* NULL: none is under way */
     struct zkl_watch_list watches;
     struct zkl_list proposals;     /* of zkl_proposal.on_connection, oldest first */
@@ -117,7 +118,6 @@ struct zkl_connection {
     struct zkl_list stopped;       /* in server->stopped, or in server->blocked */
     struct zkl_list resting;       /* in server->resting, or in server->early */
     struct zkl_lease lease;
-    struct zkl_pings pings;
     size_t outstanding;            /* requests that are not answered: proposals and deferred */
     struct zkl_buffer input;       /* the beginning of a frame; frames while reading is stopped */
     struct zkl_read_ahead read_ahead;

@@ -1,6 +1,7 @@
 /* Predicts the size of the reply to a deferred read, for order.c. The read will see the writes that
  * are pending now, so any write of its own connection is assumed to change the node that it reads.
  * Other sessions can make the prediction too low; then ZKL_OUTPUT_CLOSE limits the output. */
+#include "base/bounds.h"
 #include "server/requests/requests.h"
 #include "server/transactions/overlay.h"
 
@@ -10,13 +11,8 @@ void zkl_reply_size_note_write(struct zkl_connection *connection, size_t size)
 {
     struct zkl_write_sizes *writes = &connection->write_sizes;
     if (zkl_list_empty(&connection->proposals)) *writes = (struct zkl_write_sizes) { 0 };
-    if (size > writes->largest) writes->largest = size;
-    writes->total += size;
-}
-
-static uint64_t larger(uint64_t one, uint64_t other)
-{
-    return one > other ? one : other;
+    if (size > writes->largest) writes->largest = (uint32_t)size;
+    writes->total = (uint32_t)lesser((int64_t)(writes->total + size), ZKL_OUTPUT_STOP);
 }
 
 /* The size of the node's data, ACL or list of children. */
@@ -31,8 +27,8 @@ static uint64_t content_size(const struct zkl_connection *connection,
     if (request->op == ZKL_OP_GET_DATA) {
         struct zkl_record prepared;
         zkl_overlay_look(server->prep.overlay, &server->tree, request->path, &prepared);
-        return larger(larger(own.largest, node != NULL ? node->data_size : 0),
-                      prepared.exists ? (uint64_t)prepared.stat.data_length : 0);
+        return (uint64_t)greater(greater(own.largest, node != NULL ? node->data_size : 0),
+                                 prepared.exists ? prepared.stat.data_length : 0);
     }
     if (request->op == ZKL_OP_GET_ACL) {
         return own.largest + (node != NULL ? zkl_acls_list(server->tree.acls, node->acl).size : 0);
