@@ -1,6 +1,7 @@
 /* Predicts the size of the reply to a deferred read, for order.c. The read will see the writes that
  * are pending now, so any write of its own connection is assumed to change the node that it reads.
- * Other sessions can make the prediction too low; then ZKL_OUTPUT_CLOSE limits the output. */
+ * Other sessions, events and /zookeeper/words can make the prediction too low; then
+ * ZKL_OUTPUT_CLOSE limits the output. */
 #include "base/bounds.h"
 #include "server/requests/requests.h"
 #include "server/transactions/overlay.h"
@@ -57,9 +58,19 @@ uint64_t zkl_reply_size_predict(const struct zkl_connection *connection, struct 
             size += FIXED_SIZE + content_size(connection, &part);
         }
         return size;
-    case ZKL_OP_GET_EPHEMERALS:
-        return size + UNKNOWN_SIZE;
-    default:
+    case ZKL_OP_EXISTS:
+    case ZKL_OP_SYNC:
+    case ZKL_OP_PING:
+    case ZKL_OP_ADD_WATCH:
+    case ZKL_OP_SET_WATCHES:
+    case ZKL_OP_SET_WATCHES2:
+    case ZKL_OP_CHECK_WATCHES:
+    case ZKL_OP_REMOVE_WATCHES:
+    case ZKL_OP_GET_ALL_CHILDREN_NUMBER:
         return size;
+    default:
+        /* This blocks the connection. The limit on getEphemerals (own.c) relies on that, because it
+         * charges a call only when it runs. */
+        return size + UNKNOWN_SIZE;
     }
 }
