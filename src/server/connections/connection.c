@@ -414,11 +414,17 @@ void zkl_connection_starve(struct zkl_connection *connection, const char *detail
 
 void zkl_connection_end_lease(struct zkl_connection *connection)
 {
-    bool is_idle = connection->session != NULL && zkl_list_empty(&connection->lease.link);
-    zkl_news(connection->server, ZKL_NEWS_LEASE, connection, connection->session_id,
-             connection->timeout_ms,
-             is_idle ? "this server has read no request or heartbeat from the client"
+    struct zkl_server *server = connection->server;
+    if (connection->session == NULL) {
+        zkl_news(server, ZKL_NEWS_PROTOCOL, connection, 0, connection->timeout_ms,
+                 "the ensemble did not grant its session within the session timeout; check the "
+                 "members' disks and links");
+    } else {
+        zkl_news(server, ZKL_NEWS_LEASE, connection, connection->session_id, connection->timeout_ms,
+                 zkl_list_empty(&connection->lease.link)
+                     ? "this server has read no request or heartbeat from the client"
                      : "no leader with a quorum has renewed it; check the other members");
+    }
     zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
 }
 
