@@ -114,7 +114,7 @@ void zkl_hold_rejoin(struct zkl_server *server, int64_t epoch)
         each->unproven = true;
         each->session->askers = ZKL_ASKERS_HERE;
         /* A new leader knows only the timeout that the session was created with. */
-        zkl_lease_renew_now(each);
+        zkl_renew_session_now(each);
     }
     zkl_forwards_forget(server);
 }

@@ -230,9 +230,9 @@ static void expire_sessions(struct zkl_server *server)
         int64_t until_ms = server->spared_until_ms;
         if (until_ms != 0 && now_ms < until_ms + session->timeout_ms) {
             zkl_sessions_touch(&server->sessions, session, until_ms);
-        } else if (now_ms < session->leased_ms) {
+        } else if (now_ms < session->lease_end_ms) {
             zkl_sessions_touch(&server->sessions, session,
-                               session->leased_ms - session->timeout_ms);
+                               session->lease_end_ms - session->timeout_ms);
         } else {
             expire_session(server, session);
         }
@@ -253,6 +253,7 @@ void zkl_server_tick(struct zkl_server *server, struct zkl_clock clock)
     zkl_read_ahead_tick(server);
     if (judges) expire_sessions(server);
     zkl_connection_expire(server);
+    zkl_leases_tick(server);
     zkl_intake_rested(server);
     zkl_intake_early(server);
     if (judges) zkl_reap(server);

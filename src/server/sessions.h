@@ -17,7 +17,7 @@ struct zkl_server_session {
     struct zkl_list in_bucket;   /* or, at a learner, in `touched` */
     int64_t id;
     int64_t expires_ms;          /* of its bucket; without what was granted since */
-    int64_t leased_ms;           /* at a leader: a lease at a learner may last until then */
+    int64_t lease_end_ms;        /* at a leader: a lease at a learner may last until then */
     int32_t timeout_ms;          /* as negotiated last */
     int32_t logged_timeout_ms;   /* as in its createSession: what a snapshot says */
     bool closing;

@@ -1,4 +1,4 @@
-/* Between a leader's server (server.h) and its member: the syncs, pings and resumed sessions of the
+/* Between a leader's server (server.h) and its member: the syncs, leases and resumed sessions of the
  * leader's own clients wait until a quorum has confirmed the leadership in a round that began after
  * they arrived. */
 #ifndef ZKLUA_SERVER_SYNC_ROUNDS_H

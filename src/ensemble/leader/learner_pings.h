@@ -1,5 +1,5 @@
-/* The leader's answer to the question that a zklua learner asks for its clients' pings: a REVALIDATE of
- * ZKL_SESSION_OF_NOBODY, sent after the learner has reported those sessions.
+/* The leader's answer to the question that a zklua learner asks for its clients' pings and leases: a
+ * REVALIDATE of ZKL_SESSION_OF_NOBODY, sent after the learner has reported those sessions.
  *
  * The answer waits for a round (rounds.c) and for no disk, so it may overtake other answers. But the
  * learner must first know which of the reported sessions were not renewed because they have ended.

@@ -430,7 +430,7 @@ void zkl_connection_end_lease(struct zkl_connection *connection)
 
 void zkl_connection_expire(struct zkl_server *server)
 {
-    for (struct zkl_connection *due; (due = zkl_leases_tick(server)) != NULL;) {
+    for (struct zkl_connection *due; (due = zkl_leases_next_overdue(server)) != NULL;) {
         zkl_connection_end_lease(due);
     }
     while (!zkl_list_empty(&server->handshakes)) {

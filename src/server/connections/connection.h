@@ -55,13 +55,13 @@ struct zkl_login {
     uint8_t token[];
 };
 
-/* Of a connection, that wait for a leader's word; what is above that is not answered. */
+/* Early pings of a connection that wait for a confirmation; what is above that is not answered. */
 #define ZKL_PINGS_MAX 100
 
 /* requests/pings.c */
 struct zkl_pings {
-    bool are_early;
-    bool is_confirmed;   /* the next ordered ping */
+    bool are_early;      /* their replies do not keep the order of requests */
+    bool is_confirmed;   /* the ordered ping in the input may be taken */
     uint8_t unconfirmed; /* at most one, unless they are early */
     uint8_t covered;     /* of these, by the batch in flight */
 };
@@ -161,7 +161,7 @@ void zkl_connection_starve(struct zkl_connection *connection, const char *detail
 void zkl_connection_end_lease(struct zkl_connection *connection);
 /* It is answered, or there is nobody left to answer. */
 void zkl_connection_forget_login(struct zkl_connection *connection);
-/* Those that took too long: before a session, or to take their last output. */
+/* Those that took too long: before a session, to extend their lease, or to take their last output. */
 void zkl_connection_expire(struct zkl_server *server);
 void zkl_connection_free(struct zkl_connection *connection); /* detached from all, then gone */
 

@@ -1,8 +1,10 @@
 /* See lease.h. */
+#include "base/bounds.h"
 #include "base/moment.h"
 #include "server/connections/connection.h"
 #include "server/read_only.h"
 
+/* tests/model/lease.pml has these numbers too. */
 enum {
     BATCHES_PER_TIMEOUT = 10, /* for a client that keeps sending requests */
     /* The margin is at least this part of the timeout, for the close to reach the client. */
@@ -32,8 +34,7 @@ static void schedule_close(struct zkl_connection *connection, int64_t margin_ms)
     struct zkl_lease *lease = &connection->lease;
     int64_t min_ms = shortest_timeout_ms(connection) / MARGIN_MIN_DIVISOR;
     zkl_heap_remove(deadlines, &lease->place);
-    zkl_heap_insert(deadlines, &lease->place,
-                    lease->end_ms - (margin_ms > min_ms ? margin_ms : min_ms));
+    zkl_heap_insert(deadlines, &lease->place, lease->end_ms - greater(margin_ms, min_ms));
 }
 
 static void schedule_batch(struct zkl_server *server, int64_t due_ms)
@@ -50,7 +51,7 @@ static void await_since(struct zkl_connection *connection, int64_t since_ms)
     zkl_list_push(&connection->server->leases.waiting, &lease->link);
     schedule_close(connection, (lease->end_ms - since_ms) / MARGIN_DIVISOR);
     schedule_batch(connection->server,
-                   lease->confirmed_ms + shortest_timeout_ms(connection) / BATCHES_PER_TIMEOUT + 1);
+                   lease->asked_ms + shortest_timeout_ms(connection) / BATCHES_PER_TIMEOUT + 1);
 }
 
 /* --- one connection -------------------------------------------------------------- */
@@ -60,7 +61,7 @@ bool zkl_lease_begin(struct zkl_connection *connection)
     struct zkl_server *server = connection->server;
     struct zkl_lease *lease = &connection->lease;
     if (!zkl_heap_reserve(&server->leases.deadlines)) return false;
-    lease->renewed_ms = lease->covered_ms = lease->confirmed_ms = server->clock.now_ms;
+    lease->renewed_ms = lease->covered_ms = lease->asked_ms = server->clock.now_ms;
     lease->end_ms = server->clock.now_ms + connection->timeout_ms;
     schedule_close(connection, 0);
     return true;
@@ -93,16 +94,16 @@ static void touch(struct zkl_connection *connection)
     connection->lease.renewed_ms = server->clock.now_ms;
 }
 
-void zkl_lease_renew(struct zkl_connection *connection)
+void zkl_renew_session(struct zkl_connection *connection)
 {
     if (connection->session == NULL || connection->session->closing) return;
     touch(connection);
     zkl_lease_await(connection);
 }
 
-void zkl_lease_renew_now(struct zkl_connection *connection)
+void zkl_renew_session_now(struct zkl_connection *connection)
 {
-    zkl_lease_renew(connection);
+    zkl_renew_session(connection);
     schedule_batch(connection->server, connection->server->clock.now_ms);
 }
 
@@ -114,7 +115,7 @@ bool zkl_lease_extend(struct zkl_connection *connection, int64_t began_ms)
     if (connection->server->clock.now_ms >= zkl_earlier(lease->end_ms, end_ms)) return false;
     zkl_list_remove(&lease->link);
     lease->end_ms = end_ms;
-    lease->confirmed_ms = began_ms;
+    lease->asked_ms = began_ms;
     bool can_grow = end_ms < lease->renewed_ms + connection->timeout_ms;
     if (can_grow || connection->held) {
         await_since(connection, began_ms);
@@ -128,7 +129,7 @@ bool zkl_lease_attach(struct zkl_connection *connection)
 {
     touch(connection);
     return !zkl_lease_applies(connection) ||
-           zkl_lease_extend(connection, connection->lease.confirmed_ms);
+           zkl_lease_extend(connection, connection->lease.asked_ms);
 }
 
 void zkl_server_not_renewed(struct zkl_server *server, int64_t session_id)
@@ -174,11 +175,15 @@ int64_t zkl_leases_deadline(const struct zkl_leases *leases)
     return first != NULL ? zkl_earlier(first->deadline_ms, leases->due_ms) : ZKL_NEVER;
 }
 
-struct zkl_connection *zkl_leases_tick(struct zkl_server *server)
+void zkl_leases_tick(struct zkl_server *server)
+{
+    if (zkl_list_empty(&server->leases.waiting)) server->leases.due_ms = ZKL_NEVER;
+    schedule_batch(server, server->leases.due_ms);
+}
+
+struct zkl_connection *zkl_leases_next_overdue(const struct zkl_server *server)
 {
     const struct zkl_heap_item *first = zkl_heap_first(&server->leases.deadlines);
-    if (zkl_list_empty(&server->leases.waiting)) server->leases.due_ms = ZKL_NEVER;
-    schedule_batch(server, ZKL_NEVER);
     if (first == NULL || first->deadline_ms > server->clock.now_ms) return NULL;
     return ZKL_LIST_ELEMENT(first->place, struct zkl_connection, lease.place);
 }

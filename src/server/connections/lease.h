@@ -21,7 +21,7 @@ struct zkl_lease {
     struct zkl_list link;        /* in `waiting` or `batch` */
     int64_t renewed_ms;          /* when the session was last renewed here */
     int64_t covered_ms;          /* the latest renewal that a batch has included */
-    int64_t confirmed_ms;        /* when its last confirmed batch began */
+    int64_t asked_ms;            /* when its last confirmed batch began */
     int64_t end_ms;
 };
 
@@ -42,9 +42,9 @@ void zkl_lease_forget(struct zkl_connection *connection);
 bool zkl_lease_applies(const struct zkl_connection *connection);
 /* The client is alive: renews its session, and has that confirmed soon. Also for connections
  * without a lease. */
-void zkl_lease_renew(struct zkl_connection *connection);
+void zkl_renew_session(struct zkl_connection *connection);
 /* The same, but the next batch is due at once. */
-void zkl_lease_renew_now(struct zkl_connection *connection);
+void zkl_renew_session_now(struct zkl_connection *connection);
 /* Waits for the next batch without a renewal. */
 void zkl_lease_await(struct zkl_connection *connection);
 /* Its batch, which began at `began_ms`, is confirmed. false: too late. The leader may
@@ -58,7 +58,9 @@ void zkl_leases_begin_batch(struct zkl_server *server);
 /* The role has ended, so the batch in flight will not be confirmed. */
 void zkl_leases_cancel_batch(struct zkl_leases *leases);
 int64_t zkl_leases_deadline(const struct zkl_leases *leases);
-/* Makes the next batch due in time. Returns a connection that must be closed now, or NULL. */
-struct zkl_connection *zkl_leases_tick(struct zkl_server *server);
+/* Makes the next batch due when its time has come. */
+void zkl_leases_tick(struct zkl_server *server);
+/* A connection that must be closed now, or NULL. */
+struct zkl_connection *zkl_leases_next_overdue(const struct zkl_server *server);
 
 #endif

@@ -135,8 +135,8 @@ bool zkl_server_touch(struct zkl_server *server, int64_t session_id, int32_t tim
     if (session == NULL) return false;
     if (session->connection == NULL) session->timeout_ms = timeout_ms; /* it has come here since */
     /* A late report from the session's previous server may have a shorter timeout. */
-    int64_t leased_ms = clock.now_ms + timeout_ms;
-    if (leased_ms > session->leased_ms) session->leased_ms = leased_ms;
+    int64_t lease_end_ms = clock.now_ms + timeout_ms;
+    if (lease_end_ms > session->lease_end_ms) session->lease_end_ms = lease_end_ms;
     zkl_sessions_touch(&server->sessions, session, clock.now_ms);
     return !session->closing;
 }

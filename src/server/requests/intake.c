@@ -131,7 +131,7 @@ static void take_request(struct zkl_connection *connection, struct zkl_slice bod
     struct zkl_server_session *session = connection->session;
     if (session == NULL || session->closing) return; /* it has ended: nothing is answered */
     bool has_renewed = header.op == ZKL_OP_PING && connection->pings.is_confirmed;
-    if (!has_renewed) zkl_lease_renew(connection);
+    if (!has_renewed) zkl_renew_session(connection);
     if (zkl_order_ends(connection)) return;
     if (operation->kind == ZKL_ASKS_FOR_SASL) {
         zkl_login_sasl(connection, header.xid, &reader);
@@ -415,7 +415,7 @@ void zkl_connection_login(struct zkl_connection *connection, const struct zkl_lo
 void zkl_connection_sent(struct zkl_connection *connection, size_t size)
 {
     if (size > 0 && !connection->held && zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP) {
-        zkl_lease_renew(connection);
+        zkl_renew_session(connection);
     }
     zkl_connection_wrote(connection, size);
     if (connection->phase != ZKL_CONNECTION_ENDING) {

@@ -195,7 +195,7 @@ void zkl_login_answered(struct zkl_connection *connection, const struct zkl_logi
     int32_t xid = connection->login->xid;
     zkl_connection_forget_login(connection);
     /* Its pings have waited, too. */
-    zkl_lease_renew(connection);
+    zkl_renew_session(connection);
     if (said->result == ZKL_LOGIN_REFUSED) {
         refuse(connection, xid, said->why);
     } else if (said->result == ZKL_LOGIN_GOES_ON || name_client(connection, said)) {

@@ -24,7 +24,7 @@ bool zkl_ping_may_take(struct zkl_connection *connection, struct zkl_slice body)
     struct zkl_pings *pings = &connection->pings;
     if (zkl_ping_is_early(connection, body) || !zkl_lease_applies(connection)) return true;
     if (pings->is_confirmed) return true;
-    if (pings->unconfirmed == 0) zkl_lease_renew_now(connection);
+    if (pings->unconfirmed == 0) zkl_renew_session_now(connection);
     pings->unconfirmed = 1;
     zkl_connection_block(connection);
     return false;
@@ -36,7 +36,7 @@ void zkl_ping_take(struct zkl_connection *connection, struct zkl_slice body)
     pings->is_confirmed = false;
     if (pings->are_early && zkl_lease_applies(connection)) {
         if (pings->unconfirmed < ZKL_PINGS_MAX) pings->unconfirmed++;
-        zkl_lease_renew_now(connection);
+        zkl_renew_session_now(connection);
     } else {
         zkl_order_read(connection, ZKL_OP_PING, body);
     }
@@ -50,7 +50,7 @@ bool zkl_pings_confirm(struct zkl_connection *connection)
     uint8_t count = pings->covered;
     pings->unconfirmed -= count;
     pings->covered = 0;
-    if (pings->unconfirmed > 0) zkl_lease_renew_now(connection);
+    if (pings->unconfirmed > 0) zkl_renew_session_now(connection);
     if (pings->are_early) {
         for (; count > 0; count--) zkl_reply_header(connection, ZKL_XID_PING, ZKL_CODE_OK);
     } else if (count > 0) {

@@ -1,7 +1,7 @@
 /* Pings behind requests that the server does not take yet.
  *
- * While too much waits for the disk or the leader, connections are stopped (connections/turns.c).
- * Normally that lasts a millisecond. Those that a periodic check finds stopped read on into their
+ * While too much waits for the disk or the leader, connections are stopped or blocked (turns.c).
+ * Normally that lasts a millisecond. Those that a periodic check finds waiting read on into their
  * input buffer, up to a limit, which renews their sessions. Early pings in it (pings.c) are taken ahead
  * of the other requests. The frames stay where they are, and are skipped in their turn.
  *
@@ -37,7 +37,7 @@ static bool may_take_pings(const struct zkl_connection *connection)
 static void take_ping(struct zkl_connection *connection, struct zkl_slice body)
 {
     connection->read_ahead.pings++;
-    zkl_lease_renew(connection);
+    zkl_renew_session(connection);
     zkl_ping_take(connection, body);
 }
 
@@ -79,7 +79,7 @@ void zkl_read_ahead_appended(struct zkl_connection *connection, size_t size)
 {
     connection->read_ahead.unscanned += size;
     if (connection->read_ahead.allowance == 0 || zkl_list_empty(&connection->stopped)) return;
-    zkl_lease_renew(connection);
+    zkl_renew_session(connection);
     scan(connection);
 }
 
@@ -134,7 +134,7 @@ static void check_all(struct zkl_list *list, uint32_t allowance)
         scan(connection);
         /* With a full output, the client shows that it is alive by reading. */
         bool is_full = zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP;
-        if (!ahead->has_room && !ahead->peer_closed && !is_full) zkl_lease_renew(connection);
+        if (!ahead->has_room && !ahead->peer_closed && !is_full) zkl_renew_session(connection);
         zkl_connection_update(connection);
     }
 }

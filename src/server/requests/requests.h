@@ -78,7 +78,7 @@ bool zkl_forwarding_ends_session(const struct zkl_forwarding *forwarding);
 
 /* leader_syncs.c: zkl_forward_caught_up then answers the confirmed syncs. */
 void zkl_syncs_confirm_round(struct zkl_server *server, int64_t round);
-/* Answers the pings and resumes the sessions that waited for this round or an earlier one. */
+/* Extends the leases and resumes the sessions that waited for this round or an earlier one. */
 void zkl_sessions_confirm_round(struct zkl_server *server, int64_t round);
 /* Before the leader applies `zxid`. A quorum has acknowledged that transaction, which confirms the
  * syncs that arrived before it was prepared. */
@@ -119,7 +119,7 @@ void zkl_order_code(struct zkl_connection *connection, int32_t xid, int32_t op, 
                     enum zkl_ending ending);
 /* Whether one waits that ends the connection: nothing behind it is looked at. */
 bool zkl_order_ends(const struct zkl_connection *connection);
-/* Of a proposal that was applied. */
+/* Of a proposal that was applied. All earlier requests of its connection are answered by then. */
 void zkl_order_answer(struct zkl_connection *connection, const struct zkl_proposal *proposal);
 /* What may be answered now: after a proposal, and when output was sent. */
 void zkl_order_resume(struct zkl_connection *connection);
