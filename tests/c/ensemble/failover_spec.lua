@@ -120,18 +120,13 @@ describe("a leader that stops responding is replaced", function()
 end)
 
 describe("a partitioned leader", function()
-  it("steps down at syncLimit", function()
+  it("steps down at syncLimit", function() -- lease_spec.lua tests when its clients are disconnected
     local g = group.new(THREE)
     isolate(g, 3)
-    g:wait(11)
-    assert.equal("1 following, 2 leading", g:roles())
-  end)
-
-  it("serves until syncLimit if the others cannot replace it earlier", function()
-    local g = group.new(THREE, { old = { true } })
-    isolate(g, 3)
     g:wait(8.5)
-    assert.equal("1 following, 2 following, 3 leading", g:roles())
+    assert.equal("1 following, 2 leading, 3 leading", g:roles())
+    g:wait(2.5)
+    assert.equal("1 following, 2 leading", g:roles())
   end)
 end)
 

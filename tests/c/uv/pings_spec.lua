@@ -68,6 +68,16 @@ describe("a server whose disk hangs", function()
     assert.equal(PING_XID, (link:reply()))
   end)
 
+  it("lets zklua lock keep its lock for longer than the session timeout #slow", function()
+    local holder = program.start({ program.zklua(), "-s", "127.0.0.1:" .. server.port, "-timeout", "10000",
+      "lock", "/lock", "--", "sh", "-c", "echo mine; sleep 15; echo done" })
+    holder:says("mine")
+    write_while_it_hangs(1)
+    holder:says("done")
+    disk:release()
+    assert.equal(0, holder:finish().code)
+  end)
+
   it("executes the requests that it has read ahead from a client that has left", function()
     local reader = talk.open(server.port)
     finally(function() reader:close() end)
