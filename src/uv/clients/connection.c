@@ -18,6 +18,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 
 #include "uv/clients/owners.h"
 #include "uv/common/peer.h"
@@ -314,12 +315,27 @@ static void go_on_reading(struct connection *connection)
                              (connection->secure == NULL || zkl_secure_reads(connection->secure)));
 }
 
+/* A close would wait behind the replies that the kernel has not sent, and a slow reader would take them
+ * for proof of its session. A reset discards them. */
+static void discard_unsent(struct connection *connection)
+{
+    enum { UNSENT_BYTES = 0x894B }; /* SIOCOUTQNSD, which musl's headers lack */
+    const struct linger reset = { .l_onoff = 1, .l_linger = 0 };
+    uv_os_fd_t descriptor;
+    int unsent = 0;
+    if (uv_fileno(&connection->socket.handle, &descriptor) == 0 &&
+        ioctl(descriptor, UNSENT_BYTES, &unsent) == 0 && unsent > 0) {
+        setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+    }
+}
+
 /* Does what the core wants of this connection now. */
 static void carry_out(struct connection *connection)
 {
     note_session(connection);
     enum zkl_ending ending = zkl_connection_ending(connection->core);
     if (ending == ZKL_CLOSE_AT_ONCE) {
+        discard_unsent(connection);
         zkl_host_cut(connection);
         return;
     }
