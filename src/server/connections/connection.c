@@ -423,7 +423,8 @@ void zkl_connection_end_lease(struct zkl_connection *connection)
         zkl_news(server, ZKL_NEWS_LEASE, connection, connection->session_id, connection->timeout_ms,
                  zkl_list_empty(&connection->lease.link)
                      ? "this server has read no request or heartbeat from the client"
-                     : "no leader with a quorum has renewed it; check the other members");
+                     : "no leader with a quorum has renewed it in time; check for a partition or "
+                       "replication lag");
     }
     zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
 }

@@ -102,6 +102,7 @@ struct zkl_connection {
     bool unproven;                 /* it was held, and none of its writes has been answered since */
     bool old_client;               /* its handshake had no readOnly byte */
     bool let_in;                   /* it has an identity of options.auth_schemes */
+    bool defers_sync;              /* since `deferred` was last empty */
     struct zkl_server_session *session; /* NULL until attached, and when it has ended */
     int64_t session_id;            /* stays: what is deferred may be answered after the end */
     int64_t attached_zxid;         /* the last one known here when it got its session */

@@ -197,10 +197,7 @@ static bool may_take(struct zkl_connection *connection, struct zkl_slice body)
     }
     if (body.size < ZKL_REQUEST_HEADER_SIZE) return true;
     int32_t op = zkl_load_i32(body.base + OP_AT);
-    if ((op == ZKL_OP_AUTH || op == ZKL_OP_SASL) && !zkl_list_empty(&connection->deferred)) {
-        zkl_connection_block(connection); /* earlier reads must not use the new identity */
-        return false;
-    }
+    if (!zkl_order_may_take(connection, op)) return false;
     if (zkl_operation_of(op)->kind == ZKL_WRITES) return zkl_connection_may_write(connection);
     if (op == ZKL_OP_PING) return zkl_ping_may_take(connection, body);
     if (op != ZKL_OP_GET_EPHEMERALS) return true;

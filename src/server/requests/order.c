@@ -211,10 +211,31 @@ void zkl_order_read(struct zkl_connection *connection, int32_t op, struct zkl_sl
     }
     bool is_early = op == ZKL_OP_PING && connection->pings.are_early;
     if (!is_early && must_wait(connection, op, &turn)) {
+        if (zkl_list_empty(&connection->deferred)) connection->defers_sync = false;
+        if (op == ZKL_OP_SYNC) connection->defers_sync = true;
         defer(connection, &turn, ZKL_DEFERRED_REQUEST, body);
     } else {
         serve(connection, body, 0);
     }
+}
+
+static bool must_follow_reads(const struct zkl_connection *connection, int32_t op)
+{
+    const struct zkl_list *deferred = &connection->deferred;
+    if (zkl_list_empty(deferred)) return false;
+    if (op == ZKL_OP_AUTH || op == ZKL_OP_SASL)
+        return true; /* they must not use the new identity */
+    /* Reads behind a sync ask for what a learner lacks, so it cannot predict their replies. */
+    bool writes = zkl_operation_of(op)->kind == ZKL_WRITES || op == ZKL_OP_CLOSE_SESSION;
+    bool has_several = deferred->next != deferred->previous;
+    return writes && connection->defers_sync && has_several && zkl_learns(connection->server);
+}
+
+bool zkl_order_may_take(struct zkl_connection *connection, int32_t op)
+{
+    if (!must_follow_reads(connection, op)) return true;
+    zkl_connection_block(connection);
+    return false;
 }
 
 bool zkl_order_ends(const struct zkl_connection *connection)

@@ -6,7 +6,13 @@
 #include "server/requests/requests.h"
 #include "server/transactions/overlay.h"
 
-enum { FIXED_SIZE = 128, UNKNOWN_SIZE = ZKL_OUTPUT_STOP };
+enum {
+    FIXED_SIZE = 128,
+    UNKNOWN_SIZE = ZKL_OUTPUT_STOP,
+    /* A learner may lag behind the node's creation. With this size, it admits as many reads as
+     * ZKL_BURST_MAX has room for at 1 MiB each. */
+    MISSING_SIZE = 64 * 1024
+};
 
 void zkl_reply_size_note_write(struct zkl_connection *connection, size_t size)
 {
@@ -25,6 +31,10 @@ static uint64_t content_size(const struct zkl_connection *connection,
     const struct zkl_node *node = zkl_tree_find(&server->tree, request->path);
     struct zkl_write_sizes own = { 0 };
     if (!zkl_list_empty(&connection->proposals)) own = connection->write_sizes;
+    if (node == NULL && zkl_learns(server)) {
+        own.largest += MISSING_SIZE;
+        own.total += MISSING_SIZE;
+    }
     if (request->op == ZKL_OP_GET_DATA) {
         struct zkl_record prepared;
         zkl_overlay_look(server->prep.overlay, &server->tree, request->path, &prepared);

@@ -112,6 +112,8 @@ void zkl_reply_size_note_write(struct zkl_connection *connection, size_t size);
 uint64_t zkl_reply_size_predict(const struct zkl_connection *connection, struct zkl_slice body);
 
 /* order.c */
+/* false: the connection is blocked until its deferred reads have run. */
+bool zkl_order_may_take(struct zkl_connection *connection, int32_t op);
 /* A request without a transaction: now, or in its turn. */
 void zkl_order_read(struct zkl_connection *connection, int32_t op, struct zkl_slice body);
 /* An answer that is a code alone, in its turn; `ending` is the connection's, behind it. */

@@ -90,6 +90,19 @@ for _, role in ipairs({ "standalone server", "leader", "follower" }) do
       end
     end)
 
+    it("does not let it pass reads of that value after a sync", function()
+      other:set("/big", LARGE)
+      c:send("sync", { path = "/" })
+      send(40)
+      expect_bounded_order()
+    end)
+
+    it("does not let it pass reads of a node that another session is creating", function()
+      other:create("/new", { data = LARGE:sub(1, 100000) })
+      send(200, "get", { path = "/new" })
+      expect_bounded_order()
+    end)
+
     it("has its pings answered in their places", function()
       c:send("ping")
       c:get("/x")
