@@ -58,8 +58,8 @@ M.APPLIED = {
     { "maxCnxns", "Maximum number of client connections; 0 means no limit." },
     { "globalOutstandingLimit", "Number of queued requests, of all clients, above which clients are throttled." },
     { "earlyPingReplies",
-      "zklua only. Answer pings out of order, so that all clients stay connected while a write waits for the disk. "
-      .. "Unsafe for [some clients](compatibility.md#order-and-timing)." },
+      "zklua only. Answer pings out of order, so that clients stay connected while a write waits for the disk. "
+      .. "[Some clients](compatibility.md#early-ping-replies) can then return another request's data." },
     { "jute.maxbuffer",
       "Maximum request size in bytes, from 1024 to 32 MiB. It also limits the size of a node (znode). Apache ZooKeeper "
       .. "ignores it in this file: [give all members the same value](../operating/ensemble.md#the-same-request-size-on-"

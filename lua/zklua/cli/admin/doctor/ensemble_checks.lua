@@ -207,7 +207,8 @@ return {
     look = function(ensemble, tell)
       for _, server in ipairs(ensemble.servers) do
         if server.conflict then
-          tell("now", server.conflict, "clients may see different data. Check that the connect string names one "
+          tell("now", server.conflict, "clients may see different data. A partitioned leader steps down within "
+            .. "syncLimit ticks, so first run doctor again after that time. Check that the connect string names one "
             .. "ensemble. If it does, stop the clients, back up every data directory, and compare the server.N "
             .. "entries and the myid of all servers", server.where)
         end
