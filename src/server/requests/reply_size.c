@@ -9,9 +9,9 @@
 enum {
     FIXED_SIZE = 128,
     UNKNOWN_SIZE = ZKL_OUTPUT_STOP,
-    /* A learner may lag behind the node's creation. With this size, it admits as many reads as
-     * ZKL_BURST_MAX has room for at 1 MiB each. */
-    MISSING_SIZE = 64 * 1024
+    /* A learner lags, so any node may be larger than it knows. With this size, it admits only as many
+     * reads as ZKL_BURST_MAX has room for at 1 MiB each. */
+    LEARNER_EXTRA_SIZE = 64 * 1024
 };
 
 void zkl_reply_size_note_write(struct zkl_connection *connection, size_t size)
@@ -31,10 +31,6 @@ static uint64_t content_size(const struct zkl_connection *connection,
     const struct zkl_node *node = zkl_tree_find(&server->tree, request->path);
     struct zkl_write_sizes own = { 0 };
     if (!zkl_list_empty(&connection->proposals)) own = connection->write_sizes;
-    if (node == NULL && zkl_learns(server)) {
-        own.largest += MISSING_SIZE;
-        own.total += MISSING_SIZE;
-    }
     if (request->op == ZKL_OP_GET_DATA) {
         struct zkl_record prepared;
         zkl_overlay_look(server->prep.overlay, &server->tree, request->path, &prepared);
@@ -56,16 +52,17 @@ uint64_t zkl_reply_size_predict(const struct zkl_connection *connection, struct 
     zkl_request_header_read(&reader, &header);
     zkl_request_read(&reader, header.op, &request);
     uint64_t size = FIXED_SIZE + body.size;
+    uint64_t extra = zkl_learns(connection->server) ? LEARNER_EXTRA_SIZE : 0;
     if (reader.failed) return size;
     switch (header.op) {
     case ZKL_OP_GET_DATA:
     case ZKL_OP_GET_ACL:
     case ZKL_OP_GET_CHILDREN:
     case ZKL_OP_GET_CHILDREN2:
-        return size + content_size(connection, &request);
+        return size + extra + content_size(connection, &request);
     case ZKL_OP_MULTI_READ:
         while (zkl_multi_next_operation(&request.operations, &part)) {
-            size += FIXED_SIZE + content_size(connection, &part);
+            size += FIXED_SIZE + extra + content_size(connection, &part);
         }
         return size;
     case ZKL_OP_EXISTS:

@@ -81,13 +81,9 @@ for _, role in ipairs({ "standalone server", "leader", "follower" }) do
     end)
 
     it("does not let it pass reads of a value that another session is making large", function()
-      other:set("/big", LARGE)
-      send(40)
-      if role == "follower" then -- it has not learned of that write yet
-        expect_order()
-      else
-        expect_bounded_order()
-      end
+      other:set("/big", LARGE:sub(1, 100000))
+      send(200)
+      expect_bounded_order()
     end)
 
     it("does not let it pass reads of that value after a sync", function()
@@ -116,12 +112,27 @@ for _, role in ipairs({ "standalone server", "leader", "follower" }) do
       assert.are.same({ "-2 OK", "1 OK", "2 OK", "-2 OK", "-2 OK", "3 OK", "-2 OK", "4 OK" }, c:brief())
     end)
 
+    it("keeps its order when events fill the output before its reads run", function()
+      local path = "/" .. LARGE
+      c:send("add_watch", { path = path, kind = 0 })
+      other:create(path)
+      for _ = 1, 10 do
+        other:set(path, "")
+      end
+      send(0)
+      c.stuck = false
+      c:take_output()
+      local replies = c:receive()
+      assert.are.equal("old", replies[#replies - 2].result.data)
+    end)
+
     it("commits small writes together, although there are reads between them", function()
-      for _ = 1, 200 do
+      local count = role == "follower" and 60 or 400
+      for _ = 1, count do
         c:set("/x", "value")
         c:get("/x")
       end
-      assert.are.equal(400, h.server:count().outstanding)
+      assert.are.equal(2 * count, h.server:count().outstanding)
     end)
 
     it("of a client that does not read leaves the other sessions their pipelines", function()
