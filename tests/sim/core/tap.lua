@@ -10,8 +10,13 @@ Tap.__index = Tap
 local M = {}
 
 local AUTH, CLOSE_SESSION, SMALLEST_HEADER = -4, -11, 16
+local PING, PLAIN_PING_SIZE = -2, 8 -- a longer ping asks for early replies to all pings of its connection
 
 -- Frames -------------------------------------------------------------------------
+
+local function is_ordered(connection, xid)
+  return xid > 0 or xid == PING and not connection.pings_early
+end
 
 local function heard(self, connection, frame)
   if not connection.came then
@@ -20,6 +25,10 @@ local function heard(self, connection, frame)
     return
   end
   local session, xid = connection.session, bytes.int(frame, 1)
+  connection.pings_early = connection.pings_early or xid == PING and #frame > PLAIN_PING_SIZE
+  if is_ordered(connection, xid) then
+    table.insert(connection.waiting, xid)
+  end
   if session and xid ~= AUTH then
     self.history:note("heard", { session = session .. connection.where, xid = xid,
       op = bytes.int(frame, 5) })
@@ -43,6 +52,9 @@ local function said(self, connection, frame)
     error("a frame without a header")
   end
   local xid, zxid = bytes.int(frame, 1), bytes.long(frame, 5)
+  if is_ordered(connection, xid) and xid ~= table.remove(connection.waiting, 1) then
+    error(("session %s is sent the reply to xid %d out of order"):format(connection.session, xid))
+  end
   if xid > 0 then
     self.sent[connection.session][xid] = zxid
   end
@@ -62,7 +74,7 @@ function Talk.accept(self, core)
   local number = core:accept()
   if number then
     self.connections[number] = {
-      input = "", output = "",
+      input = "", output = "", waiting = {},
       where = self.member and ("@%s:%d"):format(self.member.name, number) or "",
     }
   end

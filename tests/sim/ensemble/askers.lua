@@ -1,6 +1,7 @@
---- Clients that do not wait: each sends writes, syncs and reads at once to a member on a bench, and wants the answers
---- in that order, with what it has written before. Now and then one takes its session to another member, where it
---- counts as Kazoo does, with numbers that are still under way, and now and then a member loses its power.
+--- Clients that do not wait: each sends writes, syncs, reads and pings at once to a member on a bench, and wants the
+--- answers in that order, with what it has written before.
+--- Now and then one takes its session to another member, where it counts as Kazoo does, with numbers that are still
+--- under way, and now and then a member loses its power.
 local benches = require("sim.ensemble.bench")
 local colds = require("sim.ensemble.cold")
 local frames = require("support.frames")
@@ -11,6 +12,7 @@ Client.__index = Client
 local M = {}
 
 local CREATE, DELETE, EXISTS, GET, SET, CHILDREN, SYNC = 1, 2, 3, 4, 5, 8, 9
+local PING, PING_XID = 11, -2
 local NO_NODE = -101
 local VOTERS, OBSERVERS, CLIENTS = 3, 1, 5
 local WAITING_MAX = 200 -- requests of a client
@@ -29,8 +31,9 @@ end
 
 function Client:send(op, body, check)
   self.xid = self.xid + 1
-  self.waiting[#self.waiting + 1] = { xid = self.xid, op = op, check = check }
-  self.output = self.output .. frames.frame(frames.i32(self.xid) .. frames.i32(op) .. body)
+  local xid = op == PING and PING_XID or self.xid
+  self.waiting[#self.waiting + 1] = { xid = xid, number = self.xid, op = op, check = check }
+  self.output = self.output .. frames.frame(frames.i32(xid) .. frames.i32(op) .. body)
 end
 
 local function is_fine(code)
@@ -63,6 +66,9 @@ local ASK = {
   end,
   function(client)
     client:send(CHILDREN, frames.string("/") .. "\0")
+  end,
+  function(client)
+    client:send(PING, "")
   end,
 }
 
@@ -137,7 +143,7 @@ local function connect(self, path, before)
   local first = before.waiting[1]
   local client = setmetatable({
     member = member, core = member.core, number = number, path = path, written = before.written,
-    xid = first and first.xid - 1 or before.xid, waiting = {}, output = "", rest = "", reads = true,
+    xid = first and first.number - 1 or before.xid, waiting = {}, output = "", rest = "", reads = true,
   }, Client)
   member.clients[number] = client
   client.output = frames.frame(frames.i32(0) .. frames.i64(0) .. frames.i32(20000)
