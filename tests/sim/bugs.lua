@@ -567,7 +567,7 @@ static size_t path_bytes]] },
 }
 
 for _, module in ipairs({ "sim.ensemble.bugs", "sim.reconfig.bugs", "sim.failover.bugs", "sim.progress.bugs",
-  "sim.bugs_overlap" }) do
+  "sim.trusting.bugs", "sim.bugs_overlap" }) do
   for _, bug in ipairs(require(module)) do
     bugs[#bugs + 1] = bug
   end

@@ -1,19 +1,22 @@
 -- The patterns while things go wrong, by seeds: see the trial of each.
-local FIRST, LAST = require("support.seeds")(15)
+local seeds = require("support.seeds")
+
+local SHARES = { trusting = 15 } -- a trial with cheap seeds takes this many for each seed of the others
 
 -- What once found a defect, or a mistake of the judgement, as long as nothing of the trial changed.
 local FOUND = { queue = { 64, 109 }, barrier = { 481, 7452 }, semaphore = { 529 }, stream = { 1784 },
   cache = { 142, 146 }, tasks = { 504 }, election = { 7 }, lock = { 79 },
   discovery = { 10 }, deadline = { 75, 189, 3099 }, reconfig = { 146, 1686 },
-  progress = { 12846, 16112 } }
+  progress = { 12846, 16112 }, trusting = { 108 } }
 
 local PATTERNS = { "lock", "rwlock", "semaphore", "multilock", "queue", "election", "barrier",
   "counter", "ids", "gate", "countdown", "member", "group", "live", "stream", "cache", "repeatable",
   "once", "settings", "discovery", "share", "journal", "partition", "tasks", "ensemble", "quorum",
-  "believer", "reconfig", "tries", "fairness", "deadline", "failover", "progress" }
+  "believer", "reconfig", "tries", "fairness", "deadline", "failover", "progress", "trusting" }
 
 for _, pattern in ipairs(PATTERNS) do
   local trial = require("sim." .. pattern .. "_trial")
+  local FIRST, LAST = seeds(15, SHARES[pattern])
 
   local function check(seed)
     local ok, message, run = trial(seed)

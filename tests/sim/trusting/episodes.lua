@@ -1,0 +1,199 @@
+--- The faults of the trusting trial. An episode is a function(run) that also places the clients.
+local clients = require("sim.trusting.client")
+local impairments = require("sim.ensemble.impairments")
+
+local M = {}
+
+local ORDINARY = 6 -- seconds: the shortest timeout that must outlast a short election
+local SHORT_ELECTION = 2 -- seconds from the fault until all other members serve
+
+local function without(list, absent)
+  local rest = {}
+  for _, member in ipairs(list) do
+    rest[#rest + 1] = member ~= absent and member or nil
+  end
+  return rest
+end
+
+-- Returns a minority, the other members, and the role of the minority's first member.
+local function divide(run)
+  local all, voters, leader = run.server.members, run.server.voters, run.server:leader()
+  local observer = all[voters + 1]
+  local first = run:chance(0.4) and observer or run:chance(0.5) and leader or run:one_of(without(all, leader))
+  local near, far = { first }, without(all, first)
+  local second = run:chance(0.6) and run:one_of(far)
+  if second and (voters == 5 or first == observer or second == observer) then
+    near[2], far = second, without(far, second)
+  end
+  return near, far, first == leader and "leader" or first == observer and "observer" or "follower"
+end
+
+local function allow_disconnections(run)
+  run.rival.may_disconnect = true
+  for _, holder in ipairs(run.holders) do
+    holder.may_disconnect = true
+  end
+end
+
+local function await_rival(run, holders)
+  run:await(holders, "lose its lock to the rival", function(holder)
+    return run.rival.held[holder.locks[1]]
+  end)
+end
+
+-- `way` is the blocked direction, seen from the minority. `own` and `far` are the ends that see a reset.
+local LINKS = {
+  { "silent", way = "both" },
+  { "silent", way = "both" },
+  { "silent inward", way = "in" },
+  { "silent outward", way = "out" },
+  { "closed", way = "both", own = true, far = true },
+  { "closed at its end", way = "both", own = true },
+  { "closed at the far end", way = "both", far = true },
+}
+
+local function part(run, near, others, links)
+  run.parted_at = run.world.time
+  for _, member in ipairs(near) do
+    impairments.block(run, member, others, links.way)
+    impairments.each_link(run, member, function(_, own, far)
+      if own.pipe.held and links.own then
+        own:reset("connection reset")
+      end
+      if own.pipe.held and links.far then
+        far:reset("connection reset")
+      end
+    end)
+  end
+end
+
+-- What else happens during a partition. One that returns true may have let the holders keep their locks.
+local COMPLICATIONS = {
+  { "", function() end },
+  { "", function() end },
+  { ", and the others restart", function(run, _, far)
+    for _, member in ipairs(far) do
+      impairments.restart(run, member)
+    end
+  end },
+  { ", and the holders reconnect", function(run)
+    for _, holder in ipairs(run.holders) do
+      run:pass(run:up_to(holder.timeout / 4))
+      holder:resume_with(holder.timeout)
+    end
+  end },
+  { ", and old packets arrive", function(run, near, far) -- a late confirmation must not count from its arrival
+    run:pass(run:up_to(run.longest / 2))
+    run.network:heal()
+    run:pass(run:up_to(2 * run.network.delay_max))
+    part(run, near, far, run:one_of(LINKS))
+  end },
+  { ", for a while", function(run)
+    run:pass(run:up_to(run.longest + run.tick))
+    run.network:heal()
+    run:pass(run.longest / 2 + run.tick)
+    return true
+  end },
+}
+
+--- A minority is partitioned from the other members. Most of its clients reach only that minority.
+function M.partition(run)
+  local near, far, role = divide(run)
+  local links, complication, stranded = run:one_of(LINKS), run:one_of(COMPLICATIONS), {}
+  run:populate(near, far, {})
+  allow_disconnections(run)
+  for i, holder in ipairs(run.holders) do
+    if i > 2 and run:chance(0.3) then
+      holder.servers = run.server.members
+    else
+      table.insert(stranded, holder)
+    end
+  end
+  run:begin(("the links of the %s %s are %s%s"):format(role, near[1].name, links[1], complication[1]))
+  run:count("partitioned " .. role .. "s")
+  if run:chance(0.2) then -- the partition finds connections that are held, or have just been released
+    run:begin("after a restart of the leader, " .. run.episode)
+    impairments.restart(run, run.server:leader())
+    run:pass(run:up_to(0.5))
+  end
+  part(run, near, far, links)
+  if not complication[2](run, near, far) then
+    await_rival(run, stranded)
+    for _, holder in ipairs(stranded) do
+      run:check_close(holder, run.parted_at)
+    end
+  end
+end
+
+--- A member is stopped, so only their read timeouts protect its clients. That is not enough for a session that was
+--- resumed with a longer timeout than a new leader knows.
+function M.stop(run)
+  local near, _, role = divide(run)
+  local member = near[1]
+  run:populate({ member }, without(run.server.members, member), { never_longer = true })
+  allow_disconnections(run)
+  run:begin(("the %s %s is stopped"):format(role, member.name))
+  run:count("stopped members")
+  local resume = impairments.stopped(run, member)
+  await_rival(run, run.holders)
+  resume() -- handshakes for the expired sessions are waiting in its sockets
+  run:pass(0.5)
+end
+
+--- The leader is lost. The clients of all other members stay connected.
+function M.election(run)
+  local leader, fault = run.server:leader(), run:one_of({ "killed", "stopped", "cut_off" })
+  local others = without(run.server.members, leader)
+  table.insert(others, 1, table.remove(others)) -- an observer gets a holder
+  run:populate(others, others, { timeout_min = ORDINARY })
+  run:begin("the leader is " .. fault:gsub("_", " "))
+  run:count("short elections")
+  impairments[fault](run, leader)
+  run:pass(SHORT_ELECTION + (run:chance(0.3) and run.longest or 0))
+  for _, holder in ipairs(run.holders) do
+    holder:send(clients.SYNC, function(code)
+      holder.is_synced = code == 0
+    end)
+  end
+  run:await(run.holders, "get a reply after the election", function(holder)
+    return holder.is_synced
+  end)
+end
+
+--- Sessions leave a follower and get a longer timeout. Its last report, with the short timeout, arrives after that.
+function M.move(run)
+  local follower = run.server.members[run.server:leader().id == 1 and 2 or 1]
+  local others = without(run.server.members, follower)
+  local function move_all(servers, timeout)
+    for _, holder in ipairs(run.holders) do
+      holder.servers = servers
+      holder:resume_with(timeout or holder.first_timeout)
+    end
+    run:await(run.holders, "resume its session", function(holder)
+      return holder.member
+    end)
+  end
+  run:populate({ follower }, others, { timeout_min = 5 * run.timeout_min })
+  move_all({ follower }, run.timeout_min)
+  run:begin("sessions move away from " .. follower.name .. ", whose report is late")
+  run:count("late reports")
+  local heal = impairments.block(run, follower, others, "out")
+  for _, holder in ipairs(run.holders) do
+    holder:send(clients.PING)
+  end
+  run:pass(2 * run.network.delay_max)
+  move_all(others)
+  heal()
+  run:pass(run.longest)
+end
+
+--- No client is disconnected, whatever its timeout.
+function M.calm(run)
+  local near, far = divide(run)
+  run:populate(near, far, {})
+  run:begin("without a fault")
+  run:count("seeds without a fault")
+  run:pass(1.5 * run.longest)
+end
+
+return M
