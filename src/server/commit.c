@@ -52,7 +52,7 @@ static void answer(struct zkl_server *server, struct zkl_proposal *proposal)
         zkl_news(server, ZKL_NEWS_SESSION_NEW, connection, session_id,
                  proposal->changes[0].txn.timeout_ms, NULL);
     }
-    note_slow(server, proposal, took_ms);
+    if (server->serving) note_slow(server, proposal, took_ms);
     if (connection == NULL) return;
     zkl_list_remove(&proposal->on_connection);
     proposal->connection = NULL;
@@ -93,7 +93,8 @@ static void part(struct zkl_server *server, const struct zkl_proposal *proposal,
     zkl_proposals_disown(session);
     zkl_list_join(&parting->waiters, &session->close_waiters);
     parting->connection = session->connection;
-    parting->told = !proposal->learned || session->connection != NULL;
+    /* Between roles, the transaction may never be committed. */
+    parting->told = server->serving && (!proposal->learned || session->connection != NULL);
     session->connection = NULL;
     if (parting->connection != NULL) parting->connection->session = NULL;
 }

@@ -1,0 +1,15 @@
+local ensemble = require("c.server.ensemble")
+
+describe("a leader that steps down", function()
+  it("logs no expiry that it could not commit", function()
+    local all = ensemble.new(2)
+    finally(function() all:free() end)
+    local leader = all.leader
+    assert.is_true(leader.server:expire(all:attach(all.members[2]).session))
+    leader:news()
+    all:propose()
+    all:set_time(leader.now + 5000)
+    all:hold()
+    assert.are.same({}, leader:news())
+  end)
+end)
