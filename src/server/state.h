@@ -155,7 +155,7 @@ struct zkl_server {
     size_t deferred_bytes;
     size_t burst;                   /* output of connections above ZKL_OUTPUT_CLOSE */
     struct zkl_list stopped;        /* connections that are not read before what waits is less */
-    struct zkl_list blocked;        /* connections that wait for their own requests or ping */
+    struct zkl_list blocked; /* connections that wait for their own requests, ping or output */
     int64_t read_ahead_ms;          /* when requests/read_ahead.c next looks at them */
     struct zkl_list resting;        /* nor are these before it is their turn, the first first */
     struct zkl_list early;          /* of a learner: they have seen a zxid that is not here yet */

@@ -244,6 +244,11 @@ bool zkl_connection_takes(const struct zkl_connection *connection)
 
 void zkl_connection_update(struct zkl_connection *connection)
 {
+    /* So that it reads ahead, and its pings renew its session. */
+    if (connection->phase == ZKL_CONNECTION_OPEN && zkl_list_empty(&connection->stopped) &&
+        zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP) {
+        zkl_connection_block(connection);
+    }
     bool reads = zkl_connection_reads(connection);
     if (reads == connection->reads) return;
     connection->reads = reads;

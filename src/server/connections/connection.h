@@ -173,8 +173,8 @@ void zkl_connection_asks(struct zkl_connection *connection);
 void zkl_connection_answered(struct zkl_connection *connection);
 /* Whether a write may be taken from it now; if not, its input waits for those before. */
 bool zkl_connection_may_write(struct zkl_connection *connection);
-/* Takes no more requests from it until its own are answered, or its ping is confirmed. No other
- * connection waits behind it. */
+/* Takes no more requests from it until its own are answered and its output has room, or its ping is
+ * confirmed. No other connection waits behind it. */
 void zkl_connection_block(struct zkl_connection *connection);
 /* Whether one that was stopped may go on; and it is the next that is asked. */
 bool zkl_connection_goes_on(const struct zkl_connection *connection);

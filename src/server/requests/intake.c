@@ -407,14 +407,13 @@ void zkl_connection_login(struct zkl_connection *connection, const struct zkl_lo
     go_on_again(connection);
 }
 
-/* A connection is not read while its output is backed up, so its pings are not seen. A client that
- * keeps taking a large reply is alive, however long the transfer lasts. */
+/* A client that keeps taking a large reply is alive, even if it sends no ping meanwhile. */
 void zkl_connection_sent(struct zkl_connection *connection, size_t size)
 {
-    if (size > 0 && !connection->held && zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP) {
-        zkl_renew_session(connection);
-    }
+    bool was_full = zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP;
+    if (size > 0 && was_full && !connection->held) zkl_renew_session(connection);
     zkl_connection_wrote(connection, size);
+    if (was_full && connection->outstanding == 0) zkl_list_remove(&connection->stopped);
     if (connection->phase != ZKL_CONNECTION_ENDING) {
         zkl_order_resume(connection);
         go_on(connection);

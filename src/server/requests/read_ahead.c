@@ -24,14 +24,18 @@ static bool is_ping(struct zkl_slice body)
     return body.size >= ZKL_REQUEST_HEADER_SIZE && zkl_load_i32(body.base + OP_AT) == ZKL_OP_PING;
 }
 
+static bool is_full(const struct zkl_connection *connection)
+{
+    return zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP;
+}
+
 /* Credentials that are required may be among the requests that wait. */
 static bool may_take_pings(const struct zkl_connection *connection)
 {
     const struct zkl_server *server = connection->server;
     return zkl_lets_clients_in(server) && connection->session != NULL &&
            !connection->session->closing && !zkl_order_ends(connection) &&
-           (connection->let_in || server->options.auth_schemes.size == 0) &&
-           zkl_connection_waiting(connection) <= ZKL_OUTPUT_STOP;
+           (connection->let_in || server->options.auth_schemes.size == 0) && !is_full(connection);
 }
 
 static void take_ping(struct zkl_connection *connection, struct zkl_slice body)
@@ -72,7 +76,8 @@ static bool has_room(const struct zkl_connection *connection)
 static void scan(struct zkl_connection *connection)
 {
     struct zkl_read_ahead *ahead = &connection->read_ahead;
-    ahead->has_room = !ahead->peer_closed && take_pings(connection) && has_room(connection);
+    ahead->has_room = !ahead->peer_closed && (is_full(connection) || take_pings(connection)) &&
+                      has_room(connection);
 }
 
 void zkl_read_ahead_appended(struct zkl_connection *connection, size_t size)
@@ -132,9 +137,9 @@ static void check_all(struct zkl_list *list, uint32_t allowance)
         struct zkl_read_ahead *ahead = &connection->read_ahead;
         ahead->allowance = allowance;
         scan(connection);
-        /* With a full output, the client shows that it is alive by reading. */
-        bool is_full = zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP;
-        if (!ahead->has_room && !ahead->peer_closed && !is_full) zkl_renew_session(connection);
+        /* With a full output, the client shows that it is alive by reading or sending. */
+        if (!ahead->has_room && !ahead->peer_closed && !is_full(connection))
+            zkl_renew_session(connection);
         zkl_connection_update(connection);
     }
 }

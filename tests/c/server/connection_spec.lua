@@ -148,6 +148,24 @@ describe("a connection", function()
       assert.is_nil(c.gone)
     end)
 
+    it("over 4 MiB costs a client that pings no session, however slowly it reads", function()
+      new()
+      local c = h:attach()
+      large(c)
+      c.stuck = true
+      c:feed(gets(c, 40))
+      for _ = 1, 10 do
+        h:after(3000)
+        assert.is_true(h.server:reads(c.number))
+        c:send("ping")
+      end
+      assert.is_true(h.server:count().memory_bytes < 16 * MIB)
+      c.stuck = false
+      c:take_output()
+      local answers = c:receive()
+      assert.are.same({ 50, 140, -2 }, { #answers, answers[40].xid, answers[41].xid })
+    end)
+
     it("over 4 MiB holds back what was deferred, and keeps the order", function()
       new()
       local c = h:attach()
