@@ -80,6 +80,13 @@ for _, role in ipairs({ "standalone server", "leader", "follower" }) do
       expect_bounded_order()
     end)
 
+    it("does not let it pass listings that are large already", function()
+      other:create("/big/" .. LARGE)
+      all:settle()
+      send(40, "get_children")
+      expect_bounded_order()
+    end)
+
     it("does not let it pass reads of a value that another session is making large", function()
       other:set("/big", LARGE:sub(1, 100000))
       send(200)
@@ -97,6 +104,22 @@ for _, role in ipairs({ "standalone server", "leader", "follower" }) do
       other:create("/new", { data = LARGE:sub(1, 100000) })
       send(200, "get", { path = "/new" })
       expect_bounded_order()
+    end)
+
+    it("does not let a close force out large reads after a sync", function()
+      other:set("/big", LARGE)
+      c.stuck = true
+      c:send("sync", { path = "/" })
+      for _ = 1, 40 do
+        c:get("/big")
+      end
+      c:send("close")
+      all:settle()
+      assert.is_true(h.server:count().memory_bytes < 16 * MIB)
+      c.stuck = false
+      c:take_output()
+      all:settle()
+      assert.are.equal("42 OK", c:brief()[42])
     end)
 
     it("has its pings answered in their places", function()
@@ -127,6 +150,8 @@ for _, role in ipairs({ "standalone server", "leader", "follower" }) do
     end)
 
     it("commits small writes together, although there are reads between them", function()
+      c:send("sync", { path = "/" }) -- once answered, it holds up no write
+      all:settle()
       local count = role == "follower" and 60 or 400
       for _ = 1, count do
         c:set("/x", "value")

@@ -158,6 +158,19 @@ describe("a stopped connection in an ensemble", function()
   end)
 
   for number, role in ipairs({ "leader", "follower" }) do
+    it("has an ordered ping and a later early one each answered once at a " .. role, function()
+      local all = ensemble.new(1)
+      finally(function() all:free() end)
+      local h = all.members[number]
+      local c = all:attach(h)
+      c:send("ping")
+      c:get("/")
+      c:ping_early()
+      hang(h, 100)
+      all:settle()
+      assert.are.same({ "-2 OK", "1 OK", "-2 OK" }, c:brief())
+    end)
+
     it("has its ping answered after confirmation at a " .. role, function()
       local all = ensemble.new(1, { outstanding_max = 2 })
       finally(function() all:free() end)
