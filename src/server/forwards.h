@@ -33,6 +33,9 @@ struct zkl_forwards {
     struct zkl_list comers; /* connections whose session it is to be asked about */
     struct zkl_list asked;  /* it was */
     int64_t batch_round;    /* at a leader: the round that confirms `asked` and the leases' batch */
+    /* Revalidations are answered in order. The answer for a connection that has closed must not admit
+     * a later connection of its session, which may have expired since. */
+    uint32_t asked_count, answer_count;
 };
 
 /* requests/forward.c */

@@ -147,6 +147,7 @@ void zkl_server_start(struct zkl_server *server, struct zkl_clock clock)
 static void stop_serving(struct zkl_server *server)
 {
     zkl_leases_cancel_batch(&server->leases);
+    server->forwards.answer_count = server->forwards.asked_count;
     zkl_prep_forget_unshown(server);
     zkl_history_cut(&server->history, zkl_prep_last_zxid(server));
     zkl_list_remove(&server->reap_cursor);

@@ -495,6 +495,8 @@ void zkl_server_judge_reconfigs(struct zkl_server *server, struct zkl_reconfig_j
 /* No session has this id. A learner asks its leader for it, behind what it has said of others: the answer
  * shows that all of that was taken. */
 #define ZKL_SESSION_OF_NOBODY (-1)
+/* Members use the ids from here to -1 for their own questions, so no client may ask about them. */
+#define ZKL_SESSION_RESERVED_MIN (-2)
 /* Has a learner ask that question even if no lease needs it, unless it is unanswered. */
 void zkl_server_ask_leader(struct zkl_server *server);
 

@@ -132,6 +132,7 @@ struct zkl_connection {
     int64_t last_zxid, established_wall_ms, last_response_ms;
     const struct zkl_operation *last;
     int32_t last_cxid;
+    uint32_t revalidation; /* its number in forwards.asked_count; here it needs no padding */
     struct zkl_latency latency;
 };
 

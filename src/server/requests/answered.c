@@ -173,11 +173,17 @@ void zkl_server_revalidated(struct zkl_server *server, int64_t session_id, bool 
                             struct zkl_clock clock)
 {
     server->clock = clock;
-    if (session_id == ZKL_SESSION_OF_NOBODY) zkl_intake_confirmed(server);
+    struct zkl_forwards *forwards = &server->forwards;
+    if (session_id == ZKL_SESSION_OF_NOBODY) {
+        zkl_intake_confirmed(server);
+        return;
+    }
+    if (forwards->answer_count == forwards->asked_count) return;
+    uint32_t number = ++forwards->answer_count;
     struct zkl_list *link = server->forwards.asked.next;
     for (; link != &server->forwards.asked; link = link->next) { /* as a rule it is the first */
         struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection, waiting);
-        if (connection->session_id != session_id) continue;
+        if (connection->session_id != session_id || connection->revalidation != number) continue;
         zkl_list_remove(&connection->waiting);
         zkl_handshake_judged(connection, valid);
         zkl_intake_wake(server);

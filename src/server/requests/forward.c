@@ -108,6 +108,7 @@ bool zkl_server_next_forward(struct zkl_server *server, struct zkl_forward *forw
                                                              struct zkl_connection, waiting);
         zkl_list_remove(&connection->waiting);
         zkl_list_push(&forwards->asked, &connection->waiting);
+        connection->revalidation = ++forwards->asked_count;
         *forward = (struct zkl_forward) {
             .kind = ZKL_FORWARD_REVALIDATE,
             .session_id = connection->session_id,

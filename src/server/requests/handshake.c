@@ -85,7 +85,8 @@ static void take_session(struct zkl_connection *connection,
                                            record->password);
     struct zkl_server_session *session = zkl_sessions_find(&server->sessions, record->session_id);
     bool needs_quorum = server->role != ZKL_STANDALONE;
-    if (!known || (session == NULL && !needs_quorum)) {
+    bool is_reserved = record->session_id < 0 && record->session_id >= ZKL_SESSION_RESERVED_MIN;
+    if (!known || is_reserved || (session == NULL && !needs_quorum)) {
         refuse_session(connection, record->session_id);
         return;
     }

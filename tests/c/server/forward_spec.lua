@@ -190,6 +190,15 @@ describe("a client of a learner", function()
       assert.are.same({ "-2 OK", "-2 OK" }, c:brief())
     end)
 
+    it("cannot have an id that members use for their own questions", function()
+      for _, id in ipairs({ "0xffffffffffffffff", "0xfffffffffffffffe" }) do
+        local d = assert(here:connect())
+        d:handshake({ session_id = id, password = require("zklua_testing").sessions.password(id) })
+        assert.are.same({ "refused" }, d:brief())
+      end
+      assert.is_nil(here.server:next_forward())
+    end)
+
     it("outlast their lease although a late report has a shorter timeout", function()
       local server = e.leader.server
       server:touch(c.session, 10000)
