@@ -156,10 +156,10 @@ describe("an observer of Apache's #slow #once", function()
     local leader = ensemble:leader()
     leader:kill()
     assert(zk.timeout(PATIENCE, function()
-      while c:state() ~= "disconnected" do
-        assert(zk.sleep(0.01))
-      end
-      assert(c:set(path, "later"))
+      repeat -- the connection survives only a short election
+        local stat, message, code = c:set(path, "later")
+        assert(stat or code == "CONNECTIONLOSS", message)
+      until stat
     end))
     assert.equal("later", (assert(live:wait(function(data) return data == "later" end, PATIENCE))))
     assert.equal(id, c:session().id)
