@@ -180,13 +180,12 @@ void zkl_server_revalidated(struct zkl_server *server, int64_t session_id, bool 
     }
     if (forwards->answer_count == forwards->asked_count) return;
     uint32_t number = ++forwards->answer_count;
-    struct zkl_list *link = server->forwards.asked.next;
-    for (; link != &server->forwards.asked; link = link->next) { /* as a rule it is the first */
-        struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection, waiting);
-        if (connection->session_id != session_id || connection->revalidation != number) continue;
-        zkl_list_remove(&connection->waiting);
-        zkl_handshake_judged(connection, valid);
-        zkl_intake_wake(server);
-        return;
-    }
+    if (zkl_list_empty(&forwards->asked)) return;
+    struct zkl_connection *connection = ZKL_LIST_ELEMENT(forwards->asked.next,
+                                                         struct zkl_connection, waiting);
+    /* The connection that asked is the oldest, unless it has closed. */
+    if (connection->session_id != session_id || connection->revalidation != number) return;
+    zkl_list_remove(&connection->waiting);
+    zkl_handshake_judged(connection, valid);
+    zkl_intake_wake(server);
 }
