@@ -1,7 +1,10 @@
-/* Whose requests are looked at now. Who has to wait stands in one of four lists of the server, and
- * its input waits with it: in `stopped` while too much waits for the disk or the leader, in
- * `blocked` while it waits for its own requests, in `resting` for its turn to ask for much work, in
- * `early` until this server is as far as it is. */
+/* When the server takes a connection's requests. A connection that has to wait keeps them as input,
+ * and is in one of the server's lists:
+ *
+ *   stopped  too many requests of all clients wait for the disk or the leader
+ *   blocked  the connection waits for its own requests, a ping's confirmation or room in its output
+ *   resting  its next request is expensive, and waits for its turn
+ *   early    the client has seen a zxid that this server has not applied yet */
 #include "server/connections/connection.h"
 
 #define NODES_PER_REST_MS 200 /* looked at in less than a tenth of that time */

@@ -1,11 +1,12 @@
 /* Pings behind requests that the server does not take yet.
  *
- * While too much waits for the disk or the leader, connections are stopped or blocked (turns.c).
+ * Connections are stopped or blocked while they wait for the disk, the leader or their output (turns.c).
  * Normally that lasts a millisecond. Those that a periodic check finds waiting read on into their
  * input buffer, up to a limit, which renews their sessions. Early pings in it (pings.c) are taken ahead
  * of the other requests. The frames stay where they are, and are skipped in their turn.
  *
- * At the limit, the server cannot tell whether the client is alive, so it renews the session. */
+ * At the limit, the server cannot tell whether the client is alive, so it renews the session, unless
+ * the client is the cause because it does not read its replies. */
 #include "base/moment.h"
 #include "server/requests/requests.h"
 
