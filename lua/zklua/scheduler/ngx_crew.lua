@@ -160,6 +160,13 @@ function M.attach(scheduler, report)
     return crew and not lives.ended(crew.life)
   end
 
+  --- Whether `dismiss` is about to end the running thread. A thread that was already due runs once more.
+  ---@return boolean|nil
+  function scheduler.is_dismissed()
+    local crew = own[running()]
+    return crew and crew.dismissed
+  end
+
   --- Ends all of them where they are. What is spawned later gets another crew.
   function scheduler.dismiss()
     for _, crew in pairs(crews) do

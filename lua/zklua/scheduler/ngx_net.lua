@@ -139,6 +139,9 @@ function M.attach(scheduler)
   resolver.attach(scheduler)
 
   function scheduler.connect(endpoint, deadline)
+    if scheduler.is_dismissed() then -- nothing would close this stream, and its timer would keep the worker alive
+      return nil, "the worker is exiting", "CONNECT"
+    end
     local self = setmetatable({
       chunks = {}, size = 0, -- what was read and nobody has taken
       readable = scheduler.event(), taken = scheduler.event(),

@@ -297,3 +297,41 @@ for _, kind in ipairs({ zkserver, apache }) do
     end)
   end)
 end
+
+describe("an exiting nginx worker #once", function()
+  it("exits although a reconnection begins in the turn in which it gives up its sessions", function()
+    local zookeeper = zkserver.start()
+    local way = proxy.start(zookeeper)
+    -- The pause before a reconnection is random. Here it ends just as the worker gives up.
+    local server = workers({ workers = 1, start = ([[ servers = "%s" ]]):format(way.connect_string), locations = {
+      arm = [[
+        assert(zk.client():exists("/"))
+        local scheduler = zk.client().runtime.scheduler
+        local dismiss, due = scheduler.dismiss, scheduler.event()
+        zk.client().connection.session.driver.transports[1].pause = function()
+          ngx.log(ngx.NOTICE, "pause begins")
+          due:wait()
+          ngx.log(ngx.NOTICE, "pause ends")
+        end
+        function scheduler.on_exit(done) done() end -- saves the 5 s that sessions have to close
+        function scheduler.dismiss()
+          due:set()
+          dismiss()
+        end
+        ngx.say(ngx.worker.pid())
+      ]] } })
+    finally(function()
+      server:stop()
+      way:stop()
+      zookeeper:stop()
+    end)
+    local pid = tonumber((server:get("/arm")))
+    way:refuse(true)
+    way:cut()
+    server:logs("pause begins")
+    server:reload()
+    server:logs("pause ends")
+    server:worker_ends(pid)
+    assert.not_matches("%[alert%]", server:log())
+  end)
+end)
