@@ -134,17 +134,47 @@ describe("scripts/nginx/ #once", function()
     assert(held:release())
   end)
 
-  it("limit.conf counts over all machines, whoever asks at the same time", function()
-    local _, first = start("limit")
-    local _, second = start("limit")
-    local let_in
-    repeat -- once more if a minute has begun in between
-      local minute = os.date("%M")
-      local said = { curl(first, "/[1-50]"), curl(second, "/[1-50]") }
-      let_in = select(2, (said[1]:finish().stdout .. said[2]:finish().stdout):gsub("\n200\n", "\n"))
-    until minute == os.date("%M")
-    assert.equal(60, let_in)
-    assert.matches("^%d+ 60$", assert(client:get("/limits/shop")))
+  describe("limit.conf", function()
+    -- Starts a machine whose clock is each request's argument `now`, so that no minute begins by chance.
+    local function machine()
+      local text, count = files.read("scripts/nginx/limit.conf"):gsub("ngx%.time%(%)", "ngx.var.arg_now")
+      assert.equal(1, count)
+      local _, socket = start("limit", { http = text })
+      return function(requests, now)
+        return curl(socket, ("/[1-%d]?now=%d"):format(requests, now))
+      end
+    end
+
+    local function admitted(requests)
+      return (select(2, requests:finish().stdout:gsub("welcome", "")))
+    end
+
+    after_each(function()
+      assert(client:delete("/limits/shop"))
+    end)
+
+    it("admits 60 concurrent requests in each minute, over all machines", function()
+      local first, second = machine(), machine()
+      for minute = 1, 2 do
+        local a, b = first(50, 60 * minute), second(50, 60 * minute + 59)
+        assert.equal(60, admitted(a) + admitted(b))
+        assert.equal(minute .. " 60", (client:get("/limits/shop")))
+      end
+    end)
+
+    it("keeps the count while one machine is still in the previous minute", function()
+      local ahead, behind, total = machine(), machine(), 0
+      for _ = 1, 8 do
+        total = total + admitted(ahead(10, 120)) + admitted(behind(10, 119))
+      end
+      assert.equal(60, total)
+    end)
+
+    it("recovers after a clock was far ahead", function()
+      local send = machine()
+      assert.equal(60, admitted(send(70, 86400)))
+      assert.equal(60, admitted(send(70, 60)))
+    end)
   end)
 
   it("leader.conf works on one machine, and on the next when nginx ends there", function()
