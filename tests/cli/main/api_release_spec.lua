@@ -1,8 +1,10 @@
 --- failoverDelay=0 keeps the failover timing of release 0.4; ZKLUA_API does not. zk_server_spec.lua has SIGHUP.
 local Processes = require("c.ensemble.processes")
+local frames = require("support.frames")
 local talk = require("support.talk")
 
 local ALL = { 1, 2, 3 }
+local EXISTS = 3
 local OLD = { ZKLUA_API = "0.4" }
 
 describe("an ensemble #once", function()
@@ -41,6 +43,9 @@ describe("an ensemble #once", function()
       local client = talk.open(members.ports[id])
       session = client:handshake(session)
       assert.equal(900000, session.timeout)
+      -- A leader replies to the handshake at once, and to a request only after it has committed the move.
+      client:send(1, EXISTS, frames.string("/") .. "\0")
+      assert.equal(1, (client:reply()))
       client:close()
       zxids[i] = tonumber(members:await(3, "Zxid: (0x%x+)"))
     end
