@@ -44,6 +44,9 @@ describe("the advice for corrupt data #once", function()
     for _, id in ipairs(voters) do
       sh(("mkdir -p %d/version-2; touch %d/initialize"):format(id, id))
       servers:start(id, voters, { more = id == 1 and more and more(servers.directory) or nil })
+      if id == 2 and voters == ALL and not settings then -- a late member 1 would not log the first transaction
+        servers:leader({ 1, 2 })
+      end
     end
     servers:leader(voters)
     assert.equal(0, servers:run(1, "create", "/app", "v1").code)
