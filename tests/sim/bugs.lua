@@ -204,14 +204,14 @@ function Held:_lose_because(reason)
   {
     name = "taken-twice", trial = "queue",
     what = "a take whose reply was lost counts as successful, even if another consumer took the item",
-    { file = "lua/zklua/recipes/queue/item.lua",
+    { file = "lua/zklua/recipes/queue/finish.lua",
       from = "  if done then\n    return (taken_items.new(",
       to = "  if done or item._is_unsure then\n    return (taken_items.new(" },
   },
   {
     name = "lost-untold", matrix = "queue_once", fault = "expired_after",
     what = "with at-most-once delivery, an item lost with the session is not reported",
-    { file = "lua/zklua/recipes/queue/item.lua",
+    { file = "lua/zklua/recipes/queue/finish.lua",
       from = "item._is_unsure and not is_left(item) then", to = "false then" },
   },
   {

@@ -1,24 +1,18 @@
 --- An item that a consumer has taken from a queue, and the ways to finish it.
----
---- The names of an item and of its claim can come back. So both nodes are read and compared just before the item is
---- deleted, and the transaction checks that the queue is still the same one (see generation.lua).
 local aside = require "zklua.recipes.queue.aside"
 local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local core = require "zklua.core"
 local ephemeral = require "zklua.contender.ephemeral"
-local errors = require "zklua.base.errors"
-local generations = require "zklua.recipes.queue.generation"
+local finish = require "zklua.recipes.queue.finish"
 local Held = require "zklua.contender.held"
 local items = require "zklua.recipes.queue.items"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local stored = require "zklua.base.stored"
-local taken_items = require "zklua.recipes.queue.taken"
 
 local TRIES_MAX = 2 ^ 31 -- limits a count that another program has written
-local GUARDS = 1 + generations.CHECKS -- operations before those that finish an item
 
 ---@class zklua.QueueItem: zklua.Item
 ---@field _place zklua.QueuePlace
@@ -124,258 +118,11 @@ function Item:_count(tries)
   end
 end
 
----@param item zklua.QueueItem
----@param reason string
----@return nil, string message, string code
-local function lose(item, reason)
-  item._is_unsure = item._is_unsure and not item._node.session.alive
-  item:_lose(("LOST: item %s is no longer held: %s"):format(item._path, reason))
-  ephemeral.sweep(item._client, item._node)
-  return item:_gone()
-end
-
--- Reads whether the claim and the item are still the nodes that were taken.
----@param item zklua.QueueItem
----@param limit zklua.CallOptions
----@return { has_claim: boolean|nil, has_item: boolean|nil }|nil, string|nil message, string|nil code
-local function compare(item, limit)
-  local client, claim = item._client, item._node
-  if item._is_unsure then
-    local synced, message, code = client:sync(item._path, limit)
-    if not synced then
-      return nil, message, code
-    end
-  end
-  local results, message, code = client:read_parts({ { "get", claim.path }, { "get", item._path } }, limit)
-  if not results then
-    return nil, message, code
-  end
-  local mine, node = results[1], results[2]
-  return { has_claim = mine.stat and mine.stat.czxid == claim.czxid and mine.stat.ephemeral_owner == claim.session.id,
-    has_item = node.code == "NOAUTH" or node.stat and node.stat.czxid == item._czxid }
-end
-
--- Sends the transaction that deletes item and claim: true, or nil to compare and send again, or nil, message, code.
----@param item zklua.QueueItem
----@param limit zklua.CallOptions
----@param how zklua.QueueFinish
----@return true|nil, string|nil message, string|nil code
-local function delete(item, limit, how)
-  local client, place, lease = item._client, item._place, item._lease
-  local once = how.needs_proof and not lease.consumer.lacks_proofs
-  local transaction = generations.add_checks(client:transaction():check(lease.worker), place, lease.generation)
-  transaction:delete(item._node.path):delete(item._path)
-  if item._counted then
-    transaction:delete(item._counted)
-  end
-  if how.more then
-    how.more(transaction)
-  end
-  item._is_unsure = true
-  local done, message, code, index = transaction:commit({ deadline = limit.deadline, repeatable = once or by_caller })
-  item._is_unsure = errors.is_outcome_unknown(code)
-  if once and code == "NOAUTH" and not index then
-    lease.consumer.lacks_proofs = true
-    return nil
-  elseif done or not index then
-    return done and true, message, code
-  elseif index == 1 and code == "NONODE" then
-    return lose(item, "its node " .. lease.worker .. " was deleted")
-  elseif index <= GUARDS and code == "BADVERSION" then
-    local generation
-    generation, message, code = generations.read(client, place, lease.generation)
-    lease.generation = generation or lease.generation
-  elseif code == "NONODE" and index <= GUARDS + 2 then
-    return nil
-  elseif code == "NONODE" and index == GUARDS + 3 and item._counted then
-    item._counted = nil
-    return nil
-  elseif code == "NONODE" then
-    message, code = select(2, retry.ensure(client, place.failed, limit.deadline))
-  elseif code == "NODEEXISTS" and how.requeues then
-    message, code = select(2, retry.pass_number(client, place.items, limit.deadline))
-  elseif code == "NODEEXISTS" then
-    aside.rename(item)
-    return nil
-  end
-  return nil, message, code
-end
-
--- Whether the item is still there under our claim: "held", "missing", or "deleted" by our own unsettled transaction.
----@param item zklua.QueueItem
----@param limit zklua.CallOptions
----@return "deleted"|"held"|"missing"|nil, string|nil message, string|nil code
-local function state_of(item, limit)
-  local found, message, code = compare(item, limit)
-  if not item._node.session.alive then
-    return lose(item, "the session has ended")
-  elseif not found then
-    return nil, message, code
-  elseif not found.has_claim and item._is_unsure and not found.has_item then
-    return "deleted"
-  elseif not found.has_claim then
-    return lose(item, "its node " .. item._node.path .. " was deleted")
-  end
-  item._is_unsure = false
-  return found.has_item and "held" or "missing"
-end
-
--- One step of `finish`.
----@param item zklua.QueueItem
----@param limit zklua.CallOptions
----@param how zklua.QueueFinish
----@param needs_look boolean
----@return boolean|nil, string|nil message, string|nil code
-local function try(item, limit, how, needs_look)
-  if needs_look then
-    local state, message, code = state_of(item, limit)
-    if state ~= "held" then
-      return state and state == "deleted", message, code
-    end
-  elseif not item._node.session.alive then
-    return lose(item, "the session has ended")
-  end
-  return delete(item, limit, how)
-end
-
--- Finds out what has become of a transaction whose caller has left. The next `finish` reports a success.
----@param item zklua.QueueItem
----@return nil
-local function settle(item)
-  local limit = { deadline = item._client:never(), fail_fast = false }
-  local state, _, code = state_of(item, limit)
-  if state == "deleted" and not item._over then
-    item._is_removed, item._is_unreported = true, true
-    item:_end()
-  elseif retry.PASSING[code] and retry.pause(item._client) then
-    return settle(item)
-  end
-end
-
--- LOST tells the program that it need not release the item. If that LOST came from an enclosing hold, the item is still
--- claimed, so it is released when the interrupted function has returned. Until then, shielded code can finish it.
----@param item zklua.QueueItem
-local function release_after_caller(item)
-  local task = item._client.runtime:waiter("done")
-  local lease = task:leases()[1]
-  local function release()
-    if not item._over and (not lease or lease.is_over) then
-      item:_abandon()
-    end
-  end
-  item._has_releaser = true
-  if lease then
-    lease:on_change(release)
-  else
-    task.root:on_end(release)
-  end
-end
-
----@class zklua.QueueFinish
----@field more fun(transaction: zklua.Transaction)|nil  adds operations
----@field requeues boolean|nil  `more` creates new items
----@field needs_proof boolean|nil  it matters that this client, and no other, has deleted the item
----@field is_new boolean|nil  the item was read just now
-
--- Deletes item and claim in one transaction, through lost replies. False: another client has deleted the item, and the
--- claim was released.
----@param item zklua.QueueItem
----@param how zklua.QueueFinish
----@return boolean|nil done, string|nil message, string|nil code
-local function finish(item, how)
-  local client = item._client
-  local limit, needs_look = { deadline = client:never() }, not how.is_new
-  if item._settling and not item._over then
-    local ended, message, code = item._settling:wait()
-    if not ended then
-      return nil, message, code
-    end
-  end
-  while not item._over do
-    local done, message, code = try(item, limit, how, needs_look)
-    if done then
-      item._is_removed = true
-      item:_end()
-      return true
-    elseif done == false then
-      done, message, code = item:release()
-      return done and false, message, code
-    elseif retry.PASSING[code] then
-      message, code = select(2, retry.pause(client))
-    end
-    if code and not item._over then
-      item._settling = item._is_unsure and client.runtime:daemon(settle, item) or nil
-      return nil, message, code
-    end
-    needs_look = true
-  end
-  if item._is_unreported then
-    item._is_unreported = false
-    return true
-  end
-  return item:_gone()
-end
-
--- As `finish`, for the program: true also if another client has deleted the item.
----@param item zklua.QueueItem
----@param how zklua.QueueFinish
----@return true|nil, string|nil message, string|nil code
-local function conclude(item, how)
-  local done, message, code = finish(item, how)
-  if done ~= nil then
-    return true
-  elseif code == "LOST" and not item._over and not item._has_releaser then
-    release_after_caller(item)
-  end
-  return nil, message and item._is_unsure and not item._is_removed and errors.with_uncertainty(message) or message, code
-end
-
--- Whether the item is there although the session has ended while our transaction was on its way.
--- That can take it no more once our worker has gone. nil: no server has answered in time.
----@param item zklua.QueueItem
----@return boolean|nil
-local function is_left(item)
-  local client = item._client
-  local limit = client:limits({ fail_fast = false })
-  while client:present_session().alive do
-    local ok, _, code = client:delete(item._lease.worker,
-      { missing_ok = true, deadline = limit.deadline, fail_fast = false, repeatable = by_caller })
-    local stat
-    if ok then
-      stat, _, code = client:exists(item._path, limit)
-    end
-    if stat ~= nil then
-      return stat and stat.czxid == item._czxid
-    elseif not retry.PASSING[code] and code ~= "SESSIONEXPIRED" then
-      return nil
-    end
-    retry.pause(client)
-  end
-end
-
----@param item zklua.QueueItem
----@return table|nil taken, string|nil message, string|nil code
-local function take_for_good(item)
-  local done, message, code = finish(item, { needs_proof = true, is_new = true })
-  while done == nil and item._is_unsure and not item._over do
-    done, message, code = finish(item, { needs_proof = true })
-  end
-  local session = item._node.session
-  if done then
-    return (taken_items.new(item))
-  elseif not session.alive and item._is_unsure and not is_left(item) then
-    return nil, ("%s: the session ended while taking item %s; the item may be lost"):format(session.ended_code,
-      item._path), session.ended_code
-  end
-  item:_abandon()
-  return nil, message, code ~= "LOST" and code or nil
-end
-
 --- Deletes the item, for `lease = false`; nil without a code if another consumer was faster. That cannot be undone, so
 --- the answer is waited for, whatever the caller's deadline.
 ---@return table|nil taken, string|nil message, string|nil code
 function Item:_take_for_good()
-  return select(2, self._client.runtime:shield(take_for_good, self))
+  return select(2, self._client.runtime:shield(finish.take_for_good, self))
 end
 
 --- The item, its data unpacked. Of several in one node, as Curator puts them, each becomes an item of its
@@ -391,7 +138,7 @@ function Item:_unpack()
   local ok, message, code
   if list then
     local path = items.split(place.layout, self._path) --[[@as string]]
-    ok, message, code = conclude(self, { requeues = true, more = function(transaction)
+    ok, message, code = finish.conclude(self, { requeues = true, more = function(transaction)
       for _, data in ipairs(list) do
         transaction:create(path, items.pack(place.layout, data), { sequential = true })
       end
@@ -413,7 +160,7 @@ end
 --- Done with it: gone from the queue.
 ---@return true|nil, string|nil message, string|nil code
 function Item:done()
-  return conclude(self, {})
+  return finish.conclude(self, {})
 end
 
 --- Gives it back, to its place in the queue.
@@ -435,7 +182,7 @@ end
 ---@return true|nil, string|nil message, string|nil code
 function Item:fail(reason)
   check.value(reason, "string", "reason")
-  return conclude(self, { needs_proof = true, more = function(transaction)
+  return finish.conclude(self, { needs_proof = true, more = function(transaction)
     aside.add(transaction, self, reason)
   end })
 end
