@@ -48,8 +48,9 @@ function Client:listing(path, options) end
 
 ---@param list string[]
 ---@param options zklua.CallOptions
----@return { listing: zklua.core.Listing|nil, code: zklua.Code|nil }[]|nil, string|nil message, zklua.Code|nil
-function Client:listings(list, options) end
+---@param with_stats boolean|nil
+---@return { listing: zklua.core.Listing?, stat: zklua.Stat?, code: string? }[]|nil, string|nil message, zklua.Code|nil
+function Client:listings(list, options, with_stats) end
 
 ---@param list string[][]
 ---@param options zklua.CallOptions

@@ -192,19 +192,31 @@ function M.attach(Client)
   --- Lists the children of several nodes, in one request if the server allows it, else in the order given. Each result
   --- has a `listing` (see `Client:listing`), or the `code` NONODE or NOAUTH.
   ---@param list string[]  paths
-  ---@param options { deadline: number }
+  ---@param options zklua.GetOptions  a `watch` needs one request for each node
+  ---@param with_stats boolean|nil  each listing comes with its node's `stat`
   ---@return { listing: zklua.core.Listing|nil, code: string|nil }[]|nil, string|nil message, string|nil code
-  function Client:listings(list, options)
+  function Client:listings(list, options, with_stats)
     local operations = {}
     for i, path in ipairs(list) do
       operations[i] = { "children", full_path(self, path) }
     end
-    local results, message, code = ask(self, "read_many", operations[1][2], options, nil, true,
-      function(link, deadline, fail_fast)
-        return link:multi_read(operations, deadline, fail_fast, true)
-      end)
-    if results and #results == #list or not results and not (TOO_LONG[code] or needs_single_reads(self, code)) then
-      return results, message, code
+    for i = 1, with_stats and #list or 0 do
+      operations[#list + i] = { "get", operations[i][2] }
+    end
+    local results, message, code
+    if not options.watch then
+      results, message, code = ask(self, "read_many", operations[1][2], options, nil, true,
+        function(link, deadline, fail_fast)
+          return link:multi_read(operations, deadline, fail_fast, true)
+        end)
+    end
+    if results and #results == #operations then
+      for i = #operations - #list, 1, -1 do
+        results[i].stat = table.remove(results).stat
+      end
+      return results
+    elseif code and not (TOO_LONG[code] or needs_single_reads(self, code)) then
+      return nil, message, code
     end
     results = {}
     for i, path in ipairs(list) do
@@ -213,7 +225,7 @@ function M.attach(Client)
       if not listing and code ~= "NONODE" and code ~= "NOAUTH" then
         return nil, message, code
       end
-      results[i] = { listing = listing, code = code }
+      results[i] = { listing = listing, stat = listing and message, code = code }
     end
     return results
   end
