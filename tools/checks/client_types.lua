@@ -236,7 +236,8 @@ function Connection:close_soon(timeout) end
 ---@field timeout number|nil  likewise
 ---@field ended_code zklua.Code|nil
 ---@field renewal zklua.Renewal|nil
----@field young zklua.Held[]|nil  see contender/node_watch.lua
+---@field young table<number, zklua.Held[]>|nil  see contender/node_watch.lua
+---@field is_responsive fun(self: zklua.Session): boolean
 local Session = {}
 
 ---@param endpoints string[]

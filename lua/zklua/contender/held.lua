@@ -146,6 +146,7 @@ end
 ---@field meta table|nil     from Held.extend
 ---@field guards string[]|nil  paths that exist as long as it is ours; default: its nodes
 ---@field unwatched boolean|nil  spare the watch: that the node is gone is found out by the guard
+---@field watch_after number|nil  seconds before the watch is set
 
 ---@param client table
 ---@param node zklua.Ephemeral  the node whose existence is the holding
@@ -170,7 +171,7 @@ function Held.new(client, node, of, options)
   if not node.session.alive then
     held:_lose_because(SESSION_ENDED)
   elseif not (options and options.unwatched) then
-    follow_soon(held)
+    follow_soon(held, options and options.watch_after)
   end
   return held
 end

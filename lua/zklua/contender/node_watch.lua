@@ -38,6 +38,9 @@ local function follow(held)
     if watching then
       wake:wait()
     end
+    if rawget(held, "_is_unsure") then -- the event is probably of its own delete, whose reply has come with it
+      client.runtime:sleep(0)
+    end
     for _, path in ipairs(held._node.reusable and held:_paths() or {}) do
       client:unwatch(path, "data", wake) -- it has not fired, or it is on a successor's node
     end
@@ -50,28 +53,35 @@ end
 -- Starts the watches of a session's new holds. One task serves them all, since most are released within SHORT.
 ---@param runtime zklua.Runtime
 ---@param session zklua.Session
-local function look_after(runtime, session)
+---@param delay number
+local function look_after(runtime, session, delay)
   repeat
-    local young = assert(session.young)
-    session.young = {}
-    runtime:sleep(SHORT)
+    local young = session.young[delay]
+    session.young[delay] = {}
+    runtime:sleep(delay)
     for _, held in ipairs(young) do
       if not held._over then
         runtime:daemon(follow, held)
       end
     end
-  until not session.young[1]
-  session.young = nil
+  until not session.young[delay][1]
+  session.young[delay] = nil
 end
 
 ---@param held zklua.Held
-local function follow_soon(held)
+---@param delay number|nil  in place of SHORT
+local function follow_soon(held, delay)
   local runtime, session = held._client.runtime, held._node.session
-  if not session.young then
-    session.young = {}
-    runtime:daemon(look_after, runtime, session)
+  session.young, delay = session.young or {}, delay or SHORT
+  if not session.young[delay] then
+    session.young[delay] = {}
+    runtime:daemon(look_after, runtime, session, delay)
   end
-  table.insert(session.young, held)
+  local young = session.young[delay]
+  while young[1] and young[#young]._over do -- keeping them costs the garbage collector more
+    young[#young] = nil
+  end
+  young[#young + 1] = held
 end
 
 return follow_soon
