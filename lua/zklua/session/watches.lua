@@ -200,6 +200,8 @@ function Watches:fire(session, type, path, kinds, zxid)
   end
   local counted = self.connection.counted
   counted.watch_events = counted.watch_events + 1
+  -- ZooKeeper 3.9 added the zxid. Earlier servers keep one kind of watch for a path, and nothing else tells them apart.
+  self.connection.server.mixes_watches = zxid ~= nil
   local event = { type = type, path = path, zxid = zxid }
   for _, kind in ipairs(ONE_SHOT) do
     local list = has(kinds, kind) and self[kind][path]
