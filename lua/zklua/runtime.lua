@@ -71,6 +71,7 @@ function M.new(options)
     on_local = options.on_local,
     advise = options.advise,
     private_count = 0,
+    drains = nil, -- see task/drain.lua
     interrupted = false, -- by Ctrl-C, which ends the waits of the main thread
     dropped = {}, -- functions that finalizers have left to do
   }, Runtime)

@@ -35,6 +35,9 @@ static atomic_bool at_console; /* where SIGINT ends a line and not the program *
 static atomic_llong raise_at_ms;
 static _Atomic(lua_State *) running; /* NULL while the main thread runs: it is never interrupted */
 static int wake_pipe[2] = { -1, -1 };
+static atomic_llong deferred_ms; /* when a deferred SIGTERM arrived, or 0 */
+static atomic_llong defer_limit_ms;
+static int defer_pipe[2] = { -1, -1 };
 static const char *spared_chunks = "";
 static size_t spared_size;
 
@@ -80,6 +83,16 @@ static void die_of(int signal)
     raise(signal);
 }
 
+static void arm_and_wake(long long interrupt_at_ms, int fd)
+{
+    atomic_store(&raise_at_ms, interrupt_at_ms);
+    atomic_store(&armed, true);
+    lua_State *L = atomic_load(&running);
+    if (L != NULL) watch(L);
+    ssize_t written = write(fd, "!", 1); /* one byte fits into an empty pipe */
+    (void)written;
+}
+
 void zkl_interrupt_ask(int signal)
 {
     int saved_errno = errno;
@@ -87,16 +100,25 @@ void zkl_interrupt_ask(int signal)
     if (atomic_compare_exchange_strong(&first_signal, &none, signal)) {
         long long now = now_ms();
         atomic_store(&first_signal_ms, now);
-        atomic_store(&raise_at_ms, now + GRACE_MS);
-        atomic_store(&armed, true);
-        lua_State *L = atomic_load(&running);
-        if (L != NULL) watch(L);
-        ssize_t written = write(wake_pipe[1], "!", 1); /* one byte fits into an empty pipe */
-        (void)written;
+        arm_and_wake(now + GRACE_MS, wake_pipe[1]);
     } else if (signal == SIGINT && atomic_load(&at_console)) {
         /* It has not been dealt with yet, and will be. */
     } else if (now_ms() - atomic_load(&first_signal_ms) >= SAME_SIGNAL_MS) {
         die_of(signal); /* takes effect when this handler returns */
+    }
+    errno = saved_errno;
+}
+
+static void on_deferred(int signal)
+{
+    int saved_errno = errno;
+    long long now = now_ms();
+    long long before = 0;
+    if (atomic_load(&first_signal) == 0 &&
+        atomic_compare_exchange_strong(&deferred_ms, &before, now)) {
+        arm_and_wake(now + atomic_load(&defer_limit_ms) + GRACE_MS, defer_pipe[1]);
+    } else if (now - before >= SAME_SIGNAL_MS) {
+        zkl_interrupt_ask(signal);
     }
     errno = saved_errno;
 }
@@ -126,21 +148,59 @@ static int catch_signal(int signal, void (*handler)(int))
     }
     if (sigaction(signal, NULL, &before) != 0) return -1;
     if (before.sa_handler == SIG_IGN && signal == SIGHUP) return 0; /* nohup means it */
-    /* No SA_RESTART: a read from the terminal must end, too. */
+    if (handler == on_deferred) action.sa_flags = SA_RESTART;
+    /* Otherwise no SA_RESTART: a read from the terminal must end, too. */
     return sigaction(signal, &action, NULL);
+}
+
+static int open_pipe(int ends[2])
+{
+    if (pipe(ends) != 0) return -1;
+    for (int i = 0; i < 2; i++) {
+        if (fcntl(ends[i], F_SETFD, FD_CLOEXEC) != 0) return -1;
+        if (fcntl(ends[i], F_SETFL, O_NONBLOCK) != 0) return -1;
+    }
+    return 0;
 }
 
 int zkl_interrupt_install(void)
 {
-    if (pipe(wake_pipe) != 0) return -1;
-    for (int i = 0; i < 2; i++) {
-        if (fcntl(wake_pipe[i], F_SETFD, FD_CLOEXEC) != 0) return -1;
-        if (fcntl(wake_pipe[i], F_SETFL, O_NONBLOCK) != 0) return -1;
-    }
+    if (open_pipe(wake_pipe) != 0) return -1;
     for (size_t i = 0; i < sizeof(caught) / sizeof(caught[0]); i++) {
         if (catch_signal(caught[i], zkl_interrupt_ask) != 0) return -1;
     }
     return catch_signal(SIGPIPE, on_broken_pipe);
+}
+
+int zkl_interrupt_defer(long long limit_ms)
+{
+    struct sigaction present;
+    if (sigaction(SIGTERM, NULL, &present) != 0) return -1;
+    if (present.sa_handler != zkl_interrupt_ask && present.sa_handler != on_deferred &&
+        present.sa_handler != SIG_DFL) {
+        errno = EBUSY;
+        return -1;
+    }
+    if (defer_pipe[0] < 0 && open_pipe(defer_pipe) != 0) return -1;
+    if (limit_ms > atomic_load(&defer_limit_ms)) atomic_store(&defer_limit_ms, limit_ms);
+    return catch_signal(SIGTERM, on_deferred) == 0 ? defer_pipe[0] : -1;
+}
+
+long long zkl_interrupt_deferred_for(void)
+{
+    return now_ms() - atomic_load(&deferred_ms);
+}
+
+void zkl_interrupt_resume(void)
+{
+    struct sigaction present;
+    if (sigaction(SIGTERM, NULL, &present) == 0 && present.sa_handler == on_deferred) {
+        catch_signal(SIGTERM, zkl_interrupt_ask);
+    }
+    atomic_store(&defer_limit_ms, 0);
+    if (atomic_load(&deferred_ms) != 0 && atomic_load(&first_signal) == 0) {
+        zkl_interrupt_ask(SIGTERM);
+    }
 }
 
 int zkl_interrupt_wake_fd(void)

@@ -25,6 +25,17 @@ void zkl_interrupt_ask(int signal);
 /* The file descriptor that becomes readable with the first signal. */
 int zkl_interrupt_wake_fd(void);
 
+/* Defers the next SIGTERM: it makes the returned descriptor readable, and does not count as the
+ * first signal. It interrupts no system call, and Lua code only after the largest `limit_ms`.
+ * Returns -1 with errno set on failure; EBUSY means that the program has its own handler. */
+int zkl_interrupt_defer(long long limit_ms);
+
+/* The milliseconds since the deferred SIGTERM, which must have arrived. */
+long long zkl_interrupt_deferred_for(void);
+
+/* Stops deferring. A SIGTERM that was deferred takes effect now. */
+void zkl_interrupt_resume(void);
+
 /* The first signal, or 0. */
 int zkl_interrupt_signal(void);
 

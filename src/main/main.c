@@ -57,6 +57,34 @@ static int host_interrupt(lua_State *L)
     return 0;
 }
 
+static int host_defer(lua_State *L)
+{
+    int fd = zkl_interrupt_defer(luaL_checkinteger(L, 1));
+    if (fd < 0) {
+        const char *reason =
+            errno == EBUSY ? "the program has its own handler; remove the handler or the option"
+                           : strerror(errno);
+        lua_pushnil(L);
+        lua_pushstring(L, reason);
+        return 2;
+    }
+    lua_pushinteger(L, fd);
+    return 1;
+}
+
+static int host_deferred_for(lua_State *L)
+{
+    lua_pushinteger(L, zkl_interrupt_deferred_for());
+    return 1;
+}
+
+static int host_resume(lua_State *L)
+{
+    (void)L;
+    zkl_interrupt_resume();
+    return 0;
+}
+
 /* What the runner needs of the machine, as a table. */
 static void push_host(lua_State *L)
 {
@@ -65,6 +93,9 @@ static void push_host(lua_State *L)
         { "interrupt", host_interrupt }, /* interrupts what computes, as after a signal */
         { "settle", host_settle },       /* for a console: SIGINT was dealt with */
         { "turned", host_turned },       /* the loop turns: nothing is interrupted for a moment */
+        { "defer", host_defer },         /* these three defer SIGTERM: see interrupt.h */
+        { "deferred_for", host_deferred_for },
+        { "resume", host_resume },
         { NULL, NULL },
     };
     luaL_newlib(L, functions);

@@ -77,6 +77,8 @@ function Client:read_children(parent, names, options, describe) end
 ---@field burst number|nil  seconds spent starting children since the loop has polled
 ---@field delayed_starts integer|nil  calls of zk.run that wait for it to poll
 ---@field kept table<zklua.Session, integer>|nil  see session/keepalive.lua
+---@field main zklua.Task
+---@field drains zklua.Drains|nil
 ---@field drain_period number|nil  of `zklua register`
 ---@field adapt_client (fun(client: zklua.Client): zklua.Client)|nil  see api_0_1.lua
 ---@field api string|nil  the value of ZKLUA_API
@@ -337,6 +339,8 @@ function Task:on_end(fn) end
 ---@field event fun(): zklua.SchedulerEvent
 ---@field waiting fun(): "park"|"pump"|nil, string|nil
 ---@field resolve fun(name: string, deadline: number|nil): string[]|nil, string|nil, string|nil
+---@field sigterm (fun(on_signal: fun(time: number), cancel_program: fun()): zklua.Sigterm)|nil
+---@field when_readable fun(fd: integer, fn: fun())|nil
 ---@field serves_requests boolean|nil
 ---@field world table|nil  only in a simulation
 

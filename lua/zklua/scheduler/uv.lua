@@ -241,6 +241,11 @@ local function new(options, outer)
     uv.unref(poll)
   end
 
+  --- Returns an object that defers SIGTERM: see uv_sigterm.lua.
+  function scheduler.sigterm(on_signal, cancel_program)
+    return require("zklua.scheduler.uv_sigterm")(scheduler, on_signal, cancel_program)
+  end
+
   --- Calls fn() at each turn of the loop from now on.
   function scheduler.at_each_turn(fn)
     local each = uv.new_check()

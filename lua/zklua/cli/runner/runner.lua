@@ -148,6 +148,9 @@ local function new_run(host, plan, auth)
     end,
   })
   self.runtime.typed = plan.code
+  self.runtime.scheduler.sigterm = function(on_signal)
+    return require("zklua.cli.runner.sigterm")(host, self.runtime.scheduler, on_signal)
+  end
   return self
 end
 
