@@ -2599,8 +2599,10 @@ function Election:appoint(id, options) end
 ---@alias zklua.QueueDialect "apache"|"curator"|"kazoo"|"kazoo-locking"|{ prefix: string }
 
 --- Returns a distributed queue for any number of producers and consumers. Items are delivered by priority, then in
---- order of creation. With several consumers they can complete in a different order. A consumer waits on a watch while
---- the queue is empty, or until the first delayed item is due.
+--- order of creation. Takes of several clients that overlap in time can return, and complete, in any order. Idle
+--- consumers take turns, of up to 16 items in a large fleet, and send no requests while the queue does not change.
+--- Consumers that are stopped, blocked or killed delay an item that they have not claimed by at most 2 s, plus
+--- a few round trips. If the others have all started later items by then, it waits for the first of them.
 ---
 --- ```lua
 --- local jobs = c:queue("/jobs")
@@ -2617,8 +2619,9 @@ function Election:appoint(id, options) end
 ---   and the message gives the path of the item that may be lost.
 ---
 --- All handles of a path on one client share their reading of the queue, and their takes are served in order of
---- arrival. Up to 32 items are claimed in one transaction, and these have the same `token`. The client keeps one
---- ephemeral node in `PATH-claims` until it has not used the queue for a second.
+--- arrival. Up to 32 items are claimed in one transaction, and these have the same `token`. Besides its claims,
+--- the client has up to two ephemeral nodes in `PATH-claims` while it waits or works, and for a second afterwards.
+--- One whose name begins with `~` is its position among the consumers, and grants nothing.
 ---
 --- A queue that is deleted numbers its next items from 0 again. A late acknowledgement, or a late take with
 --- `lease = false`, does not touch the new item of the same name: the first consumer of a queue raises the data versions
@@ -2629,6 +2632,10 @@ function Election:appoint(id, options) end
 ---
 --- * The item was created again under its old name by hand, or below an exhausted sequence counter.
 --- * No consumer has permission to write `PATH` and `PATH-claims`, or a program writes their data itself.
+---
+--- Likewise, if an operator deletes a claim while its release is in flight, that release can delete the next consumer's
+--- claim. That consumer gets LOST, and the item is delivered again. A node that an operator deletes below `PATH-ids`
+--- can end the next item's id early in the same way.
 ---@param path string  parent node of the items
 ---@param options zklua.QueueOptions|nil  delivery guarantee, size limit and dialect
 ---@return zklua.Queue queue  a handle for the queue
@@ -2644,6 +2651,7 @@ local Queue = {}
 ---  more urgent item within 0.1 s, or 0.1 s for each 1,000 items in a longer queue
 ---@field delay number|nil  seconds before the item can be taken, measured on the server's clock; default: no delay.
 ---  Reading that clock costs one small extra write, at most every ten seconds
+---@field id string|nil  for `put` only: 1 to 200 bytes; nothing is added while the queue has an item with this id
 
 --- Adds an item. After CONNECTIONLOSS the item may have been added, so a retry can duplicate it. With `repeatable` it
 --- is added exactly once.
@@ -2656,12 +2664,19 @@ local Queue = {}
 --- print(assert(mail:take()).data) --> password reset
 --- ```
 ---
---- Errors: FULL, and the common errors.
+--- An `id` counts while its item is ready, delayed or leased, also after a delayed retry. It ends when any client
+--- removes the item or dead-letters it, and a requeued dead letter has none. Producers and consumers need permission to
+--- read, create and delete below `PATH-ids` and `PATH-ids/new`. If another library or release removes the item, the
+--- id's nodes stay until a later `put` deletes them, also with `container`. A copy of the queue made by `zklua load` or
+--- `restore` has neither ids nor counts of attempts, because both refer to the item's `czxid`.
+---
+--- Errors: FULL, NODEEXISTS (the `id` is in use), and the common errors.
 ---@param data string  the item's data
----@param options zklua.PutOptions|nil  priority and delay
+---@param options zklua.PutOptions|nil  priority, delay and id
 ---@return string|nil path  path of the item's node
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
+---@return string|nil existing  with NODEEXISTS, the path of the item that has the `id`
 function Queue:put(data, options) end
 
 --- Adds several items atomically, in the order given.
@@ -2767,7 +2782,13 @@ function Queue:peek(options) end
 ---@class zklua.EachOptions
 ---@field tasks integer|nil  number of items to process concurrently; default 1
 ---@field tries integer|nil  number of failed attempts after which an item is dead-lettered; default: no limit
----@field pause number|nil  seconds before a failed item is requeued; default 1
+---@field pause number|nil  seconds before a failed item is requeued, during which its task takes no other; default 1,
+---  or 0 with `backoff`
+---@field backoff number|nil  requeue a failed item with this delay in seconds, as `item:release` does. The delay doubles
+---  with each attempt, and up to 25% is added at random. Not for kazoo's dialects, and other libraries' consumers
+---  must support delays (see `zklua.QueueDialect`); default: no delay
+---@field max_backoff number|nil  the longest such delay; default 3600, or the first delay if that is longer
+---@field drain number|nil  at SIGTERM, seconds for which the items in progress may continue; default: they are cancelled
 ---@field wait number|nil  return `true` after this many seconds without an item, once the server has confirmed
 ---  that none is ready; default: no limit
 ---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
@@ -2789,14 +2810,26 @@ function Queue:peek(options) end
 --- item that is too large to dead-letter stays in the queue, and this is logged. If `fn` has raised an error, the zklua
 --- executable exits with status 1, even if a later attempt succeeded. Returning nil and a message does not cause that.
 ---
---- An attempt is counted when it starts, across all consumers. It counts if the consumer is killed or loses its
+--- With `tries` or `backoff`, an attempt is counted when it starts, across all consumers, and `item.tries` is its
+--- number. It counts if the consumer is killed or loses its
 --- session, because the item may be the cause. It does not count if the consumer is cancelled, or if the session
 --- survives a lapse (see `zklua.Grace`). With `lease = false` an item
 --- is never retried: a failed item is dead-lettered, and an item that may have been lost (see `take`) is logged.
 ---
+--- An item whose counted attempt has ended in a crash or a session expiry runs alone next time: the client first
+--- finishes its other items of this queue, and starts none meanwhile. If they need more than a second, all its takes
+--- leave the item to other consumers, until it is idle or finishes an item 30 to 60 s later. Then it keeps the item for
+--- as long as the others need. So an item that crashes its worker costs each neighbour one attempt. If that was the
+--- neighbour's last, it is dead-lettered too.
+---
 --- After `queue:close()`, `each` returns `true` once the items in progress are complete. If it is cancelled, it
 --- requeues them, even if `fn` returns normally after an interrupted wait. Call `item:done()` to mark such an item
 --- complete.
+---
+--- With `drain`, SIGTERM closes the handle. At the time limit or a second signal, `each` is cancelled. Several such
+--- calls return together, and then the signal takes effect: later waits return CANCELLED, and `zklua` exits by SIGTERM.
+--- Under systemd, set `KillMode=mixed` and a `TimeoutStopSec` that is 15 s longer. The option raises an error in nginx,
+--- and in `zklua` if the program handles SIGTERM itself.
 ---
 --- Do not call `coroutine.yield` in `fn`: it does not reach a generator around `each`, and suspends `fn` forever. In a
 --- generator, loop over `queue:items()` instead.
@@ -2855,8 +2888,8 @@ function Queue:close() end
 
 --- An item taken from a queue. Finish it once, with `done`, `release` or `fail`; after that, `done` and `fail` fail
 --- with LOST. With `lease = false` nothing is held, and the item has only these three methods, `retry`, `data` and
---- `path`. The item is lost when the session ends, or when its claim in `PATH-claims` is deleted. In `queue:each`, or
---- with `grace`, it is also lost when the session's lease lapses; see `zklua.Grace`.
+--- `path`. The item is lost when the session ends, or when its claim in `PATH-claims` is deleted, which
+--- the client starts to watch within 0.4 s. In `queue:each`, or with `grace`, it is also lost when the session's lease lapses; see `zklua.Grace`.
 ---@class zklua.Item: zklua.Held
 ---@field data string  the item's data
 ---@field path string  path of the item's node
@@ -2874,9 +2907,22 @@ local Item = {}
 ---@return zklua.Code|nil code  error code
 function Item:done() end
 
+--- Options of `item:release` and `item:retry`.
+---@class zklua.ReleaseOptions
+---@field delay number|nil  seconds before the item can be taken again; default: no delay
+
 --- Requeues the item immediately, in its original position. A consumer sees it again when it next lists the queue, so
 --- later items may be delivered first. With `lease = false` it goes to the end of the queue instead, and after
 --- CONNECTIONLOSS it may have been requeued. Releasing an item that is already finished or lost is harmless.
+---
+--- With a `delay`, the item gets a new path, behind the waiting items of its priority. It keeps its
+--- data, ACL, `tries` and `id`. That is impossible in kazoo's dialects, for a Curator item with a priority or an id,
+--- and if the client may not create the item or see the digests in its ACL. The client then logs a warning and keeps
+--- the lease for that long instead. With `lease = false` it requeues the item at once; such an item always
+--- gets the client's ACL, and its `id` has ended at the take.
+---
+--- If a leased item's delay is not stored within 5 s, the call returns TIMEOUT. The client keeps trying while its
+--- session lasts; after that, the item is delivered without the delay.
 ---
 --- ```lua
 --- local jobs = c:queue("/jobs")
@@ -2884,17 +2930,19 @@ function Item:done() end
 --- assert(assert(jobs:take()):release())
 --- print(assert(jobs:take()).data) --> resize photo.jpg
 --- ```
+---@param options zklua.ReleaseOptions|nil  the delay
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
-function Item:release() end
+function Item:release(options) end
 
 --- Like `release`, but fails with LOST if the item is no longer held. With `lease = false` it enqueues the current value of
 --- `item.data`.
+---@param options zklua.ReleaseOptions|nil  the delay
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
-function Item:retry() end
+function Item:retry(options) end
 
 --- Dead-letters the item for manual inspection: moves it to a node under `PATH-failed`, with the reason in a child node
 --- named `reason`.

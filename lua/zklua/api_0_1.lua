@@ -415,7 +415,7 @@ end
 ---@return any ...
 function Client.queue(proxy, client, path, options)
   local queue = client:queue(path, whole_limit(options))
-  queue._source.ignores_foreign = true
+  queue._place.ignores_foreign = true
   return wrap(proxy._family, Queue, queue)
 end
 
@@ -461,8 +461,11 @@ local function forget(held)
   end
 end
 
-function Held.release(_, held)
-  local results = pack(held:release())
+---@param held table
+---@param options any
+---@return any ...
+function Held.release(_, held, options)
+  local results = pack(held:release(options))
   forget(held)
   return unpack(results, 1, results.n)
 end

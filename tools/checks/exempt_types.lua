@@ -21,6 +21,7 @@
 ---@field _node zklua.Ephemeral
 ---@field _over "released"|"lost"|nil
 ---@field _depth integer
+---@field _released boolean|nil
 ---@field _since number
 ---@field _scoped boolean|nil
 ---@field _scopes integer|nil
@@ -69,6 +70,7 @@
 
 ---@class zklua.Transaction
 ---@field operations table[]
+---@field paths string[]
 
 ---@class zklua.Lock
 ---@field _client zklua.Client
@@ -79,4 +81,4 @@
 ---@field _seats zklua.Line
 
 ---@class zklua.Queue
----@field _source zklua.QueueSource
+---@field _place zklua.QueuePlace

@@ -13,6 +13,7 @@ local looks = require "zklua.recipes.inspect.look"
 local offices = require "zklua.recipes.inspect.offices"
 local mark_drained = require "zklua.recipes.inspect.service"
 local paths = require "zklua.base.path"
+local tickets = require "zklua.recipes.queue.tickets"
 local patroni = require "zklua.recipes.inspect.patroni"
 local programs = require "zklua.layouts.programs"
 local readable = require "zklua.base.readable"
@@ -42,7 +43,7 @@ local function match_claims(found)
     local worker = workers[owner]
     if name:find("%-worker$") then -- they sort before items
       workers[name] = one
-    else
+    elseif not tickets.key(name) then
       claims[#claims + 1], claimed[name] = one, true
       one.id, one.host = worker and (id ~= "" and id or worker.id) or one.id, worker and worker.host
     end

@@ -1,34 +1,37 @@
---- By priority, then first in, first out; any number of producers and consumers.
+--- A work queue: by priority, then first in, first out. lua/library/zklua.lua has its guarantees.
 ---
---- An item is a persistent sequential node `PATH/qn-SEQ`, or one in another program's layout (see
---- items.lua). Taking one makes an ephemeral claim of the same name in `PATH-claims` (see claim.lua). All handles of a
---- path on one client take through one consumer (see consumer.lua), so a handle has no state on the server.
+--- Put (`add` below) creates a persistent sequential node, `PATH/qn-SEQ`. Its name has the priority and the due time
+--- (items.lua, clock.lua). The same transaction creates its id, if any (ids.lua).
 ---
---- Lease (default): the item stays until `item:done()`; its claim goes with the worker's session,
---- and then another takes it. At least once: handling must bear a repetition. `lease = false`: `take`
---- also deletes the item that it has claimed. At most once.
+--- Take (`Queue:_take`) joins the client's one consumer of this queue (consumer.lua), whose `step`
+---   1. updates its view of the first items (view.lua), by a listing (reading.lua), a probe or events (feed.lua);
+---   2. chooses items, or waits in line, by its ticket (supply.lua, tickets.lua);
+---   3. creates `PATH-claims/NAME`, an ephemeral node, and reads the item (claim.lua). Only this excludes others.
 ---
---- Guarantees: no item is lost or taken by two at a time; none is taken before it is due by the
---- server's clock; taken by priority, then in order of creation (completion is the consumers' affair; an
---- item given back, and a more urgent one, come with the next reading of the list, see supply.lua).
---- Errors: EMPTY, FULL, CLOSED, NOAUTH, FOREIGN (see reading.lua). `put` with its reply lost:
---- CONNECTIONLOSS, may have been added; with `repeatable` it is added once. `take` with its reply
---- lost: looked into, nothing is lost but without leases, when the session ends just then; that is
---- told, SESSIONEXPIRED. Cancelled or timed out it has taken nothing. The limit is looked at before
---- each `put`: producers at once can exceed it.
---- Requests: to put 1, with a delay 2; to take a batch of items 2 and its share of a reading; to finish one 2.
+--- Acknowledge (`Item:done` in item.lua) deletes the item and its claim in one transaction (finish.lua), which checks
+--- that the queue is still the same one (generation.lua). That transaction can also create a dead letter (aside.lua)
+--- or a delayed retry (postpone.lua). With `lease = false`, `take` sends it at once (taken.lua).
+---
+--- `each` (worker.lua) repeats take and acknowledge, counts attempts (tries.lua) and isolates crashes (admit.lua).
+---
+--- Requests: 1 to put; 2 to take a batch, and 2 more among other consumers; 2 to acknowledge. An id adds 2 to
+--- the put and 2 to the acknowledgement.
 local added_argument = require "zklua.base.added_argument"
+local api = require "zklua.base.api"
 local aside = require "zklua.recipes.queue.aside"
 local colon = require "zklua.base.colon"
 local clock = require "zklua.recipes.queue.clock"
 local check = require "zklua.base.check"
 local consumers = require "zklua.recipes.queue.consumer"
 local contents = require "zklua.recipes.queue.contents"
+local drain = require "zklua.task.drain"
 local exhausted = require "zklua.contender.exhausted"
 local flags = require "zklua.task.flag"
 local graces = require "zklua.client.grace"
+local ids = require "zklua.recipes.queue.ids"
 local items = require "zklua.recipes.queue.items"
 local plain_hold = require "zklua.contender.plain_hold"
+local readable = require "zklua.base.readable"
 local retry = require "zklua.contender.retry"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
@@ -37,8 +40,10 @@ local wrong = require "zklua.base.wrong"
 
 local OPTIONS = { lease = "boolean", limit = "limit", id = "string", dialect = "string|table", container = "boolean",
   grace = "grace" }
-local EACH = { tasks = "count", tries = "count", pause = "seconds", wait = "seconds", grace = "grace" }
+local EACH = { tasks = "count", tries = "count", pause = "seconds", wait = "seconds", grace = "grace",
+  backoff = "seconds", max_backoff = "seconds", drain = "seconds" }
 local PUT = check.kinds({ repeatable = "boolean", priority = "version", delay = "seconds" })
+local PUT_ONE = check.kinds({ repeatable = "boolean", priority = "version", delay = "seconds", id = "string" })
 local SIZE = check.kinds({ state = "string" })
 local STATES = { ready = true, delayed = true, leased = true }
 
@@ -60,11 +65,11 @@ local function new(client, path, options)
   local place = items.place(path, options.dialect)
   local dialect = options.dialect or "apache"
   client = parents.client_for(client, options.container, dialect, true)
+  place.client = client
   local self = setmetatable({
     _client = client,
     _path = path,
     _place = place,
-    _source = { client = client, items = place.items, claims = place.claims, layout = place.layout },
     _key = table.concat({ client.prefix or "", path, type(dialect) == "table" and "/" .. dialect.prefix or dialect,
       tostring(client.keeps_parents) }, "\0"),
     _limit = options.limit,
@@ -75,7 +80,7 @@ local function new(client, path, options)
   }, Queue)
   function place.on_added(prefix)
     local consumer = consumers.running(client, self._key) or self._consumer
-    return consumer and consumer.supply:added(paths.name(prefix))
+    return consumer and consumer.supply.view:added(paths.name(prefix) .. "0000000000")
   end
   return self
 end
@@ -83,21 +88,23 @@ end
 -- The path of new items, which the server completes.
 local function new_item(self, options, call)
   local priority, delay = options and options.priority, options and options.delay
-  local layout, due = self._place.layout, nil
+  local layout, due, message, code = self._place.layout, nil, nil, nil
   items.check(layout, priority, delay)
   if delay and delay > 0 then
-    local now, latest, code = clock.now(self._client, call.deadline)
-    if not now then
-      return nil, latest, code
-    end
-    due = math.min(math.ceil(latest + delay * 1000), items.LATEST)
+    due, message, code = clock.due(self._client, delay, call.deadline)
   end
-  return paths.child(self._place.items, items.name(layout, priority, due))
+  return not code and paths.child(self._place.items, items.name(layout, priority, due)), message, code
 end
 
-local function add(self, list, options)
-  local call, repeatable = self._client:limits(options, PUT), options and options.repeatable
+local function duplicate(path, id)
+  return nil, ("NODEEXISTS: item %s already has the id %s; nothing was added"):format(path, readable.words(id)),
+    "NODEEXISTS", path
+end
+
+local function add(self, list, options, kinds)
+  local call, repeatable = self._client:limits(options, kinds), options and options.repeatable
   local client, layout = self._client, self._place.layout
+  local id_path, stale = options and options.id and ids.path(self._place, options.id), nil
   local path, why, reason = new_item(self, options, call)
   if not path then
     return nil, why, reason
@@ -106,22 +113,39 @@ local function add(self, list, options)
   while true do
     local stat = self._limit and client:exists(self._place.items, call)
     if stat and stat.children_count + #list > self._limit then
+      local found = id_path and ids.find(self._place, id_path, call)
+      if found and found.item then
+        return duplicate(found.item, options.id)
+      end
       return nil, ("FULL: queue %s has reached its limit of %d"):format(self._path, self._limit), "FULL"
     end
     local transaction = client:transaction()
     for _, data in ipairs(list) do
       transaction:create(path, items.pack(layout, data), { sequential = true })
     end
-    local results, message, code = transaction:commit(write)
+    local id = id_path and ids.create(ids.delete(transaction, stale), id_path, paths.name(path))
+    local results, message, code, index = transaction:commit(write)
+    local failed = transaction.paths[index]
     self._place.on_added(path)
-    if code == "NONODE" then
-      results, message, code = retry.ensure(client, self._place.items, call.deadline)
-    elseif results then
+    if results then
       local added = {}
-      for i, result in ipairs(results) do
-        added[i] = result.path
+      for i = 1, #list do
+        added[i] = results[i].path
+      end
+      if id then
+        ids.complete(self._place, id, paths.name(added[1]), call.deadline)
       end
       return added
+    elseif code == "NONODE" and not (stale and (failed == stale.link or failed == id_path)) then
+      results, message, code = retry.ensure(client, paths.parent(failed or path), call.deadline)
+    elseif code == "NONODE" or code == "NODEEXISTS" and id and failed == id_path then
+      results, message, code = ids.find(self._place, id_path, call)
+      if results and results.item then
+        return duplicate(results.item, options.id)
+      elseif results and results.id and results.id.link == failed then
+        return nil, ("BADDATA: %s is missing; delete %s too"):format(failed, id_path), "BADDATA"
+      end
+      stale = results and results.id
     end
     if not results then
       return exhausted.explain(client, self._place.items, call.deadline, message, code)
@@ -132,8 +156,10 @@ end
 --- Adds an item at the end; its path.
 function Queue:put(data, options)
   check.value(data, "string", "data")
-  local added, message, code = add(self, { data }, options)
-  if not added then
+  local added, message, code, existing = add(self, { data }, options, PUT_ONE)
+  if existing then
+    return nil, message, code, existing
+  elseif not added then
     return nil, message, code
   end
   return added[1]
@@ -145,16 +171,19 @@ function Queue:put_all(list, options)
   for i, data in ipairs(list) do
     check.value(data, "string", ("list[%d]"):format(i))
   end
-  return add(self, list, options)
+  return add(self, list, options, PUT)
 end
 
 -- The consumer for a take. A handle keeps its last one, so that its round outlasts a pause. A new handle begins at the
 -- front of the queue, also where another handle has given an item back.
 local function consumer_of(self)
   local consumer = consumers.running(self._client, self._key) or self._consumer
-    or consumers.new(self._source, self._place, self._key)
+    or consumers.new(self._place, self._key)
   if not self._consumer then
-    consumer.supply:rewind()
+    consumer.supply.view:rewind()
+    if api.before(self._client.runtime, "0.5") then -- each handle had its own listing
+      consumer.supply.view:invalidate()
+    end
   end
   self._consumer = consumer
   return consumer
@@ -212,12 +241,27 @@ function Queue:each(fn, options)
   options = check.options(options, EACH)
   if options.tasks == 0 or options.tries == 0 then
     wrong((options.tasks == 0 and "tasks" or "tries") .. " must be at least 1")
-  elseif options.tries and not self._lease then
-    wrong("tries requires leases: with lease = false, a failed item is dead-lettered immediately")
+  elseif (options.tries or options.backoff) and not self._lease then
+    wrong((options.tries and "tries" or "backoff")
+      .. " requires leases: with lease = false, a failed item is dead-lettered immediately")
+  elseif options.backoff and not self._place.layout.delays then
+    wrong("backoff is not supported by kazoo's queues, which cannot store a delay: use pause")
+  elseif options.backoff and options.backoff <= 0 then
+    wrong("backoff must be greater than 0")
+  elseif options.max_backoff and not options.backoff then
+    wrong("max_backoff requires backoff")
+  elseif options.max_backoff and options.max_backoff < options.backoff then
+    wrong(("max_backoff must be at least backoff (%g), not %g"):format(options.backoff, options.max_backoff))
+  elseif options.drain and options.drain < 0 then
+    wrong("drain must not be negative")
   end
   check_grace_applies(self._lease, options)
-  return workers.each(self._client.runtime, self, fn, { tasks = options.tasks, tries = options.tries,
-    pause = options.pause, wait = options.wait, grace = graces.of_function(self._client, options.grace, self._grace) })
+  local runtime, settings = self._client.runtime, {}
+  for name in pairs(EACH) do
+    settings[name] = options[name]
+  end
+  settings.grace = graces.of_function(self._client, options.grace, self._grace)
+  return drain(runtime, options.drain, function() self:close() end, workers.each, runtime, self, fn, settings)
 end
 
 --- Counts the items, or those in `options.state`.
@@ -230,7 +274,7 @@ function Queue:size(options)
   if not call then
     return nil, message, code
   end
-  return contents.size(self._source, state, call.deadline)
+  return contents.size(self._place, state, call.deadline)
 end
 
 -- An operator has one result, so a failure is raised. A program may have set its own `size` field on the handle.
@@ -245,7 +289,7 @@ function Queue:peek(options)
   if not call then
     return nil, message, code
   end
-  return contents.peek(self._source, call.deadline)
+  return contents.peek(self._place, call.deadline)
 end
 
 --- What was put aside, oldest first.

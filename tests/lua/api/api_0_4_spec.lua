@@ -35,6 +35,20 @@ for api, is_old in pairs(IS_OLD) do
       assert.equal(0, process.status, process.failure)
     end
 
+    it("queue items share a token only since 0.5, and a new handle lists the queue only before", function()
+      run(function(zk, c)
+        local producer, tokens = assert(zk.connect()):queue("/q"), {}
+        assert(producer:put_all({ "a", "b", "c", "d" }))
+        zk.group(function(group)
+          for i = 1, 2 do
+            group:spawn(function() tokens[i] = assert(c:queue("/q"):take()).token end)
+          end
+        end)
+        assert(producer:put("urgent", { priority = 1 }))
+        assert.same({ is_old, is_old }, { tokens[1] ~= tokens[2], c:queue("/q"):take().data == "urgent" })
+      end)
+    end)
+
     it("queues and kazoo dialects create the parents of that release, unless an option or the node exists", function()
       run(function(zk, c)
         local cases = { default = {}, existing = {}, kept = { false }, removed = { true } }

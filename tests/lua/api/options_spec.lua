@@ -19,7 +19,7 @@ local SAMPLES = {
   check = tostring, file = "settings", author = "me", note = "why", by = "least", metadata = { zone = "a" }, keep = 60,
   permits = 1, count = 1, follow_config = true, state = "ready",
   encoding = "int32", block = 10, failover_delay = 2, max_block = 0, grace = 1,
-  priority = 7, delay = 0.01, fallback = "web-1",
+  backoff = 1, max_backoff = 2, drain = 1, priority = 7, delay = 0.01, fallback = "web-1",
   replaces = { "0x1" }, weight = 2, settle = 0, handlers = { x = print }, results = 2, policy = print, balance = false,
 }
 local SAMPLES_OF = {
@@ -29,7 +29,7 @@ local SAMPLES_OF = {
 }
 local REQUIRED = { CreateOptions = { parents = true }, SetOptions = { create = true },
   UpdateOptions = { create = true }, BarrierOptions = { parties = 1 }, CountdownOptions = { count = 1 },
-  WorkOptions = { handlers = { x = print } } }
+  EachOptions = { backoff = 1 }, WorkOptions = { handlers = { x = print } } }
 
 -- Options that name something else in this place, or are not in this version.
 local SKIPPED = {
@@ -37,6 +37,7 @@ local SKIPPED = {
   ["Transaction:create"] = { parents = true, parents_acl = true, timeout = true, deadline = true, fail_fast = true,
     repeatable = true },
   ["Held:create"] = { parents = true, parents_acl = true },
+  ["Queue:put_all"] = { id = true },
   ["Held:delete"] = { recursive = true },
   ["Discovery:pick"] = { key = true }, -- only with by = "hash"
   ["Server:client"] = { servers = true, tls = true, sasl = true, session = true },
@@ -97,6 +98,8 @@ local CALLS = {
     assert(c:queue("/q"):put("x"))
     return c:queue("/q"):take(options)
   end,
+  ["Item:release"] = function(c, options) return c:queue("/q"):put("x") and c:queue("/q"):take():release(options) end,
+  ["Item:retry"] = function(c, options) return c:queue("/q"):put("x") and c:queue("/q"):take():retry(options) end,
   ["Queue:each"] = function(c, options)
     local queue = c:queue("/q")
     assert(queue:put("x"))

@@ -32,7 +32,7 @@ end
 -- `clients` clients with `tasks` tasks each, a handle per task, take and acknowledge until the queue is empty.
 -- `prepare(client, number)` may change a client. Returns what they did.
 local function drain(zk, clients, tasks, prepare)
-  local run, all = { counts = {}, data = {}, slowest = 0, requests = 0 }, {}
+  local run, all = { counts = {}, data = {}, slowest = 0, requests = 0, highest = 0, inversions = 0 }, {}
   for i = 1, clients do
     all[i], run.counts[i] = assert(zk.connect()), 0
     if prepare then
@@ -46,9 +46,12 @@ local function drain(zk, clients, tasks, prepare)
         local i = n % clients + 1
         local queue = all[i]:queue("/q", { id = "task " .. n })
         repeat
-          local asked = zk.now()
+          local asked, highest = zk.now(), run.highest
           local item, message, code = queue:take(0)
           assert(item or code == "EMPTY", message)
+          -- A take that begins after another has returned gets a later item.
+          run.inversions = run.inversions + (item and tonumber(item.data) < highest and 1 or 0)
+          run.highest = math.max(run.highest, item and tonumber(item.data) or 0)
           run.slowest = math.max(run.slowest, zk.now() - asked)
           run.data[#run.data + 1], run.counts[i] = item and item.data, run.counts[i] + (item and 1 or 0)
         until not (item and assert(item:done()))
@@ -83,8 +86,8 @@ describe("a contended queue", function()
   end)
 
   for _, case in ipairs({
-    { clients = 8, tasks = 1, times = 1, requests = 16 },
-    { clients = 8, tasks = 8, times = 3, requests = 8 },
+    { clients = 8, tasks = 1, times = 1, requests = 8 },
+    { clients = 8, tasks = 8, times = 3, requests = 4 },
     { clients = 1, tasks = 32, times = 3, requests = 3 },
   }) do
     it(("is faster, fair and in order with %d clients of %d tasks"):format(case.clients, case.tasks), function()
@@ -94,9 +97,10 @@ describe("a contended queue", function()
         run = drain(zk, case.clients, case.tasks)
       end))
       assert.same({ ITEMS, ITEMS }, { #run.data, #names })
-      for i, name in ipairs(names) do
-        assert.equal(("qn-%010d"):format(i - 1), name)
+      for i, name in ipairs(names) do -- a claim passes only the items of other clients' takes in progress
+        assert.is_true(tonumber(name:sub(4)) - (i - 1) <= (case.clients - 1) * case.tasks, name)
       end
+      assert.equal(0, run.inversions)
       assert.is_true(run.rate >= case.times * alone, run.rate / alone)
       assert.is_true(run.requests / ITEMS <= case.requests, run.requests / ITEMS)
       assert.is_true(run.slowest < 0.5, run.slowest)
@@ -109,9 +113,9 @@ describe("a contended queue", function()
       simulate(function(zk, c)
         fill(c:queue("/q"), 300 + 150 * tasks)
         local run = drain(zk, 3, tasks, function(slow, i)
-          local names_below = slow.names_below
-          slow.names_below = i == 1 and function(...) -- its view of the claims is 10 ms old
-            local names, message, code = names_below(...)
+          local listings = slow.listings
+          slow.listings = i == 1 and function(...) -- its view of the claims is 10 ms old
+            local names, message, code = listings(...)
             zk.sleep(0.01)
             return names, message, code
           end or nil

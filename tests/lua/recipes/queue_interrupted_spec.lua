@@ -30,7 +30,7 @@ describe("an interrupted queue consumer", function()
     return task
   end
 
-  -- A consumer that has lost a race, and so sends several attempts. Its reading of the long queue lasts for seconds.
+  -- A consumer that has lost a race, and so draws tickets. Its reading of the long queue lasts for seconds.
   local function contended()
     local c, proxy = us:proxied()
     local ours, theirs = c:queue("/q", { id = "ours" }), us:client():queue("/q")
@@ -43,10 +43,9 @@ describe("an interrupted queue consumer", function()
     return ours, proxy
   end
 
-  it("waits for the connection, although it sends several attempts", function()
+  it("waits for the connection, although it pipelines its requests", function()
     local queue, proxy = contended()
     local consumer = queue._consumer
-    consumer.supply.is_behind = false -- as after a listing of the claims that showed none
     proxy:refuse()
     proxy:cut()
     us:eventually(function() return consumer.client:state() ~= "connected" end)
@@ -81,7 +80,8 @@ describe("an interrupted queue consumer", function()
   it("does not adopt a claim of its own earlier take after a lost request", function()
     local queue, proxy = warm({ "a", "b" })
     local first = assert(queue:take(25))
-    queue._consumer.supply.kept[1].is_used, queue._consumer.supply.next = nil, 1 -- as a stale reading would have it
+    local view = queue._consumer.supply.view
+    view.claimed, view.probed_at, view.expires = {}, math.huge, math.huge -- as a stale view would have it
     proxy:lose_request("multi")
     assert.same({ "a", "b" }, { first.data, assert(queue:take(25)).data })
   end)
@@ -108,6 +108,22 @@ describe("an interrupted queue consumer", function()
       assert.same({ true, "EMPTY" }, { task:wait(25) })
     end)
   end
+
+  it("deletes its claim only once after an operator has deleted its worker node", function()
+    local queue, proxy = warm({ "a" }, { lease = false })
+    proxy:hold_request("multi", 2)
+    local task = until_hit(proxy, function() return assert(queue:take(25)).data end)
+    assert(us.observer:delete("/q-claims/" .. us:children("/q-claims")[1]))
+    local deletes, client = 0, queue._client
+    local delete = client.delete
+    function client.delete(c, path, ...)
+      deletes = deletes + (path == CLAIM and 1 or 0)
+      return delete(c, path, ...)
+    end
+    proxy:resume()
+    assert.same({ true, "a" }, { task:wait(25) })
+    assert.equal(1, deletes)
+  end)
 
   it("does not report a dead letter that it has not written", function()
     local queue, proxy = warm({ "a" })

@@ -247,7 +247,7 @@ describe("a queue", function()
     end
     assert.equal("LOST", select(3, item:set("/q", "x")))
     assert.equal("LOST", select(3, item:done()))
-    assert.same({ "qn-0000000000" }, us:children("/q"))
+    assert.equal("a", assert(us:client():queue("/q"):take(25)).data)
   end)
 
   it("brings an item back to its place when it is released", function()

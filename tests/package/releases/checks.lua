@@ -308,6 +308,36 @@ local function define_tests(release)
   end
 
   if release.version == "0.4" or release.version == "0.5" then
+    it("its consumer takes items with ids and delayed retries, sees their counts, and frees the ids", function()
+      local server = serve_memory()
+      zk.test(function()
+        local c = assert(zk.connect(server.connect_string, { log = function() end }))
+        local queue, failing = c:queue("/jobs"), c:queue("/jobs")
+        local first = assert(queue:put("retried", { id = "retried" }))
+        assert(failing:each(function()
+          failing:close()
+          return nil, "it has failed"
+        end, { tries = 3, backoff = 0.05 }))
+        assert.is_false((c:exists(first)))
+        assert(queue:put("new", { id = "new" }))
+        assert.equal("NODEEXISTS", (select(3, queue:put("duplicate", { id = "retried" }))))
+      end, { timeout = 120 })()
+      assert.equal("0\t1\n", run({ old, "-s", server.connect_string, "-e", [[
+        local queue, tries = assert(zk.connect()):queue("/jobs"), {}
+        for _ = 1, 2 do
+          local item = assert(queue:take({ wait = 50 }))
+          tries[item.data] = item.tries
+          assert(item:done())
+        end
+        print(tries.new, tries.retried)]] }, { env = { LUA_PATH = TESTS } }))
+      zk.test(function()
+        local queue = assert(zk.connect(server.connect_string)):queue("/jobs")
+        assert(queue:put("again", { id = "new" }))
+        assert(queue:put("again", { id = "retried" }))
+        assert.equal(2, queue:size())
+      end, { timeout = 120 })()
+    end)
+
     it("it reports 0.4.0, and the upgrade guide's checks recognise it", function()
       local guide, is_0_5 = files.read("docs/operating/rolling-upgrade.md"), release.version == "0.5"
       local command, metric = guide:match("`zklua help (%a+)`"), guide:match("| grep (zk_[%w_]+)`")

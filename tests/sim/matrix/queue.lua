@@ -4,6 +4,7 @@ local histories = require "sim.history"
 
 local PATH = "/app/queue"
 local LEASE_ENDS = 11 -- seconds after which the item of a dead worker is there again
+local WITH_IDS = {} -- as the options of the company's items: each has its data as its id
 
 -- The company's consumer: takes one item, leaves the others to the subject, and when that is over
 -- takes what there is until nothing comes any more.
@@ -27,7 +28,11 @@ local function consume(zk, run, lease)
 end
 
 local function produce(zk, run, queue, item, options)
-  while not queue:put(item, options) do -- the server restarts: it may be there, and be put again
+  options = options == WITH_IDS and { id = item } or options
+  local function is_added(path, _, code)
+    return path or code == "NODEEXISTS"
+  end
+  while not is_added(queue:put(item, options)) do -- the server restarts: it may be there, and be put again
     run:add("maybe", item)
     zk.sleep(0.1)
   end
@@ -99,6 +104,11 @@ local function release(_, h)
   return ok and "ok" or code
 end
 
+local function delay(_, h)
+  local ok, _, code = h.item:release({ delay = 1 })
+  return ok and "ok" or code
+end
+
 local function fail(run, h)
   return finish(run, h, "failed", h.item.data, h.item:fail("it broke"))
 end
@@ -136,6 +146,25 @@ local function put(zk, run, h)
     run:add("put", "mine")
   end
   return path and "ok" or code
+end
+
+-- Puts an item with an id, and then a duplicate of one that the company has put.
+local function put_id(zk, run, h)
+  h.c = assert(zk.connect({ id = "subject" }))
+  local queue = h.c:queue(PATH)
+  run:begin("putting")
+  for _, item in ipairs({ "mine", "2" }) do
+    local options = run:limit() or {}
+    options.id = item
+    run:add("maybe", item)
+    local path, _, code = queue:put(item, options)
+    if path then
+      run:add("put", item)
+    elseif code ~= "NODEEXISTS" or item == "mine" then
+      return code
+    end
+  end
+  return "ok"
 end
 
 local function count(run, what, item)
@@ -186,6 +215,21 @@ local function judge_lease(_, run)
   end
 end
 
+-- After each transaction, an item with an id exists at most once, and together with the node of its id.
+local function judge_ids(tree, run)
+  local wrong
+  histories.replay(run.server, function(nodes)
+    local seen = {}
+    for _, node in ipairs(histories.children(nodes, PATH)) do
+      if node.data ~= "3" and (seen[node.data] or not nodes[PATH .. "-ids/id-" .. node.data]) then
+        wrong = wrong or ("item %s exists twice, or without its id"):format(node.data)
+      end
+      seen[node.data] = true
+    end
+  end)
+  return wrong or judge_lease(tree, run)
+end
+
 -- What may cost an item of a queue without leases: its taker goes with it.
 local MORTAL = { killed = true, collected = true }
 
@@ -204,6 +248,7 @@ end
 
 local function left(tree, run)
   local list = histories.children(tree, PATH)
+  list[#list + 1] = histories.children(tree, PATH .. "-ids", "^id%-")[1]
   for _, node in ipairs(histories.children(tree, PATH .. "-claims")) do
     if not node.path:find("-worker$") or not run:lives(node.owner) then
       list[#list + 1] = node
@@ -254,7 +299,7 @@ local ONCE = {
 local function scenario(name, subject, lease, first, second, outcomes, options)
   return {
     name = name, subject = subject, company = company(lease, first, second, options), left = left,
-    judge = lease and judge_lease or judge_once,
+    judge = options == WITH_IDS and judge_ids or lease and judge_lease or judge_once,
     outcomes = outcomes or lease and LEASE or ONCE,
   }
 end
@@ -262,10 +307,12 @@ end
 -- Each mode with one that waits for the first item, and one that finds it; or finds it before its time.
 return {
   scenario("queue_put", put, true, 0.5, 0.6, PUT),
+  scenario("queue_put_id", put_id, true, 0.5, 0.6, PUT, WITH_IDS),
   scenario("queue", work(true, done), true, 1.3, 1.35),
   scenario("queue_ready", work(true, done), true, 0.5, 0.6),
   scenario("queue_delayed", work(true, done), true, 0.5, 0.55, nil, { delay = 0.9 }),
   scenario("queue_release", work(true, release), true, 0.5, 0.6, RELEASE),
+  scenario("queue_release_delay", work(true, delay), true, 0.5, 0.6, RELEASE, WITH_IDS),
   scenario("queue_each", each, true, 0.5, 0.6, EACH),
   scenario("queue_fail", work(true, fail), true, 0.5, 0.6),
   scenario("queue_once", work(false, done), false, 1.3, 1.35),

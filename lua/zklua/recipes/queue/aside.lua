@@ -15,7 +15,9 @@ local aside = {}
 
 --- Adds the operations that put an item aside.
 function aside.add(transaction, item, reason)
-  item._aside = item._aside or paths.child(item._place.failed, paths.name(item._path))
+  local name = paths.name(item._path)
+  name = item._is_retry and items.with_due(item._place.layout, name) or name -- its "|" would need quotes in a shell
+  item._aside = item._aside or paths.child(item._place.failed, name)
   return transaction:create(item._aside, item._data):create(item._aside .. "/reason", reason)
 end
 
@@ -78,7 +80,7 @@ local function try(self, back, limit)
     transaction:create(self._new_item, self._data, { sequential = true })
   end
   local ok, message, code, index = transaction:commit(limit)
-  if code == "NONODE" and index == 3 then
+  if code == "NONODE" and transaction.paths[index] == self._new_item then
     return nil, select(2, retry.ensure(client, paths.parent(self._new_item), limit.deadline))
   elseif code == "NONODE" then
     return gone(self)

@@ -11,6 +11,7 @@ local by_caller = require "zklua.base.by_caller"
 local core = require "zklua.core"
 local retry = require "zklua.contender.retry"
 
+local LATEST = 16 ^ 11 - 1 -- that fits into a name
 local KEPT = 10 -- seconds
 local SLOW = 0.5 -- seconds; an answer that took longer says little, and mostly the question waited for a connection
 
@@ -45,6 +46,13 @@ function clock.now(client, deadline)
     session.clock, now = known, client.runtime:now()
   end
   return known.time + (now - known.at) * 1000, known.time + 1 + (now - known.asked) * 1000
+end
+
+--- The due time of an item with a delay in seconds.
+---@return integer|nil, number|string|nil message, string|nil code
+function clock.due(client, delay, deadline)
+  local now, latest, code = clock.now(client, deadline)
+  return now and math.min(math.ceil(latest + delay * 1000), LATEST), code and latest, code
 end
 
 return clock

@@ -2,20 +2,20 @@
 ---
 --- The takes wait in order of arrival. One background task reads the queue, claims a batch of items for them, and hands
 --- these out, so the tasks of a process never compete with each other. A take that leaves early just drops out: an
---- item that was claimed for it is released. While the queue is empty the task waits on watches. It ends, and deletes
+--- item that was claimed for it is released. The task ends, and deletes
 --- the client's worker node, when no take has waited and no item was held for IDLE seconds.
+local api = require "zklua.base.api"
 local claims = require "zklua.recipes.queue.claim"
 local each = require "zklua.task.each"
+local generations = require "zklua.recipes.queue.generation"
 local handlers = require "zklua.base.handlers"
 local retry = require "zklua.contender.retry"
-local supply = require "zklua.recipes.queue.supply"
+local Supply = require "zklua.recipes.queue.supply"
 local wrong = require "zklua.base.wrong"
 
 local IDLE = 1 -- seconds
-local JITTER = 0.01 -- seconds over which the consumers of all processes wake for a new item
-local BATCH_MAX = 32 -- items claimed in one transaction
-local PAUSES = 4 -- lost races in a row after which a consumer lets others go first
-local PAUSE_MAX, PAUSE_ROUNDS = 0.025, 16 -- for at most so many seconds, and so many times as long as the race took
+local SETTLED = 0.1 -- seconds after which a watch is trusted to have reported what was put before a take
+local BATCH_MAX = 32 -- items claimed in one transaction, which is their token; in release 0.4 each had its own
 
 ---@class zklua.QueueTake
 ---@field number integer  in order of arrival
@@ -30,6 +30,7 @@ local PAUSE_MAX, PAUSE_ROUNDS = 0.025, 16 -- for at most so many seconds, and so
 
 ---@class zklua.QueueConsumer
 ---@field supply zklua.QueueSupply
+---@field attempts zklua.QueueAttempts
 ---@field lacks_proofs boolean|nil  the client may not make repeatable writes
 ---@field private client zklua.Client
 ---@field private key string
@@ -40,8 +41,9 @@ local PAUSE_MAX, PAUSE_ROUNDS = 0.025, 16 -- for at most so many seconds, and so
 ---@field private checked integer  the newest take for which a reading has found nothing
 ---@field private contended integer  the newest take for which a race was lost to another consumer
 ---@field private held integer  items that were handed out and have not ended
----@field private watch zklua.Event|nil  the event that the watches set
----@field private wake zklua.Event|nil  the event that the task waits for
+---@field private batch_max integer
+---@field private wake zklua.Event  for the task while no take waits
+---@field private path string
 local Consumer = {}
 Consumer.__index = Consumer
 
@@ -56,41 +58,52 @@ function M.running(client, key)
   return consumers and consumers[key]
 end
 
----@param source zklua.QueueSource
 ---@param place zklua.QueuePlace
 ---@param key string
 ---@return zklua.QueueConsumer
-function M.new(source, place, key)
-  return setmetatable({ client = source.client, key = key, supply = supply.new(source),
-    claims = claims.new(source.client, place), waiting = handlers.new(), overdue = handlers.new(), arrivals = 0,
-    checked = 0, contended = 0, held = 0 }, Consumer)
+function M.new(place, key)
+  return setmetatable({ client = place.client, key = key, supply = Supply.new(place),
+    claims = claims.new(place), waiting = handlers.new(), overdue = handlers.new(), arrivals = 0,
+    checked = 0, contended = 0, held = 0, path = place.items, wake = place.client.runtime:event(),
+    attempts = { running = 0, ended = place.client.runtime:event() },
+    batch_max = api.before(place.client.runtime, "0.5") and 1 or BATCH_MAX }, Consumer)
 end
 
 --- Called when an item that was handed out is finished, released or lost.
 ---@param item zklua.QueueItem
 function Consumer:item_ended(item)
   self.held = self.held - 1
-  if not item._is_removed then
-    self.supply:put_last(item._node.name, item._czxid)
+  if item._on_end then
+    item._on_end()
+  end
+  if item._is_removed then
+    self.supply.view:count_finished()
+  elseif item._is_unused then
+    self.supply.view:invalidate()
+  else
+    self.supply.view:put_last(item._node.name, item._czxid)
   end
   if self.held == 0 and self.waiting:empty() then
     self:rouse()
   end
 end
 
----@private
-function Consumer:rouse()
-  if self.wake then
-    self.wake:set()
+--- Leaves an item to other consumers. nil ends that for all items.
+---@param name string|nil
+function Consumer:skip(name)
+  local view = self.supply.view
+  view:invalidate()
+  view.skipped = name and view.skipped or {}
+  if name then
+    view.skipped[name] = true
   end
+  self:rouse()
 end
 
 ---@private
-function Consumer:unwatch()
-  if self.watch then
-    self.client:unwatch(self.supply.source.items, "child", self.watch)
-    self.client:unwatch(self.supply.source.claims, "child", self.watch)
-  end
+function Consumer:rouse()
+  self.wake:set()
+  self.supply.wake:set()
 end
 
 --- Ends a take, unless it has ended.
@@ -107,8 +120,8 @@ function Consumer:answer(take, item, message, code)
       take.leave_overdue()
     end
     take.answered:set()
-    if self.waiting:empty() then
-      self:unwatch()
+    if self.waiting:empty() and not item then
+      self.supply:unwatch()
       self:rouse()
     end
   end
@@ -118,40 +131,7 @@ end
 ---@param take zklua.QueueTake
 function Consumer:answer_empty(take)
   self:answer(take, nil,
-    ("EMPTY: no item arrived in queue %s before the timeout"):format(self.supply.source.items), "EMPTY")
-end
-
---- Reads the queue, and waits for a change if it has nothing for takes that have found it empty before.
----@private
----@return boolean|nil, any message, string|nil code
-function Consumer:look()
-  local runtime, newest = self.client.runtime, self.arrivals
-  self:unwatch()
-  self.watch = self.waiting:each()().number <= self.checked and runtime:event() or nil
-  local found, next_at, code = self.supply:refill(self.watch)
-  if found ~= false then
-    return found, next_at, code
-  elseif self.supply.covered > self.held and (self.watch or not self.overdue:empty()) then
-    local has_freed, message, why = self.claims:free_old()
-    if has_freed ~= false then
-      return has_freed, message, why
-    end
-  end
-  self.checked = newest
-  for take in self.overdue:each() do
-    if take.number <= newest then
-      self:answer_empty(take)
-    end
-  end
-  if self.watch and newest == self.arrivals and not self.waiting:empty() then
-    self.wake = self.watch
-    self.watch:wait_until(next_at --[[@as number|nil]])
-    self.wake = nil
-    if newest == self.arrivals and not self.waiting:empty() then
-      runtime:sleep(retry.jitter(JITTER))
-    end
-  end
-  return true
+    ("EMPTY: no item arrived in queue %s before the timeout"):format(self.path), "EMPTY")
 end
 
 --- Gives each take its result. The items of takes that have left are released before the queue is read again.
@@ -164,71 +144,99 @@ function Consumer:hand_out(takes, results)
     self.held = self.held + (result.item and 1 or 0)
     unwanted[#unwanted + 1] = takes[i].is_over and result.item or nil
     if result.name then
-      self.supply:put_last(result.name)
+      self.supply.view:put_last(result.name)
     end
     if next(result) then
       self:answer(takes[i], result.item, result.message, result.code)
     end
   end
   if unwanted[1] then
-    each(self.client.runtime, unwanted, function(item) return item:release() end)
-    self.supply:reset()
+    each(self.client.runtime, unwanted, function(item) return item:_release_unused() end)
   end
 end
 
---- Tries to claim items for the first takes, and hands them out.
+--- Claims `names` for the first takes, and hands the items out.
 ---@private
----@return boolean|nil, string|nil message, string|nil code
-function Consumer:serve()
-  local takes, ids = {}, {}
+---@param takes zklua.QueueTake[]
+---@param names string[]
+---@return any message, string|nil code
+function Consumer:serve(takes, names)
+  local supply, ids, outcome = self.supply, {}, nil
+  for i = 1, #names do
+    ids[i] = takes[i].id
+  end
+  local are_due, message, code = supply.view:confirm_due(names)
+  if are_due then
+    outcome, message, code = self.claims:make(names, ids, supply.tickets.node, supply.tickets.kind == "take")
+  end
+  if not outcome then
+    return message, code
+  end
+  supply:settle(outcome)
+  self.contended = outcome.taken and self.arrivals or 0
+  ---@type zklua.OpenedItem[]|nil
+  local results = { outcome.unreadable and self.claims:unreadable(outcome.unreadable, "NOAUTH") }
+  if outcome.claims[1] then
+    results, message, code = self.claims:open(outcome, ids, self)
+  end
+  self:hand_out(takes, results or {})
+  return message, code
+end
+
+--- The takes of the next batch.
+---@private
+---@return zklua.QueueTake[]
+function Consumer:batch()
+  local takes = {}
   for take in self.waiting:each() do
     takes[#takes + 1] = take
-    if #takes == BATCH_MAX then
+    if #takes == self.batch_max then
       break
     end
   end
-  local names, count = self.supply:offer(#takes, self.claims.attempts_max)
-  for i = 1, count do
-    ids[i] = takes[i].id
-  end
-  if not ids[1] then
-    return true
-  end
-  local runtime = self.client.runtime
-  local began = runtime:now()
-  local outcome, message, code = self.claims:make(names, ids)
-  if not outcome then
-    return nil, message, code
-  end
-  self.supply:settle(outcome)
-  self.contended = self.supply.losses > 0 and self.arrivals or 0
-  ---@type zklua.OpenedItem[]|nil
-  local results = { outcome.unreadable == names[1] and self.claims:unreadable(names[1], "NOAUTH") or nil }
-  if outcome.claims[1] then
-    results, message, code = self.claims:open(outcome.claims, ids, self)
-  elseif self.supply.losses > 0 and self.supply.losses <= PAUSES then -- fewer contenders waste fewer requests
-    runtime:sleep(retry.jitter(math.min(PAUSE_MAX, PAUSE_ROUNDS * (runtime:now() - began))))
-  end
-  if not results then
-    self.supply:reset()
-    return nil, message, code
-  end
-  self:hand_out(takes, results)
-  return true
+  return takes
 end
 
+--- Serves a batch of takes, or reports EMPTY to those whose time is up, or waits.
 ---@private
----@return boolean|nil, any message, string|nil code
+---@return any message, string|nil code
 function Consumer:step()
-  local has_items, message, code = self.supply:catch_up()
-  if has_items == nil then
-    return nil, message, code
-  elseif self.waiting:empty() then
-    return true
-  elseif has_items then
-    return self:serve()
+  local supply, view, newest = self.supply, self.supply.view, self.arrivals
+  supply.wake = self.client.runtime:event()
+  local has_listed, message, code = supply:update(#self:batch())
+  local takes = self:batch()
+  if code or not takes[1] then
+    return message, code
   end
-  return self:look()
+  local names = supply:choose(#takes, not self.overdue:empty())
+  local generation
+  if names and names[1] then
+    return self:serve(takes, names)
+  elseif names then
+    return
+  elseif view.is_unmarked and next(view.claimed) then -- the mark deletes the claims that an earlier queue has left
+    view.is_unmarked, generation, message, code = false, generations.read(view.place)
+  end
+  if code or generation and generation.has_freed or not has_listed and not (view.feed and self.overdue:empty()) then
+    view:invalidate() -- only a listing proves that the queue is empty
+    return message, code
+  elseif has_listed and not view:free(1)[1] then
+    self.checked = newest
+    for take in self.overdue:each() do
+      if take.number <= newest then
+        self:answer_empty(take)
+      end
+    end
+  end
+  if self.waiting:empty() or not self.overdue:empty() then
+    return
+  end
+  local is_standby
+  is_standby, message, code = supply:wait(function() return not self.waiting:empty() end)
+  if is_standby and self.held == 0 then
+    self.claims:retire() -- it would lengthen every listing of the claims
+  end
+  return message, code
 end
 
 ---@private
@@ -243,21 +251,28 @@ end
 --- The background task.
 ---@private
 function Consumer:run()
-  local client = self.client
+  local client, supply = self.client, self.supply
   repeat
+    if supply.view.feed then
+      client.runtime:sleep(0) -- reads the events that have arrived during a blocking call
+    end
     while not self.waiting:empty() do
-      local ok, message, code = self:step()
-      if not ok and retry.passes(client, code) then
+      local message, code = self:step()
+      if code then
+        supply.view:invalidate()
+      end
+      if retry.passes(client, code) then
         retry.pause(client)
       elseif code then
         self:fail_all(message, code)
+      elseif supply.tickets.node and self.waiting:empty() then
+        client.runtime:sleep(0) -- a loop of takes with a time limit keeps its position
       end
     end
-    self:unwatch()
-    self.watch, self.wake = nil, client.runtime:event()
-    local woken = self.wake:wait(self.held == 0 and IDLE or nil)
-    self.wake = nil
-  until not woken and self.waiting:empty()
+    supply.tickets:leave()
+    supply:watch_ticket(nil)
+    self.wake = client.runtime:event()
+  until not self.wake:wait(self.held == 0 and IDLE or nil) and self.waiting:empty()
   self.claims:retire()
 end
 
@@ -268,8 +283,9 @@ function Consumer:start()
   connection.queue_consumers = connection.queue_consumers or {}
   connection.queue_consumers[self.key] = self
   self.client.runtime:daemon(self.run, self):on_end(function()
-    connection.queue_consumers[self.key], self.wake = nil, nil
-    self:fail_all(("CANCELLED: the task that reads queue %s has ended"):format(self.supply.source.items), "CANCELLED")
+    connection.queue_consumers[self.key] = nil
+    self.supply:unwatch()
+    self:fail_all(("CANCELLED: the task that reads queue %s has ended"):format(self.path), "CANCELLED")
   end)
 end
 
@@ -279,13 +295,16 @@ end
 ---@param deadline number
 ---@param answered number
 function Consumer:await(take, deadline, answered)
-  local connection, path = self.client.connection, self.supply.source.items
+  local connection, path = self.client.connection, self.path
+  local patience = deadline - self.client.runtime:now()
+  take.leave_overdue = patience <= 0 and self.overdue:add(take) or nil
   local woken, message, code = take.answered:wait_until(deadline)
-  if woken == false and self.wake and self.wake == self.watch and take.number <= self.checked then
+  if woken == false and self.supply.is_watching and (take.number <= self.checked or patience >= SETTLED) then
     self:answer_empty(take) -- the watches have reported no change
     return
   elseif woken == false and not take.is_over then
-    take.leave_overdue = self.overdue:add(take)
+    take.leave_overdue = take.leave_overdue or self.overdue:add(take)
+    self:rouse()
     woken, message, code = take.answered:wait_until(answered)
   end
   if woken == false and not connection.session.connected then
@@ -313,8 +332,8 @@ function Consumer:take(id, closed, deadline, answered)
   local connection, runtime = client.connection, client.runtime
   if connection.session:forked() then
     wrong("this session belongs to the parent process; connect again after fork")
-  elseif connection.fail_fast and not connection.session.connected and not self.waiting:empty() then
-    return connection:failed("NOTCONNECTED", nil, "take", self.supply.source.items) -- the others wait on
+  elseif connection.fail_fast and not connection.session.connected and M.running(client, self.key) then
+    return connection:failed("NOTCONNECTED", nil, "take", self.path) -- the others wait on
   end
   self.arrivals = self.arrivals + 1
   local take = { number = self.arrivals, id = id, answered = runtime:event() }
@@ -339,7 +358,7 @@ function Consumer:take(id, closed, deadline, answered)
     off_gone()
   end
   if take.item then
-    take.item:_tie()
+    take.item._node.untie = runtime:if_gone(take.item._abandon, take.item)
     return take.item
   end
   return nil, take.message, take.code

@@ -4,86 +4,71 @@ local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local reading = require "zklua.recipes.queue.reading"
 
+local ALL = 0x7fffffff
+
 local contents = {}
 
--- Counts the items of a listing. Only the names that the scan in C cannot order are read in Lua.
----@param source zklua.QueueSource
----@param listing zklua.core.Listing
----@return integer|nil count
----@return boolean|string|nil has_times  whether an item has a due time; on failure, the message
----@return string|nil code
-local function count_items(source, listing)
-  local stems, has_times = listing:item_stems()
-  local irregular = listing:first_items(0, items.rank(source.layout, stems), math.huge)
-  local found, message, code = reading.free_items(source, irregular, {})
-  if not found then
+-- The first `count` items that are due and not claimed, and the number of all items and of the leased ones.
+---@param place zklua.QueuePlace
+---@param count integer
+---@param deadline number
+---@return { free: string[], total: integer, leased: integer }|nil, string|nil, string|nil
+local function read(place, count, deadline)
+  local lists, message, code = reading.list(place, { deadline = deadline })
+  if not lists then
     return nil, message, code
   end
-  for _, item in ipairs(found) do
-    has_times = has_times or item.due ~= nil
+  local listing, claimed, leased, free, scan = lists.items.listing, {}, 0, {}, nil
+  for _, name in ipairs(reading.claims(lists.claims)) do
+    if listing and items.read(place.layout, name) and listing:contains(name) then
+      claimed[name], leased = true, leased + 1
+    end
   end
-  return listing:count() - #irregular + #found, has_times
+  scan, message, code = reading.scan(place, listing, count > 0 and count + leased or 0, deadline)
+  for _, name in ipairs(scan and scan.names or {}) do
+    free[#free + 1] = not claimed[name] and name or nil
+  end
+  return scan and { free = free, total = scan.total, leased = leased }, message, code
 end
 
 --- Counts the items that are in `state`, or all.
----@param source zklua.QueueSource
+---@param place zklua.QueuePlace
 ---@param state "ready"|"delayed"|"leased"|nil
 ---@param deadline number
 ---@return integer|nil count, string|nil message, string|nil code
-function contents.size(source, state, deadline)
-  local lists, message, code = reading.list(source, deadline)
-  if not lists then
+function contents.size(place, state, deadline)
+  local found, message, code = read(place, (state == "ready" or state == "delayed") and ALL or 0, deadline)
+  if not found then
     return nil, message, code
-  elseif not lists.items then
-    return 0
   end
-  local total, has_times, what = count_items(source, lists.items)
-  if not total then
-    return nil, has_times --[[@as string]], what
-  elseif not state then
-    return total
-  end
-  local claims, leased = lists.claims and lists.claims:names() or {}, 0
-  for _, name in ipairs(claims) do
-    if items.read(source.layout, name) and lists.items:contains(name) then
-      leased = leased + 1
-    end
-  end
-  local ready = total - leased
-  if has_times and state ~= "leased" then
-    local due
-    due, message, code = reading.first_due(source, lists.items, claims, total, deadline)
-    if not due then
-      return nil, message, code
-    end
-    ready = #due.found
-  end
-  return ({ ready = ready, leased = leased, delayed = total - leased - ready })[state]
+  local ready, leased = #found.free, found.leased
+  return ({ ready = ready, leased = leased, delayed = found.total - leased - ready })[state] or found.total
 end
 
 -- Returns what `take` would get from the first `count` of `found`; false if that depends on later items. `take` skips
 -- a node that cannot be parsed, and requeues the items of a batch behind the others of their priority.
----@param source zklua.QueueSource
----@param found table[]  in order
+---@param place zklua.QueuePlace
+---@param found string[]  in order
 ---@param count integer
 ---@param deadline number
 ---@return zklua.PeekedItem|false|nil item, string|nil message, string|nil code
-local function first_of(source, found, count, deadline)
+local function first_of(place, found, count, deadline)
   local batched, priority
   for i = 1, math.min(#found, count) do
-    if batched and found[i].priority ~= priority then
+    local item = items.read(place.layout, found[i])
+    if batched and item.priority ~= priority then
       return batched
     end
-    local path = paths.child(source.items, found[i].name)
-    local data, message, code = source.client:get(path, { deadline = deadline })
+    local path = paths.child(place.items, item.name)
+    local data, message, code = place.client:get(path, { deadline = deadline })
     if not data and code ~= "NONODE" then
       return nil, message --[[@as string]], code
     end
-    local values = data and items.unpack(source.layout, data) or {}
+    local values = data and items.unpack(place.layout, data) or {}
     if #values == 1 then
       return { data = values[1], path = path }
     elseif values[1] and not batched then
-      batched, priority = { data = values[1], path = path }, found[i].priority
+      batched, priority = { data = values[1], path = path }, item.priority
     end
   end
   if #found >= count then
@@ -91,23 +76,22 @@ local function first_of(source, found, count, deadline)
   elseif batched then
     return batched
   end
-  return nil, ("EMPTY: queue %s has no item that is due and not leased"):format(source.items), "EMPTY"
+  return nil, ("EMPTY: queue %s has no item that is due and not leased"):format(place.items), "EMPTY"
 end
 
 --- Returns the item that a new consumer would take next.
----@param source zklua.QueueSource
+---@param place zklua.QueuePlace
 ---@param deadline number
 ---@return zklua.PeekedItem|nil item, string|nil message, string|nil code
-function contents.peek(source, deadline)
+function contents.peek(place, deadline)
   local count = 16 -- other consumers may take the first items before they are read
   while true do
-    local result, message, code = reading.read(source, count, deadline)
+    local result, message, code = read(place, count, deadline)
     if not result then
       return nil, message, code
     end
-    table.sort(result.found, items.before)
     local item
-    item, message, code = first_of(source, result.found, count, deadline)
+    item, message, code = first_of(place, result.free, count, deadline)
     if item then
       return readable.record(item)
     elseif item == nil then

@@ -2,15 +2,14 @@
 ---
 --- The names of an item and of its claim can come back. So both nodes are read and compared just before the item is
 --- deleted, and the transaction checks that the queue is still the same one (see generation.lua).
-local aside = require "zklua.recipes.queue.aside"
 local by_caller = require "zklua.base.by_caller"
-local ephemeral = require "zklua.contender.ephemeral"
 local errors = require "zklua.base.errors"
 local generations = require "zklua.recipes.queue.generation"
+local Held = require "zklua.contender.held"
+local ids = require "zklua.recipes.queue.ids"
+local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local taken_items = require "zklua.recipes.queue.taken"
-
-local GUARDS = 1 + generations.CHECKS -- operations before those that finish an item
 
 ---@param item zklua.QueueItem
 ---@param reason string
@@ -18,73 +17,51 @@ local GUARDS = 1 + generations.CHECKS -- operations before those that finish an 
 local function lose(item, reason)
   item._is_unsure = item._is_unsure and not item._node.session.alive
   item:_lose(("LOST: item %s is no longer held: %s"):format(item._path, reason))
-  ephemeral.sweep(item._client, item._node)
   return item:_gone()
-end
-
--- Reads whether the claim and the item are still the nodes that were taken.
----@param item zklua.QueueItem
----@param limit zklua.CallOptions
----@return { has_claim: boolean|nil, has_item: boolean|nil }|nil, string|nil message, string|nil code
-local function compare(item, limit)
-  local client, claim = item._client, item._node
-  if item._is_unsure then
-    local synced, message, code = client:sync(item._path, limit)
-    if not synced then
-      return nil, message, code
-    end
-  end
-  local results, message, code = client:read_parts({ { "get", claim.path }, { "get", item._path } }, limit)
-  if not results then
-    return nil, message, code
-  end
-  local mine, node = results[1], results[2]
-  return { has_claim = mine.stat and mine.stat.czxid == claim.czxid and mine.stat.ephemeral_owner == claim.session.id,
-    has_item = node.code == "NOAUTH" or node.stat and node.stat.czxid == item._czxid }
 end
 
 -- Sends the transaction that deletes item and claim: true, or nil to compare and send again, or nil, message, code.
 ---@param item zklua.QueueItem
 ---@param limit zklua.CallOptions
 ---@param how zklua.QueueFinish
+---@param id zklua.QueueId|false|nil
 ---@return true|nil, string|nil message, string|nil code
-local function delete(item, limit, how)
+local function delete(item, limit, how, id)
   local client, place, lease = item._client, item._place, item._lease
   local once = how.needs_proof and not lease.consumer.lacks_proofs
   local transaction = generations.add_checks(client:transaction():check(lease.worker), place, lease.generation)
-  transaction:delete(item._node.path):delete(item._path)
+  ids.delete(transaction:delete(item._node.path):delete(item._path), id)
   if item._counted then
     transaction:delete(item._counted)
   end
   if how.more then
-    how.more(transaction)
+    how.more(transaction, id)
   end
   item._is_unsure = true
   local done, message, code, index = transaction:commit({ deadline = limit.deadline, repeatable = once or by_caller })
   item._is_unsure = errors.is_outcome_unknown(code)
-  if once and code == "NOAUTH" and not index then
+  local failed = transaction.paths[index]
+  if once and code == "NOAUTH" and not failed then
     lease.consumer.lacks_proofs = true
     return nil
-  elseif done or not index then
+  elseif not failed then
     return done and true, message, code
-  elseif index == 1 and code == "NONODE" then
+  elseif code == "NONODE" and failed == lease.worker then
     return lose(item, "its node " .. lease.worker .. " was deleted")
-  elseif index <= GUARDS and code == "BADVERSION" then
+  elseif code == "BADVERSION" then
     local generation
-    generation, message, code = generations.read(client, place, lease.generation)
+    generation, message, code = generations.read(place, lease.generation)
     lease.generation = generation or lease.generation
-  elseif code == "NONODE" and index <= GUARDS + 2 then
-    return nil
-  elseif code == "NONODE" and index == GUARDS + 3 and item._counted then
-    item._counted = nil
-    return nil
+  elseif code == "NONODE" and transaction.operations[index][1] == "create" then
+    message, code = select(2, retry.ensure(client, paths.parent(failed), limit.deadline))
   elseif code == "NONODE" then
-    message, code = select(2, retry.ensure(client, place.failed, limit.deadline))
-  elseif code == "NODEEXISTS" and how.requeues then
-    message, code = select(2, retry.pass_number(client, place.items, limit.deadline))
-  elseif code == "NODEEXISTS" then
-    aside.rename(item)
+    item._counted = failed ~= item._counted and item._counted or nil
     return nil
+  elseif code == "NOAUTH" and id and (failed == id.link or failed == id.path) and not how.keeps_id then
+    lease.may_have_id = false -- a producer deletes it later
+    return nil
+  elseif code == "NODEEXISTS" then
+    message, code = select(2, how.on_conflict())
   end
   return nil, message, code
 end
@@ -94,18 +71,28 @@ end
 ---@param limit zklua.CallOptions
 ---@return "deleted"|"held"|"missing"|nil, string|nil message, string|nil code
 local function state_of(item, limit)
-  local found, message, code = compare(item, limit)
-  if not item._node.session.alive then
+  local client, claim, results, message, code = item._client, item._node, nil, nil, nil
+  if item._is_unsure then
+    message, code = select(2, client:sync(item._path, limit))
+  end
+  if not code then
+    results, message, code = client:read_parts({ { "get", claim.path }, { "get", item._path } }, limit)
+  end
+  if not claim.session.alive then
     return lose(item, "the session has ended")
-  elseif not found then
+  elseif not results then
     return nil, message, code
-  elseif not found.has_claim and item._is_unsure and not found.has_item then
+  end
+  local mine, node = results[1].stat, results[2]
+  local has_claim = mine and mine.czxid == claim.czxid and mine.ephemeral_owner == claim.session.id
+  local has_item = node.code == "NOAUTH" or node.stat and node.stat.czxid == item._czxid
+  if not has_claim and item._is_unsure and not has_item then
     return "deleted"
-  elseif not found.has_claim then
+  elseif not has_claim then
     return lose(item, "its node " .. item._node.path .. " was deleted")
   end
   item._is_unsure = false
-  return found.has_item and "held" or "missing"
+  return has_item and "held" or "missing"
 end
 
 -- One step of `finish`.
@@ -115,7 +102,13 @@ end
 ---@param needs_look boolean
 ---@return boolean|nil, string|nil message, string|nil code
 local function try(item, limit, how, needs_look)
-  if needs_look then
+  local id, why, failure
+  if item._lease.may_have_id then
+    id, why, failure = ids.of_item(item._place, item._czxid, limit)
+  end
+  if failure and item._node.session.alive then
+    return nil, why, failure
+  elseif needs_look then
     local state, message, code = state_of(item, limit)
     if state ~= "held" then
       return state and state == "deleted", message, code
@@ -123,7 +116,7 @@ local function try(item, limit, how, needs_look)
   elseif not item._node.session.alive then
     return lose(item, "the session has ended")
   end
-  return delete(item, limit, how)
+  return delete(item, limit, how, id)
 end
 
 -- Finds out what has become of a transaction whose caller has left. The next `finish` reports a success.
@@ -160,9 +153,10 @@ local function release_after_caller(item)
 end
 
 ---@class zklua.QueueFinish
----@field more fun(transaction: zklua.Transaction)|nil  adds operations
----@field requeues boolean|nil  `more` creates new items
+---@field more fun(transaction: zklua.Transaction, id: zklua.QueueId|false|nil)|nil  adds operations
+---@field on_conflict (fun(): any, string|nil, string|nil)|nil  called if `more` creates a node that exists
 ---@field needs_proof boolean|nil  it matters that this client, and no other, has deleted the item
+---@field keeps_id boolean|nil  `more` gives the id to a new item
 ---@field is_new boolean|nil  the item was read just now
 
 -- Deletes item and claim in one transaction, through lost replies. False: another client has deleted the item, and the
@@ -186,7 +180,7 @@ local function finish(item, how)
       item:_end()
       return true
     elseif done == false then
-      done, message, code = item:release()
+      done, message, code = Held.release(item)
       return done and false, message, code
     elseif retry.PASSING[code] then
       message, code = select(2, retry.pause(client))
@@ -209,6 +203,9 @@ end
 ---@param how zklua.QueueFinish
 ---@return true|nil, string|nil message, string|nil code
 local function conclude(item, how)
+  if item._released and not item._over then -- its release continues in the background
+    return nil, ("LOST: item %s was released"):format(item._path), "LOST"
+  end
   local done, message, code = finish(item, how)
   if done ~= nil then
     return true
@@ -259,4 +256,4 @@ local function take_for_good(item)
   return nil, message, code ~= "LOST" and code or nil
 end
 
-return { conclude = conclude, take_for_good = take_for_good }
+return { remove = finish, conclude = conclude, take_for_good = take_for_good }

@@ -19,7 +19,7 @@ local REFUSED = { NOAUTH = true, LIMIT = true, QUOTAEXCEEDED = true } -- a queue
 local FREED_MAX = 1000 -- claims of an earlier queue that a mark deletes
 local CHANGES_MAX = 3 -- versions of one node; a program that keeps writing it would make every check fail
 
-local M = { CHECKS = 2 } -- operations that `add_checks` adds
+local M = {}
 
 ---@class zklua.QueueGeneration
 ---@field stat zklua.Stat  of the parent of the items
@@ -34,22 +34,21 @@ local function same_data(result)
   return result.stat.null and null or result.data
 end
 
----@param client zklua.Client
 ---@param place zklua.QueuePlace
 ---@param claims { data: string, stat: zklua.Stat }
 ---@param parent { data: string, stat: zklua.Stat }
 ---@return zklua.QueueGeneration|nil generation, string|nil message, string|nil code
-local function mark(client, place, claims, parent)
-  local deadline, old, message, code = client:never(), {}, nil, nil ---@type number, string[]|nil
+local function mark(place, claims, parent)
+  local deadline, old, message, code = place.client:never(), {}, nil, nil ---@type number, string[]|nil
   if claims.stat.czxid < parent.stat.czxid then
-    old, message, code = client:read_children(place.claims, nil, { deadline = deadline }, function(path, _, stat)
+    old, message, code = place.client:read_children(place.claims, nil, { deadline = deadline }, function(path, _, stat)
       return stat.czxid < parent.stat.czxid and items.read(place.layout, paths.name(path)) and path
     end)
   end
   if not old then
     return nil, message, code
   end
-  local transaction, results = client:transaction():set(place.items, same_data(parent), { version = 0 })
+  local transaction, results = place.client:transaction():set(place.items, same_data(parent), { version = 0 })
     :set(place.claims, same_data(claims), { version = claims.stat.version }), nil
   for i = 1, math.min(#old, FREED_MAX) do
     transaction:delete(old[i])
@@ -61,14 +60,13 @@ end
 
 --- Reads the generation, and marks it if this is its first consumer. A transaction with `add_checks` finds the same
 --- queue node as every read between this call and that transaction. False: the queue does not exist.
----@param client zklua.Client
 ---@param place zklua.QueuePlace
 ---@param before zklua.QueueGeneration|nil  the generation whose check has failed
 ---@return zklua.QueueGeneration|false|nil generation, string|nil message, string|nil code
-function M.read(client, place, before)
-  local limit, may_mark = { deadline = client:never() }, true
+function M.read(place, before)
+  local limit, may_mark = { deadline = place.client:never() }, true
   while true do
-    local results, message, code = client:read_parts({ { "get", place.claims }, { "get", place.items } }, limit)
+    local results, message, code = place.client:read_parts({ { "get", place.claims }, { "get", place.items } }, limit)
     if not results then
       return nil, message, code
     end
@@ -84,11 +82,11 @@ function M.read(client, place, before)
         claims = changes < CHANGES_MAX and claims.stat and claims.stat.version or ANY }
     end
     local marked
-    marked, message, code = mark(client, place, claims, parent)
+    marked, message, code = mark(place, claims, parent)
     if marked then
       return marked
     elseif retry.PASSING[code] then
-      message, code = select(2, retry.pause(client))
+      message, code = select(2, retry.pause(place.client))
     end
     may_mark = not REFUSED[code]
     if code and may_mark and code ~= "BADVERSION" and code ~= "NONODE" then

@@ -1,18 +1,19 @@
 --- An item that a consumer has taken from a queue, and the ways to finish it.
 local aside = require "zklua.recipes.queue.aside"
-local by_caller = require "zklua.base.by_caller"
+local bookkeeping = require "zklua.contender.bookkeeping"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
-local core = require "zklua.core"
 local ephemeral = require "zklua.contender.ephemeral"
 local finish = require "zklua.recipes.queue.finish"
 local Held = require "zklua.contender.held"
 local items = require "zklua.recipes.queue.items"
-local paths = require "zklua.base.path"
+local postpone = require "zklua.recipes.queue.postpone"
 local retry = require "zklua.contender.retry"
-local stored = require "zklua.base.stored"
+local taken_items = require "zklua.recipes.queue.taken"
+local tries = require "zklua.recipes.queue.tries"
 
-local TRIES_MAX = 2 ^ 31 -- limits a count that another program has written
+local PATIENCE = 5 -- seconds that a release waits for its writes; then they continue in the background
+local SHORT = 0.2 -- seconds; a shorter job is not worth a watch on its claim, which only an operator deletes
 
 ---@class zklua.QueueItem: zklua.Item
 ---@field _place zklua.QueuePlace
@@ -20,9 +21,15 @@ local TRIES_MAX = 2 ^ 31 -- limits a count that another program has written
 ---@field _path string
 ---@field _data string
 ---@field _czxid number
+---@field _count integer  `tries`, which the program may change
 ---@field _counted string|nil  the path of the node that counts its attempts
+---@field _is_running boolean|nil  this client has marked that count; see tries.lua
+---@field _is_suspect boolean|nil
+---@field _is_retry boolean|nil  it was requeued with a delay and a count
+---@field _on_end fun()|nil
 ---@field _is_unsure boolean|nil  a delete may have been applied
 ---@field _has_releaser boolean|nil  the library releases it if the program does not
+---@field _is_unused boolean|nil
 ---@field _is_removed boolean|nil
 ---@field _is_unreported boolean|nil  no caller has been told of the removal
 ---@field _settling zklua.Task|nil  finds out whether that delete was applied
@@ -31,13 +38,6 @@ local Item = {} -- of a lease: a Held
 local M = {}
 local meta = Held.extend(Item)
 
--- How often an item was tried. Its czxid stands behind the number: a queue that was deleted and
--- begun anew has the same names again.
-local function tries_of(item, noted)
-  local count, czxid = stored.text(noted or ""):match("^(%d+)%s+(%S+)$")
-  return czxid and czxid == core.format_zxid(item.czxid) and math.min(tonumber(count) or 0, TRIES_MAX) or 0
-end
-
 ---@class zklua.QueueLease
 ---@field claim zklua.Ephemeral
 ---@field worker string  the path of the client's worker node
@@ -45,21 +45,20 @@ end
 ---@field id string  of the consumer
 ---@field path string  of the item
 ---@field node { data: string, stat: zklua.Stat }  the item, as read under the claim
----@field tries string|nil  the data of the node that counts its attempts
+---@field tries { data: string?, stat: zklua.Stat? }  the node that counts its attempts
+---@field may_have_id boolean|nil
 ---@field consumer zklua.QueueConsumer
 
----@param client zklua.Client
 ---@param place zklua.QueuePlace
 ---@param lease zklua.QueueLease
 ---@return zklua.QueueItem
-function M.new(client, place, lease)
+function M.new(place, lease)
   local path, node = lease.path, lease.node
-  local item = Held.new(client, lease.claim, { what = "item", path = path, id = lease.id },
-    { meta = meta, guards = { lease.worker, lease.claim.path } }) --[[@as zklua.QueueItem]]
+  local item = Held.new(place.client, lease.claim, { what = "item", path = path, id = lease.id },
+    { meta = meta, guards = { lease.worker, lease.claim.path }, watch_after = SHORT }) --[[@as zklua.QueueItem]]
   item.data, item.path = node.data, path -- the program's, which may put something else there
-  item.tries, item._czxid = tries_of(node.stat, lease.tries), node.stat.czxid
-  item._counted = lease.tries and paths.child(place.tries, lease.claim.name)
-  item._data, item._path, item._place, item._lease = node.data, path, place, lease
+  item._data, item._path, item._place, item._lease, item._czxid = node.data, path, place, lease, node.stat.czxid
+  tries.load(item, lease.tries)
   return item
 end
 
@@ -75,47 +74,24 @@ end
 function Item:_lose(message)
   if not self._over and not (self._is_unsure and self._node.session.alive) then
     Held._lose(self, message)
+    ephemeral.sweep(self._client, self._node) -- the claim is left if only the worker node was deleted
     self._lease.consumer:item_ended(self)
   end
 end
 
 --- Releases the item without waiting.
 function Item:_abandon()
-  self:_end()
-  ephemeral.sweep(self._client, self._node)
-end
-
---- Releases the item when the host ends the coroutine that runs here.
-function Item:_tie()
-  self._node.untie = self._client.runtime:if_gone(self._abandon, self)
-end
-
---- Notes how often it was tried, through lost replies: while we hold it nobody else does.
----@param tries integer
----@return true|nil, string|nil message, string|nil code
-function Item:_count(tries)
-  local client, path = self._client, paths.child(self._place.tries, paths.name(self._path))
-  local noted = ("%d %s"):format(tries, core.format_zxid(self._czxid))
-  local limit = { deadline = client:never(), repeatable = by_caller, fail_fast = false }
-  while true do
-    local transaction = self:transaction()
-    local ok, message, code = transaction[self._counted and "set" or "create"](transaction, path,
-      noted):commit(limit)
-    if ok then
-      self.tries, self._counted = tries, path
-      return true
-    elseif code == "NODEEXISTS" then
-      self._counted, code = path, nil
-    elseif code == "NONODE" then
-      self._counted = nil
-      ok, message, code = retry.ensure(client, self._place.tries, limit.deadline)
-    elseif retry.PASSING[code] then
-      ok, message, code = retry.pause(client)
-    end
-    if code then
-      return nil, message, code
-    end
+  if not self._over then -- a second delete could hit the next consumer's claim
+    self:_end()
+    ephemeral.sweep(self._client, self._node)
   end
+end
+
+--- Releases an item that the program has not seen, so it keeps its turn.
+---@return true|nil, string|nil message, string|nil code
+function Item:_release_unused()
+  self._is_unused = true
+  return Held.release(self)
 end
 
 --- Deletes the item, for `lease = false`; nil without a code if another consumer was faster. That cannot be undone, so
@@ -138,11 +114,11 @@ function Item:_unpack()
   local ok, message, code
   if list then
     local path = items.split(place.layout, self._path) --[[@as string]]
-    ok, message, code = finish.conclude(self, { requeues = true, more = function(transaction)
+    ok, message, code = finish.conclude(self, { more = function(transaction)
       for _, data in ipairs(list) do
         transaction:create(path, items.pack(place.layout, data), { sequential = true })
       end
-    end })
+    end, on_conflict = function() return retry.pass_number(client, place.items, client:never()) end })
   end
   if not list or code == "LIMIT" then
     local why = (list
@@ -163,14 +139,33 @@ function Item:done()
   return finish.conclude(self, {})
 end
 
---- Gives it back, to its place in the queue.
-Item.release = Held.release
+--- Requeues the item: in its position, or with a delay at the end.
+---@param options any
+---@return true|nil, string|nil message, string|nil code
+function Item:release(options)
+  local delay = taken_items.delay_of(self, options)
+  local is_held = not (self._over or self._released)
+  if is_held and delay then
+    local _, message, code = bookkeeping(self, PATIENCE, postpone, self, delay)
+    if code then -- a crash could still lose the delay
+      Held.release(self)
+      return nil, message .. "; the delay is not stored yet, and the client keeps trying", code
+    end
+  elseif is_held and self._is_running then
+    bookkeeping(self, self._node.session:is_responsive() and PATIENCE or 0, tries.store, self, self._count)
+  end
+  return Held.release(self)
+end
 
 --- As `release`, but fails with LOST if the lease was lost.
+---@param options any
 ---@return true|nil, string|nil message, string|nil code
-function Item:retry()
+function Item:retry(options)
   if not self.lost:is_set() then
-    return self:release()
+    local ok, message, code = self:release(options)
+    if self._over ~= "lost" then
+      return ok, message, code
+    end
   elseif not self._has_releaser then
     self:release() -- after a lapse, the claim still exists
   end
@@ -184,7 +179,7 @@ function Item:fail(reason)
   check.value(reason, "string", "reason")
   return finish.conclude(self, { needs_proof = true, more = function(transaction)
     aside.add(transaction, self, reason)
-  end })
+  end, on_conflict = function() aside.rename(self) end })
 end
 
 colon(Item, "item")

@@ -18,7 +18,7 @@ local PLAIN = 100
 local NEGATIVE_FROM = require("zklua.base.sequence").NEGATIVE_FROM
 local TIME = "|(" .. ("%x"):rep(11) .. ")|" -- until 2527; other text there is an id
 
-local items = { LATEST = 16 ^ 11 - 1 }
+local items = {}
 
 local function write_plain(priority)
   return priority == PLAIN and "" or (priority < PLAIN and "-%03d" or "%03d"):format(priority)
@@ -91,20 +91,22 @@ local function layout_of(dialect)
 end
 
 ---@class zklua.QueuePlace  where a queue has what
----@field path string
 ---@field items string   the parent of the items
 ---@field claims string  and of the claims
 ---@field failed string  of what was put aside
 ---@field tries string   and of the counts of attempts
+---@field ids string  the parent of the ids
 ---@field layout table
+---@field client zklua.Client
+---@field ignores_foreign boolean|nil  set by api_0_1.lua
 ---@field on_added fun(prefix: string)|nil  set by the handle; called with the path of a new item, without its number
 
 ---@param dialect zklua.QueueDialect|nil
 ---@return zklua.QueuePlace
 function items.place(path, dialect)
   local layout = layout_of(dialect)
-  return { path = path, items = path .. layout.items, claims = path .. layout.claims,
-    failed = path .. "-failed", tries = path .. "-tries", layout = layout }
+  return { items = path .. layout.items, claims = path .. layout.claims,
+    failed = path .. "-failed", tries = path .. "-tries", ids = path .. "-ids", layout = layout }
 end
 
 --- The data of the items in a node: mostly one. nil: they do not parse.
@@ -173,11 +175,23 @@ function items.read(layout, name)
   end
 end
 
+--- A name with another due time, or with none. nil: the dialect has no such name, or it would lose a Curator id.
+---@param layout table
+---@param name string
+---@param due number|nil
+---@return string|nil
+function items.with_due(layout, name, due)
+  local time, plain = due and ("|%011X|"):format(due) or "", name:gsub(TIME, "")
+  if layout.delays == "behind" and (plain == layout.prefix or items.split(layout, plain) == layout.prefix) then
+    return layout.prefix .. time .. plain:sub(#layout.prefix + 1)
+  end
+  return layout.delays == "before" and time .. plain or nil
+end
+
 --- Ranks the stems of `listing:item_stems()` by priority, from 0. A stem that is no item's gets no rank.
 ---@param layout table
 ---@param stems table<string, true>
 ---@return table<string, integer> ranks
----@return number[] priorities  by rank + 1
 function items.rank(layout, stems)
   local priorities, sorted, rank_of, ranks = {}, {}, {}, {}
   for stem in pairs(stems) do
@@ -191,7 +205,7 @@ function items.rank(layout, stems)
   for stem, priority in pairs(priorities) do
     ranks[stem] = rank_of[priority]
   end
-  return ranks, sorted
+  return ranks
 end
 
 --- How to take a child that may be another program's item; nil when it is none.

@@ -1,169 +1,116 @@
---- One reading of a queue: lists its items and claims, and finds the first items that are due and not claimed.
+--- Lists a queue, and finds its first items. The listing is scanned in C, so only those become Lua strings.
 ---
 --- A child that may be an item of another program's queue is FOREIGN: it would wait for ever, and the queue would seem
 --- to be empty.
----
---- The listing is scanned in C. Only the first items, and names that the scan cannot order, become Lua tables.
 local clock = require "zklua.recipes.queue.clock"
 local exhausted = require "zklua.contender.exhausted"
 local items = require "zklua.recipes.queue.items"
 local retry = require "zklua.contender.retry"
 
-local MAX = require("zklua.base.sequence").MAX
+local WITHOUT_WORKERS = { prefix = "_c_", containing = "-worker", others = true }
 
 local reading = {}
 
----@class zklua.QueueSource
----@field client zklua.Client
----@field items string  the parent of the items
----@field claims string  the parent of the claims
----@field layout table
----@field ignores_foreign boolean|nil  set by api_0_1.lua
+---@alias zklua.QueueList { listing: zklua.core.Listing?, stat: zklua.Stat?, code: string? }
 
----@class zklua.QueueLists
----@field items zklua.core.Listing|nil  nil: the parent does not exist
----@field claims zklua.core.Listing|nil
+---@class zklua.QueueScan
+---@field names string[]  the first items that are due, claimed or not, in order
+---@field total integer  the number of all items
+---@field czxids table<string, number>  of the items below an exhausted counter, where names repeat
+---@field has_times boolean|nil  an item has a due time
+---@field now number|nil  the server's time, if it was needed
+---@field soonest number|nil  the next due time
 
----@class zklua.QueueReading
----@field found { name: string, sequence: number, priority: number }[]
----@field is_sorted boolean|nil  whether `found` is in the order of `items.before`
----@field claimed table<string, boolean>  the names below the parent of the claims
----@field covered integer|nil  how many of the first items are claimed
----@field size integer  the number of names that were listed
----@field next_at number|nil  when the next delayed item is due, on the runtime's clock
-
--- Both lists in one request, where they are not too long for it. Claims first, as in `list_watched`.
----@param source zklua.QueueSource
----@param deadline number
----@return zklua.QueueLists|nil, string|nil message, string|nil code
-local function list(source, deadline)
-  local results, message, code = source.client:listings({ source.claims, source.items }, { deadline = deadline })
-  if not results then
-    return nil, message, code
-  end
-  for _, result in ipairs(results) do
-    if result.code and result.code ~= "NONODE" then
-      return nil, ("%s: cannot read queue %s"):format(result.code, source.items), result.code
-    end
-  end
-  return { claims = results[1].listing, items = results[2].listing }
+--- The names of the claims and tickets in a listing of their parent.
+---@param list zklua.QueueList
+---@return string[]
+function reading.claims(list)
+  return list.listing and list.listing:names(WITHOUT_WORKERS) or {}
 end
 
--- Claims first: an item whose claim goes in between is seen as claimed, but then its watch fires.
----@param source zklua.QueueSource
----@param deadline number
----@param watch zklua.Event
----@return zklua.QueueLists|nil, string|nil message, string|nil code
-local function list_watched(source, deadline, watch)
-  local lists = {}
-  for _, key in ipairs({ "claims", "items" }) do
-    while not lists[key] do
-      ---@type zklua.core.Listing|true|nil
-      local result, message, code = source.client:listing(source[key], { watch = watch, deadline = deadline })
-      lists[key] = result
-      if code == "NONODE" then
-        result, message, code = retry.ensure(source.client, source[key], deadline)
+--- Lists the claims and then the items: if a claim is deleted in between, its watch fires. Missing parents are created
+--- only for a watch.
+---@param place zklua.QueuePlace
+---@param limit zklua.GetOptions
+---@return { claims: zklua.QueueList, items: zklua.QueueList }|nil, string|nil message, string|nil code
+function reading.list(place, limit)
+  local parents = { place.claims, place.items }
+  local lists, message, code = place.client:listings(parents, limit, true)
+  for i, list in ipairs(lists or {}) do
+    if list.code == "NONODE" and limit.watch then
+      message, code = select(2, retry.ensure(place.client, parents[i], limit.deadline))
+      if code then
+        return nil, message, code
       end
-      if not result then
-        return nil, message --[[@as string]], code
-      end
+      return reading.list(place, limit)
+    elseif list.code and list.code ~= "NONODE" then
+      return nil, ("%s: cannot read queue %s"):format(list.code, place.items), list.code
     end
   end
-  return lists
+  return lists and { claims = lists[1], items = lists[2] }, message, code
 end
 
--- Returns the items among `names` that are not claimed.
----@param source zklua.QueueSource
----@param names string[]
----@param claimed table<string, boolean>
----@return table[]|nil, string|nil message, string|nil code
-local function free_items(source, names, claimed)
-  local found = {}
-  for _, name in ipairs(names) do
-    local item = items.read(source.layout, name)
-    local theirs = not item and not source.ignores_foreign and items.foreign(name)
+-- Adds the names that the scan in C cannot order.
+---@param place zklua.QueuePlace
+---@param scan zklua.QueueScan
+---@param irregular string[]
+---@param time number  items that are due later are left out
+---@return table[]|nil due, string|nil message, string|nil code
+local function read_irregular(place, scan, irregular, time)
+  local due = {}
+  for _, name in ipairs(irregular) do
+    local item = items.read(place.layout, name)
+    local theirs = not item and not place.ignores_foreign and items.foreign(name)
     if theirs then
       return nil, ("FOREIGN: %s/%s is an item in another dialect; use dialect = %s"):format(
-        source.items, name, theirs), "FOREIGN"
+        place.items, name, theirs), "FOREIGN"
+    elseif not item then
+      scan.total = scan.total - 1
+    elseif item.due and item.due > time then
+      scan.soonest, scan.has_times = math.min(scan.soonest or math.huge, item.due), true
+    else
+      due[#due + 1] = item
     end
-    found[#found + 1] = item and not claimed[name] and item or nil
   end
-  return found
+  return due
 end
 
----@param source zklua.QueueSource
----@param listing zklua.core.Listing
----@param claims string[]
+--- Finds the first `count` items that are due, or will be within `ahead` milliseconds. With 0 it only counts.
+---@param place zklua.QueuePlace
+---@param listing zklua.core.Listing|nil
 ---@param count integer
 ---@param deadline number
----@return zklua.QueueReading|nil, string|nil message, string|nil code
-local function first_due(source, listing, claims, count, deadline)
-  local stems, has_times = listing:item_stems()
-  local ranks, priorities = items.rank(source.layout, stems)
-  local claimed, now, now_at = {}, 0, nil
-  for _, name in ipairs(claims) do
-    claimed[name] = true
+---@param ahead number|nil
+---@return zklua.QueueScan|nil, string|nil message, string|nil code
+function reading.scan(place, listing, count, deadline, ahead)
+  local scan, stems = { names = {}, total = 0, czxids = {} }, nil
+  if not listing then
+    return scan
   end
-  while true do
-    if has_times then
-      local time, message, code = clock.now(source.client, deadline)
-      if not time then
-        return nil, message --[[@as string]], code
-      end
-      now, now_at = time, source.client.runtime:now()
+  stems, scan.has_times = listing:item_stems()
+  local ranks, due, message, code = items.rank(place.layout, stems), nil, nil, nil
+  repeat -- again if only an irregular name has a time
+    if scan.has_times and count > 0 then
+      scan.now, message, code = clock.now(place.client, deadline)
     end
-    local irregular, names, keys, soonest = listing:first_items(count + #claims, ranks, now)
-    local others, message, code = free_items(source, irregular, claimed)
-    if not others then
-      return nil, message, code
+    local time = scan.now and scan.now + (ahead or 0) or 0
+    local irregular, names, _, soonest = listing:first_items(count, ranks, time)
+    scan.names, scan.soonest, scan.total = names, soonest, listing:count()
+    if not code then
+      due, message, code = read_irregular(place, scan, irregular, time)
     end
-    local due = {}
-    for i, name in ipairs(names) do
-      if not claimed[name] then
-        local number = keys[i] % MAX
-        due[#due + 1] = { name = name, sequence = number, priority = priorities[(keys[i] - number) / MAX + 1] }
-      end
+  until code or count == 0 or scan.now or not scan.has_times
+  if not code and count > 0 and due and due[1] then
+    message, code = select(2, exhausted.read_ages(place.client, place.items, due, deadline))
+    for _, name in ipairs(scan.names) do
+      due[#due + 1] = items.read(place.layout, name)
     end
-    local covered = #names - #due
-    for _, item in ipairs(others) do
-      if item.due and item.due > now then
-        soonest = math.min(soonest or math.huge, item.due)
-      else
-        due[#due + 1] = item
-      end
+    table.sort(due, items.before)
+    for i = 1, math.min(count, #due) do
+      scan.names[i], scan.czxids[due[i].name] = due[i].name, due[i].czxid
     end
-    if has_times or not soonest then
-      return { found = due, is_sorted = not others[1], size = listing:count(), claimed = claimed, covered = covered,
-        next_at = soonest and now_at + (soonest - now + 1) / 1000 }
-    end
-    has_times = true -- in a name that the scan could not order
   end
+  return not code and scan or nil, code and message --[[@as string]], code
 end
-
---- Reads a queue. The result has its first `count` free items, or all if there are fewer, and may have more.
----@param source zklua.QueueSource
----@param count integer
----@param deadline number
----@param watch zklua.Event|nil  is set when the items or the claims change
----@return zklua.QueueReading|nil, string|nil message, string|nil code
-function reading.read(source, count, deadline, watch)
-  local lists, message, code = (watch and list_watched or list)(source, deadline, watch --[[@as zklua.Event]])
-  if not lists then
-    return nil, message, code
-  elseif not lists.items then
-    return { found = {}, size = 0, claimed = {} }
-  end
-  local result, why, what = first_due(source, lists.items, lists.claims and lists.claims:names() or {}, count, deadline)
-  lists.items:release()
-  if not result then
-    return nil, why, what
-  end
-  local ok
-  ok, message, code = exhausted.read_ages(source.client, source.items, result.found, deadline)
-  return ok and result, message, code
-end
-
--- For contents.lua, which counts the items of the same listing in several ways.
-reading.list, reading.free_items, reading.first_due = list, free_items, first_due
 
 return reading

@@ -1,208 +1,220 @@
---- The items of a queue that are due and were free at the last reading, in order.
+--- Decides which items a consumer claims, and how it waits, so that an item's cost does not depend on the fleet.
 ---
---- One reading serves many takes. A name in it may be stale, which the claim finds out. A reading is used for a moment
---- only, because a more urgent item may have come; that of a long queue for longer, since it costs more.
---- An item that this client has given back in this round lets the others go first, so that an item which always
---- fails blocks no other. A round ends when every item had its turn, or after ROUND items.
-local exhausted = require "zklua.contender.exhausted"
-local items = require "zklua.recipes.queue.items"
-local reading = require "zklua.recipes.queue.reading"
-local sequence = require "zklua.base.sequence"
+--- * Alone, a consumer claims the first free items.
+--- * After it has met a rival, it first draws a ticket, and skips the items of the tickets before its own. All then
+---   claim in parallel, in the order of their tickets.
+--- * Idle consumers wait in line, and the first claims the next item. All watch the queue while it changes little.
+---   Otherwise only the first few do; the others watch their predecessor, and list the queue every CHECK seconds.
+--- * An item that stays free for too long goes to any consumer, which deletes the tickets before its own.
+local retry = require "zklua.contender.retry"
+local Tickets = require "zklua.recipes.queue.tickets"
+local View = require "zklua.recipes.queue.view"
 
-local ROUND = 128 -- items
-local KEPT_MIN, KEPT_MAX = 128, 16384 -- items kept from one reading; doubled while they do not last
-local FRESH = 0.1 -- seconds for which a reading is used at least
-local FRESH_EACH = 1e-4 -- and for so many for each name that was read
-local MISS = 1000 -- names that cost about as much to list as one claim that fails
-local EFFORT_MAX = 6 -- see the field `effort`
-local ATTEMPTS_MAX, CLAIMS_MAX = 256, 1024 -- attempts that are sent together, and claims in all of them
+local CHECK = 1.5 -- seconds; with PATIENCE, the delay that any number of stopped consumers can cause
+local PATIENCE, PATIENCE_EACH = 0.25, 0.025 -- seconds for which an item is left to others; for each position in line
+local CONTENDED = 1 -- seconds for which a consumer draws tickets after it has met a rival
+local FRONT = 2 -- idle consumers that always watch the queue
+local ALERT = 8 -- idle consumers that process each event at once; the others collect them for CHECK seconds
+local SURGE = 4 -- free items, beyond those of the consumers ahead, for which an idle one leaves the line
 
 ---@class zklua.QueueSupply
----@field source zklua.QueueSource
----@field private kept table[]  as in zklua.QueueReading; `is_used` marks those that are no longer offered
----@field private next integer  the first of them that may not be used
----@field private claimed table<string, boolean>  the names of the claims at the reading
----@field private had table<string, number|true>  the items that were given back in this round, with their czxids
----@field private had_count integer  items handed out in this round
----@field covered integer  how many of the first items were claimed at the reading
----@field private misses integer  items that other consumers had taken, since the last claim or reading
----@field private is_behind boolean|nil  other consumers were ahead at the last claim
----@field private free integer|nil  how many items the last attempt found free, before one that was taken
----@field private effort number  claims to try at once, as recent races have needed; each lost race doubles it
----@field losses integer  races lost in a row
+---@field view zklua.QueueView
+---@field tickets zklua.QueueTickets
+---@field wake zklua.Event  set by every watch
+---@field is_watching boolean|nil  it waits, and a feed shows that no item is free
+---@field private client zklua.Client
+---@field private contended_until number
+---@field private stall_times table<string, number>  until when items are left to others
+---@field private stalls_at number|nil  the first of those times
+---@field private had_event boolean|nil  a feed has ended a wait
+---@field private was_lazy boolean|nil  it may have noticed an item up to CHECK seconds late
+---@field private stalled string[]|nil  the tickets to delete if the next claim succeeds
+---@field private has_rivals boolean|nil
+---@field private rate { since: number, changes: number, is_high: boolean? }|nil
+---@field private sleeps_behind string|nil  only an event of this ticket ends the wait
+---@field private changes number|nil  of the view at the last wait
+---@field private must_watch boolean|nil  it may not read the tickets of others
+---@field private predecessor string|nil  the path of the ticket that it watches
 local Supply = {}
 Supply.__index = Supply
 
-local M = {}
-
----@param source zklua.QueueSource
+---@param place zklua.QueuePlace
 ---@return zklua.QueueSupply
-function M.new(source)
-  return setmetatable({ source = source, kept = {}, next = 1, keeps = KEPT_MIN, size = 0, stale_at = 0, misses = 0,
-    losses = 0, effort = 1, covered = 0, claimed = {}, had = {}, had_count = 0 }, Supply)
+function Supply.new(place)
+  local view = View.new(place)
+  return setmetatable({ client = place.client, view = view, tickets = Tickets.new(view), contended_until = 0,
+    stall_times = {}, wake = place.client.runtime:event() }, Supply)
 end
 
--- Those of `found` that were not given back in this round; all of them, when that begins a new one. Below an exhausted
--- counter a new item can have the name of an earlier one.
-local function in_turn(self, found)
-  local waiting = {}
-  for _, item in ipairs(self.had_count < ROUND and next(self.had) and found or {}) do
-    local czxid = self.had[item.name]
-    waiting[#waiting + 1] = (not czxid or item.czxid and czxid ~= true and item.czxid ~= czxid) and item or nil
-  end
-  if waiting[1] then
-    return waiting
-  end
-  self:reset()
-  return found
+--- A consumer that already waits keeps waiting through a disconnection.
+---@private
+---@return zklua.GetOptions
+function Supply:limit()
+  local client = self.client
+  return { deadline = client:never(), fail_fast = self.tickets.kind ~= "idle" and client.connection.fail_fast }
 end
 
---- Discards the reading and begins a new round.
-function Supply:reset()
-  self.stale_at, self.had, self.had_count = 0, {}, 0
-end
-
---- Lets the other items go before this one, in this round.
----@param name string
----@param czxid number|nil
-function Supply:put_last(name, czxid)
-  self.had[name] = czxid or true
-end
-
---- Begins at the front of the queue again, if an item was put last.
-function Supply:rewind()
-  if next(self.had) then
-    self:reset()
-  end
-end
-
---- Reads the queue. Returns whether it has an item and, if not, when the next delayed one is due.
----@param watch table|nil  an event that is set when the items or the claims change
----@return boolean|nil found, number|string|nil next_at_or_message, string|nil code
-function Supply:refill(watch)
-  local client = self.source.client
-  local ran_out = client.runtime:now() < self.stale_at and #self.kept == self.keeps
-  self.keeps = math.max(KEPT_MIN, math.min(KEPT_MAX, ran_out and 2 * self.keeps or math.floor(self.keeps / 2)))
-  self.stale_at = 0
-  -- Some of the first items may have had their turn.
-  local result, message, code =
-    reading.read(self.source, self.keeps + (next(self.had) and ROUND or 0), client:never(), watch)
-  if not result then
-    return nil, message, code
-  end
-  local found = in_turn(self, result.found)
-  if not result.is_sorted then
-    table.sort(found, items.before)
-  end
-  for i = #found, self.keeps + 1, -1 do
-    found[i] = nil
-  end
-  self.kept, self.next, self.size, self.claimed, self.misses = found, 1, result.size, result.claimed, 0
-  self.covered = result.covered or 0
-  self.is_behind, self.free, self.losses = false, nil, found[1] and self.losses or 0
-  self.stale_at = client.runtime:now() + math.max(FRESH, FRESH_EACH * result.size)
-  return found[1] ~= nil, result.next_at
-end
-
--- The first `count` items that are not used, as far as they have one priority; none if the reading is stale.
-local function first_items(self, count)
-  local kept, found = self.kept, {}
-  while kept[self.next] and kept[self.next].is_used do
-    self.next = self.next + 1
-  end
-  for i = self.next, self.source.client.runtime:now() < self.stale_at and #kept or 0 do
-    if #found == count or kept[i].priority ~= kept[self.next].priority then
-      break
-    end
-    found[#found + 1] = not kept[i].is_used and kept[i] or nil
-  end
-  return found
-end
-
--- Other consumers take items in order too, so they have every item of a priority up to the last claim that is newer
--- than the reading. Passes over those; returns whether there were any.
-local function pass_claimed(self, first, claims)
-  for i = #claims, 1, -1 do
-    local last = not self.claimed[claims[i]] and items.read(self.source.layout, claims[i])
-    if last and last.priority == first.priority and not sequence.is_exhausted(last.sequence) then
-      local kept, from = self.kept, self.next
-      while kept[self.next] and kept[self.next].priority == last.priority
-        and not exhausted.before(last, kept[self.next]) do
-        self.next, self.misses = self.next + 1, 0
-      end
-      return self.next > from
-    end
-  end
-  return false
-end
-
---- Returns whether the reading still has an item to offer. While other consumers are ahead, it first lists the claims
---- to see how far they are, which is cheap however long the queue is.
----@return boolean|nil has_items, string|nil message, string|nil code
-function Supply:catch_up()
-  local source, first = self.source, first_items(self, 1)[1]
-  if not (first and self.is_behind) then
-    return first ~= nil
-  end
-  local claims, message, code = source.client:names_below(source.claims, { deadline = source.client:never() })
-  if not claims then
-    return nil, message, code
-  end
-  self.is_behind = pass_claimed(self, first, claims)
-  return first_items(self, 1)[1] ~= nil
-end
-
---- Offers a batch of at most `wanted` items. After lost races it adds later ones, one for each further attempt.
+--- Brings the view up to date, with a ticket if there are rivals. Returns whether it has listed the queue.
 ---@param wanted integer
----@param attempts_max number
----@return string[] names, integer batch_size
-function Supply:offer(wanted, attempts_max)
-  local attempts = math.max(1, math.floor(math.min(self.effort * 2 ^ self.losses / wanted, ATTEMPTS_MAX, attempts_max)))
-  local size, names = math.min(wanted, self.free or wanted, math.floor(CLAIMS_MAX / attempts)), {}
-  self.offered = first_items(self, size + attempts - 1)
-  for i, item in ipairs(self.offered) do
-    names[i] = item.name
+---@return boolean|nil has_listed, string|nil message, string|nil code
+function Supply:update(wanted)
+  local view, tickets = self.view, self.tickets
+  local function needed()
+    return tickets:ahead() + wanted
   end
-  return names, math.min(size, #names)
+  view:follow()
+  if tickets.count or not (self.client.runtime:now() < self.contended_until and view:free(2)[2]) then
+    return view:update(self:limit(), needed)
+  end
+  view.probed_at = -math.huge
+  local updating = self.client.runtime:daemon(view.update, view, self:limit(), needed) -- pipelined behind the ticket
+  local why, failure = tickets:draw(wanted)
+  local _, has_listed, message, code = assert(updating:wait())
+  view:follow()
+  return has_listed, why or message, failure or code
 end
 
---- Notes what became of the last offer.
+--- Chooses at most `wanted` items. nil: the consumer has to wait. An empty list: it has to update the view again.
+---@param wanted integer
+---@param is_impatient boolean  a take's time is up, so it gets any free item
+---@return string[]|nil
+function Supply:choose(wanted, is_impatient)
+  local view, tickets, now = self.view, self.tickets, self.client.runtime:now()
+  local alone = not (tickets.node or next(view.tickets)) and view:free(wanted)
+  if alone and alone[1] then
+    self.has_rivals, self.stalled = false, {}
+    return alone
+  end
+  local ahead, names, _, has_rivals = tickets:ahead()
+  local free, stall_times = view:free(ahead + math.max(wanted, SURGE)), {}
+  local patience = tickets.count and PATIENCE or math.min(PATIENCE_EACH * ahead, self.was_lazy and PATIENCE or CHECK)
+  self.stalls_at = math.huge
+  for i = 1, math.min(ahead, #free) do
+    stall_times[free[i]] = math.min(now + patience, self.stall_times[free[i]] or math.huge)
+    self.stalls_at = math.min(self.stalls_at, stall_times[free[i]])
+  end
+  self.stall_times, self.has_rivals, self.stalled = stall_times, has_rivals, now >= self.stalls_at and names or nil
+  local first = 1
+  if not free[1] then
+    return view:rewind() and {} or nil
+  elseif tickets.count and free[ahead + 1] and not self.stalled then
+    first, wanted = ahead + 1, math.min(wanted, tickets.count)
+  elseif ahead > 0 and not (self.stalled or is_impatient) then
+    self.contended_until = free[ahead + SURGE] and now + CONTENDED or 0
+    return free[ahead + SURGE] and {}
+  end
+  return { (table.unpack or unpack)(free, first, math.min(#free, first + wanted - 1)) }
+end
+
+--- Notes what became of a claim.
 ---@param outcome zklua.ClaimOutcome
 function Supply:settle(outcome)
-  local ours, free = {}, nil
+  local view = self.view
   for _, claim in ipairs(outcome.claims) do
-    ours[claim.name] = true
+    view:taken(claim.name)
   end
-  for i, item in ipairs(self.offered) do
-    if ours[item.name] or i == 1 and outcome.unreadable == item.name and not outcome.claims[1] then
-      item.is_used, self.had_count = true, self.had_count + 1
-    elseif outcome.taken[item.name] then
-      item.is_used, self.misses, free = true, self.misses + 1, free or i - 1
-    elseif outcome.unreadable == item.name then
-      free = free or i - 1
+  if outcome.claims[1] or outcome.lacks_ticket then
+    self.tickets:leave(true)
+    self.tickets:evict(outcome.claims[1] and (self.stalled or self.tickets.expired) or {})
+  elseif outcome.taken then
+    view:taken(outcome.taken)
+    view.probed_at = -math.huge
+  elseif outcome.is_stale then
+    view:rewind()
+    view:invalidate()
+  end
+  if outcome.taken or self.has_rivals then
+    self.contended_until = self.client.runtime:now() + CONTENDED
+  end
+end
+
+--- Whether the queue's events cost more than a listing every CHECK seconds.
+---@private
+---@return boolean|nil
+function Supply:changes_fast()
+  local view, now = self.view, self.client.runtime:now()
+  local rate = self.rate or { since = now, changes = view.changes }
+  local periods, most = (now - rate.since) / CHECK, view.events_max / (rate.is_high and 2 or 1)
+  local is_high = math.abs(view.changes - rate.changes) > most * math.max(1, periods)
+  self.rate = (is_high or periods >= 1) and { since = now, changes = view.changes, is_high = is_high } or rate
+  return self.rate.is_high
+end
+
+--- Makes the supply a target of the watch on its predecessor.
+function Supply:set()
+  self.predecessor = nil
+  self.wake:set()
+end
+
+--- Replaces the watch on the predecessor.
+---@param name string|nil
+---@return any message, string|nil code
+function Supply:watch_ticket(name)
+  local path = name and self.view.place.claims .. "/" .. name
+  local target = self --[[@as zklua.Event]]
+  if path == self.predecessor then
+    return
+  elseif self.predecessor then
+    self.client:unwatch(self.predecessor, nil, target)
+  end
+  self.predecessor = path
+  if path then
+    local data, message, code = self.client:get(path,
+      { watch = target, deadline = self.client:never(), fail_fast = false })
+    if not data or self.predecessor ~= path then
+      self.client:unwatch(path, nil, target)
+      self:set()
+    end
+    return message, code ~= "NONODE" and code or nil
+  end
+end
+
+--- Waits in line until the consumer may have something to do. Returns whether it is far from the front.
+---@param is_wanted fun(): boolean  whether a take still waits
+---@return boolean|nil is_standby, any message, string|nil code
+function Supply:wait(is_wanted)
+  local view, runtime = self.view, self.client.runtime
+  local check_at, had_ticket = runtime:now() + CHECK, self.tickets.kind == "idle"
+  local message, code = self.tickets:draw()
+  local ahead, _, predecessor = self.tickets:ahead()
+  local is_standby = self:changes_fast() and ahead >= FRONT and not self.must_watch
+  if not code and is_wanted() then
+    message, code = self:watch_ticket(is_standby and predecessor or nil)
+    if code == "NOAUTH" then
+      self.must_watch = true
+      return false
     end
   end
-  self.free = free ~= 0 and free or nil
-  if free then
-    self.is_behind, self.losses = free == 0, self.losses + 1
+  if code or not is_wanted() then
+    return nil, message, code
+  elseif is_standby then
+    check_at = check_at - ((view.feed or not had_ticket) and retry.jitter(CHECK / 2) or 0) -- not all at the same moment
+    view:unwatch()
+    view:invalidate()
+  elseif not view.feed then
+    return false, select(2, view:watch(self:limit(), function(name)
+      self.had_event = self.had_event or self.is_watching
+      if not (name and self.sleeps_behind) or name == self.sleeps_behind then
+        self.wake:set()
+      end
+    end, ahead > 0 or self.had_event))
+  elseif view.needs_clock and ahead < FRONT then
+    return false, select(2, view:read_clock())
   end
-  if outcome.claims[1] then
-    self.effort = math.max(1, math.min(EFFORT_MAX, self.effort * (self.losses > 0 and 2 or 0.8)))
-    self.losses, self.misses = 0, 0
-  elseif outcome.is_stale then
-    self:reset()
-  elseif self.misses > 1 and self.misses * MISS > self.size then -- a reading is cheaper than more attempts
-    self.stale_at = 0
-  end
+  local is_lazy = is_standby or ahead >= ALERT and view.changes ~= self.changes
+  self.sleeps_behind, self.changes = is_lazy and predecessor or nil, view.changes
+  self.is_watching = not is_lazy and self.stalls_at == math.huge
+  local wake_at = math.min(self.stalls_at, self.tickets.redraws_at or math.huge,
+    is_lazy and check_at or view:next_change())
+  self.wake:wait_until(wake_at < math.huge and wake_at or nil)
+  self.is_watching, self.sleeps_behind, self.was_lazy = false, nil, is_lazy
+  return is_standby
 end
 
---- This client has added an item: the next take reads again if it may have to go first.
----@param prefix string  its name without the number
-function Supply:added(prefix)
-  local last, item = self.kept[#self.kept], items.read(self.source.layout, prefix .. "0000000000")
-  if last and item and item.priority < last.priority then
-    self.stale_at = 0
-  end
+--- Removes all watches.
+function Supply:unwatch()
+  self.view:unwatch()
+  self:watch_ticket(nil)
 end
 
-return M
+return Supply

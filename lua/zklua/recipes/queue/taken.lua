@@ -1,9 +1,12 @@
 --- An item that was taken with `lease = false`.
+local added_argument = require "zklua.base.added_argument"
 local aside = require "zklua.recipes.queue.aside"
 local check = require "zklua.base.check"
+local clock = require "zklua.recipes.queue.clock"
 local colon = require "zklua.base.colon"
 local exhausted = require "zklua.contender.exhausted"
 local items = require "zklua.recipes.queue.items"
+local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 
 local Taken = {} -- of `lease = false`: gone from the queue already
@@ -21,6 +24,18 @@ local M = {}
 function M.new(item)
   return setmetatable({ data = item.data, path = item._path, tries = 0, _data = item._data, _path = item._path,
     _place = item._place, _client = item._client }, Taken)
+end
+
+--- The positive delay in the options of `release` or `retry`, which took no argument before release 0.6.
+---@param item { _client: zklua.Client }
+---@param options any
+---@return number|nil
+function M.delay_of(item, options)
+  if type(options) == "number" then
+    item._client.connection:log("warning", "item:release or item:retry ignores a number; use { delay = SECONDS }")
+  end
+  local delay = added_argument.options(item._client, "item:release or item:retry", options, { delay = "seconds" }).delay
+  return delay and delay > 0 and delay or nil
 end
 
 -- Each is dealt with once, by `step`: true, or nil, message, code.
@@ -43,12 +58,24 @@ function Taken:done()
 end
 
 --- Gives it back, to the end of the queue: its place is taken.
-function Taken:release()
+---@param options any
+---@return true|nil, string|nil message, string|nil code
+function Taken:release(options)
+  local delay = M.delay_of(self, options)
   if self._over then
     return true
   end
   return finish_taken(self, function(place, client)
     local prefix = items.split(place.layout, self._path) --[[@as string]]
+    local due, why = nil, "its dialect cannot store one" ---@type number|nil, any
+    if delay and items.with_due(place.layout, paths.name(prefix)) then
+      due, why = clock.due(client, delay, client:limits().deadline)
+    end
+    if due then
+      prefix = paths.child(place.items, items.with_due(place.layout, paths.name(prefix), due))
+    elseif delay then -- an error would lose the item in a program that does not expect one
+      client.connection:log("warning", ("item %s is requeued without its delay: %s"):format(self._path, why))
+    end
     local path, message, code = client:create(prefix, self._data, { sequential = true })
     place.on_added(prefix)
     if not path then
@@ -59,11 +86,12 @@ function Taken:release()
 end
 
 --- As `release`, but enqueues the current `data`, which the program may have changed.
+---@param options any
 ---@return true|nil, string|nil message, string|nil code
-function Taken:retry()
+function Taken:retry(options)
   check.value(self.data, "string", "item.data")
   self._data = items.pack(self._place.layout, self.data)
-  return self:release()
+  return self:release(options)
 end
 
 ---@param reason string

@@ -2,26 +2,29 @@
 ---
 --- A try is counted before it begins, beside the item, since the worker may die of it. One that was
 --- stopped from outside, or by a lapse of its lease, takes its count back: the item had no part in that.
+local admit = require "zklua.recipes.queue.admit"
 local bookkeeping = require "zklua.contender.bookkeeping"
+local counts = require "zklua.recipes.queue.tries"
 local graces = require "zklua.client.grace"
 local outage = require "zklua.contender.outage"
 local retry = require "zklua.contender.retry"
 local running = require "zklua.contender.running"
 
 local PAUSE = 1 -- seconds; an item that fails at once would else be tried all the time
+local BACKOFF_MAX, JITTER = 3600, 0.25 -- seconds, and the share of a delay that is added at random
 local LAST = 5 -- seconds that a worker which is stopped has for what it has in hand
 
 local M = {}
 
--- item[step](item, ...), once more out of reach of cancellation if that was in the way.
+-- step(item, ...), once more out of reach of cancellation if that was in the way.
 local function settle(item, step, ...)
   local runtime = item._client.runtime
-  local ok, message, code = item[step](item, ...)
+  local ok, message, code = step(item, ...)
   if not ok and runtime:current():interrupted() then
     if item.lost then
-      bookkeeping(item, LAST, item[step], item, ...)
+      bookkeeping(item, LAST, step, item, ...)
     else
-      runtime:shield(runtime.timeout, runtime, LAST, item[step], item, ...)
+      runtime:shield(runtime.timeout, runtime, LAST, step, item, ...)
     end
   end
   return ok, message, code
@@ -29,9 +32,9 @@ end
 
 -- Puts it aside; what is too large for that, with what goes with it in one request, stays in the queue.
 local function put_aside(item, why)
-  local ok, message, code = settle(item, "fail", why)
+  local ok, message, code = settle(item, item.fail, why)
   if code == "LIMIT" then
-    settle(item, "release")
+    settle(item, item.release)
   end
   return ok, message, code
 end
@@ -59,32 +62,51 @@ local function has_lapsed(item, why, grace)
   return running.call(item, grace, outage.lapse_behind, false, why, item._since)[2] ~= nil or item.lost:is_set()
 end
 
+-- The delay after the nth failed attempt. It keeps its jitter at the maximum too.
+local function backoff(options, nth)
+  local most = options.max_backoff or math.max(BACKOFF_MAX, options.backoff * (1 + JITTER))
+  local least = math.min(options.backoff * 2 ^ math.min(nth - 1, 100), most / (1 + JITTER))
+  return math.max(options.backoff, least * (1 + retry.jitter(JITTER)))
+end
+
+-- Releases an item whose attempt does not count.
+local function uncount(item, before)
+  if item._is_running and item.tries ~= before then
+    settle(item, counts.store, before, item._is_suspect)
+  end
+  item._is_running = false
+  return item:release()
+end
+
 -- Sees to one item: true, or nil, message, code.
-local function work(item, fn, options)
+local function work(queue, item, fn, options)
   local client, tries, before = item._client, options.tries, item.tries
   item._has_releaser = true
   graces.check_granted(item, options.grace)
   if tries and before >= tries then
-    return put_aside(item, ("tried %d times; the last worker was killed, or lost its session")
-      :format(before))
-  elseif tries then
-    local ok, message, code = settle(item, "_count", before + 1)
+    return put_aside(item, ("tried %d times%s"):format(before,
+      item._is_suspect and "; the last worker was killed, or lost its session" or " without being acknowledged"))
+  elseif item.lost and (not admit(item) or item._is_suspect and queue:_is_closed()) then
+    return item:_release_unused()
+  elseif tries or options.backoff then
+    local ok, message, code = settle(item, counts.store, before + 1, true)
+    item._is_running = true
     if not ok then
-      item:release()
+      uncount(item, before)
       return nil, message, code
     end
   end
   local why, trace = attempt(item, fn, options.grace)
   local stopped = client.runtime:current():interrupted()
   if not why then
-    return settle(item, "done")
+    return settle(item, item.done)
   elseif item.lost and (stopped or has_lapsed(item, why, options.grace)) then
-    if tries then
-      settle(item, "_count", before)
-    end
-    return item:release()
+    return uncount(item, before)
   end
   local told = ("item %s has failed: %s"):format(item._path, trace or why)
+  if options.backoff then -- each retry has another path
+    told = ("attempt %d%s: %s"):format(before + 1, tries and (" of %d"):format(tries) or "", told)
+  end
   if trace and not stopped then
     client.connection:report(why, told)
   else
@@ -92,6 +114,13 @@ local function work(item, fn, options)
   end
   if not item.lost or tries and item.tries >= tries then
     return put_aside(item, why)
+  elseif options.backoff then -- the delay is stored first, so that it survives a crash during the pause
+    local pause = math.max(0, options.pause or 0)
+    item:release({ delay = pause + backoff(options, before + 1) }) -- after a TIMEOUT it continues in the background
+    client.runtime:sleep(pause)
+    return true
+  elseif item._is_running then -- a crash during the pause is not this item's
+    item._is_running = not counts.store(item, item._count)
   end
   client.runtime:sleep(options.pause or PAUSE)
   return item:release()
@@ -121,9 +150,13 @@ end
 -- One task's share: true at the end of the work, or nil, message, code.
 local function share(queue, fn, options)
   while true do
+    local suspect = queue._consumer and queue._consumer.attempts.suspect
+    if suspect then
+      suspect:wait() -- an item that is taken now could not start
+    end
     local item, message, code = M.take(queue, options.wait)
     if item then
-      item, message, code = work(item, fn, options)
+      item, message, code = work(queue, item, fn, options)
     end
     if code == "EMPTY" or queue:_is_closed() then
       return true

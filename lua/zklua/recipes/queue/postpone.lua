@@ -1,0 +1,82 @@
+--- Requeues a leased item with a delay. The due time is part of the name, so one transaction replaces the item, and
+--- gives the new one its ACL, count of attempts and id. These need the whole name, so the client chooses the number:
+--- the parent's next one, which puts the item behind those that wait now.
+local acls = require "zklua.client.acl"
+local acl_text = require "zklua.client.acl_text"
+local clock = require "zklua.recipes.queue.clock"
+local ephemeral = require "zklua.contender.ephemeral"
+local finish = require "zklua.recipes.queue.finish"
+local ids = require "zklua.recipes.queue.ids"
+local items = require "zklua.recipes.queue.items"
+local paths = require "zklua.base.path"
+local retry = require "zklua.contender.retry"
+local sequence = require "zklua.base.sequence"
+local tries = require "zklua.recipes.queue.tries"
+
+---@param item zklua.QueueItem
+---@param delay number
+---@return any is_done, any message, string|nil code
+local function replace(item, delay)
+  local client, place, stat, name, id = item._client, item._place, nil, "", nil
+  local prefix = items.split(place.layout, item._node.name) --[[@as string]]
+  if not items.with_due(place.layout, prefix) then
+    return nil, "its dialect cannot store a delay for it"
+  end
+  ---@type number|nil, any, string|nil
+  local due, message, code = clock.due(client, delay, client:never())
+  if due then
+    stat, message, code = client:exists(place.items, { deadline = client:never() })
+  end
+  ---@type zklua.AclEntry[]|nil
+  local acl
+  if stat then
+    acl, message, code = client:get_acl(item._path, { deadline = client:never() })
+  end
+  if not (stat and acl) then
+    return code == "NONODE" or nil, message, code
+  elseif acl_text.is_hidden(acls.encode(acl) --[[@as string]]) then
+    return nil, "the server shows the digests in its ACL only to a client with the permission ADMIN"
+  end
+  local number, is_done = sequence.next(stat), nil
+  is_done, message, code = finish.remove(item, { keeps_id = true, more = function(transaction, old_id)
+    name = ("%s%010d"):format(items.with_due(place.layout, prefix, due), number)
+    transaction:create(paths.child(place.items, name), item._data, { acl = acl })
+    id = old_id and ids.create(transaction, old_id.path, name)
+    if item._count > 0 then
+      transaction:create(paths.child(place.tries, name), tries.format(item._count, 0))
+    end
+  end, on_conflict = function() number = (number + 1) % sequence.MAX end })
+  if is_done and id then
+    ids.complete(place, id, name, client:never())
+  end
+  local size = stat.children_count
+  stat = is_done and item._count > 0 and client:exists(paths.child(place.items, name))
+  if stat then -- older releases need the czxid
+    client:set(paths.child(place.tries, name), tries.format(item._count, stat.czxid), { version = 0 })
+    tries.sweep(place, size)
+  end
+  return is_done, message, code
+end
+
+--- If the item cannot be replaced, as for an ACL or its size, this client keeps the claim for that long instead.
+---@param item zklua.QueueItem
+---@param delay number
+return function(item, delay)
+  local client, is_done, message, code = item._client, nil, nil, nil
+  repeat
+    is_done, message, code = replace(item, delay)
+  until item._over or not ((retry.PASSING[code] or code == "NOTCONNECTED") and retry.pause(client))
+  if is_done ~= nil or item._over then
+    return
+  end
+  client.connection:log("warning", ("item %s stays leased for its delay of %g s, which ends early if this session "
+    .. "does: %s"):format(item._path, delay, message))
+  if item._is_running then
+    tries.store(item, item._count)
+  end
+  item:_end()
+  client.runtime:daemon(function()
+    client.runtime:sleep(delay)
+    ephemeral.sweep(client, item._node)
+  end)
+end

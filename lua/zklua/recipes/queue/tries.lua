@@ -1,0 +1,82 @@
+--- Counts the attempts at an item in `PATH-tries/NAME`.
+---
+--- The data are the count and the item's czxid, since names can repeat. A count that was created with its item needs no
+--- czxid. While an attempt runs, the count has a leading zero, which older releases read too. An item that has
+--- that mark when it is taken is a suspect: it was running when its worker died. It runs alone, so that
+--- a further crash counts for no other item.
+local by_caller = require "zklua.base.by_caller"
+local core = require "zklua.core"
+local paths = require "zklua.base.path"
+local retry = require "zklua.contender.retry"
+local stored = require "zklua.base.stored"
+
+local TRIES_MAX = 2 ^ 31 -- limits a count that another program has written
+local STALE_MIN, SWEPT_MAX = 16, 256 -- counts beyond twice the items that start a sweep, and that one sweep deletes
+
+local tries = {}
+
+--- Sets the item's `tries` from its node in `PATH-tries`.
+---@param item zklua.QueueItem
+---@param node { data: string?, stat: zklua.Stat? }
+function tries.load(item, node)
+  local count, czxid = stored.text(node.data or ""):match("^(%d+)%s+(%S+)$")
+  item._is_retry = node.stat and node.stat.czxid == item._czxid
+  count = count and (item._is_retry or czxid == core.format_zxid(item._czxid)) and count or "0"
+  item.tries, item._is_suspect = math.min(tonumber(count) or 0, TRIES_MAX), count:find("^0%d") ~= nil
+  item._count, item._counted = item.tries, node.data and paths.child(item._place.tries, item._node.name)
+end
+
+---@param count integer
+---@param czxid number
+---@return string
+function tries.format(count, czxid)
+  return ("%d %s"):format(count, core.format_zxid(czxid))
+end
+
+--- Stores the count, through lost replies. Only the item's holder writes it.
+---@param item zklua.QueueItem
+---@param count integer
+---@param is_marked boolean|nil
+---@return true|nil, string|nil message, string|nil code
+function tries.store(item, count, is_marked)
+  local client, path = item._client, paths.child(item._place.tries, item._node.name)
+  local data = (is_marked and "0" or "") .. tries.format(count, item._czxid)
+  local limit = { deadline = client:never(), repeatable = by_caller, fail_fast = false }
+  while true do
+    local transaction = item:transaction()
+    local ok, message, code = transaction[item._counted and "set" or "create"](transaction, path, data):commit(limit)
+    if ok then
+      item.tries, item._count, item._counted = count, count, path
+      return true
+    elseif code == "NODEEXISTS" then
+      item._counted, code = path, nil
+    elseif code == "NONODE" then
+      item._counted = nil
+      message, code = select(2, retry.ensure(client, item._place.tries, limit.deadline))
+    elseif retry.PASSING[code] then
+      message, code = select(2, retry.pause(client))
+    end
+    if code then
+      return nil, message, code
+    end
+  end
+end
+
+--- Deletes some counts of items that other libraries or operators have removed, if there are many.
+---@param place zklua.QueuePlace
+---@param size integer  of the queue
+function tries.sweep(place, size)
+  local client, transaction = place.client, place.client:transaction()
+  local stat = client:exists(place.tries)
+  local names = stat and stat.children_count > STALE_MIN + 2 * size and client:children(place.tries)
+  local listing, stale = names and client:listing(place.items), {}
+  for _, name in ipairs(names or {}) do
+    stale[#stale + 1] = listing and #stale < SWEPT_MAX and not listing:contains(name) and name or nil
+  end
+  client:read_children(place.tries, stale, { deadline = client:never() }, function(path, data)
+    return data:find("^%d+ 0x%x+$") and transaction:delete(path) -- a program may use this path too
+  end)
+  transaction:commit()
+end
+
+return tries

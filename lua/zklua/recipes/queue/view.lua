@@ -1,0 +1,377 @@
+--- What a consumer knows of a queue: its first items in order, the claims, and the tickets. It may be out of date,
+--- which a claim finds out.
+---
+--- A view starts as a listing. An idle consumer keeps it current with a feed of watch events. A busy one would get all
+--- events of the fleet, so it probes instead: one request lists the claims, and tests whether the next items exist.
+--- Probes miss urgent and requeued items, so the listing expires; that of a long queue later, since it costs more.
+local clock = require "zklua.recipes.queue.clock"
+local Feed = require "zklua.recipes.queue.feed"
+local items = require "zklua.recipes.queue.items"
+local jitter = require "zklua.base.jitter"
+local reading = require "zklua.recipes.queue.reading"
+local sequence = require "zklua.base.sequence"
+local sorted_set = require "zklua.base.sorted_set"
+local Tickets = require "zklua.recipes.queue.tickets"
+
+local KEPT_MIN, KEPT_SHARE = 256, 1 / 8 -- free items kept from a listing: so many, and this share of the queue
+local FRESH, FRESH_EACH = 0.1, 1e-4 -- seconds for which a listing is used: at least, and for each name
+local PROBED = 0.05 -- seconds after which even an uncontended consumer probes, to notice tickets
+local WINDOW_MIN = 6 -- names in a probe
+local NAMES_PER_EVENT = 10 -- listed names that cost as much as one event or one probed name
+local EVENTS_MIN = 20 -- events that are worth following, however short the queue
+local HORIZON = 3600e3 -- milliseconds; a view with a feed has the items that become due within this time
+local ROUND = 128 -- finished items after which the requeued ones get another turn
+
+---@class zklua.QueueView
+---@field place zklua.QueuePlace
+---@field feed zklua.QueueFeed|nil
+---@field tickets table<string, number>  their sort keys
+---@field changes number  children of both parents that were ever created or deleted
+---@field events_max number  events that cost as much as a listing
+---@field private expires number
+---@field probed_at number
+---@field is_unmarked boolean|nil  see generation.lua
+---@field private ready string[]  the first item is last, where it is cheap to remove
+---@field claimed table<string, true>
+---@field skipped table<string, true>  items that this consumer cannot run now
+---@field private later zklua.SortedSet  delayed items, by due time
+---@field private known table<string, table|true>  with a feed: the names in `ready`, and the entries of `later`
+---@field private beyond number  the first due time beyond HORIZON
+---@field needs_clock boolean|nil  a delayed item has arrived, and the server's clock may have changed
+---@field private offset number|nil  the server's clock minus the runtime's, in milliseconds
+---@field private requeued table<string, number|true>  items that this client has requeued in this round, with czxids
+---@field private requeued_count integer
+---@field private finished integer  items that it has finished in this round
+---@field private size integer
+---@field private share number  of its time for which the next listing is used; a fleet must not list in step
+---@field private window number  names to probe
+---@field private is_one_shot boolean|nil  see `is_unfit` in feed.lua
+local View = {}
+View.__index = View
+
+---@type fun(a: table, b: table): boolean
+local function due_before(a, b)
+  return a.due < b.due or a.due == b.due and a.name < b.name
+end
+
+---@param place zklua.QueuePlace
+---@return zklua.QueueView
+function View.new(place)
+  return setmetatable({ place = place, ready = {}, claimed = {}, tickets = {}, requeued = {}, requeued_count = 0,
+    finished = 0, size = 0, changes = 0, events_max = EVENTS_MIN, expires = 0, probed_at = 0,
+    window = WINDOW_MIN, share = jitter(1), skipped = {} }, View)
+end
+
+--- Makes the next update list the queue.
+function View:invalidate()
+  self.expires = 0
+end
+
+--- Lets all other items go before this one, so that items which always fail block no others.
+---@param name string
+---@param czxid number|nil
+function View:put_last(name, czxid)
+  self.requeued[name], self.requeued_count = czxid or true, self.requeued_count + 1
+end
+
+--- Counts a finished item. A steady supply of new items must not starve the requeued ones.
+function View:count_finished()
+  self.finished = next(self.requeued) and self.finished + 1 or 0
+  if self.finished >= ROUND then
+    self:rewind()
+  end
+end
+
+--- Begins a new round. Returns whether that brings items back.
+---@return boolean
+function View:rewind()
+  local had_any = next(self.requeued) ~= nil
+  if had_any then
+    self.requeued, self.requeued_count, self.finished, self.expires = {}, 0, 0, self.feed and self.expires or 0
+  end
+  return had_any
+end
+
+--- The first `count` items that are due, not claimed and not put last. Without a feed, it forgets those in between.
+---@param count integer
+---@return string[]
+function View:free(count)
+  local ready, claimed, requeued, found, at = self.ready, self.claimed, self.requeued, {}, #self.ready
+  while at > 0 and #found < count do
+    local name = ready[at]
+    if not (claimed[name] or requeued[name] or self.skipped[name]) then
+      found[#found + 1] = name
+    end
+    at = at - 1
+  end
+  for i = self.feed and at or #ready, at + 1, -1 do
+    ready[i] = found[#found + 1 - (i - at)]
+  end
+  return found
+end
+
+--- Notes that an item is no longer free. A feed has reported that before the reply; if not, the queue is listed.
+---@param name string
+function View:taken(name)
+  if not self.feed then
+    self.claimed[name] = true
+  elseif self.known[name] and not self.claimed[name] and not self.feed.events[1] then
+    self.expires = 0
+  end
+end
+
+--- This client has added an item: the next take lists the queue if that item may have to go first.
+---@param name string
+function View:added(name)
+  local layout = self.place.layout
+  local last, item = not self.feed and self.ready[1] and items.read(layout, self.ready[1]), items.read(layout, name)
+  if last and item and item.priority < last.priority then
+    self.expires = 0
+  end
+end
+
+function View:unwatch()
+  if self.feed then
+    self.feed:close()
+    self.is_one_shot = self.is_one_shot or self.feed.is_unfit
+    self.feed, self.expires = nil, 0
+  end
+end
+
+--- When a view with a feed changes without an event.
+---@return number
+function View:next_change()
+  local first = self.later:each()()
+  local due = math.min(first and first.due or math.huge, self.beyond)
+  return math.min(self.expires, (due + 1 - (self.offset or 0)) / 1000)
+end
+
+---@private
+---@param list zklua.QueueList
+---@return integer count
+function View:set_claims(list)
+  local claimed, drawn, names = {}, {}, reading.claims(list)
+  for i = 1, #names do
+    claimed[names[i]] = true
+  end
+  for _, name in ipairs(list.listing and list.listing:names(Tickets.FILTER) or {}) do
+    drawn[name] = self.tickets[name] or Tickets.key(name)
+    claimed[name] = not drawn[name] or nil
+  end
+  self.claimed, self.tickets, self.probed_at = claimed, drawn, self.place.client.runtime:now()
+  return #names
+end
+
+--- Adds an item to a view with a feed.
+---@private
+---@param item table  from items.read
+function View:insert(item)
+  local ready, layout, at = self.ready, self.place.layout, 1
+  local wait = item.due and item.due - self.offset - 1000 * self.place.client.runtime:now() or 0
+  if wait > HORIZON then
+    self.beyond = math.min(self.beyond, item.due)
+  elseif wait > 0 then
+    self.known[item.name] = item
+    self.later:add(item)
+  else
+    while ready[at] and items.before(item, items.read(layout, ready[at])) do
+      at = at + 1
+    end
+    self.known[item.name] = true
+    table.insert(ready, at, item.name)
+  end
+end
+
+--- Events may repeat what the listing already showed, so each is idempotent.
+---@private
+---@param event { parent: string, type: string, name: string }
+function View:apply(event)
+  local name, is_created, known = event.name, event.type == "created", self.known[event.name]
+  self.changes = self.changes + 1
+  if name == "" or event.type == "changed" then
+    self.is_unmarked = is_created or name ~= "" and self.is_unmarked -- a mark changes both parents
+  elseif event.parent == "claims" then
+    self.tickets[name] = is_created and Tickets.key(name) or nil
+    self.claimed[name] = is_created and not self.tickets[name] or nil
+  elseif is_created and not known then
+    local item = items.read(self.place.layout, name)
+    if item and not sequence.is_exhausted(item.sequence) and (self.offset or not item.due) then
+      self.needs_clock = self.needs_clock or item.due ~= nil
+      self:insert(item)
+    else
+      self.expires = 0
+    end
+  elseif not is_created and known then
+    self.known[name], self.requeued[name] = nil, nil
+    if known ~= true then
+      self.later:remove(known)
+    end
+    for i = #self.ready, 1, -1 do
+      if self.ready[i] == name then
+        table.remove(self.ready, i)
+        break
+      end
+    end
+  end
+end
+
+--- Applies the feed's events and the passing of time. A backlog ends the feed.
+function View:follow()
+  local feed, now = self.feed, self.place.client.runtime:now()
+  if not feed or feed.is_closed then
+    return self:unwatch()
+  end
+  for i, event in ipairs(feed.events) do
+    self:apply(event)
+    feed.events[i] = nil
+  end
+  for _ = 1, math.min(self.later.count, KEPT_MIN) do
+    if now < self:next_change() then
+      break
+    end
+    self:insert(self.later:shift())
+  end
+  if now >= self:next_change() or self.ready[KEPT_MIN] and self:free(KEPT_MIN)[KEPT_MIN] then
+    self:unwatch()
+  end
+end
+
+--- Lists the queue.
+---@param limit zklua.GetOptions
+---@param feed zklua.QueueFeed|nil  keeps the result current
+---@return true|nil, string|nil message, string|nil code
+function View:list(limit, feed)
+  local place, runtime, scan = self.place, self.place.client.runtime, nil
+  local lists, message, code = reading.list(place, limit)
+  if not lists then
+    return nil, message, code
+  end
+  local listing, stat = lists.items.listing, lists.items.stat
+  self.size = listing and listing:count() or 0
+  if self.requeued_count > ROUND + 2 * self.size then -- most of them are gone
+    self:rewind()
+  end
+  local count = self:set_claims(lists.claims) + self.requeued_count + KEPT_MIN + math.floor(self.size * KEPT_SHARE)
+  for _ in pairs(self.skipped) do
+    count = count + 1
+  end
+  scan, message, code = reading.scan(place, listing, feed and self.size or count, limit.deadline, feed and HORIZON)
+  if not scan then
+    return nil, message, code
+  elseif listing then
+    listing:release()
+  end
+  self.offset = scan.now and scan.now - 1000 * runtime:now() or self.offset
+  self.changes = (stat and stat.cversion or 0) + (lists.claims.stat and lists.claims.stat.cversion or 0)
+  self.events_max, self.is_unmarked = EVENTS_MIN + self.size / NAMES_PER_EVENT, stat and stat.version == 0
+  self.expires = not feed and runtime:now() + math.max(FRESH, FRESH_EACH * self.size * self.share)
+    or feed and feed.is_closed and 0 or math.huge
+  self.beyond = scan.soonest or math.huge
+  self.known, self.later, self.share = {}, sorted_set.new(due_before), 1
+  local ready = feed and {} or scan.names
+  for _, name in ipairs(feed and scan.names or {}) do
+    local item = items.read(place.layout, name)
+    if item.due and item.due > scan.now then
+      self.known[name] = item
+      self.later:add(item)
+    else
+      ready[#ready + 1], self.known[name] = name, true
+    end
+  end
+  for i = 1, math.floor(#ready / 2) do
+    ready[i], ready[#ready + 1 - i] = ready[#ready + 1 - i], ready[i]
+  end
+  self.ready = ready
+  for name, czxid in pairs(scan.czxids) do
+    self.requeued[name] = (self.requeued[name] == true or self.requeued[name] == czxid) and czxid or nil
+  end
+  return true
+end
+
+--- Starts a feed, and lists the queue.
+---@param limit zklua.GetOptions
+---@param wake fun(name: string?)  called after each event
+---@param expects_many boolean|nil  for a single event, one-shot watches are cheaper
+---@return true|nil, string|nil message, string|nil code
+function View:watch(limit, wake, expects_many)
+  local server, feed = self.place.client.connection.server, Feed.new(self.place, self.events_max, wake)
+  self.feed = feed
+  if expects_many and server.mixes_watches and not (server.keeper or self.is_one_shot) then
+    feed:listen("claims", limit)
+    feed:listen("items", limit)
+  else
+    limit.watch = feed
+  end
+  local ok, message, code = self:list(limit, feed)
+  if code or feed.is_closed then
+    feed:close()
+  end
+  return ok, message, code
+end
+
+--- Makes sure that the first `needed()` free items are recent. Returns whether that took a listing.
+---@param limit zklua.GetOptions
+---@param needed fun(): integer  depends on the tickets
+---@return boolean|nil has_listed, string|nil message, string|nil code
+function View:update(limit, needed)
+  local place, now = self.place, self.place.client.runtime:now()
+  if self.feed or now < math.min(self.expires, self.probed_at + PROBED) and self:free(1)[1] then
+    return false
+  end
+  local window, passed = math.floor(self.window), 0
+  while now < self.expires and window * NAMES_PER_EVENT < self.size do
+    local names, list, last_deleted = self:free(window), { place.claims }, 0
+    for i, name in ipairs(names) do
+      list[i + 1] = place.items .. "/" .. name
+    end
+    local results, message, code = place.client:listings(list, limit)
+    if not results then
+      return nil, message, code
+    end
+    self:set_claims(results[1])
+    for i, name in ipairs(names) do
+      if results[i + 1].code == "NONODE" then
+        self.claimed[name], last_deleted = true, i
+      end
+    end
+    local count = needed()
+    if not self:free(count)[count] then
+      break
+    elseif last_deleted <= 0.75 * window then -- later names probably exist; a mistake costs a claim, and skips nothing
+      self.window = math.max(0.8 * self.window, WINDOW_MIN + 1.5 * (passed + last_deleted))
+      return false
+    end
+    window, passed = 2 * window + count, passed + window
+  end
+  self.window = math.max(WINDOW_MIN, 0.8 * self.window)
+  return self:list(limit)
+end
+
+---@return number|nil now, any message, string|nil code
+function View:read_clock()
+  local client = self.place.client
+  local now, message, code = clock.now(client, client:never())
+  self.offset, self.needs_clock = now and now - 1000 * client.runtime:now() or self.offset, false
+  return now, message, code
+end
+
+--- Whether the server's clock confirms that these items are due. A feed only extrapolates it.
+---@param names string[]
+---@return boolean|nil, any message, string|nil code
+function View:confirm_due(names)
+  local client, due = self.place.client, 0
+  for _, name in ipairs(self.feed and names or {}) do
+    due = math.max(due, items.read(self.place.layout, name).due or 0)
+  end
+  if due == 0 then
+    return true
+  end
+  local now, message, code = self:read_clock()
+  if now and due - now < 1000 * FRESH then
+    return now >= due or client.runtime:sleep((due + 1 - now) / 1000)
+  end
+  self.expires = 0
+  return false, message, code
+end
+
+return View

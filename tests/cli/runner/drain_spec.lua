@@ -1,0 +1,135 @@
+-- `queue:each{ drain = }` in real processes that receive signals.
+local child = require("support.child")
+local commands = require("support.commands")
+local patience = require("support.patience")
+local program = require("support.program")
+local zk = require("zklua")
+local zkserver = require("support.zkserver")
+
+-- A job runs until a node with the name of its item exists. Closing a handle shows that the signal has arrived.
+local PRELUDE = [[
+local zk = require "zklua"
+local c = assert(zk.connect())
+io.stdout:setvbuf("line")
+local function job(item)
+  print("started " .. item.data)
+  while c:exists("/" .. item.data) == false do zk.sleep(0.01) end
+end
+local function each(seconds, fn, tasks)
+  local queue = c:queue("/q")
+  local close = queue.close
+  function queue.close() print("closed") return close(queue) end
+  local ok, _, code = queue:each(fn or job, { drain = seconds, tries = 5, tasks = tasks })
+  print("returned " .. tostring(ok or code))
+end
+]]
+
+for _, host in ipairs({ "zklua", child.INTERPRETER }) do
+  describe("drain in " .. host .. (host == "zklua" and " #once" or ""), function()
+    local c, queue, shell, worker
+
+    before_each(function()
+      shell = commands.new(zkserver.shared().connect_string .. zkserver.fresh_path("drain"))
+      c = assert(zk.connect(shell.server))
+      assert(c:ensure("/"))
+      queue = c:queue("/q")
+      assert(queue:put_all({ "a", "b", "c" }))
+    end)
+
+    after_each(function()
+      worker:kill("sigkill")
+      worker:finish()
+      c:close()
+      shell:close()
+    end)
+
+    local function start(code)
+      worker = program.start({ host == "zklua" and program.zklua() or host, shell:file("worker.lua", PRELUDE .. code) },
+        { stdin = true, env = { ZKLUA_SERVER = shell.server, LUA_PATH = package.path, LUA_CPATH = package.cpath } })
+    end
+
+    local function terminate(code, after)
+      start(code)
+      worker:says(after or "started")
+      worker:kill("sigterm")
+    end
+
+    local function finish_job(name)
+      worker:says("closed")
+      assert(c:create("/" .. name, ""))
+    end
+
+    -- `left` has the data and the counted attempts of each remaining item.
+    local function expect(output, left)
+      local result, found = worker:finish(), {}
+      assert.matches(output, result.stdout)
+      assert.same({ 0, host == "zklua" and 15 or 0 }, { result.code, result.signal }, result.stderr)
+      for i = 1, queue:size() do
+        local item = assert(queue:take(0))
+        found[i] = item.data .. item.tries
+      end
+      assert.equal(left, table.concat(found, " "))
+    end
+
+    it("finishes the current items, takes no other, and then cancels the program", function()
+      terminate("each(math.huge, job, 2) zk.sleep(3600)", "started.*started")
+      finish_job("a")
+      finish_job("b")
+      expect("returned true", "c0")
+    end)
+
+    it("requeues the item at the limit", function()
+      terminate("each(0.05)")
+      expect("returned CANCELLED", "a0 b0 c0")
+    end)
+
+    it("requeues the item at a second signal", function()
+      terminate("each(3600)")
+      worker:says("closed")
+      zk.sleep(0.15) -- signals within 0.1 s count as one
+      worker:kill("sigterm")
+      expect("returned CANCELLED", "a0 b0 c0")
+    end)
+
+    it("lets a slower worker finish before the first one ends the program", function()
+      terminate("each(3600, function(item) zk.spawn(each, 3600) job(item) end) c:close()", "started b")
+      finish_job("a")
+      patience.eventually(zk, function() return queue:size() == 2 end)
+      finish_job("b")
+      expect("returned true", "c0")
+    end)
+
+    it("ends a loop that ignores the result", function()
+      terminate("while true do each(3600) end")
+      finish_job("a")
+      assert.matches("returned true\nreturned CANCELLED", worker:finish().stdout)
+      assert.equal(2, queue:size())
+    end)
+
+    it("does not disturb a handler that blocks and computes", function()
+      terminate([[each(3600, function() print("started") assert(io.read()) for _ = 1, 1e5 do end end)]])
+      zk.sleep(0.3) -- without drain, the executable interrupts code after 0.2 s
+      worker.input:write("line\n")
+      expect("returned true", "b0 c0")
+    end)
+
+    it("leaves SIGTERM as it was after each has returned", function()
+      terminate([[c:queue("/empty"):each(job, { drain = 3600, wait = 0 })
+        print("started") zk.sleep(3600) print("cleanup")]])
+      assert.equal(15, worker:finish().signal)
+      assert.equal(host == "zklua", worker.stdout:find("cleanup") ~= nil)
+    end)
+
+    if host == "zklua" then
+      it("interrupts an endless computation at the limit", function()
+        terminate([[each(0.05, function() print("started") while true do end end)]])
+        assert.same({ 15, 3 }, { worker:finish().signal, (queue:size()) })
+      end)
+
+      it("does not replace the program's own handler", function()
+        start([[require("luv").new_signal():start("sigterm", print) each(1)]])
+        assert.matches("has its own handler", worker:finish().stderr)
+      end)
+    end
+  end)
+end

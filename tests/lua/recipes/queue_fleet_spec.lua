@@ -1,0 +1,332 @@
+-- The cost of an item in a fleet of workers, and what stopped workers do to it. In virtual time.
+local new_world = require("support.world")
+
+describe("a fleet of queue workers", function()
+  local world, server, start, workers, clients, handled, put_at, listed
+
+  before_each(function()
+    world, server, start = new_world()
+    workers, clients, handled, put_at, listed = {}, {}, {}, {}, 0
+  end)
+
+  local function run(seconds)
+    world:run(world.time + seconds)
+    for _, process in ipairs(workers) do
+      assert.same({}, process.errors)
+      assert.is_nil(process.failure)
+    end
+  end
+
+  local function connect(zk)
+    local c = assert(zk.connect())
+    local listings = c.listings
+    function c.listings(...)
+      local results, message, code = listings(...)
+      for _, result in ipairs(results or {}) do
+        listed = listed + (result.listing and result.listing:count() or 0)
+      end
+      return results, message, code
+    end
+    clients[#clients + 1] = c
+    return c
+  end
+
+  local function add_workers(count, job, gap)
+    for _ = 1, count do
+      local number = #workers + 1
+      workers[number] = start("worker " .. number, function(zk)
+        assert(connect(zk):queue("/q"):each(function(item)
+          handled[#handled + 1] = { data = item.data, by = number, delay = world.time - (put_at[item.data] or 0) }
+          zk.sleep(job or 0)
+        end))
+      end, 30)
+      run(gap or 0.02)
+    end
+  end
+
+  -- Puts `count` items, one every `gap` seconds.
+  local function produce(count, gap, options_of)
+    local first = #clients * 10000
+    start("producer " .. first, function(zk)
+      local queue = connect(zk):queue("/q")
+      for i = first + 1, first + count do
+        put_at[tostring(i)] = world.time
+        assert(queue:put(tostring(i), options_of and options_of(i)))
+        zk.sleep(gap)
+      end
+      zk.sleep(1e6)
+    end, 30)
+  end
+
+  local function fill(hundreds, options)
+    start("filler", function(zk)
+      local queue, list = assert(zk.connect()):queue("/q"), {}
+      for i = 1, 100 do
+        list[i] = "filled"
+      end
+      for _ = 1, hundreds do
+        assert(queue:put_all(list, options))
+      end
+    end, 30)
+    run(0.5)
+  end
+
+  local function totals()
+    local requests = 0
+    for _, c in ipairs(clients) do
+      for name, operation in pairs(c:metrics().operations) do
+        requests = requests + (name == "ping" and 0 or operation.count)
+      end
+    end
+    return requests, listed
+  end
+
+  -- Runs for a while; the requests and listed names for each item, and the number of items.
+  local function measure(seconds)
+    local items, requests, names = #handled, totals()
+    run(seconds)
+    local requests_after, names_after = totals()
+    items = #handled - items
+    return (requests_after - requests) / math.max(1, items), (names_after - names) / math.max(1, items), items
+  end
+
+  local function longest_delay(from)
+    local longest = 0
+    for i = from or 1, #handled do
+      longest = math.max(longest, handled[i].delay)
+    end
+    return longest
+  end
+
+  local function at_most(limit, value)
+    assert.is_true(value <= limit, ("%g is above %g"):format(value, limit))
+  end
+
+  for _, count in ipairs({ 1, 10, 100 }) do
+    it(("needs at most 15 requests for an item with %d idle workers, and none without items"):format(count), function()
+      add_workers(count, 0, 0)
+      run(8)
+      produce(160, 0.046)
+      local requests, names, items = measure(8.2)
+      assert.equal(160, items)
+      at_most(15, requests)
+      at_most(500, names)
+      at_most(0.1, longest_delay())
+      run(8)
+      assert.equal(0, (measure(60)))
+      produce(10, 3)
+      at_most(15, (measure(30)))
+    end)
+
+    it(("needs at most 10 requests for an item with %d busy workers"):format(count), function()
+      fill(40)
+      add_workers(count, 0.1)
+      produce(1000, 0.2 / count)
+      local requests, names, items = measure(1)
+      at_most(1600, names)
+      at_most(10, requests)
+      at_most(items, 8 * count)
+    end)
+  end
+
+  it("does not list the delayed items for each new one", function()
+    fill(30, { delay = 86400 })
+    add_workers(10)
+    produce(120, 0.05, function(i) return { priority = i % 200, delay = i % 3 / 2 } end)
+    run(1)
+    local _, names = measure(8)
+    assert.equal(120, #handled)
+    at_most(10, names)
+    at_most(1.1, longest_delay())
+  end)
+
+  it("gives every idle worker its turn", function()
+    add_workers(12)
+    produce(60, 0.05)
+    run(5)
+    local counts = {}
+    for _, one in ipairs(handled) do
+      counts[one.by] = (counts[one.by] or 0) + 1
+    end
+    for number = 1, 12 do
+      at_most(counts[number] or 0, 2)
+    end
+  end)
+
+  it("starts a burst on all idle workers", function()
+    add_workers(30, 60)
+    run(8)
+    fill(1)
+    assert.equal(30, #handled)
+  end)
+
+  for name, gap in pairs({ watch = 2, poll = 0.05 }) do
+    for _, stopped in ipairs({ 1, 10, 19 }) do
+      it(("delays no item by 2 s when %d of 20 workers that %s are stopped"):format(stopped, name), function()
+        add_workers(20)
+        run(8)
+        produce(math.ceil(2 / gap), gap)
+        run(2.4)
+        local before = #handled
+        for i = 0, stopped - 1 do -- from the front of the line
+          workers[(handled[before].by + i - 1) % 20 + 1]:pause(20)
+        end
+        produce(40, 0.1)
+        run(6)
+        assert.equal(before + 40, #handled)
+        at_most(2, longest_delay())
+        at_most(0.05, longest_delay(before + 36))
+      end)
+    end
+  end
+
+  it("keeps the order for a worker that replaces a killed one", function()
+    add_workers(1)
+    run(1)
+    workers[1]:kill()
+    add_workers(1)
+    produce(20, 0)
+    run(1)
+    assert.equal(20, #handled)
+    for i = 2, 20 do
+      assert.equal(handled[i - 1].data + 1, tonumber(handled[i].data))
+    end
+  end)
+
+  it("takes the items of a worker that has stopped between its ticket and its claim", function()
+    fill(20)
+    start("stopped", function(zk)
+      local c = assert(zk.connect())
+      assert(c:create("/q-claims/~take-3-abcd-", "", { ephemeral = true, sequential = true, parents = true }))
+      zk.sleep(0.2)
+      local first = assert(c:children("/q"))[1]
+      zk.sleep(1)
+      put_at.left = { (c:exists("/q/" .. first)), #assert(c:ephemerals()) }
+    end, 30)
+    add_workers(3, 0.02)
+    run(2)
+    assert.same({ false, 0 }, put_at.left)
+  end)
+
+  it("deletes such a ticket also if each worker looks only once for a long job", function()
+    fill(1)
+    start("stopped", function(zk)
+      local c = assert(zk.connect())
+      assert(c:create("/q-claims/~take-3-abcd-", "", { ephemeral = true, sequential = true, parents = true }))
+      zk.sleep(15)
+      put_at.left = #assert(c:ephemerals())
+    end, 30)
+    add_workers(4, 10, 0)
+    run(16)
+    assert.equal(0, put_at.left)
+  end)
+
+  describe("that follows the queue by watches", function()
+    before_each(function()
+      add_workers(1)
+      produce(3, 0.2, function(i) return { delay = i % 2 / 10 } end)
+      run(20)
+    end)
+
+    it("takes an item that was put while it was disconnected", function()
+      workers[1]:pause(3)
+      server:crash()
+      server:start()
+      produce(1, 0)
+      run(6)
+      assert.equal(4, #handled)
+    end)
+
+    it("takes an item that is due in two hours", function()
+      produce(1, 0, function() return { delay = 7200 } end)
+      run(7201)
+      assert.near(7200.1, handled[4].delay, 0.1)
+    end)
+
+    for _, case in ipairs({ { jump = 300, after = 0, delay = 60 }, { jump = -300, after = 30, delay = 360 } }) do
+      it(("follows the server's clock when that jumps by %d s"):format(case.jump), function()
+        local core, at = server.scheduler.core, world.time + case.after
+        local set_time = core.set_time
+        function core.set_time(time, wall)
+          return set_time(time, wall + (world.time >= at and case.jump or 0))
+        end
+        finally(function() core.set_time = set_time end)
+        produce(1, 0, function() return { delay = 60 } end)
+        run(400)
+        assert.near(case.delay + 0.1, handled[4].delay, 0.1)
+      end)
+    end
+
+    it("keeps no watch during a long job in a busy queue", function()
+      workers[1]:kill()
+      add_workers(1, 1000)
+      run(1)
+      produce(100, 0.05)
+      run(6)
+      assert.equal(1, clients[#clients - 1]:present_session().core:info().watches) -- that of its claim
+    end)
+  end)
+
+  it("works with tickets that the other workers may not read", function()
+    start("other", function(zk)
+      local c = assert(zk.connect())
+      assert(c:ensure("/q-claims"))
+      for i = 1, 100 do -- they change fast, so the worker wants to watch only its predecessor
+        assert(c:create(("/q-claims/~idle-0-%x-worker"):format(i), "", { ephemeral = true, acl = zk.acl.world("w") }))
+        zk.sleep(0.01)
+      end
+      zk.sleep(100)
+    end, 30)
+    add_workers(1)
+    run(1)
+    produce(1, 0)
+    run(2)
+    assert.equal(1, #handled)
+  end)
+
+  it("reports an item that it may not read, although no recursive watch names it", function()
+    produce(3, 0.5)
+    start("consumer", function(zk)
+      put_at.code = select(3, assert(zk.connect()):queue("/q"):each(function() end))
+    end, 30)
+    run(3)
+    start("other", function(zk)
+      assert(assert(zk.connect()):create("/q/qn-", "", { sequential = true, acl = zk.acl.world("w") }))
+    end, 30)
+    run(1)
+    assert.equal("NOAUTH", put_at.code)
+  end)
+
+  it("lets an operator delete the claims of idle workers, and continues", function()
+    add_workers(10)
+    local operator = start("operator", function(zk)
+      local c = assert(zk.connect())
+      for _, name in ipairs(assert(c:children("/q-claims"))) do
+        assert(c:delete("/q-claims/" .. name))
+      end
+      assert(c:delete("/q-claims"))
+      zk.sleep(4)
+      assert.equal(10, #assert(c:children("/q-claims")))
+    end, 30)
+    run(5)
+    produce(20, 0.05)
+    run(2)
+    assert.same({ 0, 20 }, { operator.status, #handled })
+    at_most(0.1, longest_delay())
+  end)
+
+  it("notices the release of a claim that it may not read", function()
+    add_workers(1)
+    produce(2, 0.1)
+    run(1)
+    start("other", function(zk)
+      local c = assert(zk.connect())
+      assert(c:transaction():create("/q/qn-0000000100", "released")
+        :create("/q-claims/qn-0000000100", "", { ephemeral = true, acl = zk.acl.world("w") }):commit())
+      zk.sleep(5)
+      c:close()
+    end, 30)
+    run(6)
+    assert.equal("released", handled[#handled].data)
+  end)
+end)

@@ -1,0 +1,423 @@
+-- Failing jobs: delayed retries, backoff, crashes and ids. In virtual time.
+local new_world = require("support.world")
+
+local world, server, start, logged
+
+local function begin()
+  world, server, start = new_world()
+  logged = {}
+end
+
+local function program(main, options)
+  local process = start("user", function(zk)
+    local c = assert(zk.connect({ log = function(_, line) logged[#logged + 1] = line end }))
+    main(c:queue("/q", options), zk, c)
+  end)
+  world:run(world.time + 1000)
+  assert.equal(0, process.status, process.failure)
+  assert.same({}, process.errors)
+end
+
+local function between(least, most, value)
+  assert.is_true(least <= value and value <= most, ("%g is not within %g to %g"):format(value, least, most))
+end
+
+describe("a delayed retry", function()
+  before_each(begin)
+
+  for name, options in pairs({ plain = {}, ["no lease"] = { lease = false }, curator = { dialect = "curator" },
+    prefix = { dialect = { prefix = "job" } }, kazoo = { dialect = "kazoo-locking" } }) do
+    it("returns the item after its delay: " .. name, function()
+      program(function(queue, zk)
+        assert(queue:put("a"))
+        local item = assert(queue:take())
+        for _, method in ipairs({ "release", "retry" }) do
+          local began = zk.now()
+          assert.is_true(item[method](item, { delay = 30 }))
+          assert.same({ 1, 1 }, { queue:size(), (queue:size({ state = name == "kazoo" and "leased" or "delayed" })) })
+          assert.equal("LOST", (select(3, item:done())))
+          item = assert(queue:take())
+          between(30, 30.2, zk.now() - began)
+          assert.equal("a", item.data)
+        end
+      end, options)
+      assert.equal(name == "kazoo", table.concat(logged):find("stays leased") ~= nil)
+    end)
+  end
+
+  for _, method in ipairs({ "release", "retry" }) do
+    for outage, expected in pairs({ [2] = "stored", [8] = "TIMEOUT" }) do
+      it(("%s returns true only when the delay is stored: an outage of %d s"):format(method, outage), function()
+        program(function(queue, zk)
+          assert(queue:put("a"))
+          local item, back = assert(queue:take()), world.time + outage
+          world:at(world.time, server.crash, server)
+          world:at(back, server.start, server)
+          zk.sleep(0.1)
+          local ok, _, code = item[method](item, { delay = 100 })
+          assert.equal(expected, ok and world.time > back and "stored" or code)
+          zk.sleep(10)
+          assert.equal(1, (queue:size({ state = "delayed" })))
+        end)
+      end)
+    end
+  end
+
+  it("keeps its priority, behind the items that were waiting", function()
+    program(function(queue, zk)
+      assert(queue:put("plain"))
+      assert(queue:put_all({ "a", "b" }, { priority = 5 }))
+      assert(assert(queue:take()):release({ delay = 1 }))
+      assert(queue:put("c", { priority = 5 }))
+      zk.sleep(2)
+      assert.same({ "b", "a", "c" }, { queue:take().data, queue:take().data, queue:take().data })
+    end)
+  end)
+
+  it("works for a consumer that may not add items", function()
+    program(function(queue, zk, c)
+      assert(queue:put("a"))
+      assert(c:set_acl("/q", zk.acl.world("drw")))
+      local began = zk.now()
+      assert(assert(queue:take()):release({ delay = 30 }))
+      assert(queue:take())
+      between(30, 30.2, zk.now() - began)
+    end)
+  end)
+
+  it("keeps the item's ACL", function()
+    program(function(queue, zk, c)
+      assert(c:set_acl(assert(queue:put("a")), zk.acl.world("r")))
+      assert(assert(queue:take()):release({ delay = 1 }))
+      assert.equal(1, assert(c:get_acl(assert(queue:take()).path))[1].perms)
+    end)
+  end)
+
+  it("limits the counts of items that other clients have removed", function()
+    program(function(queue, _, c)
+      local unrelated = assert(c:queue("/q-tries"):put("not a count", { priority = 1 }))
+      for _ = 1, 50 do
+        assert(queue:put("a"))
+        assert(queue:each(function() return nil, "no paper" end, { backoff = 100, wait = 0 }))
+        local name = assert(c:children("/q"))[1]
+        assert(c:exists("/q-tries/" .. name) and c:delete("/q/" .. name))
+        between(1, 18, (c:count("/q-tries")))
+      end
+      assert(c:exists(unrelated))
+    end)
+  end)
+
+  it("warns of an unknown option", function()
+    program(function(queue)
+      assert(queue:put("a"))
+      assert.is_true(assert(queue:take()):release({ dealy = 1 }))
+    end)
+    assert.matches("remove them: dealy", table.concat(logged))
+  end)
+end)
+
+describe("queue:each with failing items", function()
+  before_each(begin)
+
+  it("doubles the delay up to max_backoff, with jitter, and runs other items meanwhile", function()
+    program(function(queue, zk, c)
+      local times, good = {}, nil
+      assert(queue:put_all({ "bad", "good" }))
+      assert(queue:each(function(item)
+        if item.data == "bad" then
+          times[item.tries] = zk.now()
+          return nil, "no paper"
+        end
+        good = zk.now()
+      end, { backoff = 10, max_backoff = 60, tries = 7, wait = 100 }))
+      between(0, 0.2, good - times[1])
+      local jitter = 0
+      for i, least in ipairs({ 10, 20, 40, 48, 48, 48 }) do
+        between(least, 1.25 * least + 0.2, times[i + 1] - times[i])
+        jitter = jitter + times[i + 1] - times[i] - least
+      end
+      assert.is_true(jitter > 1)
+      assert.matches("^/q%-failed/qn%-%d+$", assert(queue:failed())[1].path)
+      assert.same({ 7, {}, {} }, { #times, c:children("/q"), (c:children("/q-tries")) })
+    end)
+  end)
+
+  it("keeps the delay and the count through a crash, and pauses the worker", function()
+    program(function(queue) assert(queue:put_all({ "bad", "next" })) end)
+    local runs = {}
+    local function work(zk)
+      assert(zk.connect()):queue("/q"):each(function(item)
+        runs[#runs + 1] = { item.data .. item.tries, world.time }
+        return nil, item.data == "bad" and "no paper" or nil
+      end, { backoff = 100, pause = 10 })
+    end
+    local first = start("first", work, 5)
+    world:run(world.time + 5)
+    first:kill()
+    assert.equal(1, #runs)
+    start("second", work, 5)
+    world:run(world.time + 150)
+    assert.same({ "next1", "bad2" }, { runs[2][1], runs[3][1] })
+    between(110, 136, runs[3][2] - runs[1][2])
+  end)
+
+  for name, options in pairs({ pause = { pause = 0 }, backoff = { backoff = 0.01, max_backoff = 0.01 } }) do
+    it("reaches a good item behind 400 failing ones, with " .. name, function()
+      program(function(queue)
+        local list, runs = { [401] = "good" }, 0
+        for i = 1, 400 do
+          list[i] = "bad"
+        end
+        assert(queue:put_all(list))
+        assert(queue:each(function(item)
+          runs = runs + 1
+          return (item.data == "good" or runs > 401) and queue:close() or nil, "no paper"
+        end, options))
+        assert.equal(401, runs)
+      end)
+    end)
+  end
+
+  it("continues after an outage that outlasts the wait for a delay to be stored", function()
+    program(function(queue)
+      assert(queue:put("a"))
+      local times = {}
+      assert(queue:each(function(item)
+        times[item.tries] = world.time
+        if item.tries == 1 then
+          world:at(world.time, server.crash, server)
+          world:at(world.time + 8, server.start, server)
+          return nil, "failed"
+        end
+        queue:close()
+      end, { backoff = 100 }))
+      between(100, 140, times[2] - times[1])
+    end)
+  end)
+
+  it("retries an item although new ones keep coming", function()
+    program(function(queue, zk)
+      local runs = 0
+      zk.spawn(function() -- the worker is idle first, so it follows the queue by watches
+        assert(zk.sleep(1) and queue:put("first") and zk.sleep(1) and queue:put_all({ "bad", "new" }))
+      end)
+      assert(queue:each(function(item)
+        runs = runs + 1
+        if runs == 1 then
+          return
+        elseif runs > 2 and item.data == "bad" or runs > 300 then
+          return queue:close()
+        end
+        return item.data == "new" and queue:put("new") or nil, "no paper"
+      end, { pause = 0 }))
+      between(4, 200, runs)
+    end)
+  end)
+
+  for _, list in ipairs({ { "fatal", "a", "b", "c", "d", "e" }, { "a", "b", "c", "fatal", "d", "e" } }) do
+    it("dead-letters only the item that crashes its worker, among " .. table.concat(list, " "), function()
+      program(function(queue) assert(queue:put_all(list)) end)
+      local runs = {}
+      for _ = 1, 3 do
+        local process
+        process = start("worker", function(zk)
+          assert(zk.connect()):queue("/q"):each(function(item)
+            runs[item.data] = (runs[item.data] or 0) + 1
+            if item.data == "fatal" then
+              world:at(world.time + 0.5, process.kill, process)
+            end
+            zk.sleep(1)
+          end, { tasks = 4, tries = 2, wait = 1 })
+        end, 5)
+        world:run(world.time + 30)
+      end
+      assert.same({ fatal = 2, a = 2, b = 2, c = 2, d = 1, e = 1 }, runs)
+      program(function(queue)
+        local failed = assert(queue:failed())
+        assert.same({ 1, "fatal", 0 }, { #failed, failed[1].data, (queue:size()) })
+      end)
+    end)
+  end
+
+  for _, job in ipairs({ 20, 100 }) do
+    it(("runs other items while a suspect has to wait for a job of %d s"):format(job), function()
+      program(function(queue, zk, c)
+        local began, started, running = zk.now(), {}, 0
+        local suspect = assert(queue:put_all({ "long", "suspect" }))[2]
+        assert(c:create(suspect:gsub("/q/", "/q-tries/"), ("01 0x%x"):format(c:exists(suspect).czxid),
+          { parents = true }))
+        for data, delay in pairs({ short = 3, late = 70, last = 80 }) do
+          assert(queue:put(data, { delay = delay }))
+        end
+        assert(queue:each(function(item)
+          started[item.data], running = zk.now() - began, running + 1
+          assert.is_true(item.data ~= "suspect" or running == 1)
+          zk.sleep(item.data == "long" and job or 0)
+          running = running - 1
+        end, { tasks = 3, tries = 3, wait = 200 }))
+        between(3, 3.2, started.short)
+        between(job, job + 0.2, started.suspect)
+        assert.is_true(started.last > started.suspect) -- in the end, the worker empties itself
+      end)
+    end)
+  end
+
+  it("does not run items alone that have failed or were released without a crash", function()
+    program(function(queue, zk)
+      local began = zk.now()
+      assert(queue:put_all({ "fail", "fail", "release", "release" }))
+      assert(queue:each(function(item)
+        zk.sleep(10)
+        return item.tries == 2 or item.data == "release" and item:release() or nil, "no paper"
+      end, { tasks = 4, tries = 3, wait = 2 }))
+      between(20, 25, zk.now() - began)
+    end)
+  end)
+
+  it("does not blame a crash for attempts that the function has released", function()
+    program(function(queue)
+      assert(queue:put("a"))
+      assert(queue:each(function(item) item:retry({ delay = 1 }) end, { tries = 2, wait = 5 }))
+      assert.equal("tried 2 times without being acknowledged", assert(queue:failed())[1].reason)
+    end)
+  end)
+
+  it("rejects options that could have no effect", function()
+    program(function(queue, _, c)
+      for pattern, case in pairs({
+        ["max_backoff requires"] = { queue, { max_backoff = 1 } },
+        ["at least backoff"] = { queue, { backoff = 2, max_backoff = 1 } },
+        ["greater than 0"] = { queue, { backoff = 0 } },
+        ["requires leases"] = { c:queue("/q", { lease = false }), { backoff = 1 } },
+        ["kazoo"] = { c:queue("/q", { dialect = "kazoo" }), { backoff = 1 } },
+      }) do
+        assert.matches(pattern, (select(2, pcall(queue.each, case[1], print, case[2]))))
+      end
+    end)
+  end)
+end)
+
+describe("an item with an id", function()
+  local ID = { id = "订单/7 ..\0" }
+  before_each(begin)
+
+  local function holder(queue)
+    local path, _, code, existing = queue:put("again", ID)
+    assert.same({ [2] = "NODEEXISTS" }, { path, code })
+    return existing
+  end
+
+  -- As a producer that dies after its transaction.
+  local function put_unlinked(c, queue)
+    c.read_parts = function() end
+    local path = assert(queue:put("a", ID))
+    c.read_parts = nil
+    assert.equal(1, #assert(c:children("/q-ids/new")))
+    return path
+  end
+
+  local function put_linked(_, queue)
+    return assert(queue:put("a", ID))
+  end
+
+  for name, put in pairs({ linked = put_linked, unlinked = put_unlinked }) do
+    it("has no duplicate while it waits, runs or is delayed, and leaves nothing: " .. name, function()
+      program(function(queue, zk, c)
+        assert(queue:put_all({ "1", "2", "3" }))
+        local path = put(c, queue)
+        assert(queue:put("4"))
+        assert.equal(path, holder(queue))
+        assert(queue:each(function(item)
+          if item.data == "a" then
+            assert.equal(item.path, holder(queue))
+            assert(item.tries == 3 or item:retry({ delay = 5 }))
+            assert(c:exists(holder(queue)))
+          end
+        end, { tries = 3, wait = 10 }))
+        zk.sleep(400)
+        assert.same({ "zookeeper" }, (c:children("/")))
+      end, { container = true })
+    end)
+
+    it("frees the id however it is removed: " .. name, function()
+      program(function(queue, _, c)
+        for _, remove in ipairs({
+          function() return c:delete("/q", { recursive = true }) and queue:put("the same name") and queue:take() end,
+          function(path) return c:delete(path) end,
+          function() return queue:take():done() end,
+          function() return queue:take():fail("no paper") end,
+          function() return c:queue("/q", { lease = false }):take() end,
+        }) do
+          assert(remove(put(c, queue)))
+        end
+        assert.equal(1, (c:count("/q-ids")))
+      end)
+    end)
+  end
+
+  for _, is_linked_late in ipairs({ false, true }) do
+    it("finds its own new link among others; linked meanwhile: " .. tostring(is_linked_late), function()
+      program(function(queue, zk, c)
+        local producer, go = assert(zk.connect()), {}
+        local read_parts = c.read_parts
+        function producer.read_parts(...) -- each put stops after its transaction
+          go[#go + 1] = zk.event()
+          go[#go]:wait(100)
+          return read_parts(...)
+        end
+        for i = 1, 8 do
+          zk.spawn(function() producer:queue("/q"):put("a", { id = "job" .. i }) end)
+          zk.sleep(1)
+        end
+        for i = 1, 4 do
+          local item = assert(queue:take())
+          function c.read_parts(...)
+            local results = read_parts(...)
+            c.read_parts = nil
+            return (not is_linked_late or go[i]:set() and zk.sleep(1)) and results
+          end
+          assert(item:done())
+          assert.equal(1 + 2 * (8 - i), (c:count("/q-ids")))
+        end
+      end)
+    end)
+  end
+
+  it("is added once by producers that race, also over a stale id", function()
+    program(function(queue, zk, c)
+      for _ = 1, 3 do
+        local added = {}
+        assert(zk.group(function(group)
+          for _ = 1, 10 do
+            group:spawn(function()
+              local path, message, code = assert(zk.connect()):queue("/q"):put("a", ID)
+              assert(path or code == "NODEEXISTS", message)
+              added[#added + 1] = path
+            end)
+          end
+        end))
+        assert.same({ 1, 1 }, { #added, (queue:size()) })
+        assert(c:delete(added[1]))
+      end
+    end)
+  end)
+
+  it("does not pile up behind a consumer that knows no ids", function()
+    program(function(queue, _, c)
+      local kept = assert(queue:put("a", ID))
+      for i = 1, 100 do
+        assert(c:delete(assert(queue:put("a", { id = "job " .. i }))))
+        between(0, 45, (c:count("/q-ids")))
+      end
+      assert.same({ kept, kept }, { holder(queue), holder(c:queue("/q", { limit = 1 })) })
+    end)
+  end)
+
+  it("must have a valid id, and be put alone", function()
+    program(function(queue)
+      assert.matches("1 to 200 bytes", (select(2, pcall(queue.put, queue, "a", { id = "" }))))
+      assert.matches("1 to 200 bytes", (select(2, pcall(queue.put, queue, "a", { id = ("x"):rep(201) }))))
+      assert.matches("unknown option", (select(2, pcall(queue.put_all, queue, { "a" }, ID))))
+    end)
+  end)
+end)
