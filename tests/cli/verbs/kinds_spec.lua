@@ -47,6 +47,14 @@ describe("the kind of what is held", function()
     assert.equal(expected, listed())
   end
 
+  it("does not list a queue's counts of attempts as another queue", function()
+    local queue = client:queue("/q")
+    assert(queue:put("a"))
+    assert(queue:each(function(item) assert(item:release({ delay = 100 })) end, { tries = 3, wait = 0 }))
+    assert.equal(1, (client:count("/q-tries")))
+    assert.matches("^queues queue /q [^\n]*$", listed())
+  end)
+
   for name, options in pairs({
     default = {}, kazoo = { dialect = "kazoo" }, apache = { dialect = "apache" }, latch = { dialect = "curator-latch" },
     ["custom prefix"] = { dialect = { prefix = "sub" } }, priority = { priority = 7, dialect = "kazoo" },

@@ -36,8 +36,12 @@ function M.choose(things, kinds, told)
   local chosen = {}
   for _, thing in ipairs(things) do
     local first, above = thing.holders[1] or thing.waiting[1], paths.parent(thing.path)
-    if (kinds[thing.kind] or thing.kind == "unknown") and not (first and told[first.path] or told[above or ""]) then
+    local is_part = first and told[first.path] or told[above or ""] or thing.kind == "queue" and told[thing.path]
+    if (kinds[thing.kind] or thing.kind == "unknown") and not is_part then
       chosen[#chosen + 1] = thing
+    end
+    if thing.kind == "queue" and told[thing.path .. "-tries"] == nil then -- its counts have the names of its items
+      told[thing.path .. "-tries"] = true
     end
     if thing.inner and told[thing.inner] == nil then
       told[thing.inner] = true
