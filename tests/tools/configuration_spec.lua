@@ -45,7 +45,7 @@ describe("the configuration reference #once", function()
 
   it("lists every environment variable that the source names", function()
     local names = {}
-    local pattern = [[getenv\("[A-Z_]+"|"ZKLUA_[A-Z_]*[A-Z]"|[{,] ZKLUA_[A-Z_]+ =]]
+    local pattern = [[getenv\("[A-Z_]+"|"ZKLUA_[A-Z_]*[A-Z]"|([{,]|^ +) ZKLUA_[A-Z_]+ =]]
     for name in program.run({ "grep", "-rhoE", pattern, "lua/zklua", "src" }).stdout:gmatch("%u[%u_]+") do
       names[name] = true
     end

@@ -128,6 +128,7 @@ M.SET = {
   { "ZKLUA_TOKEN", "the same token in hexadecimal, with the prefix `0x`" },
   { "ZKLUA_HOLDER", "the lock holder's id, as other clients see it" },
   { "ZKLUA_PATH", "the path of the node, for a command run by `watch` or for a queue item" },
+  { "ZKLUA_ATTEMPT", "the attempt number, from 1, for a command run by `queue take` with `--tries` or `--backoff`" },
   { "ZKLUA_VERSION", "the version of the node's data, for a command run by `watch`; empty if the node does not exist" },
   { "ZKLUA_TASK", "the name of the task, for a command run by a worker of the tasks recipe" },
   { "ZKLUA_NGINX_*",

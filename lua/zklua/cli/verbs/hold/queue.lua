@@ -1,14 +1,27 @@
 local container = require "zklua.cli.verbs.hold.container"
+local dead_letters = require "zklua.cli.verbs.hold.queue.dead_letters"
 local dialect = require "zklua.cli.verbs.hold.dialect"
+local drains = require "zklua.cli.verbs.hold.queue.drain"
 local duration = require "zklua.cli.display.duration"
 local hold = require "zklua.cli.verbs.hold.run"
 local input = require "zklua.cli.shell.input"
+local read_options = require "zklua.cli.verbs.hold.queue.options"
+local sorted_keys = require "zklua.base.sorted_keys"
 local values = require "zklua.cli.display.values"
 local workers = require "zklua.recipes.queue.worker"
 
 -- `id` is the consumer's id that other clients see; nil: the client's.
 local function open(client, path, args, id)
   return client:queue(path, { id = id, dialect = args.dialect, container = args.container })
+end
+
+-- For a duplicate, it prints the existing item's path and fails.
+local function put_with_id(sh, queue, data, options)
+  local added, message, code, existing = queue:put(data, options)
+  if added or existing then
+    sh:emit({ path = added or existing })
+  end
+  return added and true, message, code
 end
 
 local function put(sh, client, path, args)
@@ -34,8 +47,12 @@ local function put(sh, client, path, args)
   if problem then
     return nil, "queue: " .. problem, "USAGE"
   end
-  local made, message, code = open(client, path, args):put_all(list, { repeatable = true,
-    priority = args.priority, delay = delay })
+  local queue = open(client, path, args)
+  local options = { repeatable = true, priority = args.priority, delay = delay, id = args.id }
+  if args.id then
+    return put_with_id(sh, queue, list[1], options)
+  end
+  local made, message, code = queue:put_all(list, options)
   if not made then
     return nil, message, code
   end
@@ -56,12 +73,19 @@ local work = hold.apart(function(sh, args, client, command, wait)
   local path = sh:path(args.path)
   local queue = open(client, path, args, hold.id(client, command))
   local last
-  local ok, message, code = queue:each(function(item)
+  local drain = args.drain and drains.new(client.runtime, command, args.drain)
+  local function process(item)
     if not args.all then
       queue:close() -- this one is still ours
     end
     local result, problem, status = hold.run(client, command, args.command, {
-      held = item, kind = "item", path = item.path, input = item.data, env = { ZKLUA_PATH = item.path } })
+      held = item, kind = "item", path = item.path, input = item.data,
+      env = { ZKLUA_PATH = item.path,
+        ZKLUA_ATTEMPT = (args.tries or args.backoff) and ("%d"):format(item.tries) or "" } })
+    if result and drain and drain:has_spared(result) then
+      result.stopped = false
+      queue:close()
+    end
     last = { result, problem, status, lost = item.lost }
     if not result or result.stopped then
       queue:close()
@@ -74,12 +98,22 @@ local work = hold.apart(function(sh, args, client, command, wait)
     if not hold.is_done(result) then
       return nil, problem or hold.describe(result)
     end
-  end, { tries = args.tries, wait = wait, pause = args.all and 1 or 0,
-    grace = false }) -- the supervisor has its own margins
+  end
+  local options = { tries = args.tries, wait = wait, pause = args.all and not args.backoff and 1 or 0,
+    backoff = args.backoff, max_backoff = args.max_backoff,
+    grace = false } -- the supervisor has its own margins
+  local ok, message, code
+  if drain then
+    ok, message, code = drain:run(function() queue:close() end, queue.each, queue, process, options)
+  else
+    ok, message, code = queue:each(process, options)
+  end
   if not ok then
     return nil, message, code
   elseif last and hold.is_done(last[1]) and last.lost:is_set() then
     return hold.not_noted(last.lost.reason, "LOST")
+  elseif drain and command.asked() and (args.all or not last or drain.is_cancelled) then
+    return hold.finish(sh, command, { signal = command.asked() })
   elseif last then
     return hold.finish_work(sh, command, last[1], last[2], last[3])
   end
@@ -113,29 +147,12 @@ local function take(sh, client, path, args, wait)
   return true
 end
 
-local function failed(sh, client, path, args, _, back)
-  local list, message, code = open(client, path, args):failed()
-  if not list then
-    return nil, message, code
-  end
-  for _, item in ipairs(list) do
-    if back then
-      local ok, why, reason = item:release()
-      if not ok and reason ~= "LOST" then
-        return nil, why, reason
-      end
-    end
-    sh:emit({ path = item.path, data = item.data, reason = item.reason })
-  end
-  return true
+local function failed(sh, client, path, args)
+  return dead_letters(sh, open(client, path, args), args)
 end
 
-local ACTIONS = {
-  put = put, take = take, failed = failed,
-  retry = function(sh, client, path, args)
-    return failed(sh, client, path, args, nil, true)
-  end,
-}
+local ACTIONS = { put = put, take = take, failed = failed, retry = failed, discard = failed }
+local ACTION_NAMES = "put, take, failed, retry or discard"
 
 return {
   summary = "add items to a distributed work queue, or take and process them",
@@ -143,17 +160,22 @@ return {
     return args.action ~= "failed"
   end,
   arguments = {
-    { "ACTION", "put, take, failed or retry" }, { "PATH", "the queue's path; it need not exist" },
-    { "DATA*", "the items to put, one per argument: a string, @FILE, or - for standard input (default)" },
+    { "ACTION", ACTION_NAMES }, { "PATH", "the queue's path; it need not exist" },
+    { "DATA*", "put: the items, each a string, @FILE, or - for standard input (default); "
+      .. "retry, discard: dead letters" },
   },
   command = "COMMAND?",
   options = container.options("persistent", {
     { "-n --nonblock", "take: do not wait if the queue is empty" },
     { "-w --wait TIME", "take: wait at most TIME for an item, such as 30, 15m or 2h" },
-    { "-a --all", "take: keep taking items, one at a time" },
+    { "-a --all", "take: keep taking items, one at a time; discard: all dead letters" },
     { "-t --tries N", "take: dead-letter an item after N failed attempts (default: never)" },
+    { "--backoff TIME", "take: retry a failed item after about TIME, doubled for each further failure" },
+    { "--max-backoff TIME", "take: the longest such delay (default: 1h, or --backoff if that is longer)" },
+    { "--drain TIME", "take: on SIGTERM, give the running COMMAND up to TIME to finish" },
     { "-p --priority N", "put: the priority, 0 to 999; lower numbers are taken first (default: 100)" },
     { "-d --delay TIME", "put: make the item available only after TIME" },
+    { "--id ID", "put: add one item, unless an item with this ID is waiting or running" },
     dialect.option("queue"),
   }),
   details = [[
@@ -162,12 +184,31 @@ queue put -p 1 /mail "to the fire brigade"
 queue take /mail -- ./send.sh           pass one item on standard input
 queue take -a -t 3 /mail -- ./send.sh   keep going; dead-letter items that fail three times
 queue failed /mail                      list the dead-lettered items and why they failed
-queue retry /mail                       requeue the dead-lettered items
+queue retry /mail                       requeue all dead-lettered items
+queue discard --all /mail               delete all dead-lettered items
 
 An item is done when COMMAND exits on its own with status 0. Otherwise, or if the host dies, the
 item is requeued at its old position. Delivery is therefore at least once: COMMAND may see an item
 twice. A run that is terminated by a signal to zklua does not count as an attempt; if COMMAND still
 exits with 0, zklua exits by that signal.
+
+COMMAND gets the item's path in ZKLUA_PATH. With --tries or --backoff, attempts are counted, and
+ZKLUA_ATTEMPT is the attempt number, from 1; otherwise it is empty.
+With --backoff, a failed item is requeued with a delay, under a new path, and other items run
+meanwhile. That needs permission to create items; without it, the delay ends when zklua exits.
+
+With --drain, SIGTERM stops the worker from taking items, and the running COMMAND's status decides
+about its item as usual. After TIME, or at a second signal, COMMAND is signalled, and the item is
+requeued without counting the attempt. With --all, zklua then exits by SIGTERM in either case. Signal
+only zklua, not its process group: a COMMAND that aborts with status 0 would complete its item. Under
+systemd, set KillMode=mixed, and a TimeoutStopSec longer than TIME.
+
+`queue retry PATH ITEM...` and `queue discard PATH ITEM...` act only on the named dead letters. ITEM
+is a path that `queue failed` prints, or its last component. If one is unknown, nothing is changed
+and the exit status is 1.
+
+An ID has 1 to 200 bytes. For a duplicate, `put --id` prints the path of the existing item and exits
+with status 75.
 
 Without COMMAND, `take` prints the item and removes it from the queue. The exit status is 75 if no
 item was available.
@@ -175,14 +216,19 @@ item was available.
 The nodes of an empty queue remain. For short-lived queues, give --container to every command that
 uses them, so that the server deletes these nodes.]],
   status = hold.status,
+  complete = function(_, place)
+    return place == 1 and sorted_keys(ACTIONS) or {}
+  end,
 
   run = dialect.checked("queue", container.checked("queue", function(sh, args)
     local action = ACTIONS[args.action]
     if not action then
-      return nil, ("queue: unknown action %q: expected put, take, failed or retry"):format(args.action), "USAGE"
+      return nil, ("queue: unknown action %q: expected %s"):format(args.action, ACTION_NAMES), "USAGE"
     end
-    local wait, problem
-    if args.nonblock then
+    local wait, problem = nil, read_options(args)
+    if problem then
+      return nil, "queue: " .. problem, "USAGE"
+    elseif args.nonblock then
       wait = 0
     elseif args.wait then
       wait, problem = duration.read(args.wait)

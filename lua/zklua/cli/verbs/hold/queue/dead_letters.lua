@@ -1,0 +1,55 @@
+--- The actions `queue failed`, `queue retry` and `queue discard`.
+local paths = require "zklua.base.path"
+
+local METHODS = { retry = "release", discard = "done" }
+
+-- Returns the dead letters with these names or paths, each once and in their own order.
+---@param list zklua.FailedItem[]
+---@param names string[]
+---@return zklua.FailedItem[]|nil selected, string|nil unknown_name
+local function select_named(list, names)
+  local by_name, is_named, selected = {}, {}, {}
+  for _, item in ipairs(list) do
+    by_name[item.path], by_name[paths.name(item.path)] = item, item
+  end
+  for _, name in ipairs(names) do
+    if not by_name[name] then
+      return nil, name
+    end
+    is_named[by_name[name]] = true
+  end
+  for _, item in ipairs(list) do
+    selected[#selected + 1] = is_named[item] and item or nil
+  end
+  return selected
+end
+
+---@param sh zklua.Shell
+---@param queue zklua.Queue
+---@param args table  `names` is nil for all dead letters
+---@return true|nil, string|nil message, string|nil code
+return function(sh, queue, args)
+  local list, message, code = queue:failed()
+  if not list then
+    return nil, message, code
+  elseif args.names then
+    local unknown
+    list, unknown = select_named(list, args.names)
+    if not list then
+      return nil, ("NONODE: queue %s has no dead letter %q, so nothing was changed; list them with `queue failed`")
+        :format(args.path, unknown), "NONODE"
+    end
+  end
+  local method = METHODS[args.action]
+  for _, item in ipairs(list) do
+    if method then
+      message, code = select(2, item[method](item))
+    end
+    if code and (code ~= "LOST" or args.names) then -- LOST: another client has requeued or deleted it
+      return nil, message, code
+    elseif not code or args.action == "retry" then
+      sh:emit({ path = item.path, data = item.data, reason = item.reason })
+    end
+  end
+  return true
+end

@@ -1,0 +1,227 @@
+-- `zklua queue` with failing jobs, duplicates and shutdowns, as a process beside a real server.
+local commands = require("support.commands")
+local patience = require("support.patience")
+local uv = require("luv")
+local zk = require("zklua")
+local zkserver = require("support.zkserver")
+
+-- Runs until the file `status` has its exit status. On a signal it aborts with status 0.
+local JOB = [[
+trap 'echo signalled; exit 0' TERM INT
+echo "pid $$"
+until [ -s status ]; do sleep 0.02; done
+exit $(cat status)]]
+
+describe("zklua queue #once", function()
+  local c, queue, shell, worker
+
+  before_each(function()
+    local address = zkserver.shared().connect_string .. zkserver.fresh_path("queue")
+    c = assert(zk.connect(address))
+    assert(c:ensure("/"))
+    queue, shell, worker = c:queue("/q"), commands.new(address), nil
+  end)
+
+  after_each(function()
+    if worker then
+      worker:kill("sigkill")
+      worker:finish()
+    end
+    c:close()
+    shell:close()
+  end)
+
+  local function start(words, ...)
+    local line = { "queue" }
+    for word in words:gmatch("%S+") do
+      line[#line + 1] = word
+    end
+    for _, word in ipairs({ ... }) do
+      line[#line + 1] = word
+    end
+    return shell:start(line)
+  end
+
+  local function run(status, ...)
+    local result = start(...):finish()
+    assert.same({ status, 0 }, { result.code, result.signal }, result.stderr)
+    return result.stdout, result.stderr
+  end
+
+  -- Empties the queue. Returns the data and the attempt number of each item.
+  local function remaining()
+    return start("take -a -n -t 9 /q -- sh -c", 'printf "%s " "$(cat)$ZKLUA_ATTEMPT"'):finish().stdout
+  end
+
+  local function dead()
+    return (run(0, "failed /q"):gsub("[^\n]*\t", ""):gsub("\n", ""))
+  end
+
+  it("rejects invalid options before it changes anything", function()
+    for line, message in pairs({
+      ["put --drain 1 /q a"] = "--drain applies only",
+      ["take --backoff 1 /q"] = "--backoff applies only",
+      ["take --drain soon /q -- true"] = "invalid duration",
+      ["take --backoff 0 /q -- true"] = "greater than 0",
+      ["take --max-backoff 1 /q -- true"] = "requires --backoff",
+      ["take --backoff 2 --max-backoff 1 /q -- true"] = "must be at least",
+      ["take --backoff 1 --dialect kazoo /q -- true"] = "cannot be used",
+      ["retry --id a /q"] = "--id applies only",
+      ["put --id a /q b c"] = "exactly one item",
+      ["put --id= /q a"] = "1 to 200 bytes",
+      ["put /q a --id " .. ("x"):rep(201)] = "1 to 200 bytes",
+      ["discard /q"] = "or use --all",
+      ["discard --all /q a"] = "not both",
+      ["discard --all -t 3 /q"] = "--tries does not apply",
+    }) do
+      assert.matches(message, select(2, run(64, line)), 1, true)
+    end
+    assert.same({}, c:children("/"))
+  end)
+
+  describe("with dead letters", function()
+    local letters
+
+    before_each(function()
+      run(0, "put /q a b c d")
+      for _ = 1, 4 do
+        assert(assert(queue:take()):fail("broken"))
+      end
+      letters = assert(queue:failed())
+    end)
+
+    for action, requeued in pairs({ retry = "a1 c1 d1 ", discard = "" }) do
+      it(action .. " acts on the named ones", function()
+        run(0, action .. " /q", letters[1].path, letters[3].path:match("[^/]*$"), letters[1].path)
+        assert.equal(letters[4].path .. "\tbroken\td\n", (run(0, action .. " /q --", letters[4].path)))
+        assert.same({ "b", requeued }, { dead(), remaining() })
+      end)
+
+      it(action .. " changes nothing if a name is unknown, or with --readonly", function()
+        for _, name in ipairs({ "", "other", "/other" .. letters[2].path }) do
+          assert.matches("has no dead letter", select(2, run(1, action .. " /q", letters[1].path, name)), 1, true)
+        end
+        assert.equal(1, shell:run({ "--readonly", "queue", action, "/q", letters[1].path }).code)
+        assert.same({ "abcd", "" }, { dead(), remaining() })
+      end)
+    end
+
+    it("discards all of them, and no waiting item", function()
+      run(0, "put /q e")
+      run(0, "discard --all /q")
+      assert.same({ "", "e1 " }, { dead(), remaining() })
+    end)
+  end)
+
+  it("adds an item with an --id only while none exists", function()
+    local path = run(0, "put --id x/y /q a")
+    assert.equal(path, (run(75, "put --id x/y /q b")))
+    assert.equal("a1 ", remaining())
+    run(0, "put --id x/y /q c")
+    assert.equal("c1 ", remaining())
+  end)
+
+  it("numbers the attempts across workers, and counts none without --tries", function()
+    run(0, "put /q a")
+    run(1, "take -t 9 /q -- false")
+    assert.equal("\n", (run(1, "take /q -- sh -c", "echo $ZKLUA_ATTEMPT; false")))
+    assert.equal("a2 ", remaining())
+  end)
+
+  it("takes other items during a --backoff", function()
+    run(0, "put /q bad good")
+    assert.equal("good\n", (run(0, "take -a -n --backoff 1h /q -- grep good")))
+    assert.same({ 1, 1 }, { queue:size(), (queue:size({ state = "delayed" })) })
+  end)
+
+  it("retries after a --backoff until --tries is reached", function()
+    run(0, "put /q a")
+    for attempt = 1, 3 do
+      assert.equal(attempt .. "\n",
+        (run(1, "take -t 3 --backoff 10ms --max-backoff 15ms /q -- sh -c", "echo $ZKLUA_ATTEMPT; false")))
+    end
+    assert.equal("a", dead())
+  end)
+
+  describe("--drain", function()
+    -- Starts a worker, and sends SIGTERM during its first job. Returns the job's process id.
+    local function draining(options)
+      run(0, "put /q a b")
+      worker = start("take -t 1 " .. options .. " /q -- sh -c", JOB)
+      local pid = worker:says("pid (%d+)")
+      worker:kill("sigterm")
+      worker:says("received SIGTERM", "stderr")
+      return tonumber(pid)
+    end
+
+    local function expect(signal, left, failed)
+      local result = worker:finish()
+      assert.same({ 0, signal, left, failed }, { result.code, result.signal, remaining(), dead() }, result.stderr)
+    end
+
+    it("completes the running item, and takes no other", function()
+      draining("-a --drain 1h")
+      shell:file("status", "0")
+      expect(15, "b1 ", "")
+      assert.not_matches("signalled", worker.stdout)
+    end)
+
+    it("exits with the command's status without --all", function()
+      draining("--drain 1h")
+      shell:file("status", "0")
+      expect(0, "b1 ", "")
+    end)
+
+    it("counts a failure", function()
+      draining("-a --drain 1h")
+      shell:file("status", "3")
+      expect(15, "b1 ", "a")
+    end)
+
+    it("does not count a command that was terminated directly", function()
+      draining("-a --drain 1h")
+      shell:file("status", "143")
+      expect(15, "a1 b1 ", "")
+    end)
+
+    it("requeues the item at the limit", function()
+      draining("--drain 50ms")
+      expect(15, "a1 b1 ", "")
+    end)
+
+    it("requeues the item at a second signal", function()
+      draining("-a --drain 1h")
+      worker:kill("sigterm")
+      expect(15, "a1 b1 ", "")
+    end)
+
+    it("does not let the command outlive a killed zklua", function()
+      local pid = draining("-a --drain 1h")
+      worker:kill("sigkill")
+      worker:finish()
+      assert.is_nil((uv.kill(pid, 0)))
+    end)
+
+    it("does not defer SIGINT", function()
+      run(0, "put /q a")
+      worker = start("take -a --drain 1h /q -- sh -c", JOB)
+      worker:says("pid")
+      worker:kill("sigint")
+      expect(2, "a1 ", "")
+    end)
+
+    it("does not delay an idle worker", function()
+      run(0, "put /q a")
+      worker = start("take -a --drain 1h /q -- true")
+      patience.eventually(zk, function() return queue:size() == 0 end)
+      worker:kill("sigterm")
+      expect(15, "", "")
+    end)
+
+    it("changes nothing without a signal", function()
+      run(75, "take -n --drain 1h /q -- true")
+      run(0, "put /q a b")
+      assert.same({ "ab", "" }, { run(0, "take -a -n --drain 1h /q -- cat") })
+    end)
+  end)
+end)
