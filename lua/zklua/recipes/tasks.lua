@@ -19,7 +19,8 @@
 ---
 --- Workers run their own functions and commands; a node only names which. Connection loss: goes on. Loss of
 --- the session: its tasks are taken over, and it takes others on the next one. Cancellation: all is let go.
---- Costs: 13 requests for a task, one more for each report, and for each worker two reads of what changes.
+--- Costs: 13 requests for a task, one more for each report, and about five reads by each worker that could get it:
+--- see recipes/tasks/standby.lua.
 local added_argument = require "zklua.base.added_argument"
 local check = require "zklua.base.check"
 local closing = require "zklua.base.closing"
@@ -37,6 +38,7 @@ local same = require "zklua.client.same"
 local sequence = require "zklua.base.sequence"
 local shares = require "zklua.contender.shares"
 local sorted_keys = require "zklua.base.sorted_keys"
+local standby = require "zklua.recipes.tasks.standby"
 local status = require "zklua.recipes.tasks.status"
 local wrong = require "zklua.base.wrong"
 
@@ -238,7 +240,8 @@ function Tasks:work(options)
     pause = options.pause or PAUSE }
   paths.named(self.Workers, worker.id)
   local grace = graces.of_function(client, options.grace, self._grace)
-  local share = shares.new(client, { members = self.Workers, locks = self.Locks, items = self.Tasks,
+  local new_share = options.policy and shares.new or standby.new -- a custom policy may choose any worker
+  local share = new_share(client, { members = self.Workers, locks = self.Locks, items = self.Tasks,
     id = worker.id, data = tell(weight, options.tasks or math.huge, handlers), settle = options.settle or SETTLE,
     describe = describe_worker, place = among_able(options.policy or shares.fewest, options.balance),
     uniform = not options.policy, kind_of = ledger.kind_of, prepare = function() return prepare(self, keep) end })
