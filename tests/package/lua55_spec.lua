@@ -74,7 +74,7 @@ describe("Lua 5.5 #once", function()
 
     -- The trace covers every request, reply and fault. The omitted trials take seconds and run no further recipe.
     local OMITTED = { believer = true, failover = true, fairness = true, quorum = true }
-    for name in io.popen("ls tests/sim"):read("*a"):gmatch("(%w+)_trial%.lua") do
+    for name in io.popen("ls tests/sim"):read("*a"):gmatch("([%w_]+)_trial%.lua") do
       if not OMITTED[name] then
         test(("passes the %s trial, with the same trace as Lua 5.4"):format(name), function()
           local result = lua55("tests/sim/main.lua", name, "1")

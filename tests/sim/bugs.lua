@@ -226,6 +226,36 @@ function Held:_lose_because(reason)
     { file = "lua/zklua/recipes/queue/clock.lua",
       from = "at = client.runtime:now()", to = "at = asked" },
   },
+  {
+    name = "standby-never-polls", trial = "queue_fleet",
+    what = "an idle consumer relies on those before it, although they may be paused",
+    { file = "lua/zklua/recipes/queue/supply.lua",
+      from = "is_lazy and check_at or", to = "is_lazy and math.huge or" },
+  },
+  {
+    name = "retry-drops-id", trial = "queue_fleet",
+    what = "a delayed retry loses the item's id",
+    { file = "lua/zklua/recipes/queue/postpone.lua",
+      from = "id = old_id and", to = "id = false and" },
+  },
+  {
+    name = "retry-drops-count", trial = "queue_fleet",
+    what = "a delayed retry loses the count of attempts",
+    { file = "lua/zklua/recipes/queue/postpone.lua",
+      from = "if item._count > 0 then", to = "if false then" },
+  },
+  {
+    name = "retry-early", trial = "queue_fleet",
+    what = "a delayed retry is due after half of its delay",
+    { file = "lua/zklua/recipes/queue/postpone.lua",
+      from = "clock.due(client, delay,", to = "clock.due(client, delay / 2," },
+  },
+  {
+    name = "suspect-not-alone", trial = "queue_fleet",
+    what = "an item that was running in a crash runs beside others",
+    { file = "lua/zklua/recipes/queue/admit.lua",
+      from = "local suspect = item._is_suspect and", to = "local suspect = false and" },
+  },
   -- Barriers, members, values, streams ------------------------------------------------------------
   {
     name = "one-is-missing", trial = "barrier",

@@ -13,7 +13,7 @@ local function whole(number)
 end
 
 local module = "sim." .. pattern .. "_trial"
-if not pattern:find("^%w+$") or not package.searchpath(module, package.path) then
+if not pattern:find("^[%w_]+$") or not package.searchpath(module, package.path) then
   complain(("there is no trial of %q"):format(pattern))
 elseif not whole(seed) or not whole(count) or count < 1 then
   complain("SEED and COUNT are whole numbers")
