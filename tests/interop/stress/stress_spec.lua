@@ -1,5 +1,6 @@
 -- Recipes in real processes, each behind a proxy that delays and drops its requests and replies and breaks its
 -- connections. The server is durable and removes empty containers often, and an operator deletes holders' nodes.
+-- Consumers of release 0.5 share the queues, if the git history has that release.
 --
 -- Beside those workers, pairs of rivals run functions and processes under every recipe, some of them nested. They are
 -- cut off, paused and killed in turn, and the work of two must never overlap: see rivals.lua and activity.lua.
@@ -7,8 +8,10 @@
 -- The invariants are about counts and order, so a slow machine only makes the run longer. The seed fixes the choices
 -- of faults and pauses, but not their timing; ZKLUA_STRESS_SEED selects one.
 local apache = require("support.apache")
+local capabilities = require("support.capabilities")
 local program = require("support.program")
 local proxy = require("support.proxy")
+local releases = require("package.releases.list")
 local rivals = require("interop.stress.rivals")
 local zk = require("zklua")
 
@@ -16,6 +19,7 @@ local SEED = tonumber(os.getenv("ZKLUA_STRESS_SEED")) or os.time() % 1000000
 local SECONDS, SECONDS_MAX = 15, 300 -- of faults; they continue until each recipe has had SUCCESSES
 local SUCCESSES = 10
 local SESSION_TIMEOUTS = { 30, 30, 30, 2 } -- of the workers; the proxy stalls the last one until its session expires
+local OLD_VERSION, OLD_TIMEOUTS = "0.5", { 30, 2 }
 local PERMITS = { lock = 1, election = 1, semaphore = 2 }
 local OPERATIONS = { "multi", "multi", "multi", "create", "delete", "get", "children", "multi_read" }
 local RULES = { "lose_request", "lose_reply", "hold_request", "hold_request", "hold_reply", "cut" }
@@ -28,6 +32,15 @@ local RIVALS = {
 
 local function any(list)
   return list[math.random(#list)]
+end
+
+-- The commit of the old consumers' release, unless the clone lacks it.
+local function old_commit()
+  for _, release in ipairs(releases) do
+    if release.version == OLD_VERSION then
+      return os.execute(("git cat-file -e %s 2>/dev/null"):format(release.commit)) == true and release.commit
+    end
+  end
 end
 
 -- One fault, and the time for which it lasts.
@@ -57,6 +70,21 @@ local function reported(workers, subject, outcome)
   return values, counts
 end
 
+-- Whether each of the two releases has finished items of both queues.
+local function have_shared(workers)
+  local by_release = {}
+  for _, worker in ipairs(workers) do
+    by_release[worker.release] = by_release[worker.release] or {}
+    table.insert(by_release[worker.release], worker)
+  end
+  for _, some in pairs(by_release) do
+    if math.min(#reported(some, "leased", "done"), #reported(some, "once", "done")) < SUCCESSES then
+      return false
+    end
+  end
+  return true
+end
+
 local function has_progressed(workers)
   for subject, outcome in pairs({ leased = "done", once = "done", counter = "added", lock = "written",
     semaphore = "written", election = "written" }) do
@@ -64,7 +92,7 @@ local function has_progressed(workers)
       return false
     end
   end
-  return true
+  return have_shared(workers)
 end
 
 local function all_run(workers)
@@ -180,8 +208,19 @@ end
 describe("recipes in processes behind a lossy proxy #once #slow", function()
   local server, c
   local workers, contests = {}, {}
+  local commit = old_commit()
+
+  local function start_workers(release, zklua, timeouts)
+    for _, timeout in ipairs(timeouts) do
+      local front, i = proxy.start(server), #workers + 1
+      workers[i] = { release = release, proxy = front, session_timeout = timeout, process = program.start(
+        { zklua, "tests/interop/stress/worker.lua", "worker-" .. i, tostring(SEED + i), tostring(timeout), release },
+        { env = { ZKLUA_SERVER = front.connect_string } }) }
+    end
+  end
 
   lazy_setup(function()
+    assert(not commit or os.execute("tools/build_release " .. commit))
     print(("stress test: ZKLUA_STRESS_SEED=%d"):format(SEED))
     math.randomseed(SEED)
     server = apache.start({ tick_time = 500, force_sync = true,
@@ -190,11 +229,9 @@ describe("recipes in processes behind a lossy proxy #once #slow", function()
     for subject in pairs(PERMITS) do
       assert(c:ensure("/log/" .. subject))
     end
-    for i, timeout in ipairs(SESSION_TIMEOUTS) do
-      local front = proxy.start(server)
-      workers[i] = { proxy = front, session_timeout = timeout, process = program.start(
-        { program.zklua(), "tests/interop/stress/worker.lua", "worker-" .. i, tostring(SEED + i), tostring(timeout) },
-        { env = { ZKLUA_SERVER = front.connect_string } }) }
+    start_workers("current", program.zklua(), SESSION_TIMEOUTS)
+    if commit then
+      start_workers("old", ("build/releases/%s/source/build/zklua"):format(commit), OLD_TIMEOUTS)
     end
     assert(zk.group(function(group)
       for name, options in pairs(RIVALS) do
@@ -230,6 +267,13 @@ describe("recipes in processes behind a lossy proxy #once #slow", function()
     end
     assert.is_true(workers[1].proxy.hits > 0)
     assert.is_true(has_progressed(workers))
+  end)
+
+  local it_with_old = capabilities.it_unless(not commit and "the release is not in the git history" or nil)
+
+  it_with_old("share the queues with consumers of release " .. OLD_VERSION, function()
+    assert.equal("old", workers[#workers].release)
+    assert.is_true(have_shared(workers))
   end)
 
   it("acknowledge each leased item once", function()

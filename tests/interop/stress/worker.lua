@@ -1,10 +1,12 @@
--- A worker process of the stress test: zklua worker.lua NAME SEED SESSION_TIMEOUT
+-- A worker process of the stress test: zklua worker.lua NAME SEED SESSION_TIMEOUT [old]
 --
 -- It uses all recipes at once until the node /stop exists, and prints one line for each outcome:
--- "SUBJECT OUTCOME [VALUE]". A failure that the API reference does not allow raises an error.
+-- "SUBJECT OUTCOME [VALUE]". A failure that the API reference does not allow raises an error. With `old`, an
+-- earlier release runs it, and it only takes items.
 local zk = require "zklua"
 
 local NAME, SEED, SESSION_TIMEOUT = arg[1], tonumber(arg[2]), tonumber(arg[3])
+local IS_OLD = arg[4] == "old"
 local PERMITS, WRITES = 2, 3
 
 -- After these a write may have been applied.
@@ -31,7 +33,9 @@ end
 local function take(subject, lease)
   local item, message, code = c:queue("/work/" .. subject, { lease = lease }):take({ wait = 0.5 })
   report(subject, "taken", item and item.data or "-", item, message, code)
-  if item then
+  if item and lease and not IS_OLD and math.random() < 0.2 then
+    report(subject, "delayed", item.data, item:release({ delay = 0.1 }))
+  elseif item then
     report(subject, "done", item.data, item:done())
   end
 end
@@ -56,16 +60,19 @@ end
 -- Each is { tasks, the longest pause in seconds, one step }. The pauses let the queues run empty now and then.
 local WORKLOADS = {
   { 1, 0.4, function()
-    local item = new_item()
-    report("leased", "put", item, c:queue("/work/leased"):put(item))
+    local item, id = new_item(), math.random() < 0.5 and "id-" .. math.random(5) or nil
+    local path, message, code = c:queue("/work/leased"):put(item, { id = id })
+    if not (id and code == "NODEEXISTS") then
+      report("leased", "put", item, path, message, code)
+    end
   end },
   { 1, 0.8, function() -- as another program would, which makes the queue's node a container
     local item = new_item()
     c:ensure("/work/once", { container = true })
     report("once", "put", item, c:create("/work/once/qn-", item, { sequential = true }))
   end },
-  { 2, 0.05, function() take("leased", true) end },
-  { 2, 0.05, function() take("once", false) end },
+  { 2, 0.05, function() take("leased", true) end, is_consumer = true },
+  { 2, 0.05, function() take("once", false) end, is_consumer = true },
   { 4, 0.2, add },
   { 1, 0.5, function() hold("lock", c:lock("/work/lock"):acquire(1)) end },
   { 2, 0.5, function() hold("semaphore", c:semaphore("/work/semaphore", { permits = PERMITS }):acquire(1)) end },
@@ -75,7 +82,7 @@ local WORKLOADS = {
 local stopped = false
 assert(zk.group(function(group)
   for _, workload in ipairs(WORKLOADS) do
-    for _ = 1, workload[1] do
+    for _ = 1, (workload.is_consumer or not IS_OLD) and workload[1] or 0 do
       group:spawn(function()
         while not stopped and zk.sleep(math.random() * workload[2]) do
           workload[3]()
