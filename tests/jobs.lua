@@ -227,6 +227,7 @@ local FILES = {
   { "support", "browser", "web" },
   { "tools", "*", "tools" },
   { "tools", "check_new client_types format", "lint" },
+  { "tools", "bench_fleet", "tools", "redis" },
   { "tools", "busted", "tools", "hosts" },
 }
 

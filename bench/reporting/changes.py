@@ -1,7 +1,7 @@
 """The table that compares this checkout with the baselines of the same run."""
 from typing import Iterator, Optional
 
-from document import NAMES, contention_table, failover_table, floor_us, server_label
+from document import NAMES, contention_table, failover_table, fleet_table, floor_us, server_label
 from results import Part, Results, number, table
 
 # Label, case, figure, and the peer that a second row divides by.
@@ -72,6 +72,8 @@ def render(results: Results) -> str:
     text = table(["measurement", *baselines, "now", "range of rounds", *("now / " + name for name in baselines)], rows)
     if "contention" in results and results["contention"].baselines:
         text += "\n\n" + contention_table(results["contention"], [*baselines, "zklua"])
+    if "fleet" in results and results["fleet"].baselines:
+        text += "\n\n" + fleet_table(results["fleet"], [*baselines, "zklua", "redis"])
     if "failover" in results and results["failover"].baselines:
         text += "\n\n" + failover_table(results["failover"], ["zklua", *baselines, "kazoo", "curator"])
     return text

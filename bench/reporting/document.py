@@ -8,7 +8,8 @@ from estimates import Estimate, of_rounds
 from results import Figures, Part, Results, table
 
 NAMES = {"zklua": "zklua", "zklua-jit": "zklua on LuaJIT", "zklua-apart": "zklua, two sessions",
-         "apache": "Apache ZooKeeper", "c_client": "Apache's C client", "kazoo": "kazoo", "curator": "Curator"}
+         "apache": "Apache ZooKeeper", "c_client": "Apache's C client", "kazoo": "kazoo", "curator": "Curator",
+         "redis": "Redis"}
 SERVERS = ["zklua", "apache"]
 CLIENTS = ["zklua", "zklua-jit", "c_client", "kazoo"]
 LOCKERS = ["zklua", "zklua-apart", "kazoo", "curator"]
@@ -16,8 +17,11 @@ CONTENDERS = ["zklua", "kazoo", "curator"]
 # The heading of each part's section, in the order of the page.
 HEADINGS = {"server": "Standalone server", "ensemble": "Ensemble of three", "footprint": "Memory and restart time",
             "clients": "Clients", "locks": "Locks", "contention": "Queues and counters under contention",
+            "fleet": "A queue with many workers",
             "failover": "Failover of a lock holder", "healthy": "Needless failovers under load",
             "recipes": "Recipes as they grow", "nginx": "Loading a cache in nginx"}
+# The parts whose machine the introduction describes. Any other part describes its own.
+SAME_MACHINE = HEADINGS.keys() - {"fleet"}
 SUMMARY = "Summary"
 NOT_AHEAD = "Where zklua is not ahead"
 OTHERS = "Other benchmarks"  # edited in the page itself
@@ -31,6 +35,8 @@ FIGURES = {"rate": ("per second", True), "p50_us": ("p50 latency, µs", False), 
            "cpu_us": ("CPU per operation, µs", False), "rss_kb": ("peak memory, KiB", False)}
 CONTENTION_FIGURES = {"rate": ("per second", True), "slowest_ms": ("slowest call, ms", False),
                       "share": ("smallest share", True), "requests": ("requests per item or add", False)}
+FLEET_FIGURES = {"rate": "items per second", "requests": "requests per item", "traffic_kb": "kB per item",
+                 "p50_ms": "median delay, ms", "p99_ms": "p99 delay, ms", "rss_mib": "worker's memory, MiB"}
 PHASES = {"start": "the first worker reads the nodes from ZooKeeper", "first": "a new worker makes its first read",
           "reload": "a new worker takes over the reading after a reload",
           "burst": "a fifth of the nodes change", "idle": "nothing changes"}
@@ -105,6 +111,25 @@ def contention_table(part: Part, subjects: list[str]) -> str:
             rows.append([row["label"], NAMES.get(subject, subject), cell(part, row["name"], subject, "rate"),
                          *(rounded(figures[figure]) if figure in figures else "-" for figure, _ in columns[1:])])
     return table(["workload", "client", *(name for _, name in columns)], rows)
+
+
+def fleet_figure(row: dict[str, Any]) -> str:
+    """The figure that is compared with Redis. Without a backlog, the producer sets the rate."""
+    return "rate" if row["backlog"] else "p50_ms"
+
+
+def fleet_table(part: Part, subjects: list[str]) -> str:
+    rows = []
+    for row, count, subject in itertools.product(part.settings["rows"], part.settings["workers"], subjects):
+        case = "%s %d" % (row["name"], count)
+        own, redis = (part.find(case, one, fleet_figure(row)) for one in (subject, "redis"))
+        if own is not None:
+            rows.append([row["label"], str(count), NAMES.get(subject, subject),
+                         *(cell(part, case, subject, figure) if figure in part.rounds[case][subject][0] else "-"
+                           for figure in FLEET_FIGURES),
+                         "%s %s" % ("rate" if row["backlog"] else "delay", rounded(own / redis))
+                         if redis and subject != "redis" else "-"])
+    return table(["workload", "workers", "client", *FLEET_FIGURES.values(), "ratio to Redis"], rows)
 
 
 def fault_label(case: dict[str, str]) -> list[str]:
@@ -234,11 +259,11 @@ class Page:
                 for subject in subjects]
 
     def introduction(self) -> None:
-        parts = list(self.results.values())
+        parts = [part for name, part in self.results.items() if name in SAME_MACHINE]
         versions = {name: version for part in parts for name, version in part.versions.items()}
         self.blocks += ["# Performance", "<!-- Written by bench/report, except for the last section. "
                         "Edit bench/reporting/document.py. -->"]
-        if any(part.smoke for part in parts):
+        if any(part.smoke for part in self.results.values()):
             self.text("**These figures come from a smoke run, which is too short to mean anything.**")
         self.text("""Benchmarks of latency, throughput, memory and failover, beside Apache ZooKeeper and its clients.
             `bench/report` measures and writes this page up to "%s"; run `tools/setup --bench` first.""" % OTHERS)
@@ -379,6 +404,28 @@ class Page:
                     if figure in own:
                         self.judge("%s: %s" % (row["label"], name), peer, own[figure], other[figure], more_is_better)
 
+    def fleet(self) -> None:
+        part = self.results["fleet"]
+        self.text("""Separate worker processes run `queue:each` on a standalone `zklua server` with durable writes.
+            Redis has a stream with a consumer group and `appendfsync always`, and its workers are plain Lua. Requests
+            and bytes are those of all clients, including pings, lease renewals and packet headers. The delay lasts
+            from the call of `put` to the start of the handler. {} of {seconds:g} s.
+            [bench/README.md](../../bench/README.md#fleet) describes the method.
+            """.format(method(part.settings["rounds"]), **part.settings))
+        self.text("""`bench/report fleet` measures this section separately. {} The versions were zklua {zklua} and
+            Redis {redis}.""".format(hardware(part), **part.versions))
+        self.blocks += [table(["workload", "puts per second", "backlog", "items due tomorrow", "time of a job, s"], [
+            [row["label"], *(rounded(row[key]) for key in ("rate", "backlog", "delayed", "job_s"))]
+            for row in part.settings["rows"]]), fleet_table(part, ["zklua", "redis"])]
+        self.text("""The ratio compares the rate if there is a backlog, and otherwise the median delay. Only that figure
+            appears in %s.""" % link_to(NOT_AHEAD))
+        for row, count in itertools.product(part.settings["rows"], part.settings["workers"]):
+            figure = fleet_figure(row)
+            own, redis = (part.find("%s %d" % (row["name"], count), one, figure) for one in ("zklua", "redis"))
+            if own and redis:
+                self.judge("%s, %d worker%s: %s" % (row["label"], count, "s" * (count > 1), FLEET_FIGURES[figure]),
+                           "redis", own, redis, figure == "rate")
+
     def failover(self) -> None:
         part = self.results["failover"]
         self.text("""Each client holds a lock in a session with a timeout of 30 s, and knows all three servers of an
@@ -464,13 +511,13 @@ def sections_of(text: str) -> dict[str, str]:
 
 
 def is_from_same_machine(earlier: str, part: Part) -> bool:
-    return hardware(part) in " ".join(earlier.split())
+    return hardware(part) in " ".join(sections_of(earlier)[""].split())
 
 
 def render(results: Results, plots: bool, earlier: str = "") -> str:
     """Copies from the `earlier` page: the section OTHERS, and if parts have no results, those and the introduction."""
     page, sections = Page(results, plots), sections_of(earlier)
-    if results.keys() >= HEADINGS.keys():
+    if results.keys() >= SAME_MACHINE:
         page.introduction()
     else:
         page.blocks.append(sections[""])

@@ -13,6 +13,7 @@ from typing import Any, Callable, Iterable
 
 import contention as contention_bench
 import failover as failover_bench
+import fleet as fleet_bench
 import machine
 import workloads
 from peers import ROOT, Apache, InMemory, Zklua, alternate, parse, run
@@ -38,9 +39,10 @@ WORKLOADS = ["lock", "semaphore", "barrier", "queue", "tasks", "group", "discove
 class Scale:
     rounds: int = 5
     slow_rounds: int = 3
-    long_rounds: int = 1  # hand-offs, recipes, and the peers under contention
+    long_rounds: int = 1  # hand-offs, recipes, the fleet, and the peers under contention
     seconds: float = 0.4
     contention_s: float = contention_bench.Settings.seconds
+    fleet: fleet_bench.Settings = fleet_bench.Settings()
     fault_s: float = failover_bench.Settings.seconds
     healthy_s: float = failover_bench.HEALTHY_S
     warm_up_s: float = 20
@@ -52,7 +54,8 @@ class Scale:
 
 
 SMOKE = Scale(rounds=1, slow_rounds=1, seconds=0.05, warm_up_s=0.5, nodes=(1000, 5000), sessions=200, waiters=(100,),
-              cached_nodes=2000, divisor=20, contention_s=0.2, fault_s=3, healthy_s=2)
+              cached_nodes=2000, divisor=20, contention_s=0.2, fault_s=3, healthy_s=2,
+              fleet=fleet_bench.Settings(seconds=0.5, workers=(2,)))
 
 
 def benchmark(name: str) -> ModuleType:
@@ -210,6 +213,11 @@ def contention(session: Session) -> None:
                              contention_bench.PEERS, settings)
 
 
+def fleet(session: Session) -> None:
+    fleet_bench.measure(session.part, {name: one.executable for name, one in session.releases.items()}, True,
+                        dataclasses.replace(session.scale.fleet, rounds=session.scale.long_rounds))
+
+
 def failover(session: Session) -> None:
     failover_bench.measure_faults(session.part, session.stack,
                                   {name: one.executable for name, one in session.releases.items()},
@@ -246,4 +254,4 @@ def nginx(session: Session) -> None:
 
 PARTS: dict[str, Callable[[Session], None]] = {
     part.__name__: part
-    for part in (server, ensemble, footprint, clients, locks, contention, failover, healthy, recipes, nginx)}
+    for part in (server, ensemble, footprint, clients, locks, contention, fleet, failover, healthy, recipes, nginx)}

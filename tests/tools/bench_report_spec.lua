@@ -8,10 +8,10 @@ local MORE_IS_BETTER = { "rate", "share", "kept", "resumed", "calls" }
 local LESS_IS_BETTER = { "p50_us", "p99_us", "cpu_us", "rss_kb", "server_us", "first_ms", "data_bytes", "session_bytes",
   "watch_bytes", "restarted", "restart_s", "from_log_s", "memory_kb", "max_ms", "cpu_ms", "echo_p50_us",
   "echo_p99_us", "sync_p50_us", "sync_p99_us", "count", "slowest_ms", "requests", "pause_s", "failed", "moves",
-  "connections" }
+  "connections", "traffic_kb", "p50_ms", "p99_ms", "rss_mib" }
 -- How many times worse than zklua each subject is, in every figure.
 local FACTORS = { zklua = 1, ["zklua-jit"] = 1, ["zklua-apart"] = 1, floor = 0.25, ["0.3"] = 7.77, apache = 2,
-  c_client = 2, kazoo = 2, curator = 2 }
+  c_client = 2, kazoo = 2, curator = 2, redis = 2 }
 
 local function part(settings, cases)
   local rounds = {}
@@ -30,7 +30,8 @@ local function part(settings, cases)
   return { settings = settings, rounds = rounds, commit = "abc", load = 0, smoke = false, baselines = { "0.3" },
     machine = { processor = "Z80", cpus = "2", kind = "machine", memory = "1 GiB", system = "Debian", kernel = "6.1",
       file_system = "ext4" },
-    versions = { zklua = "0.6.0", apache = "3.9.3", java = "17", c_client = "3.8.0", kazoo = "2.8", curator = "5.4" } }
+    versions = { zklua = "0.6.0", apache = "3.9.3", java = "17", c_client = "3.8.0", kazoo = "2.8", curator = "5.4",
+      redis = "7.0" } }
 end
 
 describe("bench/report --saved #once", function()
@@ -48,6 +49,10 @@ describe("bench/report --saved #once", function()
         { name = "queue", label = "queue, 1 worker", base = "queue", processes = 1 },
         { name = "queue-8", label = "queue, 8 processes", base = "queue", processes = 8 },
       } }, { "queue", "queue-8" }),
+      fleet = part({ workers = { 100 }, rows = {
+        { name = "idle", label = "idle", rate = 20, backlog = 0, delayed = 0, job_s = 0 },
+        { name = "backlog", label = "backlog", rate = 0, backlog = 20000, delayed = 0, job_s = 0.1 },
+      } }, { "idle 100", "backlog 100" }),
       failover = part({ interval_s = 0.1, workloads = { "read" }, cases = {
         { name = "apache-leader-stopped", servers = "apache", role = "leader", fault = "stopped" },
       } }, { "apache-leader-stopped read" }),
@@ -222,6 +227,22 @@ describe("bench/report --saved #once", function()
       local result = report()
       assert.equal(0, result.code, result.stderr)
       assert.equal(wanted, result.page)
+    end)
+
+    it("adds the fleet from another machine, and still rejects that machine for other parts", function()
+      local introduction, locks = report().page:match("^.-\n## "), results.locks
+      only("fleet")
+      results.fleet.machine.cpus, locks.machine.cpus = "64", "64"
+      results.fleet.rounds["idle 100"].redis[1].p50_ms = 25
+      results.fleet.rounds["backlog 100"].zklua[1] = { rate = 450, requests = 7, traffic_kb = 2, rss_mib = 8 }
+      local page = report().page
+      assert.equal(introduction, page:match("^.-\n## "))
+      has(page, "64 CPUs (Z80)")
+      has(page, "| backlog | 100 | zklua | 450 | 7 | 2 | - | - | 8 | rate 0.9 |")
+      has(page, "| idle, 100 workers: median delay, ms | Redis | 4 | behind |")
+
+      results.locks = locks
+      has(report().stderr, "describes a different machine")
     end)
 
     it("keeps a page from another machine, and does not mix smoke results into it", function()
