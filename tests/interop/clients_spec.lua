@@ -47,7 +47,7 @@ local function suite(servers)
     local result = program.run({ "cc", "-DTHREADED", "-o", dir .. "/c_tour", TOURS .. "/c_tour.c",
       "-lzookeeper_mt" })
     assert.equal(0, result.code, result.stderr)
-    passes({ dir .. "/c_tour", server.connect_string, root })
+    passes({ dir .. "/c_tour", server.connect_string, root, (server.leader or server).connect_string })
   end)
 
   it("Apache's shell", function()

@@ -197,6 +197,7 @@ end
 ---@field connect_string string  "127.0.0.1:PORT"
 ---@field dir string             configuration, data, log
 ---@field pid integer|nil        of the Java process
+---@field leader tests.ApacheServer|nil  of the shared observer
 local Server = {}
 Server.__index = Server
 

@@ -40,13 +40,14 @@ function observer.start(options)
   return server
 end
 
---- One for all spec files of this run, started at the first use, of a single voter.
+--- One for all spec files of this run, started at the first use, of a single voter, which is its `leader`.
 ---@return tests.ApacheServer
 function observer.shared()
   local registry = debug.getregistry()
   local kept = registry["zklua.tests.observer"]
   if not (kept and kept.servers[2]:mode()) then
     kept = observer.ensemble(1, { tick_time = 200, session_min = 400 })
+    kept.servers[2].leader = kept.servers[1]
     registry["zklua.tests.observer"] = kept
   end
   return kept.servers[2]

@@ -1,4 +1,5 @@
-/* c_tour SERVERS ROOT: what users of Apache's C client do with a server. Ends with 0 and "done". */
+/* c_tour SERVERS ROOT LEADER: uses a server as users of Apache's C client do. Exits with 0 and
+ * prints "done". LEADER is the address of the ensemble's leader, or of the standalone server. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,6 +32,15 @@ static void wait_for(volatile int *flag)
 {
     for (int i = 0; i < 2000 && !*flag; i++) usleep(10000);
     ASSERT(*flag);
+}
+
+static zhandle_t *connect_to(const char *servers)
+{
+    connected = 0;
+    zhandle_t *zh = zookeeper_init(servers, on_event, 10000, NULL, NULL, 0);
+    ASSERT(zh != NULL);
+    wait_for(&connected);
+    return zh;
 }
 
 static const char *at(const char *name)
@@ -109,7 +119,21 @@ static void on_auth(int rc, const void *data)
     authenticated = rc == ZOK ? 1 : -1;
 }
 
-static void access_lists(zhandle_t *zh)
+/* An Apache leader checks writes against the old ACL until it has applied a setACL itself. A
+ * follower or observer can reply to the setACL before that. */
+static void wait_for_new_acl(const char *leader, const char *path)
+{
+    zhandle_t *zh = connect_to(leader);
+    struct Stat stat = { 0 };
+    for (int i = 0; i < 2000; i++) {
+        if (zoo_exists(zh, path, 0, &stat) == ZOK && stat.aversion == 1) break;
+        usleep(10000);
+    }
+    ASSERT(stat.aversion == 1);
+    EXPECT(ZOK, zookeeper_close(zh));
+}
+
+static void access_lists(zhandle_t *zh, const char *leader)
 {
     struct ACL_vector acls;
     struct Stat stat;
@@ -122,22 +146,21 @@ static void access_lists(zhandle_t *zh)
     ASSERT(strncmp(acls.data[0].id.id, "joe:", 4) == 0);
     deallocate_ACL_vector(&acls);
     EXPECT(ZOK, zoo_set_acl(zh, at("/mine"), 0, &ZOO_READ_ACL_UNSAFE));
+    wait_for_new_acl(leader, at("/mine"));
     EXPECT(ZNOAUTH, zoo_set(zh, at("/mine"), "x", 1, -1));
 }
 
 int main(int argc, char **argv)
 {
-    if (argc != 3) return 2;
+    if (argc != 4) return 2;
     root = argv[2];
     zoo_set_debug_level(ZOO_LOG_LEVEL_ERROR);
-    zhandle_t *zh = zookeeper_init(argv[1], on_event, 10000, NULL, NULL, 0);
-    ASSERT(zh != NULL);
-    wait_for(&connected);
+    zhandle_t *zh = connect_to(argv[1]);
     EXPECT(ZOK, zoo_create(zh, root, "", 0, &ZOO_OPEN_ACL_UNSAFE, 0, NULL, 0));
     nodes(zh);
     watches(zh);
     transactions(zh);
-    access_lists(zh);
+    access_lists(zh, argv[3]);
     EXPECT(ZOK, zookeeper_close(zh));
     puts("done");
     return 0;
