@@ -2922,7 +2922,7 @@ function Item:done() end
 --- gets the client's ACL, and its `id` has ended at the take.
 ---
 --- If a leased item's delay is not stored within 5 s, the call returns TIMEOUT. The client keeps trying while its
---- session lasts; after that, the item is delivered without the delay.
+--- session lasts; after that, the item is delivered without the delay. If it is lost during the call, that returns LOST.
 ---
 --- ```lua
 --- local jobs = c:queue("/jobs")

@@ -8,11 +8,11 @@ local function begin()
   logged = {}
 end
 
-local function program(main, options)
+local function program(main, options, session_timeout)
   local process = start("user", function(zk)
     local c = assert(zk.connect({ log = function(_, line) logged[#logged + 1] = line end }))
     main(c:queue("/q", options), zk, c)
-  end)
+  end, session_timeout)
   world:run(world.time + 1000)
   assert.equal(0, process.status, process.failure)
   assert.same({}, process.errors)
@@ -20,6 +20,19 @@ end
 
 local function between(least, most, value)
   assert.is_true(least <= value and value <= most, ("%g is not within %g to %g"):format(value, least, most))
+end
+
+local function outage(seconds)
+  world:at(world.time, server.crash, server)
+  world:at(world.time + seconds, server.start, server)
+end
+
+local function requests(c)
+  local count = 0
+  for _, operation in pairs(c:metrics().operations) do
+    count = count + operation.count
+  end
+  return count
 end
 
 describe("a delayed retry", function()
@@ -46,13 +59,12 @@ describe("a delayed retry", function()
   end
 
   for _, method in ipairs({ "release", "retry" }) do
-    for outage, expected in pairs({ [2] = "stored", [8] = "TIMEOUT" }) do
-      it(("%s returns true only when the delay is stored: an outage of %d s"):format(method, outage), function()
+    for seconds, expected in pairs({ [2] = "stored", [8] = "TIMEOUT" }) do
+      it(("%s returns true only when the delay is stored: an outage of %d s"):format(method, seconds), function()
         program(function(queue, zk)
           assert(queue:put("a"))
-          local item, back = assert(queue:take()), world.time + outage
-          world:at(world.time, server.crash, server)
-          world:at(back, server.start, server)
+          local item, back = assert(queue:take()), world.time + seconds
+          outage(seconds)
           zk.sleep(0.1)
           local ok, _, code = item[method](item, { delay = 100 })
           assert.equal(expected, ok and world.time > back and "stored" or code)
@@ -62,6 +74,72 @@ describe("a delayed retry", function()
       end)
     end
   end
+
+  for _, method in ipairs({ "release", "retry" }) do
+    it(method .. " fails if the session expires before the delay is stored", function()
+      program(function(queue, zk)
+        assert(queue:put("a"))
+        local item = assert(queue:take())
+        outage(20)
+        zk.sleep(9)
+        assert.same({ false, "LOST" }, { item.lost:is_set(), (select(3, item[method](item, { delay = 600 }))) })
+      end, nil, 10)
+    end)
+  end
+
+  it("fails in an outage without a lease, and can be repeated", function()
+    program(function(queue, zk)
+      assert(queue:put("a"))
+      local item = assert(queue:take())
+      outage(12)
+      zk.sleep(0.1)
+      assert.equal("NOTCONNECTED", (select(3, item:release({ delay = 600 }))))
+      assert(item:release({ delay = 600 }))
+      assert.same({ 1, 1 }, { queue:size(), (queue:size({ state = "delayed" })) })
+    end, { lease = false }, 10)
+  end)
+
+  it("requeues the item at once without a lease, if its dialect has no delays", function()
+    program(function(queue)
+      assert(queue:put("a"))
+      assert(assert(queue:take()):release({ delay = 600 }))
+      assert.equal("a", assert(queue:take(0)).data)
+    end, { lease = false, dialect = "kazoo" })
+    assert.matches("requeued without its delay", table.concat(logged))
+  end)
+
+  it("keeps the data that its holder has written", function()
+    program(function(queue)
+      assert(queue:put("step 0"))
+      local item = assert(queue:take())
+      assert(item:set(item.path, "step 7") and item:release({ delay = 1 }))
+      assert.equal("step 7", assert(queue:take()).data)
+    end)
+  end)
+
+  it("needs a few requests for each of 200 items that are delayed at the same moment", function()
+    program(function(queue, zk, c)
+      local list, taken = {}, {}
+      for i = 1, 200 do
+        list[i] = "x"
+      end
+      assert(queue:put_all(list) and queue:put("later", { delay = 1e5 })) -- the server's clock is now known
+      for i = 1, #list do
+        taken[i] = assert(queue:take())
+      end
+      local before = requests(c)
+      assert(zk.group(function(group)
+        for _, item in ipairs(taken) do
+          group:spawn(function() assert(item:retry({ delay = 60 })) end)
+        end
+      end))
+      between(1, 15, (requests(c) - before) / #taken)
+      zk.sleep(59)
+      assert.equal(201, (queue:size({ state = "delayed" })))
+      zk.sleep(2)
+      assert.equal(200, (queue:size({ state = "ready" })))
+    end)
+  end)
 
   it("keeps its priority, behind the items that were waiting", function()
     program(function(queue, zk)
@@ -90,6 +168,27 @@ describe("a delayed retry", function()
       assert(c:set_acl(assert(queue:put("a")), zk.acl.world("r")))
       assert(assert(queue:take()):release({ delay = 1 }))
       assert.equal(1, assert(c:get_acl(assert(queue:take()).path))[1].perms)
+    end)
+  end)
+
+  it("does not copy an ACL whose digests are hidden", function()
+    program(function(queue, zk, c)
+      local path = assert(queue:put("a"))
+      assert(c:set_acl(path, { zk.acl.world("r"), zk.acl.digest("ann", "secret") }))
+      local began = zk.now()
+      assert(assert(queue:take()):release({ delay = 30 }))
+      assert.equal(path, assert(queue:take()).path)
+      between(30, 30.2, zk.now() - began)
+    end)
+    assert.matches("digests in its ACL", table.concat(logged))
+  end)
+
+  it("leaves no mark of a crash on an item whose lease it keeps", function()
+    program(function(queue, zk, c)
+      local count = assert(queue:put("a")):gsub("/q/", "/q-tries/")
+      assert(c:set_acl("/q", zk.acl.world("drw")))
+      assert(queue:each(function() return nil, "no paper" end, { backoff = 100, wait = 0 }))
+      assert.matches("^1 ", (c:get(count)))
     end)
   end)
 
@@ -185,8 +284,7 @@ describe("queue:each with failing items", function()
       assert(queue:each(function(item)
         times[item.tries] = world.time
         if item.tries == 1 then
-          world:at(world.time, server.crash, server)
-          world:at(world.time + 8, server.start, server)
+          outage(8)
           return nil, "failed"
         end
         queue:close()

@@ -91,7 +91,7 @@ local function state_of(item, limit)
   elseif not has_claim then
     return lose(item, "its node " .. item._node.path .. " was deleted")
   end
-  item._is_unsure = false
+  item._is_unsure, item._lease.node = false, has_item and node.data and node or item._lease.node
   return has_item and "held" or "missing"
 end
 

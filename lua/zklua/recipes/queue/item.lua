@@ -44,7 +44,7 @@ local meta = Held.extend(Item)
 ---@field generation zklua.QueueGeneration  read before `node`
 ---@field id string  of the consumer
 ---@field path string  of the item
----@field node { data: string, stat: zklua.Stat }  the item, as read under the claim
+---@field node { data: string, stat: zklua.Stat }  the item, as last read under the claim
 ---@field tries { data: string?, stat: zklua.Stat? }  the node that counts its attempts
 ---@field may_have_id boolean|nil
 ---@field consumer zklua.QueueConsumer
@@ -148,8 +148,12 @@ function Item:release(options)
   if is_held and delay then
     local _, message, code = bookkeeping(self, PATIENCE, postpone, self, delay)
     if code then -- a crash could still lose the delay
+      ephemeral.untie(self._node) -- that continues after a host's request has ended
       Held.release(self)
       return nil, message .. "; the delay is not stored yet, and the client keeps trying", code
+    elseif self._over == "lost" then
+      Held.release(self)
+      return self:_gone()
     end
   elseif is_held and self._is_running then
     bookkeeping(self, self._node.session:is_responsive() and PATIENCE or 0, tries.store, self, self._count)

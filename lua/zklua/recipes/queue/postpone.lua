@@ -13,6 +13,8 @@ local retry = require "zklua.contender.retry"
 local sequence = require "zklua.base.sequence"
 local tries = require "zklua.recipes.queue.tries"
 
+local SPREAD = 0.1 -- seconds added at random to a delay whose name is taken, or concurrent retries would collide again
+
 ---@param item zklua.QueueItem
 ---@param delay number
 ---@return any is_done, any message, string|nil code
@@ -40,12 +42,15 @@ local function replace(item, delay)
   local number, is_done = sequence.next(stat), nil
   is_done, message, code = finish.remove(item, { keeps_id = true, more = function(transaction, old_id)
     name = ("%s%010d"):format(items.with_due(place.layout, prefix, due), number)
-    transaction:create(paths.child(place.items, name), item._data, { acl = acl })
+    transaction:create(paths.child(place.items, name), item._lease.node.data, { acl = acl })
     id = old_id and ids.create(transaction, old_id.path, name)
     if item._count > 0 then
       transaction:create(paths.child(place.tries, name), tries.format(item._count, 0))
     end
-  end, on_conflict = function() number = (number + 1) % sequence.MAX end })
+  end, on_conflict = function()
+    number = (number + 1) % sequence.MAX
+    due = clock.due(client, delay + retry.jitter(SPREAD), client:never()) or due
+  end })
   if is_done and id then
     ids.complete(place, id, name, client:never())
   end

@@ -9,6 +9,8 @@ local items = require "zklua.recipes.queue.items"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 
+local OUTAGE = { NOTCONNECTED = true, TIMEOUT = true, SESSIONEXPIRED = true }
+
 local Taken = {} -- of `lease = false`: gone from the queue already
 Taken.__index = Taken
 
@@ -67,13 +69,15 @@ function Taken:release(options)
   end
   return finish_taken(self, function(place, client)
     local prefix = items.split(place.layout, self._path) --[[@as string]]
-    local due, why = nil, "its dialect cannot store one" ---@type number|nil, any
+    local due, why, failure = nil, "its dialect cannot store one", nil ---@type number|nil, any, string|nil
     if delay and items.with_due(place.layout, paths.name(prefix)) then
-      due, why = clock.due(client, delay, client:limits().deadline)
+      due, why, failure = clock.due(client, delay, client:limits().deadline)
     end
     if due then
       prefix = paths.child(place.items, items.with_due(place.layout, paths.name(prefix), due))
-    elseif delay then -- an error would lose the item in a program that does not expect one
+    elseif OUTAGE[failure] then
+      return nil, why, failure
+    elseif delay then -- a repeated call would fail too, and the item would be lost
       client.connection:log("warning", ("item %s is requeued without its delay: %s"):format(self._path, why))
     end
     local path, message, code = client:create(prefix, self._data, { sequential = true })
