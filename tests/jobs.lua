@@ -148,7 +148,7 @@ local FILES = {
   { "interop", "*", "apache" },
   { "interop", "admin audit operations patterns session", "apache luajit sanitize", "apache utilities" },
   { "interop", "auth_schemes how_to identities matrix procedures sasl", "apache", "sasl" },
-  { "interop", "leading mixed observer to_ensemble", "apache apache-3.8" },
+  { "interop", "leading mixed observer queue_move to_ensemble", "apache apache-3.8" },
   { "interop", "readonly records", "apache luajit", "apache utilities" },
   { "interop", "judge", "core luajit" },
   { "interop", "linear", "core luajit search" },

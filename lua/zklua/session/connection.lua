@@ -412,6 +412,7 @@ function Connection:session_state(session, name, reason, detail)
     return self.watches:ended("CLOSED")
   elseif name == "connected" or name == "readonly" then
     self.was_connected, self.told, self.connected_at = true, nil, self.runtime:now()
+    self.server.mixes_watches = nil -- this member may run another version
     self.session_timeout = session.timeout
     self.timeout = self.options.timeout or session.timeout
     self.runtime:watch_stalls()

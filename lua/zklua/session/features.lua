@@ -34,7 +34,7 @@ M.FEATURES = {
 ---@field kind zklua.ServerKind|nil  nil until it has been detected
 ---@field name string|nil  of a server that is not current
 ---@field keeper boolean
----@field mixes_watches boolean|nil  the last watch event came from a server that keeps all kinds of watch on one path
+---@field mixes_watches boolean|nil  an event has shown that the connected server keeps all kinds of watch on a path
 ---@field needs_probe boolean  `kind` is unknown or may be out of date, so the next connection detects it
 ---@field is_fixed boolean  the server is zklua's own and is never probed
 ---@field runtime zklua.Runtime

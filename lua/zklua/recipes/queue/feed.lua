@@ -35,12 +35,12 @@ function Feed:listen(parent, limit)
   local function receive(listener, event)
     local name = event.path:sub(#listener.path + 2)
     if event.type == "gap" or event.type == "closed" or #self.events >= self.events_max + SPARE then
-      self:set()
-    elseif event.type == "children" and event.zxid == unconfirmed then
+      self:close_soon()
+    elseif event.type == "children" and unconfirmed and event.zxid == unconfirmed then
       unconfirmed = nil
     elseif event.type == "children" then
       self.is_unfit = true
-      self:set()
+      self:close_soon()
     elseif listener.recursive and not name:find("/", 1, true) then
       unconfirmed = name ~= "" and event.type ~= "changed" and event.zxid
       self.events[#self.events + 1] = { parent = parent, type = event.type, name = name }
@@ -58,13 +58,15 @@ function Feed:listen(parent, limit)
 end
 
 --- Closes the feed from inside the dispatch of an event, where the watches must not change.
-function Feed:set()
+function Feed:close_soon()
   if not self.is_closed then
     self.is_closed = true
     self.place.client.runtime:daemon(self.close, self)
     self.wake()
   end
 end
+
+Feed.set = Feed.close_soon -- a one-shot watch calls `set` on its target
 
 function Feed:close()
   self.is_closed = true
