@@ -5,28 +5,38 @@ local workers = require("interop.resty.workers")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
 
-local RETRY = [[
-  local item = assert(zk.client():queue("/q"):take(30))
-  zk.client().runtime:if_gone(function() ngx.log(ngx.NOTICE, "the request has ended") end)
-  ngx.log(ngx.NOTICE, "has the item")
-  repeat ngx.sleep(0.01) until ngx.shared.zklua:get("is_stalled")
-  ngx.say((select(3, item:release({ delay = 600 }))))
-]]
+local LOCATIONS = {
+  retry = [[
+    local item = assert(zk.client():queue("/q"):take(30))
+    zk.client().runtime:if_gone(ngx.log, ngx.NOTICE, "the request has ended")
+    ngx.log(ngx.NOTICE, "has the item")
+    repeat ngx.sleep(0.01) until ngx.shared.zklua:get("is_stalled")
+    ngx.say((select(3, item:release({ delay = 600 }))))
+  ]],
+  stalled = [[ ngx.say((ngx.shared.zklua:set("is_stalled", true))) ]],
+  take = [[ ngx.say(assert(zk.client():queue("/q"):take(3600)).data) ]],
+}
 
-describe("a delayed release in nginx #once", function()
-  it("continues after its request has ended", function()
-    local zookeeper = zkserver.start()
-    local way = proxy.start(zookeeper)
-    local server = workers({ workers = 1, start = ('servers = "%s", session_timeout = 40'):format(way.connect_string),
-      locations = { retry = RETRY, stalled = [[ ngx.say((ngx.shared.zklua:set("is_stalled", true))) ]] } })
-    local c = assert(zk.connect(zookeeper.connect_string))
-    finally(function()
-      c:close()
-      server:stop()
-      way:stop()
-      zookeeper:stop()
-    end)
-    local queue = c:queue("/q")
+describe("a queue in nginx #once", function()
+  local zookeeper, way, server, c, queue
+
+  before_each(function()
+    zookeeper = zkserver.start()
+    way = proxy.start(zookeeper)
+    server = workers({ workers = 1, start = ('servers = "%s", session_timeout = 40'):format(way.connect_string),
+      http = "lua_check_client_abort on;", locations = LOCATIONS })
+    c = assert(zk.connect(zookeeper.connect_string))
+    queue = c:queue("/q")
+  end)
+
+  after_each(function()
+    c:close()
+    server:stop()
+    way:stop()
+    zookeeper:stop()
+  end)
+
+  it("stores a delay after the request has ended", function()
     assert(queue:put("a"))
     local request = server:request("/retry")
     server:logs("has the item")
@@ -37,5 +47,14 @@ describe("a delayed release in nginx #once", function()
     way:resume()
     patience.eventually(zk, function() return queue:size({ state = "leased" }) == 0 end)
     assert.same({ 1, 1 }, { queue:size(), (queue:size({ state = "delayed" })) })
+  end)
+
+  it("stops waiting for a request whose client has disconnected", function()
+    local request = server:request("/take")
+    patience.eventually(zk, function() return c:count("/q-claims") == 1 end)
+    request:hang_up()
+    patience.eventually(zk, function() return c:count("/q-claims") == 0 end)
+    assert(queue:put("a"))
+    assert.equal("a\n", (server:get("/take")))
   end)
 end)

@@ -321,6 +321,19 @@ function Consumer:await(take, deadline, answered)
   self:answer(take, nil, message, code)
 end
 
+--- Ends the take of a host's request that has ended. A closure would not do: nginx clears the stack of an aborted
+--- coroutine, and with it the closure's upvalues.
+---@private
+---@param take zklua.QueueTake
+---@param off_closed fun()
+function Consumer:abandon(take, off_closed)
+  off_closed()
+  self:answer(take, nil, "CANCELLED: the request has ended", "CANCELLED")
+  if take.item then
+    take.item:_abandon()
+  end
+end
+
 --- Leases the next item. It waits for one until `deadline`, and for the server until `answered`.
 ---@param id string  of the consumer
 ---@param closed table  a flag whose reason is the message for CLOSED
@@ -345,13 +358,7 @@ function Consumer:take(id, closed, deadline, answered)
   local off_closed = closed:on(function(reason)
     self:answer(take, nil, reason, "CLOSED")
   end)
-  local off_gone = runtime:if_gone(function()
-    off_closed()
-    self:answer(take, nil, "CANCELLED: the request has ended", "CANCELLED")
-    if take.item then
-      take.item:_abandon()
-    end
-  end)
+  local off_gone = runtime:if_gone(self.abandon, self, take, off_closed)
   self:await(take, deadline, answered)
   off_closed()
   if off_gone then
