@@ -41,7 +41,7 @@ local wrong = require "zklua.base.wrong"
 local OPTIONS = { lease = "boolean", limit = "limit", id = "string", dialect = "string|table", container = "boolean",
   grace = "grace" }
 local EACH = { tasks = "count", tries = "count", pause = "seconds", wait = "seconds", grace = "grace",
-  backoff = "seconds", max_backoff = "seconds", drain = "seconds" }
+  backoff = "seconds", max_backoff = "seconds", drain = "seconds", isolate = "boolean" }
 local PUT = check.kinds({ repeatable = "boolean", priority = "version", delay = "seconds" })
 local PUT_ONE = check.kinds({ repeatable = "boolean", priority = "version", delay = "seconds", id = "string" })
 local SIZE = check.kinds({ state = "string" })

@@ -337,28 +337,79 @@ describe("queue:each with failing items", function()
     end)
   end
 
-  for _, job in ipairs({ 20, 100 }) do
-    it(("runs other items while a suspect has to wait for a job of %d s"):format(job), function()
+  describe("after a crash", function()
+    local started, beside
+
+    local function put_suspect(queue, c, data)
+      local path = assert(queue:put(data))
+      assert(c:create(path:gsub("/q/", "/q-tries/"), ("01 0x%x"):format(c:exists(path).czxid), { parents = true }))
+    end
+
+    -- The data of an item are its name and how long it runs. Records when it starts, and how many others run then.
+    local function work(queue, zk, options)
+      local began, running = zk.now(), 0
+      started, beside = {}, {}
+      options.tries, options.wait = 3, 200
+      assert(queue:each(function(item)
+        local name, seconds = item.data:match("^(%S+) (%d+)$")
+        started[name], beside[name], running = zk.now() - began, running, running + 1
+        zk.sleep(tonumber(seconds))
+        running = running - 1
+      end, options))
+    end
+
+    for _, job in ipairs({ 20, 300 }) do
+      it(("runs other items while a suspect has to wait for a job of %d s"):format(job), function()
+        program(function(queue, zk, c)
+          assert(queue:put("long " .. job))
+          put_suspect(queue, c, "suspect 0")
+          for delay = 5, 290, 5 do
+            assert(queue:put(delay .. " 0", { delay = delay }))
+          end
+          work(queue, zk, { tasks = 3 })
+          for delay = 5, 290, 5 do
+            between(delay - 0.5, delay + 1.5, started[tostring(delay)])
+          end
+          between(job, job + 0.2, started.suspect)
+          assert.equal(0, beside.suspect)
+        end)
+        assert.matches("must run alone", table.concat(logged))
+      end)
+    end
+
+    it("empties a worker whose jobs always overlap, to run the suspect", function()
       program(function(queue, zk, c)
-        local began, started, running = zk.now(), {}, 0
-        local suspect = assert(queue:put_all({ "long", "suspect" }))[2]
-        assert(c:create(suspect:gsub("/q/", "/q-tries/"), ("01 0x%x"):format(c:exists(suspect).czxid),
-          { parents = true }))
-        for data, delay in pairs({ short = 3, late = 70, last = 80 }) do
-          assert(queue:put(data, { delay = delay }))
+        assert(queue:put("first 10"))
+        put_suspect(queue, c, "suspect 0")
+        for i = 1, 30 do
+          assert(queue:put(i .. " 20"))
         end
-        assert(queue:each(function(item)
-          started[item.data], running = zk.now() - began, running + 1
-          assert.is_true(item.data ~= "suspect" or running == 1)
-          zk.sleep(item.data == "long" and job or 0)
-          running = running - 1
-        end, { tasks = 3, tries = 3, wait = 200 }))
-        between(3, 3.2, started.short)
-        between(job, job + 0.2, started.suspect)
-        assert.is_true(started.last > started.suspect) -- in the end, the worker empties itself
+        work(queue, zk, { tasks = 2 })
+        between(30, 110, started.suspect)
+        assert.equal(0, beside.suspect)
       end)
     end)
-  end
+
+    it("starts other items, but no other suspect, once a suspect has run for a minute", function()
+      program(function(queue, zk, c)
+        put_suspect(queue, c, "hung 150")
+        put_suspect(queue, c, "suspect 0")
+        assert(queue:put("other 0"))
+        work(queue, zk, { tasks = 3 })
+        between(60, 62, started.other)
+        between(150, 151, started.suspect)
+      end)
+    end)
+
+    it("runs suspects like other items with isolate = false", function()
+      program(function(queue, zk, c)
+        put_suspect(queue, c, "a 100")
+        put_suspect(queue, c, "b 100")
+        work(queue, zk, { tasks = 2, isolate = false })
+        between(0, 0.2, math.max(started.a, started.b))
+      end)
+    end)
+  end)
 
   it("does not run items alone that have failed or were released without a crash", function()
     program(function(queue, zk)

@@ -86,7 +86,7 @@ local function work(queue, item, fn, options)
   if tries and before >= tries then
     return put_aside(item, ("tried %d times%s"):format(before,
       item._is_suspect and "; the last worker was killed, or lost its session" or " without being acknowledged"))
-  elseif item.lost and (not admit(item) or item._is_suspect and queue:_is_closed()) then
+  elseif item.lost and (not admit(item, options.isolate ~= false) or item._is_suspect and queue:_is_closed()) then
     return item:_release_unused()
   elseif tries or options.backoff then
     local ok, message, code = settle(item, counts.store, before + 1, true)
