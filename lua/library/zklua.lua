@@ -2812,9 +2812,9 @@ function Queue:peek(options) end
 --- executable exits with status 1, even if a later attempt succeeded. Returning nil and a message does not cause that.
 ---
 --- With `tries` or `backoff`, an attempt is counted when it starts, across all consumers, and `item.tries` is its
---- number. It counts if the consumer is killed or loses its
---- session, because the item may be the cause. It does not count if the consumer is cancelled, or if the session
---- survives a lapse (see `zklua.Grace`). With `lease = false` an item
+--- number. It counts if `fn` releases the item itself, also with a delay. It counts if the consumer is killed or loses its
+--- session, because the item may be the cause. It does not count if the consumer is cancelled, if it fails during a
+--- `drain`, or if the session survives a lapse (see `zklua.Grace`). With `lease = false` an item
 --- is never retried: a failed item is dead-lettered, and an item that may have been lost (see `take`) is logged.
 ---
 --- An item whose counted attempt has ended in a crash or a session expiry runs alone next time: the client first
@@ -2830,7 +2830,8 @@ function Queue:peek(options) end
 ---
 --- With `drain`, SIGTERM closes the handle. At the time limit or a second signal, `each` is cancelled. Several such
 --- calls return together, and then the signal takes effect: later waits return CANCELLED, and `zklua` exits by SIGTERM.
---- Under systemd, set `KillMode=mixed` and a `TimeoutStopSec` that is 15 s longer. The option raises an error in nginx,
+--- Put any clean-up in `zk.shield`. Under systemd, set `KillMode=mixed`, so that child processes can finish too, and a
+--- `TimeoutStopSec` that is 15 s longer. The option raises an error in nginx,
 --- and in `zklua` if the program handles SIGTERM itself.
 ---
 --- Do not call `coroutine.yield` in `fn`: it does not reach a generator around `each`, and suspends `fn` forever. In a
@@ -2913,7 +2914,7 @@ function Item:done() end
 ---@class zklua.ReleaseOptions
 ---@field delay number|nil  seconds before the item can be taken again; default: no delay
 
---- Requeues the item immediately, in its original position. A consumer sees it again when it next lists the queue, so
+--- Requeues the item: by default immediately, in its original position. A consumer sees it again when it next lists the queue, so
 --- later items may be delivered first. With `lease = false` it goes to the end of the queue instead, and after
 --- CONNECTIONLOSS it may have been requeued. Releasing an item that is already finished or lost is harmless.
 ---

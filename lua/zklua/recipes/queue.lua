@@ -261,7 +261,11 @@ function Queue:each(fn, options)
     settings[name] = options[name]
   end
   settings.grace = graces.of_function(self._client, options.grace, self._grace)
-  return drain(runtime, options.drain, function() self:close() end, workers.each, runtime, self, fn, settings)
+  local function stop()
+    settings.is_draining = true
+    self:close()
+  end
+  return drain(runtime, options.drain, stop, workers.each, runtime, self, fn, settings)
 end
 
 --- Counts the items, or those in `options.state`.

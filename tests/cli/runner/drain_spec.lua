@@ -78,6 +78,18 @@ for _, host in ipairs({ "zklua", child.INTERPRETER }) do
       expect("returned true", "c0")
     end)
 
+    it("does not count a failure after the signal, which may have caused it", function()
+      terminate([[each(3600, function(item) job(item) return nil, "the command was terminated" end)]])
+      finish_job("a")
+      expect("returned true", "a0 b0 c0")
+    end)
+
+    it("lets shielded code clean up afterwards", function()
+      terminate([[each(3600) zk.shield(function() print("cleanup " .. c:create("/flushed", "")) end) zk.sleep(3600)]])
+      finish_job("a")
+      expect("cleanup /flushed", "b0 c0")
+    end)
+
     it("requeues the item at the limit", function()
       terminate("each(0.05)")
       expect("returned CANCELLED", "a0 b0 c0")

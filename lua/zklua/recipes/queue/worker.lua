@@ -112,17 +112,26 @@ local function work(queue, item, fn, options)
   else
     client.connection:log("warning", told)
   end
-  if not item.lost or tries and item.tries >= tries then
+  if options.drain then
+    client.runtime:sleep(0) -- the signal that has stopped the function's command may not have been read yet
+  end
+  if options.is_draining and item.lost then
+    return uncount(item, before)
+  elseif not item.lost or tries and item.tries >= tries then
     return put_aside(item, why)
   elseif options.backoff then -- the delay is stored first, so that it survives a crash during the pause
     local pause = math.max(0, options.pause or 0)
     item:release({ delay = pause + backoff(options, before + 1) }) -- after a TIMEOUT it continues in the background
-    client.runtime:sleep(pause)
+    queue._closed:wait(pause)
     return true
   elseif item._is_running then -- a crash during the pause is not this item's
     item._is_running = not counts.store(item, item._count)
   end
-  client.runtime:sleep(options.pause or PAUSE)
+  if options.drain then
+    queue._closed:wait(options.pause or PAUSE)
+  else
+    client.runtime:sleep(options.pause or PAUSE)
+  end
   return item:release()
 end
 
