@@ -12,6 +12,7 @@ local retry = require "zklua.contender.retry"
 local WAITERS_PER_ITEM, TURN_MAX = 4, 16
 local TAKE_MAX = 1 -- seconds after which another consumer's `take` ticket no longer counts
 local REDRAW = 1 -- seconds before a deleted ticket is replaced, so that `deleteall` of the queue can finish
+local REFUSED = 30 -- seconds without tickets after the server has rejected one, as for an ACL or a quota
 local IDLE_FROM = 2 ^ 40 -- above all sequence numbers
 
 ---@class zklua.QueueTickets
@@ -26,7 +27,7 @@ local IDLE_FROM = 2 ^ 40 -- above all sequence numbers
 ---@field redraws_at number|nil  when to replace a ticket that the view lacks
 ---@field private has_waited boolean|nil
 ---@field private uses integer  tickets since it got that number
----@field private is_refused boolean|nil  the server has rejected a ticket
+---@field private refused_until number|nil
 local Tickets = { FILTER = { prefix = "~" } }
 Tickets.__index = Tickets
 
@@ -66,7 +67,7 @@ end
 ---@return string|nil message, string|nil code
 function Tickets:draw(count)
   local view, kind = self.view, count and "take" or "idle"
-  if self.kind == kind or self.is_refused then
+  if self.kind == kind or view.place.client.runtime:now() < (self.refused_until or 0) then
     return
   end
   self:leave()
@@ -96,8 +97,8 @@ function Tickets:draw(count)
     view.tickets[node.name] = Tickets.key(node.name)
   elseif retry.passes(client, code) or code == "NOTCONNECTED" then
     return message, code
-  else
-    self.is_refused = code ~= "NODEEXISTS"
+  elseif code ~= "NODEEXISTS" then
+    self.refused_until = client.runtime:now() + REFUSED
   end
 end
 
