@@ -15,7 +15,6 @@ local jitter = require "zklua.base.jitter"
 local paths = require "zklua.base.path"
 local wrong = require "zklua.base.wrong"
 
-local ID_MAX = 200 -- bytes
 local STALE_MIN, SWEPT_MAX = 16, 256 -- ids beyond twice the items that start a sweep, and ids that one sweep examines
 
 ---@class zklua.QueueId
@@ -24,14 +23,14 @@ local STALE_MIN, SWEPT_MAX = 16, 256 -- ids beyond twice the items that start a 
 ---@field item string  its name
 ---@field czxid number|nil  of the item
 
-local ids = {}
+local ids = { MAX = 200 } -- bytes
 
 ---@param place zklua.QueuePlace
 ---@param id string
 ---@return string path
 function ids.path(place, id)
-  if #id == 0 or #id > ID_MAX then
-    wrong(("id must have 1 to %d bytes, not %d"):format(ID_MAX, #id))
+  if #id == 0 or #id > ids.MAX then
+    wrong(("id must have 1 to %d bytes, not %d"):format(ids.MAX, #id))
   end
   return place.ids .. "/id-" .. id:gsub("[^A-Za-z0-9._-]", function(byte) return ("%%%02X"):format(byte:byte()) end)
 end
@@ -159,7 +158,12 @@ function ids.complete(place, id, item, deadline)
   local nodes = place.client:read_parts({ { "get", id.link }, { "get", place.ids }, { "get", place.items } }, limit)
   if nodes and nodes[1].stat then
     ids.create(transaction, id.path, item, nodes[1].stat.czxid)
-    transaction:commit({ deadline = deadline, fail_fast = true, repeatable = by_caller })
+    local _, _, code = transaction:commit({ deadline = deadline, fail_fast = true, repeatable = by_caller })
+    if code == "NOAUTH" and not place.cannot_link then
+      place.cannot_link = true
+      place.client.connection:log("warning", ("this producer lacks permission to delete below %s and its child new; "
+        .. "grant it, or each acknowledgement reads all waiting ids"):format(place.ids))
+    end
   end
   local all, queue = nodes and nodes[2].stat, nodes and nodes[3].stat
   if all and all.children_count / 2 > STALE_MIN + 2 * (queue and queue.children_count or 0) then

@@ -1,7 +1,7 @@
 --- Counts the attempts at an item in `PATH-tries/NAME`.
 ---
---- The data are the count and the item's czxid, since names can repeat. A count that was created with its item needs no
---- czxid. While an attempt runs, the count has a leading zero, which older releases read too. An item that has
+--- The data are the count and the item's czxid, since names can repeat. A count that is created with its item first has 0
+--- there. While an attempt runs, the count has a leading zero, which older releases read too. An item that has
 --- that mark when it is taken is a suspect: it was running when its worker died. It runs alone, so that
 --- a further crash counts for no other item.
 local by_caller = require "zklua.base.by_caller"
@@ -21,7 +21,7 @@ local tries = {}
 function tries.load(item, node)
   local count, czxid = stored.text(node.data or ""):match("^(%d+)%s+(%S+)$")
   item._is_retry = node.stat and node.stat.czxid == item._czxid
-  count = count and (item._is_retry or czxid == core.format_zxid(item._czxid)) and count or "0"
+  count = (czxid == core.format_zxid(item._czxid) or item._is_retry and czxid == core.format_zxid(0)) and count or "0"
   item.tries, item._is_suspect = math.min(tonumber(count) or 0, TRIES_MAX), count:find("^0%d") ~= nil
   item._count, item._counted = item.tries, node.data and paths.child(item._place.tries, item._node.name)
 end
