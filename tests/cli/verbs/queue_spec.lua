@@ -106,6 +106,11 @@ describe("zklua queue #once", function()
       end)
     end
 
+    it("retries all of them with --all, as in 0.5, and warns that it ignores a name", function()
+      assert.matches("ignores the named", select(2, run(0, "retry --all /q", letters[1].path)), 1, true)
+      assert.equal("", dead())
+    end)
+
     it("discards all of them, and no waiting item", function()
       run(0, "put /q e")
       run(0, "discard --all /q")

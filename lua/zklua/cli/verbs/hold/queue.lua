@@ -168,10 +168,10 @@ return {
   options = container.options("persistent", {
     { "-n --nonblock", "take: do not wait if the queue is empty" },
     { "-w --wait TIME", "take: wait at most TIME for an item, such as 30, 15m or 2h" },
-    { "-a --all", "take: keep taking items, one at a time; discard: all dead letters" },
+    { "-a --all", "take: keep taking items, one at a time; retry, discard: all dead letters" },
     { "-t --tries N", "take: dead-letter an item after N failed attempts (default: never)" },
     { "--backoff TIME", "take: retry a failed item after about TIME, doubled for each further failure" },
-    { "--max-backoff TIME", "take: the longest such delay (default: 1h, or --backoff if that is longer)" },
+    { "--max-backoff TIME", "take: the longest such delay (default: 1h, or the first delay if that is longer)" },
     { "--drain TIME", "take: on SIGTERM, give the running COMMAND up to TIME to finish" },
     { "-p --priority N", "put: the priority, 0 to 999; lower numbers are taken first (default: 100)" },
     { "-d --delay TIME", "put: make the item available only after TIME" },
@@ -201,7 +201,8 @@ With --drain, SIGTERM stops the worker from taking items, and the running COMMAN
 about its item as usual. After TIME, or at a second signal, COMMAND is signalled, and the item is
 requeued without counting the attempt. With --all, zklua then exits by SIGTERM in either case. Signal
 only zklua, not its process group: a COMMAND that aborts with status 0 would complete its item. Under
-systemd, set KillMode=mixed, and a TimeoutStopSec longer than TIME.
+systemd, set KillMode=mixed, and a TimeoutStopSec 15 s longer than TIME. zklua waits for a COMMAND that
+ignores the signal.
 
 `queue retry PATH ITEM...` and `queue discard PATH ITEM...` act only on the named dead letters. ITEM
 is a path that `queue failed` prints, or its last component. If one is unknown, nothing is changed

@@ -1,7 +1,7 @@
 --- Validates the options of `queue` that apply to one action only, before anything connects or changes.
 local duration = require "zklua.cli.display.duration"
+local ids = require "zklua.recipes.queue.ids"
 
-local ID_MAX = 200 -- bytes
 local WORKER_TIMES = { "backoff", "max_backoff", "drain" }
 --- The other actions ignore these where they do not apply, and released scripts may rely on that.
 local NOT_FOR_DISCARD = { "nonblock", "wait", "tries", "priority", "delay" }
@@ -45,8 +45,8 @@ local function check_id(args)
     return nil
   elseif args.action ~= "put" then
     return "--id applies only to `queue put`"
-  elseif #args.id == 0 or #args.id > ID_MAX then
-    return ("invalid --id: expected 1 to %d bytes, got %d"):format(ID_MAX, #args.id)
+  elseif #args.id == 0 or #args.id > ids.MAX then
+    return ("invalid --id: expected 1 to %d bytes, got %d"):format(ids.MAX, #args.id)
   elseif args.data[2] then
     return ("--id requires exactly one item, got %d"):format(#args.data)
   end
@@ -62,7 +62,7 @@ local function read_names(args)
     table.insert(args.data, name)
   end
   args.names = args.data[1] and args.data
-  if args.names and args.all then
+  if args.names and args.all and args.action == "discard" then -- 0.5 accepted both for `retry`
     return "name the dead letters or use --all, not both"
   end
 end
