@@ -145,7 +145,10 @@ describe("a backup over HTTP #once", function()
     source = apache.ensemble(2, { ours = { true }, build = java.REFERENCE, config = CONFIG })
     assert.equal("follower", source.servers[1]:mode())
     assert.equal(200, visitor.at(admin_port(source.servers[1])):get(backup.PATH, backup.SUPER).status)
-    fill(source.servers[1].connect_string, BATCH)
+    -- An Apache leader logs a wrong digest for a setACL of "/" if it has yet to apply a create below "/". Only its own
+    -- replies show that it has.
+    fill(source.servers[2].connect_string, BATCH)
+    source:wait_same_zxid()
     local file, name, number = back_up_under_load(source.servers[1])
     verify(restart_from(ours, file, name), number, BATCH)
   end)
