@@ -194,7 +194,7 @@ function M.attach(Client)
   ---@param list string[]  paths
   ---@param options zklua.GetOptions  a `watch` needs one request for each node
   ---@param with_stats boolean|nil  each listing comes with its node's `stat`
-  ---@return { listing: zklua.core.Listing|nil, code: string|nil }[]|nil, string|nil message, string|nil code
+  ---@return { listing: zklua.core.Listing?, stat: zklua.Stat?, code: string? }[]|nil, string? message, string? code
   function Client:listings(list, options, with_stats)
     local operations = {}
     for i, path in ipairs(list) do

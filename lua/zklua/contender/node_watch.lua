@@ -38,7 +38,7 @@ local function follow(held)
     if watching then
       wake:wait()
     end
-    if rawget(held, "_is_unsure") then -- the event is probably of its own delete, whose reply has come with it
+    if rawget(held, "_is_unsure") then -- a queue item that is being deleted; that reply comes with the event
       client.runtime:sleep(0)
     end
     for _, path in ipairs(held._node.reusable and held:_paths() or {}) do

@@ -15,7 +15,7 @@
 --- `each` (worker.lua) repeats take and acknowledge, counts attempts (tries.lua) and isolates crashes (admit.lua).
 ---
 --- Requests: 1 to put; 2 to take a batch, and 2 more among other consumers; 2 to acknowledge. An id adds 2 to
---- the put and 2 to the acknowledgement.
+--- the put, 2 to the acknowledgement, and 1 to that of each earlier item. A delayed retry takes up to about 10.
 local added_argument = require "zklua.base.added_argument"
 local api = require "zklua.base.api"
 local aside = require "zklua.recipes.queue.aside"

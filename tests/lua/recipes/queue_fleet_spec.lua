@@ -98,6 +98,10 @@ describe("a fleet of queue workers", function()
     return longest
   end
 
+  local function at_least(limit, value)
+    assert.is_true(value >= limit, ("%g is below %g"):format(value, limit))
+  end
+
   local function at_most(limit, value)
     assert.is_true(value <= limit, ("%g is above %g"):format(value, limit))
   end
@@ -125,7 +129,7 @@ describe("a fleet of queue workers", function()
       local requests, names, items = measure(1)
       at_most(1600, names)
       at_most(10, requests)
-      at_most(items, 8 * count)
+      at_least(8 * count, items)
     end)
   end
 
@@ -149,7 +153,7 @@ describe("a fleet of queue workers", function()
       counts[one.by] = (counts[one.by] or 0) + 1
     end
     for number = 1, 12 do
-      at_most(counts[number] or 0, 2)
+      at_least(2, counts[number] or 0)
     end
   end)
 

@@ -293,6 +293,18 @@ describe("queue:each with failing items", function()
     end)
   end)
 
+  it("forgets the requeued items that other clients have removed", function()
+    program(function(queue, _, c)
+      assert(queue:put("first"))
+      for _ = 1, 400 do
+        assert(queue:put("next"))
+        local item = assert(queue:take())
+        assert(item:release() and c:delete(item.path))
+        between(0, 140, queue._consumer.supply.view.requeued_count)
+      end
+    end)
+  end)
+
   it("retries an item although new ones keep coming", function()
     program(function(queue, zk)
       local runs = 0

@@ -123,12 +123,12 @@ end
 
 --- Claims all of `names` or none, and deletes the consumer's ticket, in one transaction.
 ---@param names string[]
----@param ids string[]  of the consumers, one for each name
+---@param consumer_ids string[]  one for each name
 ---@param ticket zklua.Ephemeral|nil
 ---@param is_assigned boolean|nil  a race is unlikely, so the read of the items is pipelined
 ---@return zklua.ClaimOutcome|nil outcome, string|nil message, string|nil code
-function Claims:make(names, ids, ticket, is_assigned)
-  local ready, message, code = self:prepare(ids[1])
+function Claims:make(names, consumer_ids, ticket, is_assigned)
+  local ready, message, code = self:prepare(consumer_ids[1])
   if ready == nil then
     return nil, message, code
   elseif not ready or not self.worker.session.alive then
@@ -138,7 +138,7 @@ function Claims:make(names, ids, ticket, is_assigned)
   local client, place, worker, claims = self.client, self.place, self.worker --[[@as table]], {}
   local transaction = generations.add_checks(client:transaction():check(worker.path), place, self.generation)
   for i, name in ipairs(names) do
-    claims[i] = self:node(name, self:proof(ids[i]))
+    claims[i] = self:node(name, self:proof(consumer_ids[i]))
     transaction:create(claims[i].path, claims[i].proof, { ephemeral = true }):check(paths.child(place.items, name))
   end
   if ticket then
@@ -164,7 +164,7 @@ function Claims:make(names, ids, ticket, is_assigned)
   elseif code ~= "NOAUTH" or paths.parent(failed) ~= place.items then
     return nil, message, code
   elseif paths.name(failed) ~= names[1] then -- the items before it are delivered first
-    return self:make({ names[1] }, ids, ticket)
+    return self:make({ names[1] }, consumer_ids, ticket)
   else
     outcome.unreadable = names[1]
   end
@@ -173,10 +173,10 @@ end
 
 --- Reads the items of new claims. Each result has a lease or an error, or is empty if the item has gone.
 ---@param outcome zklua.ClaimOutcome
----@param ids string[]
+---@param consumer_ids string[]
 ---@param consumer zklua.QueueConsumer
 ---@return zklua.OpenedItem[]|nil results, string|nil message, string|nil code
-function Claims:open(outcome, ids, consumer)
+function Claims:open(outcome, consumer_ids, consumer)
   local client, place, opened, results, message, code = self.client, self.place, {}, nil, nil, nil
   if outcome.reading then
     results, message, code = select(2, assert(outcome.reading:wait()))
@@ -189,7 +189,7 @@ function Claims:open(outcome, ids, consumer)
     if read and read.data and mine.data == claim.proof then
       local ids_stat = results[#results].stat
       claim.czxid = mine.stat.czxid
-      opened[i] = { item = leases.new(place, { claim = claim, worker = self.worker.path, id = ids[i],
+      opened[i] = { item = leases.new(place, { claim = claim, worker = self.worker.path, id = consumer_ids[i],
         generation = self.generation, path = path, node = read, tries = results[3 * i], consumer = consumer,
         may_have_id = ids_stat and ids_stat.pzxid >= read.stat.czxid }) }
     else

@@ -91,12 +91,7 @@ end
 --- Leaves an item to other consumers. nil ends that for all items.
 ---@param name string|nil
 function Consumer:skip(name)
-  local view = self.supply.view
-  view:invalidate()
-  view.skipped = name and view.skipped or {}
-  if name then
-    view.skipped[name] = true
-  end
+  self.supply.view:skip(name)
   self:rouse()
 end
 
@@ -161,13 +156,13 @@ end
 ---@param names string[]
 ---@return any message, string|nil code
 function Consumer:serve(takes, names)
-  local supply, ids, outcome = self.supply, {}, nil
+  local supply, consumer_ids, outcome = self.supply, {}, nil
   for i = 1, #names do
-    ids[i] = takes[i].id
+    consumer_ids[i] = takes[i].id
   end
   local are_due, message, code = supply.view:confirm_due(names)
   if are_due then
-    outcome, message, code = self.claims:make(names, ids, supply.tickets.node, supply.tickets.kind == "take")
+    outcome, message, code = self.claims:make(names, consumer_ids, supply.tickets.node, supply.tickets.kind == "take")
   end
   if not outcome then
     return message, code
@@ -177,7 +172,7 @@ function Consumer:serve(takes, names)
   ---@type zklua.OpenedItem[]|nil
   local results = { outcome.unreadable and self.claims:unreadable(outcome.unreadable, "NOAUTH") }
   if outcome.claims[1] then
-    results, message, code = self.claims:open(outcome, ids, self)
+    results, message, code = self.claims:open(outcome, consumer_ids, self)
   end
   self:hand_out(takes, results or {})
   return message, code
@@ -217,8 +212,9 @@ function Consumer:step()
   elseif view.is_unmarked and next(view.claimed) then -- the mark deletes the claims that an earlier queue has left
     view.is_unmarked, generation, message, code = false, generations.read(view.place)
   end
-  if code or generation and generation.has_freed or not has_listed and not (view.feed and self.overdue:empty()) then
-    view:invalidate() -- only a listing proves that the queue is empty
+  local is_current = has_listed or view.feed and self.overdue:empty() -- only a listing confirms EMPTY
+  if code or not is_current or generation and generation.has_freed then
+    view:invalidate()
     return message, code
   elseif has_listed and not view:free(1)[1] then
     self.checked = newest

@@ -95,7 +95,7 @@ local function state_of(item, limit)
   return has_item and "held" or "missing"
 end
 
--- One step of `finish`.
+-- One step of `remove`.
 ---@param item zklua.QueueItem
 ---@param limit zklua.CallOptions
 ---@param how zklua.QueueFinish
@@ -119,7 +119,7 @@ local function try(item, limit, how, needs_look)
   return delete(item, limit, how, id)
 end
 
--- Finds out what has become of a transaction whose caller has left. The next `finish` reports a success.
+-- Finds out what has become of a transaction whose caller has left. The next `remove` reports a success.
 ---@param item zklua.QueueItem
 ---@return nil
 local function settle(item)
@@ -164,7 +164,7 @@ end
 ---@param item zklua.QueueItem
 ---@param how zklua.QueueFinish
 ---@return boolean|nil done, string|nil message, string|nil code
-local function finish(item, how)
+local function remove(item, how)
   local client = item._client
   local limit, needs_look = { deadline = client:never() }, not how.is_new
   if item._settling and not item._over then
@@ -198,7 +198,7 @@ local function finish(item, how)
   return item:_gone()
 end
 
--- As `finish`, for the program: true also if another client has deleted the item.
+-- As `remove`, for the program: true also if another client has deleted the item.
 ---@param item zklua.QueueItem
 ---@param how zklua.QueueFinish
 ---@return true|nil, string|nil message, string|nil code
@@ -206,7 +206,7 @@ local function conclude(item, how)
   if item._released and not item._over then -- its release continues in the background
     return nil, ("LOST: item %s was released"):format(item._path), "LOST"
   end
-  local done, message, code = finish(item, how)
+  local done, message, code = remove(item, how)
   if done ~= nil then
     return true
   elseif code == "LOST" and not item._over and not item._has_releaser then
@@ -241,9 +241,9 @@ end
 ---@param item zklua.QueueItem
 ---@return table|nil taken, string|nil message, string|nil code
 local function take_for_good(item)
-  local done, message, code = finish(item, { needs_proof = true, is_new = true })
+  local done, message, code = remove(item, { needs_proof = true, is_new = true })
   while done == nil and item._is_unsure and not item._over do
-    done, message, code = finish(item, { needs_proof = true })
+    done, message, code = remove(item, { needs_proof = true })
   end
   local session = item._node.session
   if done then
@@ -256,4 +256,4 @@ local function take_for_good(item)
   return nil, message, code ~= "LOST" and code or nil
 end
 
-return { remove = finish, conclude = conclude, take_for_good = take_for_good }
+return { remove = remove, conclude = conclude, take_for_good = take_for_good }

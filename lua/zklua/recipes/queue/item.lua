@@ -24,13 +24,13 @@ local SHORT = 0.2 -- seconds; a shorter job is not worth a watch on its claim, w
 ---@field _count integer  `tries`, which the program may change
 ---@field _counted string|nil  the path of the node that counts its attempts
 ---@field _is_running boolean|nil  this client has marked that count; see tries.lua
----@field _is_suspect boolean|nil
+---@field _is_suspect boolean|nil  it had that mark when it was taken
 ---@field _is_retry boolean|nil  it was requeued with a delay and a count
 ---@field _on_end fun()|nil
 ---@field _is_unsure boolean|nil  a delete may have been applied
 ---@field _has_releaser boolean|nil  the library releases it if the program does not
----@field _is_unused boolean|nil
----@field _is_removed boolean|nil
+---@field _is_unused boolean|nil  it was released before the program saw it
+---@field _is_removed boolean|nil  this client has deleted its node
 ---@field _is_unreported boolean|nil  no caller has been told of the removal
 ---@field _settling zklua.Task|nil  finds out whether that delete was applied
 local Item = {} -- of a lease: a Held
@@ -69,7 +69,7 @@ function Item:_end()
   end
 end
 
---- While a transaction that deletes the claim is unsettled, a missing claim is no loss: `finish` decides.
+--- While a transaction that deletes the claim is unsettled, a missing claim is no loss: finish.lua decides.
 ---@param message string
 function Item:_lose(message)
   if not self._over and not (self._is_unsure and self._node.session.alive) then

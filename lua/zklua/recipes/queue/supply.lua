@@ -66,7 +66,7 @@ function Supply:update(wanted)
   if tickets.count or not (self.client.runtime:now() < self.contended_until and view:free(2)[2]) then
     return view:update(self:limit(), needed)
   end
-  view.probed_at = -math.huge
+  view:probe_next()
   local updating = self.client.runtime:daemon(view.update, view, self:limit(), needed) -- pipelined behind the ticket
   local why, failure = tickets:draw(wanted)
   local _, has_listed, message, code = assert(updating:wait())
@@ -96,12 +96,13 @@ function Supply:choose(wanted, is_impatient)
   self.stall_times, self.has_rivals, self.stalled = stall_times, has_rivals, now >= self.stalls_at and names or nil
   local first = 1
   if not free[1] then
-    return view:rewind() and {} or nil
+    return view:rewind() and {} or nil -- a new round may bring requeued items back
   elseif tickets.count and free[ahead + 1] and not self.stalled then
     first, wanted = ahead + 1, math.min(wanted, tickets.count)
   elseif ahead > 0 and not (self.stalled or is_impatient) then
-    self.contended_until = free[ahead + SURGE] and now + CONTENDED or 0
-    return free[ahead + SURGE] and {}
+    local is_surge = free[ahead + SURGE] ~= nil -- it then draws a `take` ticket instead of waiting
+    self.contended_until = is_surge and now + CONTENDED or 0
+    return is_surge and {} or nil
   end
   return { (table.unpack or unpack)(free, first, math.min(#free, first + wanted - 1)) }
 end
@@ -118,7 +119,7 @@ function Supply:settle(outcome)
     self.tickets:evict(outcome.claims[1] and (self.stalled or self.tickets.expired) or {})
   elseif outcome.taken then
     view:taken(outcome.taken)
-    view.probed_at = -math.huge
+    view:probe_next()
   elseif outcome.is_stale then
     view:rewind()
     view:invalidate()

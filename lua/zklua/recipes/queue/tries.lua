@@ -1,9 +1,9 @@
 --- Counts the attempts at an item in `PATH-tries/NAME`.
 ---
---- The data are the count and the item's czxid, since names can repeat. A count that is created with its item first has 0
---- there. While an attempt runs, the count has a leading zero, which older releases read too. An item that has
---- that mark when it is taken is a suspect: it was running when its worker died. It runs alone, so that
---- a further crash counts for no other item.
+--- The data are the count and the item's czxid, since names can repeat. A count that is created with its item first
+--- has the czxid 0. While an attempt runs, the count has a leading zero, which older releases read too. An item that
+--- has that mark when it is taken is a suspect: it was running when its worker died. It runs alone, so that a further
+--- crash counts for no other item.
 local by_caller = require "zklua.base.by_caller"
 local core = require "zklua.core"
 local paths = require "zklua.base.path"

@@ -4,6 +4,9 @@
 --- A view starts as a listing. An idle consumer keeps it current with a feed of watch events. A busy one would get all
 --- events of the fleet, so it probes instead: one request lists the claims, and tests whether the next items exist.
 --- Probes miss urgent and requeued items, so the listing expires; that of a long queue later, since it costs more.
+---
+--- An item that this client has requeued is left out for the rest of the round, which ends when no other item is free
+--- or ROUND items are finished.
 local clock = require "zklua.recipes.queue.clock"
 local Feed = require "zklua.recipes.queue.feed"
 local items = require "zklua.recipes.queue.items"
@@ -13,7 +16,7 @@ local sequence = require "zklua.base.sequence"
 local sorted_set = require "zklua.base.sorted_set"
 local Tickets = require "zklua.recipes.queue.tickets"
 
-local KEPT_MIN, KEPT_SHARE = 256, 1 / 8 -- free items kept from a listing: so many, and this share of the queue
+local KEPT_MIN, KEPT_SHARE = 256, 1 / 8 -- free items kept from a listing: the sum of these items and this share
 local FRESH, FRESH_EACH = 0.1, 1e-4 -- seconds for which a listing is used: at least, and for each name
 local PROBED = 0.05 -- seconds after which even an uncontended consumer probes, to notice tickets
 local WINDOW_MIN = 6 -- names in a probe
@@ -29,11 +32,11 @@ local ROUND = 128 -- finished items after which the requeued ones get another tu
 ---@field changes number  children of both parents that were ever created or deleted
 ---@field events_max number  events that cost as much as a listing
 ---@field private expires number
----@field probed_at number
+---@field private probed_at number
 ---@field is_unmarked boolean|nil  see generation.lua
 ---@field private ready string[]  the first item is last, where it is cheap to remove
 ---@field claimed table<string, true>
----@field skipped table<string, true>  items that this consumer cannot run now
+---@field private skipped table<string, true>  items that this consumer cannot run now
 ---@field private later zklua.SortedSet  delayed items, by due time
 ---@field private known table<string, table|true>  with a feed: the names in `ready`, and the entries of `later`
 ---@field private beyond number  the first due time beyond HORIZON
@@ -43,7 +46,7 @@ local ROUND = 128 -- finished items after which the requeued ones get another tu
 ---@field private requeued_count integer
 ---@field private finished integer  items that it has finished in this round
 ---@field private size integer
----@field private share number  of its time for which the next listing is used; a fleet must not list in step
+---@field private share number  random for the first listing, which it shortens; a fleet must not list in step
 ---@field private window number  names to probe
 ---@field private is_one_shot boolean|nil  see `is_unfit` in feed.lua
 local View = {}
@@ -65,6 +68,20 @@ end
 --- Makes the next update list the queue.
 function View:invalidate()
   self.expires = 0
+end
+
+--- Makes the next update probe, or list the queue.
+function View:probe_next()
+  self.probed_at = -math.huge
+end
+
+--- Leaves an item to other consumers. nil ends that for all items.
+---@param name string|nil
+function View:skip(name)
+  self.expires, self.skipped = 0, name and self.skipped or {}
+  if name then
+    self.skipped[name] = true
+  end
 end
 
 --- Lets all other items go before this one, so that items which always fail block no others.

@@ -2,6 +2,7 @@
 ---
 --- While a command runs, the front process defers the signal and sends a notice (src/main/supervisor/front.h). At other
 --- times, even while a command starts, the signal cancels the main task. So the worker runs in a task of its own.
+--- task/drain.lua does the same for `queue:each`, where no front process receives the signal first.
 local reasons = require "zklua.base.reasons"
 local uv = require "luv"
 
