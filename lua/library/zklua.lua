@@ -2789,7 +2789,8 @@ function Queue:peek(options) end
 ---  must support delays (see `zklua.QueueDialect`); default: no delay
 ---@field max_backoff number|nil  the longest such delay; default 3600, or the first delay if that is longer
 ---@field drain number|nil  at SIGTERM, seconds for which the items in progress may continue; default: they are cancelled
----@field isolate boolean|nil  false: after a crash, items do not run alone; default true
+---@field isolate number|nil  seconds of each attempt during which an item that was running in a crash is kept apart from
+---  others; at least the time of a job, or 0 for no isolation; default 300
 ---@field wait number|nil  return `true` after this many seconds without an item, once the server has confirmed
 ---  that none is ready; default: no limit
 ---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
@@ -2818,11 +2819,10 @@ function Queue:peek(options) end
 --- is never retried: a failed item is dead-lettered, and an item that may have been lost (see `take`) is logged.
 ---
 --- An item whose counted attempt has ended in a crash or a session expiry runs alone next time: the client first
---- finishes its other items of this queue, and starts none for the attempt's first 60 s. If they need more than a second,
---- it logs a warning and leaves the item to other consumers, until it is idle or finishes an item 30 to 60 s later. Then
---- it waits up to twice as long as its items have taken meanwhile, and otherwise repeats this. So an item that crashes its
---- worker costs each neighbour one attempt. If that was the neighbour's last, it is dead-lettered too. Two such items never run
---- together in one client: set `isolate = false` if jobs never end, or wait for each other.
+--- finishes its other items of this queue, and starts none meanwhile. If they need more than a second, it first leaves
+--- the item to other consumers for 30 to 60 s, or until it is idle. So an item that crashes its worker costs each neighbour
+--- one attempt. If that was the neighbour's last, it is dead-lettered too. An attempt that has run for `isolate` seconds
+--- may have hung, so it holds no item back any longer.
 ---
 --- After `queue:close()`, `each` returns `true` once the items in progress are complete. If it is cancelled, it
 --- requeues them, even if `fn` returns normally after an interrupted wait. Call `item:done()` to mark such an item

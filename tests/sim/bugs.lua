@@ -254,7 +254,7 @@ function Held:_lose_because(reason)
     name = "suspect-not-alone", trial = "queue_fleet",
     what = "an item that was running in a crash runs beside others",
     { file = "lua/zklua/recipes/queue/admit.lua",
-      from = "local suspect = isolates and", to = "local suspect = false and" },
+      from = "local suspect = isolate > 0 and", to = "local suspect = false and" },
   },
   -- Barriers, members, values, streams ------------------------------------------------------------
   {

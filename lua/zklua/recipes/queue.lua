@@ -41,7 +41,7 @@ local wrong = require "zklua.base.wrong"
 local OPTIONS = { lease = "boolean", limit = "limit", id = "string", dialect = "string|table", container = "boolean",
   grace = "grace" }
 local EACH = { tasks = "count", tries = "count", pause = "seconds", wait = "seconds", grace = "grace",
-  backoff = "seconds", max_backoff = "seconds", drain = "seconds", isolate = "boolean" }
+  backoff = "seconds", max_backoff = "seconds", drain = "seconds", isolate = "seconds" }
 local PUT = check.kinds({ repeatable = "boolean", priority = "version", delay = "seconds" })
 local PUT_ONE = check.kinds({ repeatable = "boolean", priority = "version", delay = "seconds", id = "string" })
 local SIZE = check.kinds({ state = "string" })
@@ -254,6 +254,8 @@ function Queue:each(fn, options)
     wrong(("max_backoff must be at least backoff (%g), not %g"):format(options.backoff, options.max_backoff))
   elseif options.drain and options.drain < 0 then
     wrong("drain must not be negative")
+  elseif options.isolate and options.isolate < 0 then
+    wrong("isolate must not be negative")
   end
   check_grace_applies(self._lease, options)
   local runtime, settings = self._client.runtime, {}

@@ -370,22 +370,21 @@ describe("queue:each with failing items", function()
       end, options))
     end
 
-    for _, job in ipairs({ 20, 300 }) do
+    for _, job in ipairs({ 20, 200 }) do
       it(("runs other items while a suspect has to wait for a job of %d s"):format(job), function()
         program(function(queue, zk, c)
           assert(queue:put("long " .. job))
           put_suspect(queue, c, "suspect 0")
-          for delay = 5, 290, 5 do
+          for delay = 5, 100, 5 do
             assert(queue:put(delay .. " 0", { delay = delay }))
           end
           work(queue, zk, { tasks = 3 })
-          for delay = 5, 290, 5 do
+          for delay = 5, 25, 5 do
             between(delay - 0.5, delay + 1.5, started[tostring(delay)])
           end
           between(job, job + 0.2, started.suspect)
           assert.equal(0, beside.suspect)
         end)
-        assert.matches("must run alone", table.concat(logged))
       end)
     end
 
@@ -402,25 +401,41 @@ describe("queue:each with failing items", function()
       end)
     end)
 
-    it("starts other items, but no other suspect, once a suspect has run for a minute", function()
-      program(function(queue, zk, c)
-        put_suspect(queue, c, "hung 150")
-        put_suspect(queue, c, "suspect 0")
-        assert(queue:put("other 0"))
-        work(queue, zk, { tasks = 3 })
-        between(60, 62, started.other)
-        between(150, 151, started.suspect)
+    for name, case in pairs({
+      ["by default"] = { other = 300, second = 332 },
+      ["with isolate = 100"] = { isolate = 100, other = 100, second = 132 },
+      ["with isolate = 0"] = { isolate = 0, other = 0, second = 0 },
+      ["with isolate = math.huge"] = { isolate = math.huge, other = 600, second = 600 },
+    }) do
+      it("limits how long a suspect holds other items back: " .. name, function()
+        program(function(queue, zk, c)
+          put_suspect(queue, c, "hung 600")
+          put_suspect(queue, c, "second 0")
+          assert(queue:put("other 0"))
+          work(queue, zk, { tasks = 3, isolate = case.isolate })
+          between(case.other, case.other + 2, started.other)
+          between(case.second - 1, case.second + 30, started.second)
+        end)
+        assert.equal(case.second > case.other, table.concat(logged):find("raise the option isolate") ~= nil)
       end)
-    end)
+    end
+  end)
 
-    it("runs suspects like other items with isolate = false", function()
-      program(function(queue, zk, c)
-        put_suspect(queue, c, "a 100")
-        put_suspect(queue, c, "b 100")
-        work(queue, zk, { tasks = 2, isolate = false })
-        between(0, 0.2, math.max(started.a, started.b))
-      end)
-    end)
+  it("finishes a job and the sub-job that it waits for, after both were running in a crash", function()
+    program(function(queue) assert(queue:put_all({ "parent", "child" })) end)
+    local finished = {}
+    local function work(zk)
+      assert(zk.connect()):queue("/q"):each(function(item)
+        repeat zk.sleep(10) until item.data == "child" or finished.child
+        finished[item.data] = true
+      end, { tasks = 4, tries = 2 })
+    end
+    local first = start("first", work, 5)
+    world:run(world.time + 3)
+    first:kill()
+    start("second", work, 5)
+    world:run(world.time + 400)
+    assert.same({ parent = true, child = true }, finished)
   end)
 
   it("does not give a count to another item that was restored in the same transaction", function()

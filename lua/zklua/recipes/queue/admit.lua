@@ -1,78 +1,106 @@
---- Runs an item alone after a crash; see tries.lua.
+--- Runs an item alone after a crash; see tries.lua. An attempt takes part in that only for its first `isolate` seconds,
+--- because it may hang, never end, or wait for another item.
 local flags = require "zklua.task.flag"
 local retry = require "zklua.contender.retry"
 
 local EMPTYING = 1 -- seconds that a suspect waits for the running items at first
 local SKIPPED = 30 -- seconds, up to twice that, for which suspects are then left to other consumers
-local ALONE_MAX = 60 -- seconds for which a running suspect holds other items back; it may hang, or wait for one of them
 
 --- The attempts of one consumer.
 ---@class zklua.QueueAttempts
----@field running integer
+---@field running table<zklua.QueueItem, number>  when each has started
 ---@field suspect zklua.Flag|nil  present while a suspect holds other items back, and set when that ends
 ---@field ended zklua.Event  an attempt has ended
----@field longest number  seconds; the longest attempt that has ended since suspects were last skipped
----@field skips_until number|nil
----@field insists_until number|nil
+---@field skipping zklua.Flag|nil  present while suspects are left to other consumers, and set when that ends
+---@field insists boolean|nil  no other consumer has taken them, so the next suspect waits for the running items
 
--- How long a suspect waits for the running items. After a time of skipping, that is as long as items take here, so a
--- busy consumer empties itself in the end, but not for an item that hangs.
+--- Ends the state that `flag` stands for, unless that has happened.
 ---@param attempts zklua.QueueAttempts
----@param now number
----@return number seconds
-local function patience(attempts, now)
-  if attempts.skips_until then
-    return 0
+---@param field "suspect"|"skipping"
+---@param flag zklua.Flag|nil
+local function clear(attempts, field, flag)
+  if flag and attempts[field] == flag then
+    attempts[field] = nil
+    flag:set()
   end
-  return EMPTYING + (now < (attempts.insists_until or 0) and 2 * attempts.longest or 0)
+end
+
+---@param item zklua.QueueItem
+local function skip(item)
+  local consumer, runtime = item._lease.consumer, item._client.runtime
+  local attempts = consumer.attempts
+  if not attempts.skipping then
+    local skipping = flags.new(runtime)
+    attempts.skipping = skipping
+    skipping:on(function()
+      attempts.insists = next(attempts.running) ~= nil
+      consumer:skip(nil)
+    end)
+    runtime:daemon(function()
+      skipping:wait(SKIPPED + retry.jitter(SKIPPED))
+      clear(attempts, "skipping", skipping)
+    end)
+  end
+  consumer:skip(item._node.name)
+end
+
+--- Waits for the running items. Returns false if the suspect cannot run now.
+---@param item zklua.QueueItem
+---@param isolate number
+---@return boolean
+local function wait_for_others(item, isolate)
+  local attempts, client = item._lease.consumer.attempts, item._client
+  local deadline = client.runtime:now() + (attempts.skipping and 0 or EMPTYING)
+  while next(attempts.running) and not item._over do
+    local newest = -math.huge
+    for _, began in pairs(attempts.running) do
+      newest = math.max(newest, began)
+    end
+    local woken = attempts.ended:wait_until(attempts.insists and math.min(newest + isolate, client:never()) or deadline)
+    if woken == nil then -- it was cancelled
+      return false
+    elseif not woken and attempts.insists then
+      client.connection:log("warning", ("item %s was running in a crash, and now runs beside items that have taken "
+        .. "more than %g s; to run it alone, raise the option isolate"):format(item._path, isolate))
+      break
+    elseif not woken then
+      skip(item)
+      return false
+    end
+  end
+  attempts.insists = nil
+  return not item._over
 end
 
 --- Returns whether the item may run. A suspect first waits for the running items, and no other may start meanwhile.
 --- If those take long, the consumer leaves suspects to others for a while, or one crash would stall a small fleet.
 ---@param item zklua.QueueItem
----@param isolates boolean  false: a suspect runs like any other item
+---@param isolate number  seconds
 ---@return boolean
-return function(item, isolates)
-  local consumer, runtime = item._lease.consumer, item._client.runtime
-  local attempts, began = consumer.attempts, runtime:now()
+return function(item, isolate)
+  local attempts, runtime = item._lease.consumer.attempts, item._client.runtime
   if attempts.suspect or item._over then
     return false
   end
-  local suspect = isolates and item._is_suspect and flags.new(runtime) or nil
-  local function admit_others()
-    if suspect and not suspect:is_set() then
-      attempts.suspect = nil
-      suspect:set()
-    end
-  end
-  attempts.running, attempts.suspect = attempts.running + 1, suspect
+  local suspect = isolate > 0 and item._is_suspect and flags.new(runtime) or nil
+  attempts.suspect = suspect
   function item._on_end()
-    local now = runtime:now()
-    attempts.running, attempts.longest = attempts.running - 1, math.max(attempts.longest, suspect and 0 or now - began)
+    attempts.running[item] = nil
     attempts.ended:set()
-    admit_others()
-    if attempts.skips_until and (attempts.running == 0 or now >= attempts.skips_until) then
-      attempts.skips_until, attempts.insists_until = nil, attempts.running > 0 and now + SKIPPED or nil
-      consumer:skip(nil)
+    clear(attempts, "suspect", suspect)
+    if not next(attempts.running) then
+      attempts.insists = nil
+      clear(attempts, "skipping", attempts.skipping)
     end
   end
-  local deadline = began + patience(attempts, began)
-  while suspect and attempts.running > 1 and not item._over do
-    if not attempts.ended:wait_until(deadline) then
-      if not attempts.skips_until then
-        attempts.skips_until, attempts.longest = runtime:now() + SKIPPED + retry.jitter(SKIPPED), 0
-        item._client.connection:log("warning", ("item %s was running in a crash and must run alone; it waits for "
-          .. "another worker, or for this worker's running items"):format(item._path))
-      end
-      consumer:skip(item._node.name)
-      return false
-    end
-  end
-  if suspect then
+  if suspect and not wait_for_others(item, isolate) then
+    return false
+  elseif suspect then
     runtime:daemon(function()
-      suspect:wait(ALONE_MAX)
-      admit_others()
+      suspect:wait(isolate)
+      clear(attempts, "suspect", suspect)
     end)
   end
-  return not item._over
+  attempts.running[item] = runtime:now()
+  return true
 end

@@ -65,7 +65,7 @@ function M.new(place, key)
   return setmetatable({ client = place.client, key = key, supply = Supply.new(place),
     claims = claims.new(place), waiting = handlers.new(), overdue = handlers.new(), arrivals = 0,
     checked = 0, contended = 0, held = 0, path = place.items, wake = place.client.runtime:event(),
-    attempts = { running = 0, longest = 0, ended = place.client.runtime:event() },
+    attempts = { running = {}, ended = place.client.runtime:event() },
     batch_max = api.before(place.client.runtime, "0.5") and 1 or BATCH_MAX }, Consumer)
 end
 

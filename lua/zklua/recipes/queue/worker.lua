@@ -12,6 +12,7 @@ local running = require "zklua.contender.running"
 
 local PAUSE = 1 -- seconds; an item that fails at once would else be tried all the time
 local BACKOFF_MAX, JITTER = 3600, 0.25 -- seconds, and the share of a delay that is added at random
+local ISOLATE = 300 -- seconds; see admit.lua
 local LAST = 5 -- seconds that a worker which is stopped has for what it has in hand
 
 local M = {}
@@ -86,7 +87,7 @@ local function work(queue, item, fn, options)
   if tries and before >= tries then
     return put_aside(item, ("tried %d times%s"):format(before,
       item._is_suspect and "; the last worker was killed, or lost its session" or " without being acknowledged"))
-  elseif item.lost and (not admit(item, options.isolate ~= false) or item._is_suspect and queue:_is_closed()) then
+  elseif item.lost and (not admit(item, options.isolate or ISOLATE) or item._is_suspect and queue:_is_closed()) then
     return item:_release_unused()
   elseif tries or options.backoff then
     local ok, message, code = settle(item, counts.store, before + 1, true)
