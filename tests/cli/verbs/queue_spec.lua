@@ -177,17 +177,13 @@ describe("zklua queue #once", function()
       expect(0, "b1 ", "")
     end)
 
-    it("counts a failure", function()
-      draining("-a --drain 1h")
-      shell:file("status", "3")
-      expect(15, "b1 ", "a")
-    end)
-
-    it("does not count a command that was terminated directly", function()
-      draining("-a --drain 1h")
-      shell:file("status", "143")
-      expect(15, "a1 b1 ", "")
-    end)
+    for _, status in ipairs({ "3", "143" }) do
+      it("does not count the status " .. status .. ", which a signal to the process group can cause", function()
+        draining("-a --drain 1h")
+        shell:file("status", status)
+        expect(15, "a1 b1 ", "")
+      end)
+    end
 
     it("requeues the item at the limit", function()
       draining("--drain 50ms")

@@ -197,8 +197,8 @@ ZKLUA_ATTEMPT is the attempt number, from 1; otherwise it is empty.
 With --backoff, a failed item is requeued with a delay, under a new path, and other items run
 meanwhile. That needs permission to create items; without it, the delay ends when zklua exits.
 
-With --drain, SIGTERM stops the worker from taking items, and the running COMMAND's status decides
-about its item as usual. After TIME, or at a second signal, COMMAND is signalled, and the item is
+With --drain, SIGTERM stops the worker from taking items, and the running COMMAND may finish. After
+TIME, or at a second signal, COMMAND is signalled. Unless it has succeeded before that, the item is
 requeued without counting the attempt. With --all, zklua then exits by SIGTERM in either case. Signal
 only zklua, not its process group: a COMMAND that aborts with status 0 would complete its item. Under
 systemd, set KillMode=mixed, and a TimeoutStopSec 15 s longer than TIME. zklua waits for a COMMAND that

@@ -7,7 +7,6 @@ local reasons = require "zklua.base.reasons"
 local uv = require "luv"
 
 local TERM = 15
-local TERM_STATUS = 128 + TERM
 
 ---@class zklua.CommandDrain
 ---@field runtime zklua.Runtime
@@ -36,11 +35,11 @@ function Drain:is_draining()
   return signal == TERM and not is_alone and not self.is_cancelled and self.command.deferred() ~= false
 end
 
---- Whether the command has exited on its own during the drain. A supervisor may have signalled it directly.
+--- Whether the command has succeeded during the drain. A failure may come from a signal to the process group.
 ---@param result zklua.hold.Result
 ---@return boolean
 function Drain:has_spared(result)
-  return self:is_draining() and result.signal ~= TERM and result.code ~= TERM_STATUS
+  return self:is_draining() and result.code == 0
 end
 
 -- Waits until the worker ends, or the front defers a signal. Returns false at the deadline, and nil if cancelled.
