@@ -2926,6 +2926,7 @@ function Item:done() end
 ---
 --- If a leased item's delay is not stored within 5 s, the call returns TIMEOUT. The client keeps trying while its
 --- session lasts; after that, the item is delivered without the delay. If it is lost during the call, that returns LOST.
+--- With `lease = false`, the call can fail in an outage; repeat it, or the item is lost.
 ---
 --- ```lua
 --- local jobs = c:queue("/jobs")

@@ -91,7 +91,7 @@ local function state_of(item, limit)
   elseif not has_claim then
     return lose(item, "its node " .. item._node.path .. " was deleted")
   end
-  item._is_unsure, item._lease.node = false, has_item and node.data and node or item._lease.node
+  item._is_unsure, item._data = false, has_item and node.data or item._data -- its holder may have written it
   return has_item and "held" or "missing"
 end
 

@@ -42,7 +42,7 @@ local function replace(item, delay)
   local number, is_done = sequence.next(stat), nil
   is_done, message, code = finish.remove(item, { keeps_id = true, more = function(transaction, old_id)
     name = ("%s%010d"):format(items.with_due(place.layout, prefix, due), number)
-    transaction:create(paths.child(place.items, name), item._lease.node.data, { acl = acl })
+    transaction:create(paths.child(place.items, name), item._data, { acl = acl })
     id = old_id and ids.create(transaction, old_id.path, name)
     if item._count > 0 then
       transaction:create(paths.child(place.tries, name), tries.format(item._count, 0))
@@ -72,6 +72,9 @@ return function(item, delay)
     is_done, message, code = replace(item, delay)
   until item._over or not ((retry.PASSING[code] or code == "NOTCONNECTED") and retry.pause(client))
   if is_done ~= nil or item._over then
+    return
+  elseif client.connection.closed then
+    item:_lose_because("the client was closed")
     return
   end
   client.connection:log("warning", ("item %s stays leased for its delay of %g s, which ends early if this session "

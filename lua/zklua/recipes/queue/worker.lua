@@ -70,6 +70,14 @@ local function backoff(options, nth)
   return math.max(options.backoff, least * (1 + retry.jitter(JITTER)))
 end
 
+-- The pause after a failure. With the options of 0.5 alone, closing the handle does not end it.
+local function pause_for(seconds, queue, options)
+  if options.backoff or options.drain then
+    return queue._closed:wait(seconds)
+  end
+  return queue._client.runtime:sleep(seconds)
+end
+
 -- Releases an item whose attempt does not count.
 local function uncount(item, before)
   if item._is_running and item.tries ~= before then
@@ -123,16 +131,12 @@ local function work(queue, item, fn, options)
   elseif options.backoff then -- the delay is stored first, so that it survives a crash during the pause
     local pause = math.max(0, options.pause or 0)
     item:release({ delay = pause + backoff(options, before + 1) }) -- after a TIMEOUT it continues in the background
-    queue._closed:wait(pause)
+    pause_for(pause, queue, options)
     return true
   elseif item._is_running then -- a crash during the pause is not this item's
     item._is_running = not counts.store(item, item._count)
   end
-  if options.drain then
-    queue._closed:wait(options.pause or PAUSE)
-  else
-    client.runtime:sleep(options.pause or PAUSE)
-  end
+  pause_for(options.pause or PAUSE, queue, options)
   return item:release()
 end
 
@@ -172,7 +176,7 @@ local function share(queue, fn, options)
       return true
     elseif code == "LIMIT" then -- that of one item: the others are not to wait for it
       queue._client.connection:log("warning", message)
-      queue._client.runtime:sleep(options.pause or PAUSE)
+      pause_for(options.pause or PAUSE, queue, options)
     elseif code and (code ~= "LOST" or queue._client.runtime:current():interrupted()) then
       if not retry.renewed(queue._client, code) then
         return nil, message, code
