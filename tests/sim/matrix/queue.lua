@@ -282,6 +282,10 @@ local RELEASE = {
   working = { expired = "LOST ok", expired_after = "LOST ok", collected = "dropped" },
 }
 
+-- A session that ends before the delay is stored loses it.
+local DELAY = { taking = RELEASE.taking, working = RELEASE.working,
+  finishing = { expired = "LOST ok", expired_after = "LOST ok" } }
+
 -- Another item follows one whose lease has ended.
 local EACH = {
   taking = { cancelled = "CANCELLED", out_of_time = "TIMEOUT", collected = "ok dropped" },
@@ -312,7 +316,7 @@ return {
   scenario("queue_ready", work(true, done), true, 0.5, 0.6),
   scenario("queue_delayed", work(true, done), true, 0.5, 0.55, nil, { delay = 0.9 }),
   scenario("queue_release", work(true, release), true, 0.5, 0.6, RELEASE),
-  scenario("queue_release_delay", work(true, delay), true, 0.5, 0.6, RELEASE, WITH_IDS),
+  scenario("queue_release_delay", work(true, delay), true, 0.5, 0.6, DELAY, WITH_IDS),
   scenario("queue_each", each, true, 0.5, 0.6, EACH),
   scenario("queue_fail", work(true, fail), true, 0.5, 0.6),
   scenario("queue_once", work(false, done), false, 1.3, 1.35),
