@@ -88,6 +88,7 @@ end
 ---@field is_chosen boolean|nil  of a candidate: it no longer steps back for a preferred one
 ---@field untie function|nil  see ephemeral.tie
 ---@field proof string|nil   its data, where others may make a node of the same name once it is gone
+---@field parent_version integer|nil  another client may delete it when it changes this data version of the parent
 
 --- Takes the node away when the host ends the coroutine that runs here, which cannot do it itself.
 function ephemeral.tie(client, node)
@@ -220,6 +221,15 @@ local function delete(client, node, path, timeout)
     elseif not data then
       return code == "NONODE" and true or nil, stat, code
     end
+  end
+  if node.parent_version then
+    local ok, message, code = client:transaction():check(node.parent, { version = node.parent_version }):delete(path)
+      :commit({ timeout = timeout, repeatable = by_caller })
+    if code ~= "BADVERSION" then
+      return (ok or code == "NONODE") and true or nil, message, code
+    end
+    node.parent_version = nil
+    return delete(client, node, path, timeout)
   end
   local successor = node.session.successors and node.session.successors[node.name]
   if successor then

@@ -115,10 +115,10 @@ describe("an interrupted queue consumer", function()
     local task = until_hit(proxy, function() return assert(queue:take(25)).data end)
     assert(us.observer:delete("/q-claims/" .. us:children("/q-claims")[1]))
     local deletes, client = 0, queue._client
-    local delete = client.delete
-    function client.delete(c, path, ...)
-      deletes = deletes + (path == CLAIM and 1 or 0)
-      return delete(c, path, ...)
+    local get = client.get
+    function client.get(c, path, options) -- each delete of a claim begins with a fresh read
+      deletes = deletes + (path == CLAIM and options.fresh and 1 or 0)
+      return get(c, path, options)
     end
     proxy:resume()
     assert.same({ true, "a" }, { task:wait(25) })

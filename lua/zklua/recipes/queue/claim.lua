@@ -85,7 +85,7 @@ end
 function Claims:node(name, proof)
   local path = paths.child(self.place.claims, name)
   return { parent = self.place.claims, id = name, name = name, path = path, reusable = path,
-    session = self.worker.session, unsure = false, proof = proof }
+    session = self.worker.session, unsure = false, proof = proof, parent_version = self.generation.claims }
 end
 
 --- Finds the claims that the last transaction has made, after a lost reply.

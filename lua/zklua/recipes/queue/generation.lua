@@ -7,6 +7,7 @@
 --- The parent of the claims cannot be replaced unnoticed, because each transaction also checks a child of it.
 ---
 --- The same transaction deletes the claims of the earlier queue, which would block the new items of their names.
+--- So the release of a claim checks the claims' version too.
 local by_caller = require "zklua.base.by_caller"
 local items = require "zklua.recipes.queue.items"
 local null = require "zklua.client.null"
