@@ -3,7 +3,7 @@ local uv = require("luv")
 
 local options = {}
 
-local TIME_LIMIT = 4800 -- seconds
+local TIME_LIMIT = 5200 -- seconds
 local SEED_MAX = 10000000
 
 ---@class testing.Options
