@@ -18,6 +18,7 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 SAVE_TIMEOUT_S = 120
+START_TIMEOUT_S = 120
 CURATOR_CLASS_PATH = ":".join("/usr/share/java/%s.jar" % name for name in (
     "slf4j-api slf4j-nop guava netty-all curator-client curator-framework curator-recipes zookeeper-jute zookeeper"
 ).split())
@@ -115,9 +116,19 @@ class Server:
     def log(self):
         return pathlib.Path(self.directory, "log").read_text(errors="replace")
 
-    def rss_kb(self):
+    def rss_kb(self, field="VmRSS"):
         status = pathlib.Path("/proc/%d/status" % self.process.pid).read_text()
-        return int(re.search(r"VmRSS:\s*(\d+)", status).group(1))
+        return int(re.search(field + r":\s*(\d+)", status).group(1))
+
+    def peak_kb(self) -> int:
+        """The most resident memory since the start, or since `reset_peak`."""
+        return self.rss_kb("VmHWM")
+
+    def reset_peak(self) -> None:
+        pathlib.Path("/proc/%d/clear_refs" % self.process.pid).write_text("5")
+
+    def main_thread_cpu_s(self) -> float:
+        return int(pathlib.Path("/proc/%d/schedstat" % self.process.pid).read_text().split()[0]) / 1e9
 
     def data_kb(self):
         """Memory in use, for differences: what a node or a session costs."""
@@ -159,10 +170,24 @@ class ZooKeeper(Server):
     unfinished = "data/version-2/.zklua-tmp-snapshot.*"
     membership = ""  # lines of zoo.cfg
     host = "127.0.0.1"  # `start` works only with this one
+    is_timed = True  # if not, `start` only waits until the server serves, and needs no build with ZKLUA_BENCH
 
     def __init__(self, build, parent=None, snap_count=100000000):
         self.snap_count = snap_count
         super().__init__(build, parent)
+
+    def start(self, wanted: str = "/") -> float | None:
+        if self.is_timed:
+            return super().start(wanted)
+        with open(self.directory + "/log", "ab") as log:
+            self.process = subprocess.Popen(self.command(), stdout=log, stderr=log, stdin=subprocess.DEVNULL,
+                                            cwd=self.directory)
+        deadline = time.monotonic() + START_TIMEOUT_S
+        while not self.mode():
+            if self.process.poll() is not None or time.monotonic() > deadline:
+                sys.exit("%s does not start:\n%s" % (" ".join(self.command()), self.log()[-2000:]))
+            time.sleep(0.05)
+        return None
 
     def prepare(self):
         self.configuration = self.directory + "/zoo.cfg"
@@ -291,9 +316,9 @@ class InMemory(Server):
         return [str(self.build / "zklua"), "server", "--memory", "--port", str(self.port)]
 
 
-def start_ensemble(members, observers=()):
-    """Makes one ensemble of servers of any kind and waits until each serves."""
-    lines = "initLimit=10\nsyncLimit=5\n"
+def start_ensemble(members, observers=(), settings=""):
+    """Makes one ensemble of servers of any kind and waits until each serves. `settings` are lines of zoo.cfg."""
+    lines = "initLimit=10\nsyncLimit=5\n" + settings
     for number, member in enumerate([*members, *observers], 1):
         lines += "server.%d=127.0.0.1:%d:%d%s\n" % (number, free_port(), free_port(),
                                                    ":observer" if member in observers else "")
