@@ -1,7 +1,7 @@
 """The table that compares this checkout with the baselines of the same run."""
 from typing import Iterator, Optional
 
-from document import NAMES, contention_table, failover_table, fleet_table, floor_us, server_label
+from document import NAMES, burst_tables, contention_table, failover_table, fleet_table, floor_us, server_label
 from results import Part, Results, number, table
 
 # Label, case, figure, and the peer that a second row divides by.
@@ -70,6 +70,8 @@ def render(results: Results) -> str:
         if name == "recipes":
             rows += growth(part, baselines)
     text = table(["measurement", *baselines, "now", "range of rounds", *("now / " + name for name in baselines)], rows)
+    if "bursts" in results and results["bursts"].baselines:
+        text = "\n\n".join([text, *burst_tables(results["bursts"], [*baselines, "zklua", "apache"])])
     if "contention" in results and results["contention"].baselines:
         text += "\n\n" + contention_table(results["contention"], [*baselines, "zklua"])
     if "fleet" in results and results["fleet"].baselines:

@@ -16,12 +16,13 @@ LOCKERS = ["zklua", "zklua-apart", "kazoo", "curator"]
 CONTENDERS = ["zklua", "kazoo", "curator"]
 # The heading of each part's section, in the order of the page.
 HEADINGS = {"server": "Standalone server", "ensemble": "Ensemble of three", "footprint": "Memory and restart time",
+            "bursts": "Bursts of load",
             "clients": "Clients", "locks": "Locks", "contention": "Queues and counters under contention",
             "fleet": "A queue with many workers",
             "failover": "Failover of a lock holder", "healthy": "Needless failovers under load",
             "recipes": "Recipes as they grow", "nginx": "Loading a cache in nginx"}
 # The parts whose machine the introduction describes. Any other part describes its own.
-SAME_MACHINE = HEADINGS.keys() - {"fleet"}
+SAME_MACHINE = HEADINGS.keys() - {"bursts", "fleet"}
 SUMMARY = "Summary"
 NOT_AHEAD = "Where zklua is not ahead"
 OTHERS = "Other benchmarks"  # edited in the page itself
@@ -37,6 +38,9 @@ CONTENTION_FIGURES = {"rate": ("per second", True), "slowest_ms": ("slowest call
                       "share": ("smallest share", True), "requests": ("requests per item or add", False)}
 FLEET_FIGURES = {"rate": "items per second", "requests": "requests per item", "traffic_kb": "kB per item",
                  "p50_ms": "median delay, ms", "p99_ms": "p99 delay, ms", "rss_mib": "worker's memory, MiB"}
+BURST_FIGURES = {"wait_s": "bystander's longest wait, s", "loop_s": "in CPU time of the loop, s",
+                 "burst_s": "time of the burst, s", "before_mib": "memory before, MiB", "peak_mib": "peak memory, MiB"}
+BURST_COUNTS = ["elections", "disconnects", "errors"]
 PHASES = {"start": "the first worker reads the nodes from ZooKeeper", "first": "a new worker makes its first read",
           "reload": "a new worker takes over the reading after a reload",
           "burst": "a fifth of the nodes change", "idle": "nothing changes"}
@@ -130,6 +134,29 @@ def fleet_table(part: Part, subjects: list[str]) -> str:
                          "%s %s" % ("rate" if row["backlog"] else "delay", rounded(own / redis))
                          if redis and subject != "redis" else "-"])
     return table(["workload", "workers", "client", *FLEET_FIGURES.values(), "ratio to Redis"], rows)
+
+
+def burst_tables(part: Part, subjects: list[str]) -> list[str]:
+    """The bursts and the churn, where measured. Counts are those of the worst round."""
+    bursts, churns = [], []
+    for row, subject in itertools.product(part.settings["rows"], subjects):
+        if finished := part.values(case := row["name"], subject, "finished"):
+            cells = {figure: cell(part, case, subject, figure) if figure in part.rounds[case][subject][0] else "-"
+                     for figure in BURST_FIGURES}
+            if not all(finished):
+                cells["burst_s"] = "not finished"
+            bursts.append([row["label"], NAMES.get(subject, subject), *cells.values(),
+                           *("{:,.0f}".format(max(part.values(case, subject, count))) for count in BURST_COUNTS)])
+    for count, subject in itertools.product(part.settings["churns"], subjects):
+        if part.values(case := "churn %d" % count, subject, "node_bytes"):
+            node, churned, restarted = (part.median(case, subject, figure)
+                                        for figure in ("node_bytes", "churned_mib", "restarted_mib"))
+            churns.append(["{:,.0f}".format(count), NAMES.get(subject, subject), "%.0f" % node, rounded(churned),
+                           rounded(restarted), "%.2f" % (churned / restarted)])
+    return [table(header, rows) for header, rows in (
+        (["burst", "server", *BURST_FIGURES.values(), *BURST_COUNTS], bursts),
+        (["nodes", "server", "resident bytes per node, before the churn", "resident MiB after the churn",
+          "after a restart", "ratio"], churns)) if rows]
 
 
 def fault_label(case: dict[str, str]) -> list[str]:
@@ -403,6 +430,30 @@ class Page:
                 for figure, (name, more_is_better) in CONTENTION_FIGURES.items():
                     if figure in own:
                         self.judge("%s: %s" % (row["label"], name), peer, own[figure], other[figure], more_is_better)
+
+    def bursts(self) -> None:
+        part = self.results["bursts"]
+        self.text("""Each burst hits a new ensemble of three, while a bystander at each member reads one node in a loop.
+            Memory is the resident memory of the largest member. Apache ZooKeeper's depends on its heap limit,
+            {heap_mb:,.0f} MiB here, and its JVMs are not warmed up. A burst that takes more than {deadline_s:g} s is
+            not finished. {}. The second table shows a standalone server after its values have grown and shrunk.
+            [bench/README.md](../../bench/README.md#bursts) describes the method.
+            """.format(method(part.settings["rounds"]), **part.settings))
+        self.text("""`bench/report bursts` measures this section separately. {} The versions were zklua {zklua} and
+            Apache ZooKeeper {apache}.""".format(hardware(part), **part.versions))
+        self.blocks += burst_tables(part, SERVERS)
+        self.text("Waits, times and peak memory appear in %s, and counts if zklua's is higher." % link_to(NOT_AHEAD))
+        for row in part.settings["rows"]:
+            finished = [all(part.values(row["name"], subject, "finished")) for subject in SERVERS]
+            for figure in ["wait_s", "burst_s", "peak_mib", *BURST_COUNTS]:
+                own, other = (max(part.values(row["name"], subject, figure)) if figure in BURST_COUNTS
+                              else part.median(row["name"], subject, figure) for subject in SERVERS)
+                what = "%s: %s" % (row["label"], BURST_FIGURES.get(figure, figure))
+                if figure == "burst_s" and not all(finished):
+                    if not finished[0]:
+                        self.behind.append([self.heading, what, NAMES["apache"], "-", "not finished"])
+                elif figure not in BURST_COUNTS or own > other:
+                    self.judge(what, "apache", own, other, False)
 
     def fleet(self) -> None:
         part = self.results["fleet"]

@@ -11,6 +11,7 @@ import time
 from types import ModuleType
 from typing import Any, Callable, Iterable
 
+import bursts as bursts_bench
 import contention as contention_bench
 import failover as failover_bench
 import fleet as fleet_bench
@@ -39,10 +40,11 @@ WORKLOADS = ["lock", "semaphore", "barrier", "queue", "tasks", "group", "discove
 class Scale:
     rounds: int = 5
     slow_rounds: int = 3
-    long_rounds: int = 1  # hand-offs, recipes, the fleet, and the peers under contention
+    long_rounds: int = 1  # hand-offs, recipes, bursts, the fleet, and the peers under contention
     seconds: float = 0.4
     contention_s: float = contention_bench.Settings.seconds
     fleet: fleet_bench.Settings = fleet_bench.Settings()
+    burst_sizes: tuple[float, ...] = tuple(bursts_bench.Settings.sizes)
     fault_s: float = failover_bench.Settings.seconds
     healthy_s: float = failover_bench.HEALTHY_S
     warm_up_s: float = 20
@@ -54,7 +56,7 @@ class Scale:
 
 
 SMOKE = Scale(rounds=1, slow_rounds=1, seconds=0.05, warm_up_s=0.5, nodes=(1000, 5000), sessions=200, waiters=(100,),
-              cached_nodes=2000, divisor=20, contention_s=0.2, fault_s=3, healthy_s=2,
+              cached_nodes=2000, divisor=20, contention_s=0.2, fault_s=3, healthy_s=2, burst_sizes=(0.01,),
               fleet=fleet_bench.Settings(seconds=0.5, workers=(2,)))
 
 
@@ -158,6 +160,12 @@ def footprint(session: Session) -> None:
     session.compare("sessions", ["zklua", "apache"], 1, bench.measure_sessions)
 
 
+def bursts(session: Session) -> None:
+    bursts_bench.measure(session.part,
+                         {**{name: one.executable for name, one in session.releases.items()}, "apache": None},
+                         bursts_bench.Settings(session.scale.long_rounds, session.scale.burst_sizes))
+
+
 def client_runner(session: Session) -> Callable[..., Figures]:
     """Returns run(subject, script, *arguments) for the programs in bench/client."""
     programs = {name: benchmark("client").Programs(one.build, one.source) for name, one in session.releases.items()}
@@ -254,4 +262,5 @@ def nginx(session: Session) -> None:
 
 PARTS: dict[str, Callable[[Session], None]] = {
     part.__name__: part
-    for part in (server, ensemble, footprint, clients, locks, contention, fleet, failover, healthy, recipes, nginx)}
+    for part in (server, ensemble, footprint, bursts, clients, locks, contention, fleet, failover, healthy, recipes,
+                 nginx)}

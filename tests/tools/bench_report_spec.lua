@@ -4,11 +4,12 @@ local files = require("support.file")
 local uv = require("luv")
 local program = require("support.program")
 
-local MORE_IS_BETTER = { "rate", "share", "kept", "resumed", "calls" }
+local MORE_IS_BETTER = { "rate", "share", "kept", "resumed", "calls", "finished" }
 local LESS_IS_BETTER = { "p50_us", "p99_us", "cpu_us", "rss_kb", "server_us", "first_ms", "data_bytes", "session_bytes",
   "watch_bytes", "restarted", "restart_s", "from_log_s", "memory_kb", "max_ms", "cpu_ms", "echo_p50_us",
   "echo_p99_us", "sync_p50_us", "sync_p99_us", "count", "slowest_ms", "requests", "pause_s", "failed", "moves",
-  "connections", "traffic_kb", "p50_ms", "p99_ms", "rss_mib" }
+  "connections", "traffic_kb", "p50_ms", "p99_ms", "rss_mib", "wait_s", "loop_s", "burst_s", "before_mib", "peak_mib",
+  "elections", "disconnects", "errors", "node_bytes", "churned_mib", "restarted_mib" }
 -- How many times worse than zklua each subject is, in every figure.
 local FACTORS = { zklua = 1, ["zklua-jit"] = 1, ["zklua-apart"] = 1, floor = 0.25, ["0.3"] = 7.77, apache = 2,
   c_client = 2, kazoo = 2, curator = 2, redis = 2 }
@@ -43,6 +44,8 @@ describe("bench/report --saved #once", function()
       server = part({ cases = { { "get", 1, 1 }, { "set", 1, 1 } }, creates_max = 10 }, { "get 1 1", "set 1 1" }),
       ensemble = part({ cases = { { "set", 1, "leader" } }, failovers = 3 }, { "set 1 leader", "failover" }),
       footprint = part({ nodes = { 10 }, sessions = 10 }, { "nodes 10", "sessions" }),
+      bursts = part({ deadline_s = 45, rows = { { name = "reload 2", label = "2 clients" } }, churns = { 10 } },
+        { "reload 2", "churn 10" }),
       clients = part({ windows = { 1000 } }, { "get 1000" }),
       locks = part({ waiters = { 1000 }, count = 10, handoff_rounds = 1 }, { "free", "handoff 1000" }),
       contention = part({ peer_rounds = 1, backlog = 20000, rows = {
@@ -205,6 +208,19 @@ describe("bench/report --saved #once", function()
     has(result.page, "| all faults: locks kept | Curator | 0.5 | behind |")
     has(result.page, "| zklua | zklua | reads | 1,700 | 1 | 1.50 | 1 | 3 | 2 of 2 |")
     has(result.stdout, "| 12 / 24 / >48 / 6.0 | 0.5 / 0.25 / 2 |")
+  end)
+
+  it("shows a burst that did not finish, and the memory after the churn", function()
+    local own = results.bursts.rounds["reload 2"].zklua[1]
+    own.finished, own.elections = false, 400
+    results.bursts.rounds["reload 2"].apache[1].loop_s = nil
+    results.bursts.rounds["churn 10"].zklua[1].churned_mib = 125
+    local page = report().page
+    has(page, "| 2 clients | zklua | 100 | 100 | not finished | 100 | 100 | 400 | 100 | 100 |")
+    has(page, "| 2 clients | Apache ZooKeeper | 200 | - | 200 |")
+    has(page, "| 2 clients: time of the burst, s | Apache ZooKeeper | - | not finished |")
+    has(page, "| 2 clients: elections | Apache ZooKeeper | 2 | behind |")
+    has(page, "| 10 | zklua | 100 | 120 | 100 | 1.25 |")
   end)
 
   describe("with results for one part only", function()
