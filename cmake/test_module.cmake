@@ -2,7 +2,8 @@
 # is not part of the default build, and ctest and busted build it when they start.
 file(GLOB TESTING_SOURCES CONFIGURE_DEPENDS tests/binding/*.c)
 list(APPEND TESTING_SOURCES src/uv/disk/durable.c src/uv/disk/standby.c src/uv/disk/tidier.c src/uv/common/worker.c
-  src/uv/disk/job_timer.c src/uv/disk/marker.c src/uv/disk/usage.c)
+  src/uv/disk/job_timer.c src/uv/disk/marker.c src/uv/disk/usage.c src/uv/disk/health.c
+  src/uv/status/turn_times.c)
 
 # The module shares its libuv with luv. The executable's other static libraries may have been compiled without -fPIC,
 # so their shared versions come first on the linker's command line.

@@ -37,6 +37,13 @@ groups:
         annotations:
           summary: "Average fsync latency is {{ $value | humanize }} ms on {{ $labels.instance }}."
           description: Writes wait for the fsyncs of a quorum. Put the transaction log (dataLogDir) on a dedicated disk.
+      - alert: ZooKeeperHungDisk
+        expr: disk_log_pending_ms{job="zookeeper"} > 10000 or disk_background_pending_ms{job="zookeeper"} > 10000
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A disk operation hangs on {{ $labels.instance }}."
+          description: "Run `zklua status` to see whether writes are blocked, and check `dmesg` on that host."
       - alert: ZooKeeperSlowWrites
         expr: rate(updatelatency_sum{job="zookeeper"}[5m]) / rate(updatelatency_count[5m]) > 200
         for: 5m

@@ -35,6 +35,8 @@ function headline({ records, health, unasked, problem }) {
     unheard > 0 && `${unheard} unreachable from this host, `, `${count(requests)} requests/s`,
     unasked > 0 && ` · ${many(unasked, "member has", "members have")} no known client port: list all servers with -s`,
     records.map((one) => one.remark && ` · ${one.remark}`),
+    distinct.map((one) => one.disk
+      && h("span", { class: "problem" }, ` · ${one.server}: ${one.disk} disk: ${one.disk_reason}`)),
     problem && h("strong", { class: "problem" }, " · ", prose(problem.replace(/^[A-Z]+: /, "")))];
 }
 
@@ -50,7 +52,7 @@ function line(mark) {
       write(name, one.server);
       write(mode, one.mode);
       element.classList.toggle("leads", one.mode === "leader");
-      element.classList.toggle("bad", one.conflict != null || one.digest_mismatches != null
+      element.classList.toggle("bad", one.conflict != null || one.digest_mismatches != null || one.disk != null
         || (one.problem != null && one.member !== false && !UNHEARD.has(one.mode)));
       fill(element, name, mode, one.problem ? problem : numbers, up, version);
       write(problem, one.reason);

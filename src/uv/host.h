@@ -16,6 +16,7 @@
 #include "uv/peers/bind_retry.h"
 #include "uv/peers/members.h"
 #include "uv/serve.h"
+#include "uv/status/turn_times.h"
 #include "zklua/ensemble.h"
 
 #define ZKL_INPUT_SIZE (64 * 1024) /* one buffer for all connections: feed takes all of it */
@@ -76,6 +77,7 @@ struct zkl_host {
     size_t other_descriptors;    /* than sockets of clients, as last counted */
     int64_t report_at_ms;        /* not before */
     struct zkl_report measured;  /* report.c: what is kept until then */
+    struct zkl_turn_times turn_times;
     uint64_t shed;               /* turned away for want of descriptors, since it was told */
     int64_t shed_told_ms;
     int accept_failure;          /* of libuv's: new clients wait; 0: they are taken */

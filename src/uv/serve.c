@@ -420,6 +420,17 @@ static bool start(struct zkl_host *host)
     return true;
 }
 
+/* libuv sets the loop's time when polling returns, so the turn includes the I/O callbacks and no wait.
+ * uv_metrics_idle_time would cost a second poll in each turn, and omits the waits of standby.c. */
+static void timed_pump(uv_check_t *check)
+{
+    struct zkl_host *host = check->data;
+    int64_t began_ms = (int64_t)uv_now(&host->loop);
+    zkl_host_pump(check);
+    int64_t now_ms = (int64_t)(uv_hrtime() / 1000000);
+    zkl_turn_times_add(&host->turn_times, now_ms - began_ms, now_ms);
+}
+
 /* libuv aborts if it has no descriptors for its first pipe, after up to two of its own. */
 static int init_loop(uv_loop_t *loop)
 {
@@ -454,7 +465,7 @@ int zkl_serve(const struct zkl_serve_options *options)
     host->pump.data = host->alarm.data = host;
 
     if (start(host)) {
-        uv_check_start(&host->pump, zkl_host_pump);
+        uv_check_start(&host->pump, timed_pump);
         zkl_host_wake(host); /* what is due without any client is set by a first turn */
     } else {
         host->failed = true;

@@ -14,6 +14,8 @@
 #include "binding/server_testing.h"
 #include "ensemble/state/state.h"
 #include "uv/common/log.h"
+#include "uv/disk/health.h"
+#include "uv/status/turn_times.h"
 
 #define METATABLE "zklua.testing.durable"
 
@@ -253,6 +255,25 @@ static int durable_starts_standby(lua_State *L)
     return 1;
 }
 
+/* recent(now_ms, took_ms, at_ms, ...): takes each pair for an fsync and for a turn of the loop.
+ * Returns whether the disk is slow, and the longest turn. */
+static int durable_recent(lua_State *L)
+{
+    struct zkl_recent_fsyncs fsyncs = { 0 };
+    struct zkl_turn_times turns = { 0 };
+    const struct zkl_job_timer idle = { 0 };
+    struct zkl_disk_health health;
+    int64_t now_ms = zkl_testing_to_i64(L, 1);
+    for (int i = 2; i < lua_gettop(L); i += 2) {
+        zkl_recent_fsyncs_add(&fsyncs, zkl_testing_to_i64(L, i), zkl_testing_to_i64(L, i + 1));
+        zkl_turn_times_add(&turns, zkl_testing_to_i64(L, i), zkl_testing_to_i64(L, i + 1));
+    }
+    zkl_disk_judge(&fsyncs, &idle, &idle, now_ms, &health);
+    lua_pushboolean(L, health.state == ZKL_DISK_SLOW);
+    lua_pushinteger(L, (lua_Integer)zkl_turn_times_longest(&turns, now_ms));
+    return 2;
+}
+
 int zkl_testing_open_durable(lua_State *L)
 {
     static const luaL_Reg methods[] = {
@@ -266,5 +287,7 @@ int zkl_testing_open_durable(lua_State *L)
     lua_setfield(L, -2, "open");
     lua_pushcfunction(L, durable_starts_standby);
     lua_setfield(L, -2, "starts_standby");
+    lua_pushcfunction(L, durable_recent);
+    lua_setfield(L, -2, "recent");
     return 1;
 }

@@ -338,6 +338,20 @@ struct zkl_server_counts {
 };
 void zkl_server_count(const struct zkl_server *server, struct zkl_server_counts *counts);
 
+enum zkl_disk_state {
+    ZKL_DISK_OK,
+    ZKL_DISK_SLOW,
+    ZKL_DISK_STALLED, /* a snapshot or other background work hangs; commits do not wait for it */
+    ZKL_DISK_HUNG     /* the transaction log hangs */
+};
+struct zkl_disk_health {
+    enum zkl_disk_state state;
+    char why[128];                                 /* unless the state is OK */
+    int64_t log_pending_ms, background_pending_ms; /* of the oldest operation; 0: there is none */
+    int64_t fsync_ms;                              /* the average of the recent ones, */
+    bool has_fsyncs;                               /* if there are any */
+};
+
 /* What a core cannot know and four-letter words tell, as of now. */
 struct zkl_report {
     int64_t open_descriptors, open_descriptors_max; /* 0: not known */
@@ -346,6 +360,8 @@ struct zkl_report {
     uint32_t tls_handshakes;                        /* under way */
     uint64_t tls_exceeded; /* cut off or turned away because there were too many, ever */
     int64_t tls_expires;   /* our certificate, in seconds since 1970; 0: there is none */
+    int64_t longest_turn_ms; /* of the event loop, recently */
+    struct zkl_disk_health disk;
     /* Of a member of an ensemble. */
     uint32_t quorum_size;   /* voters; 0: it stands alone */
     const char *peer_state; /* "following - broadcast"; static */

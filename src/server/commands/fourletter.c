@@ -79,16 +79,36 @@ static void put_statistics(struct zkl_text *text)
     zkl_text_put(text, "\n");
 }
 
-static void say_srvr(struct zkl_text *text)
+/* Not in Apache. It is the last line, and is absent while the disk is healthy. */
+static void put_disk(struct zkl_text *text)
+{
+    static const char *const STATES[] = {
+        [ZKL_DISK_SLOW] = "Disk: slow: ",
+        [ZKL_DISK_STALLED] = "Disk: stalled: ",
+        [ZKL_DISK_HUNG] = "Disk: hung: ",
+    };
+    const struct zkl_disk_health *disk = &text->server->report.disk;
+    if (disk->state == ZKL_DISK_OK) return;
+    zkl_text_put(text, STATES[disk->state]);
+    zkl_text_put(text, disk->why);
+    zkl_text_put(text, "\n");
+}
+
+static void put_proposals(struct zkl_text *text)
 {
     const struct zkl_sizes *proposals = &text->server->tally.proposals;
-    put_version(text);
-    put_statistics(text);
-    if (text->server->role != ZKL_LEADER) return;
     zkl_text_named(text, "Proposal sizes last/min/max: ", proposals->last);
     zkl_text_named(text, "/", proposals->min);
     zkl_text_named(text, "/", proposals->max);
     zkl_text_put(text, "\n");
+}
+
+static void say_srvr(struct zkl_text *text)
+{
+    put_version(text);
+    put_statistics(text);
+    if (text->server->role == ZKL_LEADER) put_proposals(text);
+    put_disk(text);
 }
 
 static void say_stat(struct zkl_text *text)
@@ -97,6 +117,7 @@ static void say_stat(struct zkl_text *text)
     zkl_text_put(text, "Clients:\n");
     zkl_say_connections(text, true);
     put_statistics(text);
+    put_disk(text);
 }
 
 void zkl_reset_connections(struct zkl_text *text)

@@ -163,6 +163,20 @@ static void print_quorum(struct zkl_text *text, zkl_print_fact *print)
     }
 }
 
+/* Not in Apache. */
+static void print_health(struct zkl_text *text, zkl_print_fact *print)
+{
+    const struct zkl_report *report = &text->server->report;
+    const struct row rows[] = {
+        { "recent_max_loop_turn_ms", report->longest_turn_ms },
+        { "disk_log_pending_ms", report->disk.log_pending_ms },
+        { "disk_background_pending_ms", report->disk.background_pending_ms },
+    };
+    const struct row fsync = { "recent_fsync_ms", report->disk.fsync_ms };
+    PRINT_ROWS(text, print, ZKL_FACT_GAUGE, rows);
+    if (report->disk.has_fsyncs) print_rows(text, print, ZKL_FACT_GAUGE, &fsync, 1);
+}
+
 void zkl_text_facts(struct zkl_text *text, zkl_print_fact *print)
 {
     static const char *const TOLD[] = { "node_created_watch_count", "node_deleted_watch_count",
@@ -191,6 +205,7 @@ void zkl_text_facts(struct zkl_text *text, zkl_print_fact *print)
                       &tally->measured[i].spread);
     }
     zkl_text_quorum_facts(text, print);
+    print_health(text, print);
 }
 
 int64_t zkl_fact_quantile(const struct zkl_fact *fact, uint64_t of_thousand)

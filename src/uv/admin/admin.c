@@ -8,6 +8,7 @@
 #include "uv/admin/snapshot_command.h"
 #include "uv/admin/url_path.h"
 #include "uv/common/log.h"
+#include "uv/disk/durable.h"
 #include "uv/host.h"
 
 enum { IDLE_MS = 30000 };
@@ -41,9 +42,24 @@ static void warn_if_outdated(const struct zkl_host *host, struct zkl_response *r
     put_text(response, "\n");
 }
 
+/* Returns false, and adds nothing, unless the transaction log hangs. */
+static bool say_hung_disk(const struct zkl_host *host, struct zkl_response *response)
+{
+    if (host->durable == NULL) return false;
+    struct zkl_disk_health disk;
+    zkl_durable_health(host->durable, zkl_host_clock().now_ms, &disk);
+    if (disk.state != ZKL_DISK_HUNG) return false;
+    response->status = 503;
+    put_text(response, "not ready: hung disk: ");
+    put_text(response, disk.why);
+    put_text(response, "\n");
+    return true;
+}
+
 static void say_ready(struct zkl_host *host, struct zkl_response *response)
 {
     if (!host->stopping && zkl_host_has_server(host) && zkl_server_is_ready(host->server)) {
+        if (say_hung_disk(host, response)) return;
         put_text(response, "ready\n");
         if (host->member != NULL) warn_if_outdated(host, response);
         return;

@@ -3,7 +3,7 @@
  *   /commands/NAME   Apache's AdminServer: server.h has its answers
  *   /metrics         figures for Prometheus, by Apache's names
  *   /live            200: the process turns its loop
- *   /ready           200: clients are served now; 503: they are not, and why
+ *   /ready           200: clients are served now; 503: they are not, or the log hangs, and why
  *
  * Nothing changes anything but a POST of what the list of four-letter words permits, and the command
  * `snapshot` (snapshot_command.h). */

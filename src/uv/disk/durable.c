@@ -11,6 +11,7 @@
 #include "store/lists.h"
 #include "uv/common/log.h"
 #include "uv/common/worker.h"
+#include "uv/disk/health.h"
 #include "uv/disk/job_timer.h"
 #include "uv/disk/marker.h"
 #include "uv/disk/tidier.h"
@@ -65,6 +66,7 @@ struct zkl_durable {
     size_t batch_count;  /* transactions in the batch that is not yet sealed */
     bool batch_waited;   /* some arrived while the disk was busy */
     struct zkl_job_timer timer;
+    struct zkl_recent_fsyncs fsyncs;
     struct flush_job flush;
     struct check_job check;
     struct mismatches_job mismatches;
@@ -176,6 +178,7 @@ static bool settle_flush(struct zkl_durable *durable, struct zkl_clock clock)
     if (durable->timer.pauses > 0)
         took_ms = zkl_earlier(took_ms, clock.now_ms - durable->timer.since_ms);
     zkl_server_measured(durable->options.server, ZKL_MEASURED_SYNC_MS, took_ms);
+    zkl_recent_fsyncs_add(&durable->fsyncs, took_ms, clock.now_ms);
     durable->held.zxid = job->zxid;
     if (durable->options.member == NULL) {
         zkl_server_committed(durable->options.server, job->zxid, clock);
@@ -481,6 +484,21 @@ int64_t zkl_durable_still(struct zkl_durable *durable, int64_t now_ms)
     int64_t still_ms = zkl_job_timer_stalled(&durable->timer, now_ms);
     if (still_ms > 0 || durable->job.job.kind == ZKL_JOB_NONE) return still_ms;
     return zkl_job_timer_stalled(&durable->tidier.timer, now_ms); /* the job may wait for it */
+}
+
+static const struct zkl_job_timer *older(const struct zkl_job_timer *a,
+                                         const struct zkl_job_timer *b, int64_t now_ms)
+{
+    return zkl_job_timer_pending(a, now_ms) >= zkl_job_timer_pending(b, now_ms) ? a : b;
+}
+
+void zkl_durable_health(const struct zkl_durable *durable, int64_t now_ms,
+                        struct zkl_disk_health *health)
+{
+    const struct zkl_job_timer *background = older(&durable->tidier.timer, &durable->marker.timer,
+                                                   now_ms);
+    background = older(background, &durable->usage.timer, now_ms);
+    zkl_disk_judge(&durable->fsyncs, &durable->timer, background, now_ms, health);
 }
 
 void zkl_durable_report(struct zkl_durable *durable, const struct zkl_store_options *directories,

@@ -61,6 +61,8 @@ int64_t zkl_durable_deadline(struct zkl_durable *durable);
 
 /* For how long a write has been waiting for the disk, in milliseconds; 0: for a moment, or none does. */
 int64_t zkl_durable_still(struct zkl_durable *durable, int64_t now_ms);
+void zkl_durable_health(const struct zkl_durable *durable, int64_t now_ms,
+                        struct zkl_disk_health *health);
 /* See zkl_usage_report. */
 void zkl_durable_report(struct zkl_durable *durable, const struct zkl_store_options *directories,
                         int64_t now_ms, struct zkl_report *report);

@@ -21,6 +21,11 @@ static const char *const NAMES[ZKL_TIMED_COUNT] = {
     [ZKL_TIMED_SIZES] = "measuring the size of the data directories",
 };
 
+const char *zkl_timed_job_name(enum zkl_timed_job job)
+{
+    return NAMES[job];
+}
+
 void zkl_job_timer_begin(struct zkl_job_timer *timer, enum zkl_timed_job job, int64_t now_ms)
 {
     timer->job = job;
@@ -81,8 +86,14 @@ void zkl_job_timer_check(struct zkl_job_timer *timer, int64_t now_ms)
             timer->delays_writes ? "; all writes are blocked until it completes" : "");
 }
 
+int64_t zkl_job_timer_pending(const struct zkl_job_timer *timer, int64_t now_ms)
+{
+    if (timer->job == ZKL_TIMED_NONE) return 0;
+    return now_ms - timer->since_ms - zkl_job_timer_pause(timer, now_ms);
+}
+
 int64_t zkl_job_timer_stalled(const struct zkl_job_timer *timer, int64_t now_ms)
 {
-    int64_t pending_ms = now_ms - timer->since_ms - zkl_job_timer_pause(timer, now_ms);
-    return timer->job != ZKL_TIMED_NONE && pending_ms >= ZKL_JOB_STALLED_MS ? pending_ms : 0;
+    int64_t pending_ms = zkl_job_timer_pending(timer, now_ms);
+    return pending_ms >= ZKL_JOB_STALLED_MS ? pending_ms : 0;
 }

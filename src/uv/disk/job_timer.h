@@ -48,6 +48,9 @@ struct zkl_job_timer {
     int64_t stalled_quiet_ms[ZKL_TIMED_COUNT], slow_quiet_ms[ZKL_TIMED_COUNT]; /* until then */
 };
 
+/* "saving a snapshot" */
+const char *zkl_timed_job_name(enum zkl_timed_job job);
+
 void zkl_job_timer_begin(struct zkl_job_timer *timer, enum zkl_timed_job job, int64_t now_ms);
 void zkl_job_timer_end(struct zkl_job_timer *timer, int64_t now_ms);
 /* The length of the pause that has just interrupted the job and is yet to be discounted, or 0. */
@@ -55,6 +58,8 @@ int64_t zkl_job_timer_pause(const struct zkl_job_timer *timer, int64_t now_ms);
 /* Logs a job that has stalled. Due at zkl_job_timer_deadline, which may be ZKL_NEVER. */
 void zkl_job_timer_check(struct zkl_job_timer *timer, int64_t now_ms);
 int64_t zkl_job_timer_deadline(const struct zkl_job_timer *timer);
+/* How long the job has been pending, without pauses; 0 if there is none. */
+int64_t zkl_job_timer_pending(const struct zkl_job_timer *timer, int64_t now_ms);
 /* How long the job has been pending, if that is at least ZKL_JOB_STALLED_MS; otherwise 0. */
 int64_t zkl_job_timer_stalled(const struct zkl_job_timer *timer, int64_t now_ms);
 

@@ -1,6 +1,6 @@
 /* What the core's four-letter words tell of the process and its files. Descriptors and files are
  * counted when a connection begins, which is the only moment at which a word can follow, and at
- * most once a second. A member's state is taken anew each time. */
+ * most once a second. The states of a member and of the disk are taken anew each time. */
 #define _POSIX_C_SOURCE 200809L /* what uv.h needs */
 #define _DEFAULT_SOURCE
 
@@ -150,6 +150,8 @@ void zkl_host_report(struct zkl_host *host, int64_t now_ms)
         measure(host, now_ms, &host->measured);
     }
     struct zkl_report report = host->measured;
+    report.longest_turn_ms = zkl_turn_times_longest(&host->turn_times, now_ms);
+    if (host->durable != NULL) zkl_durable_health(host->durable, now_ms, &report.disk);
     if (host->member != NULL) report_quorum(host, &report);
     zkl_server_report(host->server, &report);
 }

@@ -24,6 +24,21 @@ tests:
               summary: Fewer than 2 followers are in sync with the leader zk1.
               description: One more failure may lose the quorum. Run `zklua status` to find the missing follower.
 
+  - name: a transaction log that hangs from the 5th minute on
+    interval: 1m
+    input_series:
+      - { series: 'disk_log_pending_ms{job="zookeeper",instance="zk1"}', values: 1500x4 30000+60000x10 }
+      - { series: 'disk_background_pending_ms{job="zookeeper",instance="zk1"}', values: 0x15 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: ZooKeeperHungDisk }
+      - eval_time: 7m
+        alertname: ZooKeeperHungDisk
+        exp_alerts:
+          - exp_labels: { severity: warning, job: zookeeper, instance: zk1 }
+            exp_annotations:
+              summary: A disk operation hangs on zk1.
+              description: Run `zklua status` to see whether writes are blocked, and check `dmesg` on that host.
+
   - name: a server that serves nobody, beside one with a slow disk
     interval: 1m
     input_series:

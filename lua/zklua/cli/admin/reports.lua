@@ -43,6 +43,8 @@ end
 ---@field received number|nil    requests since the start, or since `srst`
 ---@field nodes number|nil
 ---@field warning string|nil     of a zklua member whose member list is outdated
+---@field disk string|nil        of a zklua server with a bad disk: "slow", "stalled" or "hung"
+---@field disk_reason string|nil
 
 --- Whether a server's version is known and is 3.0 to 3.4.
 ---@param version string|nil  as in `srvr`
@@ -63,13 +65,14 @@ end
 function M.srvr(text)
   local values = pairs_of(text, "^(%a[%a ]*): *(.*)", { Mode = true })
   local keeper = text:match("^ClickHouse Keeper version: v?([%d.]+%d)")
+  local disk, disk_reason = text:match("\nDisk: (%l+): ([^%c]+)")
   return {
     version = keeper or text:match("^Zookeeper version: ([%d.]+%d)"), keeper = keeper and true,
     zklua = text:match("^[^\n,]*%-zklua%-([%d.]+%d)"),
     mode = text:find("\nREAD-ONLY mode", 1, true) and "read-only" or values.Mode,
     zxid = (values.Zxid or -1) >= 0 and values.Zxid or nil, -- it is -1 before the first
     connections = values.Connections, received = values.Received, nodes = values["Node count"],
-    warning = text:match("\nWarning: ([^%c]+)"),
+    warning = text:match("\nWarning: ([^%c]+)"), disk = disk, disk_reason = disk_reason,
   }
 end
 

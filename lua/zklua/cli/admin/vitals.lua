@@ -2,6 +2,7 @@
 --- difference between two looks, and nobody's counters are reset for it.
 local answers = require "zklua.cli.admin.answers"
 local conflicts = require "zklua.cli.admin.conflicts"
+local disks = require "zklua.cli.admin.disks"
 local each = require "zklua.task.each"
 local membership = require "zklua.cli.admin.membership"
 local reach = require "zklua.cli.admin.reach"
@@ -37,6 +38,9 @@ local IDLE = { down = true, ["no leader"] = true, [membership.OUTSIDE] = true }
 ---@field problem string|nil       why it is none of the first four
 ---@field conflict string|nil      how it contradicts the other servers, although it serves: see conflicts.lua
 ---@field warning string|nil       why it does not vote although it serves, and what to do
+---@field disk string|nil         "slow"; "stalled" if background work hangs; "hung" if the transaction log does
+---@field disk_reason string|nil
+---@field blocks_writes true|nil   its disk is hung, and nothing can be committed without it
 ---@field digest_mismatches integer|nil  since its start or its last repair, if there were any
 ---@field zxid number|nil
 ---@field behind integer|nil       transactions that the leader had before this one was asked, and it has not, at least
@@ -187,6 +191,7 @@ local function fill(seen, before, others)
   record.version, record.zklua, record.keeper = srvr.version, srvr.zklua, srvr.keeper
   record.since = mntr.uptime and math.floor(os.time() - mntr.uptime / 1000)
   record.digest_mismatches = M.unrepaired_mismatches(mntr)
+  record.disk, record.disk_reason = disks.judge(seen, before)
   if not SERVING[record.mode] then
     record.problem = "not connected to a quorum: serving reads only"
   end
@@ -291,6 +296,7 @@ function M.look(runtime, endpoints, before, asked)
     look.refused.mntr = look.refused.mntr or one.refused or nil
     look.refused.srvr = look.refused.srvr or one.record.mode == "silent" or nil
   end
+  disks.mark_blocking(seen, current.members)
   look.is_complete, look.unseen = is_complete(seen)
   return look
 end
@@ -350,7 +356,7 @@ end
 
 --- Whether clients are served: true; or nil, message, CODE. NOTCONNECTED: nobody is reached. NOMAJORITY: some
 --- run, but there is no leader that they follow. NOAUTH: they do not tell. INCONSISTENT: they serve, but
---- not one tree.
+--- not one tree. HUNGDISK: they serve, but cannot commit.
 ---@param all zklua.admin.Vitals[]
 ---@param sh zklua.Shell|nil  of the command that exits with the verdict; with ZKLUA_API=0.3, INCONSISTENT is a warning
 function M.verdict(all, sh)
@@ -363,7 +369,10 @@ function M.verdict(all, sh)
     return nil, inconsistent, "INCONSISTENT"
   end
   local learners = count(all, "follower") + count(all, "observer")
-  if count(records, "leader") + count(records, "standalone") > 0 then
+  local blocked = disks.outage(records)
+  if blocked then
+    return nil, blocked, "HUNGDISK"
+  elseif count(records, "leader") + count(records, "standalone") > 0 then
     return true
   elseif learners == 0 and down + hanging + unknown == #records then
     local first = (records[1] or all[1]).problem:gsub("^%u+: ", "")

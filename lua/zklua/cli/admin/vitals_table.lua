@@ -1,6 +1,7 @@
 --- The vitals of servers as a table for people: see vitals.lua.
 local columns = require "zklua.cli.display.columns"
 local core = require "zklua.core"
+local disks = require "zklua.cli.admin.disks"
 local durations = require "zklua.cli.display.duration"
 local membership = require "zklua.cli.admin.membership"
 local vitals = require "zklua.cli.admin.vitals"
@@ -136,6 +137,7 @@ function M.text(records, screen)
       lines[#lines + 1] = screen:paint("problem", fault)
     end
     lines[#lines + 1] = record.warning and screen:paint("problem", record.server .. ": " .. record.warning)
+    lines[#lines + 1] = record.disk and screen:paint("problem", record.server .. ": " .. disks.describe(record))
     local remark = membership.remark(record)
     lines[#lines + 1] = remark and screen:paint("quiet", remark)
   end

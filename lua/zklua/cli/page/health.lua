@@ -1,5 +1,6 @@
 --- The health of the servers in a few words, for the header of the web UI. It is computed from a sample that was taken
 --- for the plots or the Servers view, so it sends no request of its own.
+local disks = require "zklua.cli.admin.disks"
 local membership = require "zklua.cli.admin.membership"
 local vitals = require "zklua.cli.admin.vitals"
 
@@ -54,6 +55,7 @@ local function explain(look, tally, verdict)
   local details = { verdict and (verdict:gsub("^%u+: ", "")) }
   for _, record in ipairs(membership.counted(look.records)) do
     details[#details + 1] = record.problem and ("%s: %s"):format(record.server, vitals.reason(record))
+    details[#details + 1] = record.disk and ("%s: %s"):format(record.server, disks.describe(record))
   end
   if look.unasked > 0 then
     details[#details + 1] = ("%d of %d members were not queried because their client ports are unknown: list them "
@@ -74,6 +76,16 @@ local function fraction(tally)
     .. (has_observers and is_short and (" (%d of %d voters)"):format(tally.serving_voters, tally.voters) or "")
 end
 
+---@param look zklua.admin.Look
+---@return string|nil  the worst state of a disk
+local function worst_disk(look)
+  local found = {}
+  for _, record in ipairs(membership.counted(look.records)) do
+    found[record.disk or ""] = record.disk
+  end
+  return found.hung or found.stalled or found.slow
+end
+
 --- Summarizes a sample.
 ---@param look zklua.admin.Look|nil  nil: the first sample is still being taken
 ---@param has_session boolean  some server serves the web UI's session, whatever its four-letter commands report
@@ -91,6 +103,8 @@ function M.of(look, has_session)
     state, text = "failed", "No server reachable"
   elseif code == "INCONSISTENT" then
     state, text = "failed", "Inconsistent: " .. text
+  elseif code == "HUNGDISK" then
+    state, text = "failed", "Hung disk: writes are blocked"
   elseif verdict then
     state, text = "failed", (verdict:find("^%u+: no quorum") and "No quorum: " or "No leader: ") .. text
   elseif tally.is_standalone then
@@ -99,6 +113,10 @@ function M.of(look, has_session)
     state = "degraded"
   elseif tally.unknown > 0 or tally.voters == 0 and not look.is_complete then
     state = "unknown"
+  end
+  local disk = not verdict and worst_disk(look)
+  if disk then
+    state, text = "degraded", ("%s, %s disk"):format(text, disk)
   end
   return { state = state, text = text, details = explain(look, tally, verdict) }
 end

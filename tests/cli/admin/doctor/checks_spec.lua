@@ -85,6 +85,7 @@ describe("the checks of a server", function()
     -- Both servers restart their uptime after each election, but not their counters.
     { "soon elections", { mntr = { looking_count = 14, uptime = 60000 } } },
     { "note elections", { mntr = { looking_count = 14 } } },
+    { "soon elections", { mntr = { looking_count = 2, uptime = 60000, recent_max_loop_turn_ms = 1400 } } },
     { "soon watches", { mntr = { watch_count = 5000000 } } },
     { "soon clock", { clock = -90 } },
   }) do
@@ -104,6 +105,20 @@ describe("the checks of a server", function()
       assert.same(case[3], found({ check_named(server_checks, "returns") }, server({ version = case[1], mode = case[2],
         mntr = { connection_revalidate_count = 5000, connection_request_count = 5000 + case.sessions } })))
     end
+  end)
+
+  it("do not report a long turn of the event loop without a recent election", function()
+    for _, mntr in ipairs({ { looking_count = 0, uptime = 60000 }, { looking_count = 1, uptime = 60000 },
+      { looking_count = 2 } }) do
+      mntr.recent_max_loop_turn_ms = 5000
+      assert.same({}, found(server_checks, server({ mntr = mntr })))
+    end
+  end)
+
+  it("report a slow disk once, and not after it has recovered", function()
+    assert.same({ "soon sync" }, found(server_checks, server({ disk = "slow", has_slow_disk = true,
+      mntr = { sum_fsynctime = 80000 } })))
+    assert.same({}, found(server_checks, server({ mntr = { sum_fsynctime = 80000 }, later = { recent_fsync_ms = 2 } })))
   end)
 
   it("do not take a moment for a state", function()

@@ -22,6 +22,8 @@ return {
   FSYNCS = 10,
   -- Elections that a server takes part in: each stops all writes for a while. An upgrade needs two or three.
   ELECTIONS_A_DAY = 5,
+  -- Milliseconds of one turn of the event loop that can cause an election: the default of failoverDelay.
+  TURN_MS = 1000,
   -- Watches take some 100 bytes of the heap each, and a change wakes all that are at its node.
   WATCHES = 2000000,
   -- Sessions that came back, an hour, for each connection: a network that is well has less than one a day.

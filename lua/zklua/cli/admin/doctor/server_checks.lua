@@ -1,5 +1,6 @@
 --- What can be wrong with a server by itself. Subjects are those of ward.lua; report.lua says what a check is.
 local certificate_check = require "zklua.cli.admin.doctor.certificate_check"
+local disks = require "zklua.cli.admin.disks"
 local durations = require "zklua.cli.display.duration"
 local limits = require "zklua.cli.admin.doctor.limits"
 local versions = require "zklua.cli.admin.doctor.versions"
@@ -12,14 +13,20 @@ local function grown(server, name)
   return math.max(0, ((server.later or server.mntr)[name] or 0) - (server.mntr[name] or 0))
 end
 
--- The average of a summary: between the looks if enough happened, else since the server's start. nil: too
--- little has happened at all.
-local function average(server, name, enough)
-  local number, sum = grown(server, "cnt_" .. name), grown(server, "sum_" .. name)
-  if number < enough then
-    number, sum = server.mntr["cnt_" .. name] or 0, server.mntr["sum_" .. name] or 0
+-- The average fsync time, if it is high: between the looks if there were enough, else since the server's start, unless
+-- the disk has recovered.
+local function high_fsync_ms(server)
+  local number, sum = grown(server, "cnt_fsynctime"), grown(server, "sum_fsynctime")
+  if number < limits.FSYNCS and ((server.later or server.mntr).recent_fsync_ms or math.huge) >= limits.FSYNC_MS then
+    number, sum = server.mntr.cnt_fsynctime or 0, server.mntr.sum_fsynctime or 0
   end
-  return number >= enough and sum / number or nil
+  return number >= limits.FSYNCS and sum / number >= limits.FSYNC_MS and sum / number or nil
+end
+
+local function slow_disk_advice(server)
+  local is_apart = server.conf and server.conf.dataDir ~= server.conf.dataLogDir
+  return is_apart and "check what else uses the disk of dataLogDir, or move it to a faster disk"
+    or "put the transaction log on a dedicated disk (dataLogDir in zoo.cfg)"
 end
 
 -- Resumed sessions, without those that version detection may have caused: ZooKeeper 3.6 closes the connection of each
@@ -100,15 +107,32 @@ return {
   {
     name = "sync", fine = "fsync latency is low", needs = { "mntr" }, counters = true,
     look = function(server, tell)
-      local ms = average(server, "fsynctime", limits.FSYNCS)
-      if ms and ms >= limits.FSYNC_MS then
+      local ms = high_fsync_ms(server)
+      if ms then
         local effect = server.mode == "standalone" and "every write waits for it"
           or server.mode == "observer" and "this observer may lag"
           or "writes wait for it whenever a quorum needs this server"
-        local is_apart = server.conf and server.conf.dataDir ~= server.conf.dataLogDir
         tell("soon", ("slow disk: an fsync of the transaction log takes %.0f ms, and %s"):format(ms, effect),
-          is_apart and "check what else uses the disk of dataLogDir, or move it to a faster disk"
-          or "put the transaction log on a dedicated disk (dataLogDir in zoo.cfg)")
+          slow_disk_advice(server))
+      end
+    end,
+  },
+  { -- what the average above misses; it works without `mntr`
+    name = "sync", fine = "recent fsyncs are fast", needs = { "has_slow_disk" },
+    look = function(server, tell)
+      if not (server.mntr and high_fsync_ms(server)) then
+        tell("soon", disks.describe(server), slow_disk_advice(server))
+      end
+    end,
+  },
+  {
+    name = "stall", fine = "no disk operation hangs", needs = { "has_stall" },
+    look = function(server, tell)
+      if server.disk == "hung" then
+        tell("now", disks.describe(server) .. (server.blocks_writes and "; all writes are blocked" or ""),
+          "check `dmesg`, and the disks of dataLogDir and dataDir; the server continues when the disk responds")
+      else
+        tell("soon", disks.describe(server), "check `dmesg`, and the disk of dataDir; writes do not wait for this")
       end
     end,
   },
@@ -179,6 +203,12 @@ return {
         tell(days * 86400 < limits.LATELY and "soon" or "note", ("%s leader elections since the process started, the "
           .. "last one %s ago"):format(count(number), durations.write(days * 86400)),
           "check the server log for broken connections between servers, or pauses longer than syncLimit")
+      end
+      local turn_ms = server.mntr.recent_max_loop_turn_ms or 0
+      if turn_ms >= limits.TURN_MS and has_partial_uptime(server) and days * 86400 < limits.LATELY then
+        tell("soon", ("a recent turn of the event loop took %.0f ms, which may have caused the leader election %s ago")
+          :format(turn_ms, durations.write(days * 86400)), "check the host for CPU starvation and swapping, and look "
+          .. "for very large requests with `zklua top`; if such turns are expected, raise failoverDelay in zoo.cfg")
       end
     end,
   },

@@ -25,6 +25,11 @@ local M = {}
 ---@field failure string|nil  why a word that it allows was not answered in full
 ---@field conflict string|nil how it contradicts the other servers: see admin/conflicts.lua
 ---@field warning string|nil  why it does not vote although it serves, and what to do
+---@field disk string|nil     "slow", "stalled" or "hung" at the last look: see admin/disks.lua
+---@field disk_reason string|nil
+---@field blocks_writes true|nil
+---@field has_slow_disk boolean  for `needs`, as is
+---@field has_stall boolean
 ---@field mode string|nil     as `srvr` has it, or "silent" if it refuses that; nil: it does not serve
 ---@field version string|false|nil  "3.9.4"; false: it is zklua or ClickHouse Keeper
 ---@field lacks_counters true|nil  its `mntr` has none of the metrics that ZooKeeper 3.6 added
@@ -53,8 +58,14 @@ local function ask(runtime, patient, word)
   return not message and text or nil
 end
 
+local function note_disk(patient, record)
+  patient.disk, patient.disk_reason, patient.blocks_writes = record.disk, record.disk_reason, record.blocks_writes
+  patient.has_slow_disk, patient.has_stall = record.disk == "slow", record.disk == "stalled" or record.disk == "hung"
+end
+
 local function admit(runtime, record, seen)
   local patient = { where = record.server, refused = {}, member = seen.member }
+  note_disk(patient, record)
   if seen.is_full then
     patient.problem, patient.fault = "closes connections immediately", "full"
     return patient
@@ -98,6 +109,9 @@ local function look_again(runtime, patient, seen)
     local record = seen.record
     patient.behind, patient.later = record.behind, patient.mntr and next(seen.mntr) and seen.mntr
     patient.conflict, patient.failure = patient.conflict or record.conflict, patient.failure or seen.failure
+    if seen.srvr then -- otherwise its disk may be why it has stopped serving
+      note_disk(patient, record)
+    end
     local text = wants_connections(patient) and ask(runtime, patient, "cons")
     patient.cons = text and reports.cons(text) or nil
   end

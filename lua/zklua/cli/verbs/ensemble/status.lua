@@ -30,6 +30,10 @@ Servers are inconsistent if there are two leaders, a standalone server beside ot
 of different ensembles, different node counts at the same zxid, or digest mismatches. With --json
 such a server has the key `conflict` or `digest_mismatches`.
 
+A line below the table names each slow, stalled or hung disk; with --json, see the keys `disk` and
+`disk_reason`. The exit status is also 1 if hung transaction logs block all writes: that of a
+standalone server, or so many that the rest is no quorum. Those servers have the key `blocks_writes`.
+
 Servers that you did not name are discovered from the ensemble's member list. If that list has no
 client ports, the port of a named server is tried. A server that does not answer is `unreachable` if
 the leader reports that all members are connected, `unknown` if its address may be wrong or it may
