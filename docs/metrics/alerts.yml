@@ -71,6 +71,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} stores {{ $value | humanize1024 }}B of node data."
           description: All node data is kept in memory. Run `zklua du` to find the largest subtrees.
+      - alert: ZooKeeperMemoryLimit
+        expr: memory_limited_bytes{job="zookeeper"} / max_memory_bytes > 0.75
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of memoryLimitInMb."
+          description: "At 87.5%, writes that add data are refused. Run `zklua du` to find large subtrees, or raise the limit."
 
   - name: clients
     rules:

@@ -17,7 +17,7 @@ APACHE_ALONE.stats = APACHE_ALONE.server_stats
 local OURS_ALONE = {
   configuration = { data_dir_size = true, data_log_size = true, secure_client_port = true },
   monitor = { memory_bytes = true, slow_requests = true, recent_max_loop_turn_ms = true, recent_fsync_ms = true,
-    disk_log_pending_ms = true, disk_background_pending_ms = true },
+    disk_log_pending_ms = true, disk_background_pending_ms = true, memory_limited_bytes = true },
 }
 local APACHE_COMMANDS = { initial_configuration = true, observer_connection_stat_reset = true, observers = true,
   restore = true, set_trace_mask = true, snapshot = true, system_properties = true }

@@ -64,19 +64,22 @@ static void print_state(struct zkl_text *text, zkl_print_fact *print)
         { "global_sessions", (int64_t)server->sessions.map.count },
         { "local_sessions", 0 },
         { "uptime", server->clock.now_ms - server->started_ms },
-        { "memory_bytes", (int64_t)zkl_memory_bytes(server) }, /* ours alone */
+        { "memory_bytes", (int64_t)zkl_memory_bytes(server) },         /* ours alone */
+        { "memory_limited_bytes", (int64_t)zkl_memory_bytes(server) }, /* likewise */
     };
     const struct row known_to_driver[] = {
         { "open_file_descriptor_count", server->report.open_descriptors },
         { "max_file_descriptor_count", server->report.open_descriptors_max },
     };
     /* Ours alone. */
+    const struct row limit = { "max_memory_bytes", (int64_t)server->options.memory_max };
     const struct row certificate = { "tls_certificate_expires", server->report.tls_expires };
     const struct row request_max = { "jute_maxbuffer", (int64_t)server->options.frame_size_max };
     PRINT_ROWS(text, print, ZKL_FACT_GAUGE, rows);
     if (server->role != ZKL_STANDALONE && request_max.number != ZKL_REQUEST_SIZE_MAX_DEFAULT) {
         print_rows(text, print, ZKL_FACT_GAUGE, &request_max, 1);
     }
+    if (limit.number != 0) print_rows(text, print, ZKL_FACT_GAUGE, &limit, 1);
     if (certificate.number != 0) print_rows(text, print, ZKL_FACT_GAUGE, &certificate, 1);
     if (server->report.open_descriptors_max == 0) return;
     PRINT_ROWS(text, print, ZKL_FACT_GAUGE, known_to_driver);

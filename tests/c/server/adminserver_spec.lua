@@ -39,10 +39,10 @@ describe("a command of the AdminServer", function()
     local answer = ask("mntr")
     assert.are.equal("monitor", answer.command)
     assert.is_number(answer.memory_bytes)
-    answer.command, answer.memory_bytes = nil, nil
+    answer.command = nil
     for _, line in ipairs(host.lines(h:ask("mntr"))) do
       local name, value = line:match("^zk_([%w_]+)\t(.*)$")
-      if name ~= "memory_bytes" then
+      if name ~= "memory_bytes" and name ~= "memory_limited_bytes" then
         value = tonumber(value) and value - (of_the_word[name] or 0) or value
         assert.are.equal(value, answer[name], name)
       end

@@ -34,7 +34,7 @@ describe("mntr", function()
   it("gives a key and a value per line, each once", function()
     new()
     local _, count = values()
-    assert.are.equal(200, count)
+    assert.are.equal(201, count)
   end)
 
   it("has the counters that Zabbix's template reads, also on a standalone server", function()

@@ -4,7 +4,7 @@ local promtool = require("support.promtool")
 
 -- These count the word mntr itself.
 local OF_THE_WORD = { num_alive_connections = true, packets_received = true, packets_sent = true, memory_bytes = true,
-  bytes_received_count = true }
+  memory_limited_bytes = true, bytes_received_count = true }
 
 describe("the text for Prometheus", function()
   local h
@@ -49,6 +49,15 @@ describe("the text for Prometheus", function()
     end
     assert.are.equal("gauge", types.znode_count)
     assert.are.equal("counter", types.connection_request_count)
+  end)
+
+  it("has the memory that is limited, and the limit if there is one", function()
+    local samples = read()
+    assert.is_true(samples.memory_limited_bytes >= samples.memory_bytes)
+    assert.is_nil(samples.max_memory_bytes)
+    h:free()
+    h = host.new({ memory_max = 32 * 1024 * 1024 })
+    assert.are.equal(32 * 1024 * 1024, read().max_memory_bytes)
   end)
 
   it("has summaries with quantiles", function()

@@ -342,7 +342,8 @@ known.unsent = {
 -- Four-letter words ------------------------------------------------------------------------------
 
 local OUR_METRICS = { zk_memory_bytes = true, zk_slow_requests = true, zk_recent_max_loop_turn_ms = true,
-  zk_recent_fsync_ms = true, zk_disk_log_pending_ms = true, zk_disk_background_pending_ms = true }
+  zk_recent_fsync_ms = true, zk_disk_log_pending_ms = true, zk_disk_background_pending_ms = true,
+  zk_memory_limited_bytes = true }
 
 local function below(left, right)
   return left ~= nil and right ~= nil and tonumber(right) < tonumber(left)

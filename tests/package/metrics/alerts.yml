@@ -39,6 +39,23 @@ tests:
               summary: A disk operation hangs on zk1.
               description: Run `zklua status` to see whether writes are blocked, and check `dmesg` on that host.
 
+  - name: one server near its memory limit, one far from it, and one without a limit
+    interval: 1m
+    input_series:
+      - { series: 'memory_limited_bytes{job="zookeeper",instance="zk1"}', values: 800x10 }
+      - { series: 'max_memory_bytes{job="zookeeper",instance="zk1"}', values: 1000x10 }
+      - { series: 'memory_limited_bytes{job="zookeeper",instance="zk2"}', values: 700x10 }
+      - { series: 'max_memory_bytes{job="zookeeper",instance="zk2"}', values: 1000x10 }
+      - { series: 'memory_limited_bytes{job="zookeeper",instance="zk3"}', values: 800x10 }
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: ZooKeeperMemoryLimit
+        exp_alerts:
+          - exp_labels: { severity: warning, job: zookeeper, instance: zk1 }
+            exp_annotations:
+              summary: zk1 uses 80% of memoryLimitInMb.
+              description: At 87.5%, writes that add data are refused. Run `zklua du` to find large subtrees, or raise the limit.
+
   - name: a server that serves nobody, beside one with a slow disk
     interval: 1m
     input_series:
