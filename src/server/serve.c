@@ -14,6 +14,10 @@
 /* Apache's leaders step down before they use the last number, too. */
 #define EPOCH_ZXIDS (UINT32_MAX - 1)
 
+/* Sessions and ephemeral nodes that expire together. The next batch waits until these are deleted, so
+ * that a client's write never queues behind more. */
+#define EXPIRY_BATCH_MAX 4096
+
 /* One that finds no memory for its end lives on, and is tried again when it is due next. */
 static void expire_session(struct zkl_server *server, struct zkl_server_session *session)
 {
@@ -186,6 +190,17 @@ bool zkl_server_epoch_spent(const struct zkl_server *server)
 
 /* --- time --------------------------------------------------------------------- */
 
+static bool may_expire_more(const struct zkl_server *server)
+{
+    return server->expiring.size < EXPIRY_BATCH_MAX || server->zxid >= server->expiring.zxid;
+}
+
+static int64_t next_batch_deadline(const struct zkl_server *server)
+{
+    if (zkl_list_empty(&server->sessions.due) || !may_expire_more(server)) return ZKL_NEVER;
+    return server->last_tick_ms + 1;
+}
+
 int64_t zkl_server_deadline(const struct zkl_server *server)
 {
     if (server->failed) return ZKL_NEVER;
@@ -195,7 +210,10 @@ int64_t zkl_server_deadline(const struct zkl_server *server)
     } else if (server->serving) {
         deadline_ms = zkl_earlier(zkl_sessions_deadline(&server->sessions),
                                   zkl_connection_early_deadline(server));
-        if (!zkl_learns(server)) deadline_ms = zkl_earlier(deadline_ms, zkl_reap_deadline(server));
+        if (!zkl_learns(server)) {
+            deadline_ms = zkl_earlier(deadline_ms, zkl_reap_deadline(server));
+            deadline_ms = zkl_earlier(deadline_ms, next_batch_deadline(server));
+        }
     }
     deadline_ms = zkl_earlier(deadline_ms, zkl_leases_deadline(&server->leases));
     deadline_ms = zkl_earlier(deadline_ms, zkl_connection_rest_deadline(server));
@@ -221,13 +239,24 @@ static void forgive_stall(struct zkl_server *server)
     zkl_news(server, ZKL_NEWS_STALL, NULL, 0, late_ms, NULL);
 }
 
+static void expire_in_batch(struct zkl_server *server, struct zkl_server_session *session)
+{
+    struct zkl_expiry_batch *batch = &server->expiring;
+    const struct zkl_owner *owner = zkl_tree_owner(&server->tree, session->id);
+    if (server->zxid >= batch->zxid) batch->size = 0;
+    batch->size += 1 + (owner != NULL ? owner->count : 0);
+    expire_session(server, session);
+    batch->zxid = zkl_prep_last_zxid(server);
+}
+
 static void expire_sessions(struct zkl_server *server)
 {
     struct zkl_server_session *session;
     int64_t now_ms = server->clock.now_ms;
     forgive_stall(server);
     server->last_tick_ms = now_ms;
-    while ((session = zkl_sessions_next_expired(&server->sessions, now_ms)) != NULL) {
+    while (may_expire_more(server) &&
+           (session = zkl_sessions_next_expired(&server->sessions, now_ms)) != NULL) {
         int64_t until_ms = server->spared_until_ms;
         if (until_ms != 0 && now_ms < until_ms + session->timeout_ms) {
             zkl_sessions_touch(&server->sessions, session, until_ms);
@@ -235,9 +264,10 @@ static void expire_sessions(struct zkl_server *server)
             zkl_sessions_touch(&server->sessions, session,
                                session->lease_end_ms - session->timeout_ms);
         } else {
-            expire_session(server, session);
+            expire_in_batch(server, session);
         }
     }
+    zkl_sessions_collect(&server->sessions, now_ms);
 }
 
 void zkl_server_spare_sessions(struct zkl_server *server, int64_t until_ms)

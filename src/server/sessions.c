@@ -234,6 +234,11 @@ struct zkl_server_session *zkl_sessions_next_expired(struct zkl_sessions *sessio
     return NULL;
 }
 
+void zkl_sessions_collect(struct zkl_sessions *sessions, int64_t now_ms)
+{
+    while (collect(sessions, now_ms - sessions->granted_ms)) continue;
+}
+
 int64_t zkl_sessions_deadline(const struct zkl_sessions *sessions)
 {
     if (sessions->waiting_count == 0 || sessions->learns) return ZKL_NEVER;

@@ -78,6 +78,9 @@ void zkl_sessions_touch(struct zkl_sessions *sessions, struct zkl_server_session
 /* The next session whose bucket is over, taken out of its bucket; NULL: none. Those that are
  * closing already are passed over; touching them does nothing either. */
 struct zkl_server_session *zkl_sessions_next_expired(struct zkl_sessions *sessions, int64_t now_ms);
+/* For a caller that takes no more sessions for now: those whose bucket is over wait in `due`, and the
+ * deadline moves on. */
+void zkl_sessions_collect(struct zkl_sessions *sessions, int64_t now_ms);
 int64_t zkl_sessions_deadline(const struct zkl_sessions *sessions); /* ZKL_NEVER: none */
 /* The driver was away for so long: everybody gets it back. Costs the same for any number. */
 void zkl_sessions_grant(struct zkl_sessions *sessions, int64_t missed_ms);

@@ -166,6 +166,10 @@ struct zkl_server {
     size_t long_answer_count;       /* ever */
 
     int64_t spared_until_ms; /* zkl_server_spare_sessions; 0: never called */
+    struct zkl_expiry_batch {
+        size_t size;  /* sessions and their ephemeral nodes */
+        int64_t zxid; /* of its last transaction */
+    } expiring;
     int64_t last_tick_ms, next_reap_ms, reap_round_ms;
     struct zkl_list *reap_list;     /* reaper.c: the tree's list it is in; NULL: in none */
     struct zkl_list reap_cursor;    /* stands in that list behind what was looked at */
