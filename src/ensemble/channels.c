@@ -169,7 +169,8 @@ const char *zkl_channel_turned_away(const struct zkl_channel *channel)
 
 static void update_reads(struct zkl_channel *channel)
 {
-    bool reads = !channel->paused || zkl_buffer_size(&channel->input) < ZKL_CHANNEL_INPUT_STOP;
+    bool reads = !channel->yields &&
+                 (!channel->paused || zkl_buffer_size(&channel->input) < ZKL_CHANNEL_INPUT_STOP);
     if (reads == channel->reads) return;
     channel->reads = reads;
     zkl_channel_show(channel);
@@ -192,24 +193,57 @@ static size_t take(struct zkl_channel *channel, const uint8_t *bytes, size_t siz
 static bool takes(const struct zkl_channel *channel)
 {
     if (channel->port == ZKL_PORT_QUORUM && channel->member->ending.due) return false;
-    return !channel->ending && !channel->left && !channel->paused;
+    return !channel->ending && !channel->left && !channel->paused && !channel->yields;
+}
+
+static bool is_from_leader(const struct zkl_channel *channel)
+{
+    return channel->port == ZKL_PORT_QUORUM && !is_from_learner(channel);
+}
+
+/* While clients are served, each member has a budget of its own in each turn of the loop. */
+static bool must_yield(struct zkl_channel *channel)
+{
+    enum { CHANNEL_US = 5000 };
+    struct zkl_server *server = channel->member->server;
+    return zkl_budget_is_spent(zkl_server_work(server), &channel->budget, CHANNEL_US) ||
+           (is_from_leader(channel) && zkl_server_is_backlogged(server));
+}
+
+/* Returns the size of the messages that were taken. */
+static size_t take_all(struct zkl_channel *channel, const uint8_t *bytes, size_t size)
+{
+    struct zkl_member *member = channel->member;
+    bool has_budget = channel->port == ZKL_PORT_QUORUM && member->served &&
+                      !zkl_member_busy(member);
+    struct zkl_work *work = zkl_server_work(member->server);
+    size_t done = 0, taken = 1;
+    if (has_budget) zkl_budget_begin(work, &channel->budget);
+    while (done < size && taken > 0 && takes(channel)) {
+        if (has_budget && must_yield(channel)) {
+            member->has_input = channel->yields = true;
+            break;
+        }
+        taken = take(channel, bytes + done, size - done);
+        done += taken;
+        if (has_budget) zkl_work_step(work, taken);
+    }
+    if (has_budget) zkl_budget_end(work, &channel->budget);
+    return done;
 }
 
 static void go_on(struct zkl_channel *channel)
 {
     struct zkl_buffer *input = &channel->input;
-    while (takes(channel) && zkl_buffer_size(input) > 0) {
-        size_t taken = take(channel, zkl_buffer_start(input), zkl_buffer_size(input));
-        if (taken == 0) return;
-        zkl_buffer_consume(input, taken);
-    }
+    size_t size = zkl_buffer_size(input);
+    if (size > 0) zkl_buffer_consume(input, take_all(channel, zkl_buffer_start(input), size));
+    update_reads(channel);
 }
 
 void zkl_channel_deliver(struct zkl_channel *channel, const uint8_t *bytes, size_t size)
 {
-    while (size > 0 && takes(channel) && zkl_buffer_size(&channel->input) == 0) {
-        size_t taken = take(channel, bytes, size);
-        if (taken == 0) break;
+    if (zkl_buffer_size(&channel->input) == 0) {
+        size_t taken = take_all(channel, bytes, size);
         bytes += taken;
         size -= taken;
     }
@@ -219,7 +253,6 @@ void zkl_channel_deliver(struct zkl_channel *channel, const uint8_t *bytes, size
         return;
     }
     go_on(channel);
-    update_reads(channel);
 }
 
 void zkl_channel_resume(struct zkl_channel *channel)
@@ -227,7 +260,22 @@ void zkl_channel_resume(struct zkl_channel *channel)
     if (!channel->paused) return;
     channel->paused = false;
     go_on(channel);
-    update_reads(channel);
+}
+
+void zkl_channels_continue(struct zkl_member *member)
+{
+    member->has_input = false;
+    for (struct zkl_list *link = member->channels.next; link != &member->channels;
+         link = link->next) {
+        struct zkl_channel *channel = ZKL_LIST_ELEMENT(link, struct zkl_channel, link);
+        if (!channel->yields) continue;
+        channel->yields = false;
+        if (channel->ending) continue;
+        /* The peer is not silent: this member has not read on. */
+        channel->heard_ms = member->clock.now_ms;
+        if (is_from_leader(channel)) member->leader_alive_ms = member->clock.now_ms;
+        go_on(channel);
+    }
 }
 
 /* --- bytes out ------------------------------------------------------------------------------ */

@@ -17,6 +17,8 @@ void zkl_channel_deliver_close(struct zkl_channel *channel);
 void zkl_channel_free(struct zkl_channel *channel);
 /* Works on what has come meanwhile. */
 void zkl_channel_resume(struct zkl_channel *channel);
+/* Each tick: continues with the input that earlier turns had no time for. */
+void zkl_channels_continue(struct zkl_member *member);
 /* Learners that came before the end of the election are taken, or sent away. */
 void zkl_channels_elected(struct zkl_member *member);
 void zkl_channels_free(struct zkl_member *member);

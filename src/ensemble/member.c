@@ -381,6 +381,10 @@ static void tick_leader(struct zkl_member *member)
 void zkl_member_tick(struct zkl_member *member, struct zkl_clock clock)
 {
     member->clock = clock;
+    if (member->has_input) {
+        zkl_channels_continue(member);
+        finish(member);
+    }
     if (has_early_commits(member)) zkl_member_apply(member);
     int64_t leader = zkl_election_tick(member);
     if (leader != ZKL_NO_SERVER) zkl_member_elected(member, leader);
@@ -424,9 +428,15 @@ void zkl_member_status(const struct zkl_member *member, struct zkl_member_status
     }
 }
 
+bool zkl_member_has_input(const struct zkl_member *member)
+{
+    return member->has_input;
+}
+
 bool zkl_member_is_draining(const struct zkl_member *member)
 {
-    return member->leader != NULL && member->served && zkl_leader_has_writes_in_flight(member);
+    return member->leader != NULL && member->served &&
+           (zkl_leader_has_writes_in_flight(member) || zkl_member_can_apply(member));
 }
 
 static size_t say_why(const struct zkl_member *member, bool for_log, char *text, size_t capacity)

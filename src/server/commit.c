@@ -5,7 +5,11 @@
 #include "server/requests/reads.h"
 #include "server/requests/requests.h"
 
-enum { DIGEST_INTERVAL = 128 };
+enum {
+    DIGEST_INTERVAL = 128,
+    COMMITS_US = 5000, /* of each turn */
+    BACKLOG_SIZE_MAX = 8 * 1024 * 1024
+};
 
 bool zkl_server_next_txn(struct zkl_server *server, struct zkl_logged *logged)
 {
@@ -196,26 +200,49 @@ static void prefetch_bucket(const struct zkl_server *server, const struct zkl_pr
     if (node != NULL) zkl_map_prefetch(&server->tree.nodes, node->entry.hash);
 }
 
+/* An election needs the whole log in the tree, and a leader that hands off after a reconfig has only a
+ * moment left to reply. */
+static bool has_time_to_commit(const struct zkl_server *server)
+{
+    return !server->serving || server->prep.reconfig_count > 0 ||
+           !zkl_budget_is_spent(&server->work, &server->commit_budget, COMMITS_US);
+}
+
 void zkl_server_committed(struct zkl_server *server, int64_t zxid, struct zkl_clock clock)
 {
     server->clock = clock;
     if (server->failed) return;
+    if (zxid < server->backlog_zxid) zxid = server->backlog_zxid;
+    server->backlog_zxid = 0;
+    zkl_budget_begin(&server->work, &server->commit_budget);
     while (!zkl_list_empty(&server->prep.proposals)) {
         struct zkl_proposal *proposal =
             ZKL_LIST_ELEMENT(server->prep.proposals.next, struct zkl_proposal, link);
         if (proposal->header.zxid > zxid) break;
+        if (!has_time_to_commit(server)) {
+            server->backlog_zxid = zxid;
+            break;
+        }
+        zkl_work_step(&server->work, proposal->payload_size);
         prefetch_bucket(server, proposal);
         prefetch_following(server, proposal);
         commit(server, proposal);
     }
+    zkl_budget_end(&server->work, &server->commit_budget);
     if (server->opening) server->opening = server->zxid < server->prep.zxid_first;
     zkl_hold_release(server);
     if (!zkl_list_empty(&server->early)) zkl_intake_early(server);
     zkl_intake_wake(server);
 }
 
+bool zkl_server_is_backlogged(const struct zkl_server *server)
+{
+    return server->backlog_zxid != 0 && zkl_prep_bytes(&server->prep) > BACKLOG_SIZE_MAX;
+}
+
 void zkl_server_log_failed(struct zkl_server *server)
 {
     server->failed = true;
+    server->backlog_zxid = 0;
     zkl_connection_end_all(server);
 }

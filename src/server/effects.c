@@ -32,6 +32,7 @@ static void tell(const struct effects *effects, int32_t event, struct zkl_slice 
                  const struct zkl_node *parent)
 {
     struct zkl_server *server = effects->server;
+    zkl_work_step(&server->work, path.size);
     zkl_reply_event(server, event, path, acl, effects->zxid);
     if (parent == NULL) return;
     zkl_reply_event(server, ZKL_WATCH_CHILDREN, zkl_path_parent(path), parent->acl, effects->zxid);

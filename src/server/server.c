@@ -93,6 +93,8 @@ static void init_lists(struct zkl_server *server)
     zkl_list_init(&server->blocked);
     zkl_list_init(&server->resting);
     zkl_list_init(&server->early);
+    zkl_list_init(&server->rotation);
+    zkl_list_init(&server->departed);
     zkl_list_init(&server->logins.asked);
     zkl_list_init(&server->reap_cursor);
     zkl_forwards_init(&server->forwards);
@@ -155,6 +157,7 @@ struct zkl_server *zkl_server_new(const struct zkl_server_options *options)
     server->allocator = server->data_account.hook;
     server->data_account.bytes = sizeof *server;
     server->options = *options;
+    server->work.progress = options->progress;
     fill_in_defaults(&server->options);
     server->settled = true; /* nothing is restored yet: the new tree is exact */
     server->trace_mask = TRACE_MASK;
@@ -172,16 +175,23 @@ void zkl_server_free(struct zkl_server *server)
 {
     if (server == NULL) return;
     if (server->tree.snapshot != NULL) zkl_server_snapshot_end(server);
+    server->work = (struct zkl_work) { .turn = server->work.turn + 1 }; /* no budget applies */
     while (!zkl_list_empty(&server->connections)) {
         zkl_connection_free(
             ZKL_LIST_ELEMENT(server->connections.next, struct zkl_connection, link));
     }
+    zkl_connection_free_departed(server);
     zkl_forwards_forget(server);
     if (server->role == ZKL_READ_ONLY) zkl_sessions_free(&server->read_only_sessions);
     free_server(server, STAGE_ALL);
 }
 
 /* --- what can be asked -------------------------------------------------------- */
+
+struct zkl_work *zkl_server_work(struct zkl_server *server)
+{
+    return &server->work;
+}
 
 bool zkl_server_has_session(const struct zkl_server *server, int64_t session_id)
 {

@@ -19,6 +19,7 @@
 #include "server/transactions/prep.h"
 #include "server/tree/parts.h"
 #include "server/tree/tree.h"
+#include "server/work.h"
 
 /* How long answers took. */
 struct zkl_latency {
@@ -124,7 +125,10 @@ struct zkl_server {
     struct zkl_watches_table watches;
     struct zkl_forwards forwards;
     struct zkl_leases leases;
-    int64_t zxid;                   /* committed */
+    struct zkl_work work;
+    struct zkl_budget commit_budget, client_budget, rotation_budget, departure_budget;
+    int64_t zxid;                   /* committed and applied */
+    int64_t backlog_zxid;           /* committed, but left for a later turn; 0: nothing is */
     int64_t turn;                   /* over, with all before it: requests/order.c */
     /* While a log is replayed: transactions below fuzzy_zxid are not compared with their digest,
      * after the one with it the tree's must be fuzzy_digest, and it is set to 0 again. 0: all are
@@ -160,6 +164,8 @@ struct zkl_server {
     struct zkl_list resting;        /* nor are these before it is their turn, the first first */
     struct zkl_list early;          /* of a learner: they have seen a zxid that is not here yet */
     size_t early_count;
+    struct zkl_list rotation;       /* connections that wait for the server's time */
+    struct zkl_list departed;       /* closed connections that still have watches */
     struct zkl_connection *rested;  /* whose turn it is; NULL: nobody's */
     int64_t rest_until_ms;          /* the next turn */
     struct zkl_connection *long_answers[ZKL_LONG_ANSWERS_MAX]; /* to words, a ring; or NULL */

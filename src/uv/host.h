@@ -58,6 +58,7 @@ struct zkl_host {
     struct zkl_handshakes *quorum_handshakes; /* with other members, likewise */
     struct zkl_owners *owners;   /* NULL: sessions end by their timeouts alone */
     uv_check_t pump;
+    uv_idle_t busy; /* active while work is left for the next turn: polling does not wait */
     uv_timer_t alarm;
     int64_t alarm_at_ms;
     uv_signal_t signals[ZKL_SIGNALS];
@@ -103,6 +104,8 @@ void zkl_host_set_alarm(struct zkl_host *host, int64_t at_ms, int64_t now_ms);
 void zkl_host_wake(struct zkl_host *host);
 
 /* turn.c */
+/* The server's zkl_progress. */
+int64_t zkl_host_progress(void *host);
 /* The callback of `pump`. */
 void zkl_host_pump(uv_check_t *check);
 void zkl_host_stop(struct zkl_host *host);

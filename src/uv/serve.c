@@ -293,6 +293,7 @@ static bool make_server(struct zkl_host *host)
     if (options->audit_file != NULL) server.audit_user = name_user(host);
     char environment[ENVIRONMENT_TEXT_MAX];
     server.received_max = machine_memory();
+    server.progress = (struct zkl_progress) { zkl_host_progress, host };
     if (!may_begin(host)) return false;
     if (options->store.data_directory == NULL) {
         server.crypto.random(server.crypto.context, server.secret, sizeof server.secret);
@@ -461,6 +462,7 @@ int zkl_serve(const struct zkl_serve_options *options)
     zkl_list_init(&host->draining);
     zkl_list_init(&host->lingering);
     uv_check_init(&host->loop, &host->pump);
+    uv_idle_init(&host->loop, &host->busy);
     uv_timer_init(&host->loop, &host->alarm);
     host->pump.data = host->alarm.data = host;
 

@@ -115,9 +115,16 @@ static int64_t disconnect_when_overdue(struct zkl_host *host, int64_t now_ms)
     return ZKL_NEVER;
 }
 
+static bool is_busy(const struct zkl_host *host)
+{
+    return (zkl_host_has_server(host) && zkl_server_is_busy(host->server)) ||
+           (host->members != NULL && zkl_member_has_input(host->member)) ||
+           (host->owners != NULL && !host->stopping && zkl_owners_wait(host->owners));
+}
+
 static bool everything_is_settled(const struct zkl_host *host)
 {
-    return host->members == NULL && (host->durable == NULL || zkl_durable_idle(host->durable)) &&
+    return host->members == NULL && !is_busy(host) && (host->durable == NULL || zkl_durable_idle(host->durable)) &&
            (host->auditor == NULL || zkl_auditor_idle(host->auditor));
 }
 
@@ -138,6 +145,7 @@ void zkl_host_finish_stop(struct zkl_host *host)
     if (host->durable != NULL) zkl_durable_free(host->durable);
     host->durable = NULL;
     uv_close((uv_handle_t *)&host->pump, NULL);
+    uv_close((uv_handle_t *)&host->busy, NULL);
     uv_close((uv_handle_t *)&host->alarm, NULL);
     for (size_t i = 0; i < ZKL_SIGNALS; i++) {
         if (host->signals[i].data != NULL) uv_close((uv_handle_t *)&host->signals[i], NULL);
@@ -147,11 +155,31 @@ void zkl_host_finish_stop(struct zkl_host *host)
     host->auditor = NULL;
 }
 
-/* Polling is over: now the clock counts, and what came in goes its way. */
+int64_t zkl_host_progress(void *context)
+{
+    (void)context;
+    return (int64_t)(uv_hrtime() / 1000);
+}
+
+/* Sends replies. Once none are left, serves the clients that wait for their turn, and sends each one's
+ * replies at once. Returns whether there was anything to do. */
+static bool serve_clients(struct zkl_host *host)
+{
+    if (zkl_host_flush(host)) return true;
+    bool any = false;
+    while (zkl_server_serve_next(host->server, zkl_host_clock())) {
+        zkl_host_flush(host);
+        any = true;
+    }
+    return any;
+}
+
+/* Polling is over: now the clock counts, and what came in goes its way. The other members come first. */
 static void turn(struct zkl_host *host)
 {
     struct zkl_clock clock = zkl_host_clock();
     bool works = true;
+    if (zkl_host_has_server(host)) zkl_server_next_turn(host->server, clock);
     if (host->durable != NULL) works = zkl_durable_settle(host->durable, clock);
     if (host->handshakes != NULL) zkl_handshakes_settle(host->handshakes, clock.wall_ms);
     if (host->quorum_handshakes != NULL) {
@@ -178,12 +206,17 @@ static void turn(struct zkl_host *host)
         if (host->active_list != NULL && !host->stopping)
             zkl_active_list_settle(host->active_list, clock.now_ms);
         if (host->members != NULL) zkl_members_settle(host->members);
-    } while (zkl_host_has_server(host) && zkl_host_flush(host));
+    } while (zkl_host_has_server(host) && serve_clients(host));
     if (zkl_host_has_server(host)) zkl_host_tell(host);
     if (host->auditor != NULL && zkl_host_has_server(host)) {
         zkl_auditor_pump(host->auditor, host->server, clock);
     }
     if (host->member != NULL) zkl_host_tell_role(host, clock.now_ms);
+}
+
+static void on_busy(uv_idle_t *handle)
+{
+    (void)handle; /* the pump does the work */
 }
 
 void zkl_host_pump(uv_check_t *check)
@@ -198,6 +231,11 @@ void zkl_host_pump(uv_check_t *check)
     }
     int64_t now_ms = zkl_host_clock().now_ms;
     int64_t next = zkl_host_linger(host, now_ms);
+    if (is_busy(host)) {
+        uv_idle_start(&host->busy, on_busy);
+    } else {
+        uv_idle_stop(&host->busy);
+    }
     if (host->stopping) next = zkl_earlier(next, disconnect_when_overdue(host, now_ms));
     if (host->members != NULL) {
         next = zkl_earlier(next, zkl_member_deadline(host->member));

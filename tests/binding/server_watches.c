@@ -45,7 +45,7 @@ static int watches_free(lua_State *L)
 {
     struct watches_object *object = to_watches(L);
     for (size_t i = 0; i < CONNECTIONS; i++) {
-        zkl_watch_remove_all(&object->table, &object->lists[i]);
+        while (zkl_watch_remove_first(&object->table, &object->lists[i])) continue;
     }
     zkl_watches_table_free(&object->table);
     return zkl_testing_object_memory(L);
@@ -107,7 +107,7 @@ static int watches_kinds(lua_State *L)
 
 static int watches_remove_all(lua_State *L)
 {
-    zkl_watch_remove_all(&to_watches(L)->table, to_connection(L));
+    while (zkl_watch_remove_first(&to_watches(L)->table, to_connection(L))) continue;
     return 0;
 }
 

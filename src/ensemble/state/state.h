@@ -14,6 +14,7 @@
 #include "ensemble/state/lists.h"
 #include "ensemble/state/read_only.h"
 #include "ensemble/state/timing.h"
+#include "server/work.h"
 #include "zklua/ensemble.h"
 
 struct zkl_channel {
@@ -29,6 +30,7 @@ struct zkl_channel {
     bool left;               /* its role is over: nobody hears of its end */
     bool early;              /* a learner's, while nobody here knows yet whether we lead */
     bool paused;             /* what is fed waits: the disk works on what was said before */
+    bool yields;             /* its input waits for the next turn of the loop */
     bool reads;              /* what the driver was told last */
     int64_t id;              /* the peer; ZKL_NO_SERVER: not known yet */
     uint64_t serial;         /* grows from channel to channel */
@@ -36,6 +38,7 @@ struct zkl_channel {
     uint64_t sent;           /* bytes that the driver has written */
     struct zkl_buffer input; /* the beginning of a message; more while it is paused */
     struct zkl_buffer shown, output; /* that the driver writes, and what comes behind it */
+    struct zkl_budget budget;        /* for its input */
     struct zkl_peer_identity identity;
     void *part;              /* the role's own; NULL: none */
 };
@@ -107,6 +110,7 @@ struct zkl_member {
     struct zkl_leader *master;     /* what learners are connected to: `leader`, or the relay's */
 
     struct zkl_list channels, changed, dialling;
+    bool has_input; /* of a channel that yields */
     uint64_t next_dial, channel_count; /* ever */
     bool explains;
     struct zkl_member_event news[ZKL_MEMBER_NEWS_MAX];

@@ -218,6 +218,8 @@ void zkl_member_disk_paused(struct zkl_member *member, int64_t pause_ms);
 
 int64_t zkl_member_deadline(const struct zkl_member *member);
 void zkl_member_tick(struct zkl_member *member, struct zkl_clock clock);
+/* Like zkl_server_is_busy: whether input of other members is left for the next turn's tick. */
+bool zkl_member_has_input(const struct zkl_member *member);
 
 /* For a driver that stops, and takes no more jobs: whether this leader still has proposals to commit,
  * or commits to send. Its followers can then report the outcome of every write that it proposed. */

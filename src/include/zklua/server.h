@@ -6,12 +6,14 @@
  *
  *     accept, feed, closed             what happened on the connections
  *     tick                             after polling: bytes that wait count first
+ *     next_turn                        with options.progress only, like serve_next and is_busy
  *     next_txn until false             append each to the log, in this order
  *     committed                        once they are durable: now they happen
  *     next_login until NULL            if it offers SASL: answered by zkl_connection_login
  *     next_connection until NULL       write its output; stop or go on reading; close
+ *     serve_next until false           after each, next_connection; then next_txn again
  *     peek_event, pop_event            lines for the log
- *     wait until deadline, or for bytes
+ *     wait until deadline, or for bytes; not at all if is_busy
  *
  * next_txn may go on while the disk still works on earlier ones: that is the group commit.
  * A server without a disk calls committed(zxid of the last next_txn) at once.
@@ -49,6 +51,13 @@ struct zkl_crypto {
     void *context;
 };
 
+/* Called from inside the server's work, every few microseconds while that advances. Returns a monotonic
+ * time in microseconds. It must not call the server; of a member, it may use zkl_member_interrupt. */
+struct zkl_progress {
+    int64_t (*report)(void *context);
+    void *context;
+};
+
 /* Schemes that are there only where something vouches for their ids. */
 enum zkl_scheme {
     ZKL_SCHEME_X509 = 1,
@@ -68,6 +77,7 @@ struct zkl_password_hash {
 struct zkl_server_options {
     struct zkl_allocator allocator;
     struct zkl_crypto crypto;
+    struct zkl_progress progress;   /* none: no work is left for a later turn */
     uint8_t server_id;              /* 1: high byte of session ids; <= 254 */
     int32_t tick_time_ms;           /* 3000 */
     int32_t session_timeout_min_ms; /* 2 ticks */
@@ -293,7 +303,8 @@ struct zkl_logged {
 };
 /* The next prepared transaction, each once, zxids without a gap; false: none. */
 bool zkl_server_next_txn(struct zkl_server *server, struct zkl_logged *logged);
-/* Applies and answers all up to `zxid`. They are durable here or, in an ensemble, at a quorum. */
+/* Applies and answers all up to `zxid`, as far as this turn has time; later turns continue. They are
+ * durable here or, in an ensemble, at a quorum. */
 void zkl_server_committed(struct zkl_server *server, int64_t zxid, struct zkl_clock clock);
 /* The log cannot be written any more. What waits is never answered: every connection is to
  * be closed at once, and nothing is taken in from here on. */
@@ -316,6 +327,15 @@ void zkl_server_snapshot_end(struct zkl_server *server);
  * the time that was missed. */
 int64_t zkl_server_deadline(const struct zkl_server *server);
 void zkl_server_tick(struct zkl_server *server, struct zkl_clock clock);
+/* Renews the budgets of time, and continues with the commits that earlier turns had no time for. */
+void zkl_server_next_turn(struct zkl_server *server, struct zkl_clock clock);
+/* Serves the connection whose requests have waited longest for the server's time. false: there is
+ * none, or this turn has no time left. */
+bool zkl_server_serve_next(struct zkl_server *server, struct zkl_clock clock);
+/* Whether work is left for the next turn. */
+bool zkl_server_is_busy(const struct zkl_server *server);
+/* Whether the driver may have unread input of this session, because the server had no time for it. */
+bool zkl_server_delays(const struct zkl_server *server, int64_t session_id);
 /* No session expires before its timeout has passed after `until_ms`, because another server may
  * answer its pings until then. */
 void zkl_server_spare_sessions(struct zkl_server *server, int64_t until_ms);
@@ -459,6 +479,8 @@ bool zkl_server_serves(const struct zkl_server *server);
  * ZKL_E_CORRUPT: no transaction, or there is a gap before it; zkl_server_why. ZKL_E_NOMEM. Then
  * nothing has happened, and the member leaves its leader. */
 int zkl_server_learn(struct zkl_server *server, struct zkl_slice payload, bool *skipped);
+/* Whether so many commits wait to be applied that a learner should take no more from its leader. */
+bool zkl_server_is_backlogged(const struct zkl_server *server);
 /* The zxid of the last transaction that was restored, prepared or learned. */
 int64_t zkl_server_last_zxid(const struct zkl_server *server);
 

@@ -236,8 +236,7 @@ void zkl_connection_show(struct zkl_connection *connection)
 bool zkl_connection_takes(const struct zkl_connection *connection)
 {
     return (connection->phase == ZKL_CONNECTION_NEW || connection->phase == ZKL_CONNECTION_OPEN) &&
-           !connection->held && connection->login == NULL && zkl_list_empty(&connection->stopped) &&
-           zkl_list_empty(&connection->resting) &&
+           !connection->held && connection->login == NULL && !zkl_connection_is_paused(connection) &&
            zkl_connection_waiting(connection) <= ZKL_OUTPUT_STOP &&
            !zkl_prep_is_spent(&connection->server->prep);
 }
@@ -258,7 +257,7 @@ void zkl_connection_update(struct zkl_connection *connection)
 bool zkl_connection_reads(const struct zkl_connection *connection)
 {
     return zkl_connection_takes(connection) ||
-           (connection->read_ahead.has_room && !zkl_list_empty(&connection->stopped));
+           (connection->read_ahead.has_room && zkl_connection_is_paused(connection));
 }
 
 enum zkl_ending zkl_connection_ending(const struct zkl_connection *connection)
@@ -311,6 +310,7 @@ uint8_t *zkl_connection_room(struct zkl_connection *connection, size_t size)
 void zkl_connection_commit(struct zkl_connection *connection, size_t size)
 {
     zkl_buffer_commit(&connection->output, size);
+    zkl_work_step(&connection->server->work, size);
     connection->sent++;
     connection->server->sent++;
     connection->last_response_ms = connection->server->clock.now_ms;
@@ -387,6 +387,7 @@ void zkl_connection_end(struct zkl_connection *connection, enum zkl_ending endin
     zkl_lease_forget(connection);
     zkl_list_remove(&connection->stopped);
     zkl_list_remove(&connection->resting);
+    connection->is_in_rotation = false;
     /* Who does not take its last output is not waited for. */
     zkl_list_remove(&connection->in_time);
     connection->since_ms = server->clock.now_ms;
@@ -453,6 +454,30 @@ void zkl_connection_expire(struct zkl_server *server)
     }
 }
 
+static void release(struct zkl_connection *connection)
+{
+    const struct zkl_allocator *allocator = &connection->server->connections_account.hook;
+    zkl_identities_free(&connection->identities, allocator);
+    zkl_release(allocator, connection, sizeof *connection);
+}
+
+void zkl_connection_free_departed(struct zkl_server *server)
+{
+    enum { DEPARTURES_US = 2000 };
+    struct zkl_work *work = &server->work;
+    zkl_budget_begin(work, &server->departure_budget);
+    while (!zkl_list_empty(&server->departed) &&
+           !zkl_budget_is_spent(work, &server->departure_budget, DEPARTURES_US)) {
+        struct zkl_connection *connection = ZKL_LIST_ELEMENT(server->departed.next,
+                                                             struct zkl_connection, link);
+        zkl_work_step(work, 0);
+        if (zkl_watch_remove_first(&server->watches, &connection->watches)) continue;
+        zkl_list_remove(&connection->link);
+        release(connection);
+    }
+    zkl_budget_end(work, &server->departure_budget);
+}
+
 void zkl_connection_free(struct zkl_connection *connection)
 {
     struct zkl_server *server = connection->server;
@@ -460,11 +485,9 @@ void zkl_connection_free(struct zkl_connection *connection)
     for (size_t i = 0; i < ZKL_LONG_ANSWERS_MAX; i++) {
         if (server->long_answers[i] == connection) server->long_answers[i] = NULL;
     }
-    zkl_watch_remove_all(&server->watches, &connection->watches);
     zkl_list_remove(&connection->in_time);
     zkl_list_remove(&connection->changed);
     zkl_list_remove(&connection->link);
-    zkl_identities_free(&connection->identities, &server->connections_account.hook);
     end_burst(connection);
     zkl_buffer_free(&connection->input);
     zkl_buffer_free(&connection->shown);
@@ -474,6 +497,11 @@ void zkl_connection_free(struct zkl_connection *connection)
         drop_address(server, connection->address);
     }
     server->connection_count--;
-    zkl_release(&server->connections_account.hook, connection, sizeof *connection);
+    if (connection->watches.count == 0) {
+        release(connection);
+    } else {
+        zkl_list_push(&server->departed, &connection->link);
+        zkl_connection_free_departed(server);
+    }
 }
 

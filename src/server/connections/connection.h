@@ -41,7 +41,8 @@ struct zkl_deferred {
     int64_t asked_ms;           /* when it came in */
     int32_t xid, code;
     enum zkl_ending ending;     /* of the connection, once this is answered */
-    uint64_t reserved;          /* bytes of output that its reply is expected to need */
+    uint64_t reserved;          /* bytes of output that its reply may need */
+    uint64_t expected;          /* of these, what it will probably need */
     size_t size;
     uint8_t bytes[];
 };
@@ -84,7 +85,7 @@ struct zkl_write_sizes {
 struct zkl_connection {
     struct zkl_server *server;
     void *user;
-    struct zkl_list link;          /* server->connections */
+    struct zkl_list link;          /* server->connections, then server->departed */
     struct zkl_list changed;       /* server->changed: for next_connection */
     struct zkl_list in_time;       /* server->handshakes, oldest first: until it has a session,
                                       and again when it is ending */
@@ -102,6 +103,7 @@ struct zkl_connection {
     bool unproven;                 /* it was held, and none of its writes has been answered since */
     bool old_client;               /* its handshake had no readOnly byte */
     bool let_in;                   /* it has an identity of options.auth_schemes */
+    bool is_in_rotation;           /* by `resting` */
     bool defers_sync;              /* since `deferred` was last empty */
     struct zkl_server_session *session; /* NULL until attached, and when it has ended */
     int64_t session_id;            /* stays: what is deferred may be answered after the end */
@@ -117,7 +119,8 @@ struct zkl_connection {
     struct zkl_write_sizes write_sizes;
     struct zkl_list waiting;       /* in a proposal's waiters, or a session's close_waiters */
     struct zkl_list stopped;       /* in server->stopped, or in server->blocked */
-    struct zkl_list resting;       /* in server->resting, or in server->early */
+    struct zkl_list resting;       /* in server->resting, ->early or ->rotation */
+    uint64_t served_turn;          /* when it last left the rotation */
     struct zkl_lease lease;
     size_t outstanding;            /* requests that are not answered: proposals and deferred */
     struct zkl_buffer input;       /* the beginning of a frame; frames while reading is stopped */
@@ -166,9 +169,16 @@ void zkl_connection_forget_login(struct zkl_connection *connection);
 /* Those that took too long: before a session, to extend their lease, or to take their last output. */
 void zkl_connection_expire(struct zkl_server *server);
 void zkl_connection_free(struct zkl_connection *connection); /* detached from all, then gone */
+/* Frees closed connections and their watches, as far as this turn has time. */
+void zkl_connection_free_departed(struct zkl_server *server);
 
 /* --- turns.c ------------------------------------------------------------------ */
 
+/* Whether it is in one of the lists of connections that wait. */
+static inline bool zkl_connection_is_paused(const struct zkl_connection *connection)
+{
+    return !zkl_list_empty(&connection->stopped) || !zkl_list_empty(&connection->resting);
+}
 /* A request more, or one less, that waits for an answer. */
 void zkl_connection_asks(struct zkl_connection *connection);
 void zkl_connection_answered(struct zkl_connection *connection);

@@ -114,6 +114,7 @@ void zkl_reply_event(struct zkl_server *server, int32_t type, struct zkl_slice p
     struct zkl_connection *connection = zkl_fire_first(&server->watches, &firing, type, path);
     for (; connection != NULL; connection = zkl_fire_next(&server->watches, &firing)) {
         count++;
+        zkl_work_step(&server->work, 0);
         if (connection->phase != ZKL_CONNECTION_OPEN) continue;
         if (!server->options.skip_acl &&
             !zkl_acls_allow(server->tree.acls, acl, ZKL_READ, &connection->identities)) {

@@ -4,6 +4,7 @@
  *   stopped  too many requests of all clients wait for the disk or the leader
  *   blocked  the connection waits for its own requests, a ping's confirmation or room in its output
  *   resting  its next request is expensive, and waits for its turn
+ *   rotation this turn of the loop has no time left for it (requests/rotation.c)
  *   early    the client has seen a zxid that this server has not applied yet */
 #include "server/connections/connection.h"
 
@@ -113,7 +114,8 @@ static int64_t early_until_ms(const struct zkl_connection *connection)
 bool zkl_connection_may_attach(struct zkl_connection *connection, int64_t zxid_seen)
 {
     struct zkl_server *server = connection->server;
-    if (zxid_seen <= server->zxid || !zkl_learns(server) || !server->serving) return true;
+    bool may_catch_up = zkl_learns(server) || zxid_seen <= server->backlog_zxid;
+    if (zxid_seen <= server->zxid || !may_catch_up || !server->serving) return true;
     if (server->clock.now_ms >= early_until_ms(connection)) return true;
     if (server->early_count == ZKL_EARLY_MAX) return true;
     zkl_list_push(&server->early, &connection->resting);

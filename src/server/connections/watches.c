@@ -229,15 +229,15 @@ uint32_t zkl_watches_kinds(const struct zkl_watches_table *table,
     return kinds;
 }
 
-void zkl_watch_remove_all(struct zkl_watches_table *table, struct zkl_watch_list *list)
+bool zkl_watch_remove_first(struct zkl_watches_table *table, struct zkl_watch_list *list)
 {
-    while (!zkl_list_empty(&list->entries)) {
-        struct zkl_server_watch_entry *entry =
-            ZKL_LIST_ELEMENT(list->entries.next, struct zkl_server_watch_entry, on_connection);
-        struct zkl_watched_path *path = entry->path;
-        drop_entry(table, entry);
-        close_path(table, path);
-    }
+    if (zkl_list_empty(&list->entries)) return false;
+    struct zkl_server_watch_entry *entry =
+        ZKL_LIST_ELEMENT(list->entries.next, struct zkl_server_watch_entry, on_connection);
+    struct zkl_watched_path *path = entry->path;
+    drop_entry(table, entry);
+    close_path(table, path);
+    return true;
 }
 
 void zkl_watches_table_free(struct zkl_watches_table *table)

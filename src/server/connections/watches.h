@@ -72,7 +72,8 @@ uint32_t zkl_watch_remove(struct zkl_watches_table *table, struct zkl_watch_list
                           struct zkl_slice path, uint32_t kinds);
 uint32_t zkl_watches_kinds(const struct zkl_watches_table *table,
                            const struct zkl_watch_list *list, struct zkl_slice path);
-void zkl_watch_remove_all(struct zkl_watches_table *table, struct zkl_watch_list *list);
+/* false: the connection has no watch left. */
+bool zkl_watch_remove_first(struct zkl_watches_table *table, struct zkl_watch_list *list);
 
 /* Who is to be told of one event, each connection once, one-shot watches gone afterwards:
  *

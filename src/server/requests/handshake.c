@@ -157,7 +157,8 @@ void zkl_handshake_resume(struct zkl_connection *connection)
     }
 }
 
-/* The leader knows more than has happened here: of a session that is new, or one that ends. */
+/* The leader knows more than has happened here: of a session that is new, or one that ends, or of its
+ * writes at another server. */
 void zkl_handshake_judged(struct zkl_connection *connection, bool valid)
 {
     struct zkl_server *server = connection->server;
@@ -166,7 +167,8 @@ void zkl_handshake_judged(struct zkl_connection *connection, bool valid)
                                                            connection->session_id);
     if (!valid && session != NULL) {
         wait_for_end(connection, session);
-    } else if (valid && session == NULL && !zkl_list_empty(proposals)) {
+    } else if (valid && (session == NULL || server->backlog_zxid != 0) &&
+               !zkl_list_empty(proposals)) {
         struct zkl_proposal *last = ZKL_LIST_ELEMENT(proposals->previous, struct zkl_proposal,
                                                      link);
         zkl_list_push(&last->waiters, &connection->waiting);

@@ -190,7 +190,7 @@ static int64_t zxid_seen(struct zkl_slice body)
 }
 
 /* Whether it may be looked at now; if not, the connection waits for its turn. */
-static bool may_take(struct zkl_connection *connection, struct zkl_slice body)
+static bool may_take(struct zkl_connection *connection, struct zkl_slice body, uint64_t *allowance)
 {
     if (connection->phase == ZKL_CONNECTION_NEW) {
         return zkl_connection_may_attach(connection, zxid_seen(body));
@@ -198,6 +198,7 @@ static bool may_take(struct zkl_connection *connection, struct zkl_slice body)
     if (body.size < ZKL_REQUEST_HEADER_SIZE) return true;
     int32_t op = zkl_load_i32(body.base + OP_AT);
     if (!zkl_order_may_take(connection, op)) return false;
+    if (!zkl_rotation_may_take(connection, body, allowance)) return false;
     if (zkl_operation_of(op)->kind == ZKL_WRITES) return zkl_connection_may_write(connection);
     if (op == ZKL_OP_PING) return zkl_ping_may_take(connection, body);
     if (op != ZKL_OP_GET_EPHEMERALS) return true;
@@ -229,6 +230,7 @@ static size_t take_frames(struct zkl_connection *connection, const uint8_t *byte
 {
     struct zkl_server *server = connection->server;
     size_t taken = 0;
+    uint64_t allowance = ZKL_ROTATION_ALLOWANCE;
     struct zkl_ahead ahead;
     zkl_ahead_begin(&ahead, server, bytes, size);
     while (zkl_connection_takes(connection)) {
@@ -249,7 +251,8 @@ static size_t take_frames(struct zkl_connection *connection, const uint8_t *byte
             break;
         }
         struct zkl_slice body = { at + LENGTH_SIZE, (size_t)body_size };
-        if (!may_take(connection, body)) break;
+        if (!may_take(connection, body, &allowance)) break;
+        zkl_work_step(&server->work, body.size);
         if (connection->rewound > 0) {
             connection->rewound--;
         } else {
@@ -268,10 +271,9 @@ static size_t take_frames(struct zkl_connection *connection, const uint8_t *byte
 }
 
 /* Whole frames in `input`. */
-static void go_on(struct zkl_connection *connection)
+static void take_input(struct zkl_connection *connection)
 {
     struct zkl_buffer *input = &connection->input;
-    if (zkl_buffer_size(input) == 0) return;
     size_t taken = take_frames(connection, zkl_buffer_start(input), zkl_buffer_size(input));
     if (connection->server->heard_password) memset(input->base + input->start, 0, taken);
     if (connection->phase == ZKL_CONNECTION_ENDING) {
@@ -281,6 +283,15 @@ static void go_on(struct zkl_connection *connection)
     zkl_buffer_consume(input, taken);
     if (taken > 0) zkl_read_ahead_consumed(connection);
     if (zkl_buffer_size(input) == 0) zkl_buffer_free(input);
+}
+
+static void go_on(struct zkl_connection *connection)
+{
+    struct zkl_server *server = connection->server;
+    if (zkl_buffer_size(&connection->input) == 0) return;
+    zkl_budget_begin(&server->work, &server->client_budget);
+    take_input(connection);
+    zkl_budget_end(&server->work, &server->client_budget);
 }
 
 static void keep(struct zkl_connection *connection, const uint8_t *bytes, size_t size)
@@ -311,6 +322,8 @@ bool zkl_server_feed(struct zkl_connection *connection, const uint8_t *bytes, si
     if (connection->phase == ZKL_CONNECTION_ENDING) return false;
     zkl_rates_follow(&server->rates, clock.now_ms, server->received);
     server->bytes_in += size;
+    const size_t fed = size;
+    zkl_budget_begin(&server->work, &server->client_budget);
     /* The frame that was begun is put together in `input`, and no other is copied. */
     while (size > 0 && zkl_buffer_size(&connection->input) > 0 &&
            zkl_connection_takes(connection)) {
@@ -319,7 +332,7 @@ bool zkl_server_feed(struct zkl_connection *connection, const uint8_t *bytes, si
         keep(connection, bytes, piece);
         bytes += piece;
         size -= piece;
-        if (connection->phase != ZKL_CONNECTION_ENDING) go_on(connection);
+        if (connection->phase != ZKL_CONNECTION_ENDING) take_input(connection);
     }
     if (size > 0 && zkl_buffer_size(&connection->input) == 0) {
         size_t taken = take_frames(connection, bytes, size);
@@ -327,6 +340,8 @@ bool zkl_server_feed(struct zkl_connection *connection, const uint8_t *bytes, si
         size -= taken;
     }
     if (connection->phase != ZKL_CONNECTION_ENDING && size > 0) keep(connection, bytes, size);
+    zkl_rotation_fed(connection, fed);
+    zkl_budget_end(&server->work, &server->client_budget);
     zkl_connection_update(connection);
     return server->heard_password;
 }
@@ -337,6 +352,12 @@ static void go_on_again(struct zkl_connection *connection)
 {
     if (connection->phase != ZKL_CONNECTION_ENDING) go_on(connection);
     zkl_connection_update(connection);
+}
+
+void zkl_intake_resume(struct zkl_connection *connection)
+{
+    zkl_order_resume(connection);
+    go_on_again(connection);
 }
 
 /* As far as the limits let them. One that asks for more than they allow stops again, at the end,
@@ -414,11 +435,7 @@ void zkl_connection_sent(struct zkl_connection *connection, size_t size)
     if (size > 0 && was_full && !connection->held) zkl_renew_session(connection);
     zkl_connection_wrote(connection, size);
     if (was_full && connection->outstanding == 0) zkl_list_remove(&connection->stopped);
-    if (connection->phase != ZKL_CONNECTION_ENDING) {
-        zkl_order_resume(connection);
-        go_on(connection);
-        zkl_connection_update(connection);
-    }
+    if (connection->phase != ZKL_CONNECTION_ENDING) zkl_intake_resume(connection);
     zkl_connection_show(connection);
     zkl_intake_wake(connection->server); /* what was held up may be what others wait for */
 }

@@ -67,7 +67,7 @@ static void wait_for_first(struct zkl_connection *connection)
     if (zkl_list_empty(&connection->deferred)) return;
     struct zkl_deferred *first =
         ZKL_LIST_ELEMENT(connection->deferred.next, struct zkl_deferred, link);
-    if (first->after_turn <= connection->server->turn) return; /* waits for output to be sent */
+    if (first->after_turn <= connection->server->turn) return; /* waits for room or time */
     if (zkl_list_empty(&connection->waiting)) {
         zkl_list_push(&first->after->waiters, &connection->waiting);
     }
@@ -89,9 +89,11 @@ static struct zkl_deferred *defer(struct zkl_connection *connection, const struc
         .after_turn = turn->number,
         .after = turn->after,
         .asked_ms = server->clock.now_ms,
-        .reserved = kind == ZKL_DEFERRED_REQUEST ? zkl_reply_size_predict(connection, bytes) : 0,
         .size = bytes.size,
     };
+    if (kind == ZKL_DEFERRED_REQUEST) {
+        deferred->reserved = zkl_reply_size_reserve(connection, bytes, &deferred->expected);
+    }
     if (bytes.size > 0) memcpy(deferred->bytes, bytes.base, bytes.size);
     zkl_list_push(&connection->deferred, &deferred->link);
     server->deferred_bytes += bytes.size;
@@ -163,6 +165,23 @@ static bool waits_for_room(const struct zkl_connection *connection)
            zkl_list_empty(&connection->proposals);
 }
 
+/* Likewise for the server's time. Small reads need no budget: outstanding_max limits their number. */
+static bool answer_in_budget(struct zkl_connection *connection, struct zkl_deferred *deferred)
+{
+    struct zkl_server *server = connection->server;
+    bool is_large = deferred->expected > ZKL_ROTATION_ALLOWANCE;
+    if (is_large) zkl_budget_begin(&server->work, &server->client_budget);
+    if (is_large && zkl_list_empty(&connection->proposals) && !zkl_rotation_may_answer(connection)) {
+        return false;
+    }
+    zkl_list_remove(&deferred->link);
+    zkl_connection_answered(connection);
+    answer_deferred(connection, deferred);
+    zkl_deferred_free(connection, deferred);
+    if (is_large) zkl_budget_end(&server->work, &server->client_budget);
+    return true;
+}
+
 void zkl_order_resume(struct zkl_connection *connection)
 {
     struct zkl_server *server = connection->server;
@@ -170,11 +189,7 @@ void zkl_order_resume(struct zkl_connection *connection)
            !waits_for_room(connection)) {
         struct zkl_deferred *deferred =
             ZKL_LIST_ELEMENT(connection->deferred.next, struct zkl_deferred, link);
-        if (deferred->after_turn > server->turn) break;
-        zkl_list_remove(&deferred->link);
-        zkl_connection_answered(connection);
-        answer_deferred(connection, deferred);
-        zkl_deferred_free(connection, deferred);
+        if (deferred->after_turn > server->turn || !answer_in_budget(connection, deferred)) break;
     }
     if (connection->phase == ZKL_CONNECTION_OPEN) wait_for_first(connection);
 }

@@ -1,7 +1,7 @@
 /* Pings behind requests that the server does not take yet.
  *
- * Connections are stopped or blocked while they wait for the disk, the leader or their output (turns.c).
- * Normally that lasts a millisecond. Those that a periodic check finds waiting read on into their
+ * Connections are stopped or blocked while they wait for the disk, the leader or their output (turns.c),
+ * or are in the rotation. Normally that lasts a millisecond. Those that a periodic check finds waiting read on into their
  * input buffer, up to a limit, which renews their sessions. Early pings in it (pings.c) are taken ahead
  * of the other requests. The frames stay where they are, and are skipped in their turn.
  *
@@ -84,7 +84,7 @@ static void scan(struct zkl_connection *connection)
 void zkl_read_ahead_appended(struct zkl_connection *connection, size_t size)
 {
     connection->read_ahead.unscanned += size;
-    if (connection->read_ahead.allowance == 0 || zkl_list_empty(&connection->stopped)) return;
+    if (connection->read_ahead.allowance == 0 || !zkl_connection_is_paused(connection)) return;
     zkl_renew_session(connection);
     scan(connection);
 }
@@ -107,7 +107,7 @@ bool zkl_read_ahead_skips(struct zkl_connection *connection, struct zkl_slice bo
 
 bool zkl_connection_defer_close(struct zkl_connection *connection)
 {
-    if (zkl_list_empty(&connection->stopped)) return false;
+    if (!zkl_connection_is_paused(connection)) return false;
     connection->read_ahead.peer_closed = true;
     connection->read_ahead.has_room = false;
     zkl_connection_update(connection);
@@ -125,23 +125,37 @@ static uint32_t count_of(const struct zkl_list *list)
 
 int64_t zkl_read_ahead_deadline(const struct zkl_server *server)
 {
-    bool is_idle = zkl_list_empty(&server->stopped) && zkl_list_empty(&server->blocked);
+    bool is_idle = zkl_list_empty(&server->stopped) && zkl_list_empty(&server->blocked) &&
+                   zkl_list_empty(&server->rotation);
     return is_idle ? ZKL_NEVER : server->read_ahead_ms;
 }
 
-static void check_all(struct zkl_list *list, uint32_t allowance)
+static void check(struct zkl_connection *connection, uint32_t allowance)
 {
-    struct zkl_list *next, *link = list->next;
-    for (; link != list; link = next) {
-        struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection, stopped);
+    struct zkl_read_ahead *ahead = &connection->read_ahead;
+    ahead->allowance = allowance;
+    scan(connection);
+    /* With a full output, the client shows that it is alive by reading or sending. */
+    if (!ahead->has_room && !ahead->peer_closed && !is_full(connection))
+        zkl_renew_session(connection);
+    zkl_connection_update(connection);
+}
+
+static void check_stopped(struct zkl_list *list, uint32_t allowance)
+{
+    for (struct zkl_list *next, *link = list->next; link != list; link = next) {
         next = link->next; /* an answer can end the connection */
-        struct zkl_read_ahead *ahead = &connection->read_ahead;
-        ahead->allowance = allowance;
-        scan(connection);
-        /* With a full output, the client shows that it is alive by reading or sending. */
-        if (!ahead->has_room && !ahead->peer_closed && !is_full(connection))
-            zkl_renew_session(connection);
-        zkl_connection_update(connection);
+        check(ZKL_LIST_ELEMENT(link, struct zkl_connection, stopped), allowance);
+    }
+}
+
+/* Most of these are served often enough, and reading ahead would only cost memory. */
+static void check_resting(struct zkl_list *list, uint32_t allowance, int64_t since_ms)
+{
+    for (struct zkl_list *next, *link = list->next; link != list; link = next) {
+        struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection, resting);
+        next = link->next;
+        if (connection->lease.renewed_ms < since_ms) check(connection, allowance);
     }
 }
 
@@ -149,10 +163,13 @@ void zkl_read_ahead_tick(struct zkl_server *server)
 {
     if (server->clock.now_ms < zkl_read_ahead_deadline(server)) return;
     int64_t interval_ms = server->options.session_timeout_min_ms / CHECKS_PER_TIMEOUT + 1;
-    server->read_ahead_ms = server->clock.now_ms + zkl_earlier(interval_ms, INTERVAL_MAX_MS);
-    uint32_t count = count_of(&server->stopped) + count_of(&server->blocked);
+    interval_ms = zkl_earlier(interval_ms, INTERVAL_MAX_MS);
+    server->read_ahead_ms = server->clock.now_ms + interval_ms;
+    uint32_t count = count_of(&server->stopped) + count_of(&server->blocked) +
+                     count_of(&server->rotation);
     uint32_t allowance = count > ALLOWANCES_MAX / ALLOWANCE_MAX ? ALLOWANCES_MAX / count
                                                                 : ALLOWANCE_MAX;
-    check_all(&server->stopped, allowance);
-    check_all(&server->blocked, allowance);
+    check_stopped(&server->stopped, allowance);
+    check_stopped(&server->blocked, allowance);
+    check_resting(&server->rotation, allowance, server->clock.now_ms - 2 * interval_ms);
 }

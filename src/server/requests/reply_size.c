@@ -1,8 +1,9 @@
-/* Predicts the size of the reply to a deferred read, for order.c. The read will see the writes that
+/* Predicts the size of the reply to a read, before that is executed. It will see the writes that
  * are pending now, so any write of its own connection is assumed to change the node that it reads.
  * Other sessions, events and /zookeeper/words can make the prediction too low; then
  * ZKL_OUTPUT_CLOSE limits the output. */
 #include "base/bounds.h"
+#include "server/requests/reads.h"
 #include "server/requests/requests.h"
 #include "server/transactions/overlay.h"
 
@@ -44,7 +45,9 @@ static uint64_t content_size(const struct zkl_connection *connection,
     return own.total + 4 * (uint64_t)zkl_node_children_count(node) + zkl_node_names_size(node);
 }
 
-uint64_t zkl_reply_size_predict(const struct zkl_connection *connection, struct zkl_slice body)
+/* `*nodes` counts the nodes whose content is in the reply. */
+static uint64_t predict(const struct zkl_connection *connection, struct zkl_slice body,
+                        uint64_t *nodes)
 {
     struct zkl_reader reader = { body.base, body.base + body.size, false };
     struct zkl_request_header header;
@@ -52,17 +55,18 @@ uint64_t zkl_reply_size_predict(const struct zkl_connection *connection, struct 
     zkl_request_header_read(&reader, &header);
     zkl_request_read(&reader, header.op, &request);
     uint64_t size = FIXED_SIZE + body.size;
-    uint64_t extra = zkl_learns(connection->server) ? LEARNER_EXTRA_SIZE : 0;
     if (reader.failed) return size;
     switch (header.op) {
     case ZKL_OP_GET_DATA:
     case ZKL_OP_GET_ACL:
     case ZKL_OP_GET_CHILDREN:
     case ZKL_OP_GET_CHILDREN2:
-        return size + extra + content_size(connection, &request);
+        ++*nodes;
+        return size + content_size(connection, &request);
     case ZKL_OP_MULTI_READ:
         while (zkl_multi_next_operation(&request.operations, &part)) {
-            size += FIXED_SIZE + extra + content_size(connection, &part);
+            ++*nodes;
+            size += FIXED_SIZE + content_size(connection, &part);
         }
         return size;
     case ZKL_OP_EXISTS:
@@ -80,4 +84,19 @@ uint64_t zkl_reply_size_predict(const struct zkl_connection *connection, struct 
          * charges a call only when it runs. */
         return size + UNKNOWN_SIZE;
     }
+}
+
+uint64_t zkl_request_size_predict(const struct zkl_connection *connection, struct zkl_slice body)
+{
+    uint64_t nodes = 0;
+    if (zkl_operation_of(zkl_request_op(body))->kind != ZKL_READS) return body.size;
+    return predict(connection, body, &nodes);
+}
+
+uint64_t zkl_reply_size_reserve(const struct zkl_connection *connection, struct zkl_slice body,
+                                uint64_t *expected)
+{
+    uint64_t nodes = 0;
+    *expected = predict(connection, body, &nodes);
+    return *expected + (zkl_learns(connection->server) ? nodes * LEARNER_EXTRA_SIZE : 0);
 }

@@ -5,7 +5,15 @@
 #include "server/connections/connection.h"
 #include "wire/reader.h"
 
+/* The operation of a request's header and record. A frame that is too short counts as an error. */
+static inline int32_t zkl_request_op(struct zkl_slice body)
+{
+    return body.size >= ZKL_REQUEST_HEADER_SIZE ? zkl_load_i32(body.base + 4) : ZKL_OP_ERROR;
+}
+
 /* intake.c */
+/* Continues with a connection's deferred reads, and then with its input. */
+void zkl_intake_resume(struct zkl_connection *connection);
 /* Those that were stopped, as far as the limits let them; those whose turn it is to ask for much
  * work; and those that were early, as far as this server has caught up. */
 void zkl_intake_wake(struct zkl_server *server);
@@ -13,6 +21,17 @@ void zkl_intake_rested(struct zkl_server *server);
 void zkl_intake_early(struct zkl_server *server);
 /* The batch of leases is confirmed: extends them, and continues with their pings. */
 void zkl_intake_confirmed(struct zkl_server *server);
+
+/* rotation.c. The first three are called while server->client_budget runs. */
+#define ZKL_ROTATION_ALLOWANCE (16 * 1024) /* bytes of small requests and their replies at a time */
+/* Whether there is time for this request, or else `*allowance` covers it. false: the connection waits
+ * in the rotation. */
+bool zkl_rotation_may_take(struct zkl_connection *connection, struct zkl_slice body,
+                           uint64_t *allowance);
+/* The same for a large deferred read that no write follows. */
+bool zkl_rotation_may_answer(struct zkl_connection *connection);
+/* After `size` bytes were fed: reading a large request takes time too. */
+void zkl_rotation_fed(struct zkl_connection *connection, size_t size);
 
 /* logins.c: who a client is. An auth packet, a token of SASL; the reader is behind the header. */
 void zkl_login_auth(struct zkl_connection *connection, int32_t xid, struct zkl_reader *reader);
@@ -108,8 +127,11 @@ void zkl_request_keep(struct zkl_connection *connection, int32_t op, struct zkl_
 /* reply_size.c */
 /* Call it before the write becomes a proposal. */
 void zkl_reply_size_note_write(struct zkl_connection *connection, size_t size);
-/* `body` is the header and record of a read. */
-uint64_t zkl_reply_size_predict(const struct zkl_connection *connection, struct zkl_slice body);
+/* The bytes of any request and, if it is a read, of its reply. `body` is its header and record. */
+uint64_t zkl_request_size_predict(const struct zkl_connection *connection, struct zkl_slice body);
+/* The room in its connection's output that a deferred read reserves; `*expected` is the likely part. */
+uint64_t zkl_reply_size_reserve(const struct zkl_connection *connection, struct zkl_slice body,
+                                uint64_t *expected);
 
 /* order.c */
 /* false: the connection is blocked until its deferred reads have run. */

@@ -3,8 +3,10 @@
 
 #include <string.h>
 
-void zkl_overlay_init(struct zkl_overlay *overlay, const struct zkl_allocator *allocator)
+void zkl_overlay_init(struct zkl_overlay *overlay, const struct zkl_allocator *allocator,
+                      struct zkl_work *work)
 {
+    overlay->work = work;
     zkl_pool_init(&overlay->pool, allocator);
     zkl_map_init(&overlay->entries, allocator);
     zkl_list_init(&overlay->touched);
@@ -17,6 +19,7 @@ static size_t entry_size(size_t path_size)
 
 static void remove_entry(struct zkl_overlay *overlay, struct zkl_overlay_entry *entry)
 {
+    zkl_work_step(overlay->work, 0);
     zkl_list_remove(&entry->link);
     zkl_map_remove(&overlay->entries, &entry->by_path);
     zkl_pool_give_back(&overlay->pool, entry, entry_size(entry->path_size));
@@ -100,6 +103,7 @@ static struct zkl_overlay_entry *new_entry(struct zkl_overlay *overlay,
 struct zkl_overlay_entry *zkl_overlay_take(struct zkl_overlay *overlay,
                                            const struct zkl_tree *tree, struct zkl_slice path)
 {
+    zkl_work_step(overlay->work, path.size);
     path = whole(path);
     uint64_t hash = zkl_tree_hash(tree, path);
     struct zkl_overlay_entry *entry = find(overlay, path, hash);
@@ -125,6 +129,7 @@ uint64_t zkl_overlay_keep(struct zkl_overlay *overlay, struct zkl_list *list)
     for (; link != &overlay->touched; link = link->next) {
         struct zkl_overlay_entry *entry = zkl_overlay_entry_of(link);
         struct zkl_slice path = zkl_overlay_path(entry);
+        zkl_work_step(overlay->work, 0);
         if (entry->home == NULL) entry->digest = digest_of(path, &entry->before);
         growth -= entry->digest;
         entry->digest = digest_of(path, &entry->record);
@@ -157,7 +162,7 @@ static void shrink(struct zkl_overlay *overlay)
     if (overlay->entries.count > 0 || overlay->pool.total <= ZKL_OVERLAY_KEPT_MAX) return;
     const struct zkl_allocator allocator = overlay->pool.allocator;
     zkl_overlay_free(overlay);
-    zkl_overlay_init(overlay, &allocator);
+    zkl_overlay_init(overlay, &allocator, overlay->work);
 }
 
 void zkl_overlay_drop(struct zkl_overlay *overlay, struct zkl_list *list)

@@ -17,6 +17,7 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "server/tree/tree.h"
+#include "server/work.h"
 
 #define ZKL_OVERLAY_KEPT_MAX (1024 * 1024) /* bytes that stay when it runs empty */
 
@@ -42,12 +43,14 @@ struct zkl_overlay_entry {
 };
 
 struct zkl_overlay {
+    struct zkl_work *work; /* each entry that is visited counts as a step */
     struct zkl_pool pool;
     struct zkl_map entries;
     struct zkl_list touched;  /* oldest first */
 };
 
-void zkl_overlay_init(struct zkl_overlay *overlay, const struct zkl_allocator *allocator);
+void zkl_overlay_init(struct zkl_overlay *overlay, const struct zkl_allocator *allocator,
+                      struct zkl_work *work);
 /* Nothing may be left in it. */
 void zkl_overlay_free(struct zkl_overlay *overlay);
 /* What is believed of a path, as a copy; "" is "/". Gives whether a proposal touches it. */

@@ -25,7 +25,7 @@ bool zkl_prep_init(struct zkl_server *server)
         zkl_local_sessions_free(server);
         return false;
     }
-    zkl_overlay_init(prep->overlay, &server->allocator);
+    zkl_overlay_init(prep->overlay, &server->allocator, &server->work);
     return true;
 }
 

@@ -70,6 +70,7 @@ static int32_t write_paths(struct zkl_preparing *p)
     proposal->payload_size += 4;
     for (struct zkl_list *link = touched->next; link != touched; link = link->next) {
         const struct zkl_overlay_entry *entry = zkl_overlay_entry_of(link);
+        zkl_work_step(&p->server->work, 0);
         if (entry->record.exists || !entry->before.exists) continue;
         code = zkl_prepare_room(p, 4 + entry->path_size);
         if (code == ZKL_PREPARE_NOMEM) return code;

@@ -20,7 +20,7 @@ void zkl_server_restore_begin(struct zkl_server *server)
         entry = next;
     }
     server->restoring = true;
-    server->zxid = 0;
+    server->zxid = server->backlog_zxid = 0;
     server->fuzzy_zxid = INT64_MAX;
     server->settled = server->in_doubt = server->contradicted = false;
     server->mismatch_zxid = server->agreed_zxid = 0;

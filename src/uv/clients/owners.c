@@ -291,13 +291,34 @@ static void end_sessions(struct zkl_owners *owners, struct zkl_process *owner,
     zkl_owner_leave(owner);
 }
 
+static bool is_delayed(const struct zkl_process *owner)
+{
+    for (struct zkl_list *link = owner->sessions.next; link != &owner->sessions; link = link->next) {
+        int64_t id = ZKL_LIST_ELEMENT(link, struct owned, link)->session_id;
+        if (zkl_server_delays(owner->all->server, id)) return true;
+    }
+    return false;
+}
+
 void zkl_owners_settle(struct zkl_owners *owners, struct zkl_clock clock)
 {
-    while (!zkl_list_empty(&owners->ended)) {
-        struct zkl_process *owner = ZKL_LIST_ELEMENT(owners->ended.next, struct zkl_process, ended);
+    struct zkl_list ended;
+    zkl_list_init(&ended);
+    zkl_list_join(&ended, &owners->ended);
+    while (!zkl_list_empty(&ended)) {
+        struct zkl_process *owner = ZKL_LIST_ELEMENT(ended.next, struct zkl_process, ended);
         zkl_list_remove(&owner->ended);
-        end_sessions(owners, owner, clock);
+        if (is_delayed(owner)) {
+            zkl_list_push(&owners->ended, &owner->ended);
+        } else {
+            end_sessions(owners, owner, clock);
+        }
     }
+}
+
+bool zkl_owners_wait(const struct zkl_owners *owners)
+{
+    return !zkl_list_empty(&owners->ended);
 }
 
 /* --- all of them ------------------------------------------------------------------------- */

@@ -1,7 +1,7 @@
 /* Sessions that end with their process: of clients at Unix sockets, on this machine.
  *
  * A session belongs to the process that attached it last. When that has ended, in whatever way,
- * its sessions end as by an expiry, in the same turn of the loop: cut off or not, and also when a
+ * its sessions end as by an expiry, once its requests are taken: cut off or not, and also when a
  * child of it keeps the socket open. A process is watched by one pidfd, as long as it has a
  * connection or a session.
  *
@@ -40,5 +40,7 @@ void zkl_owners_attached(struct zkl_owners *owners, struct zkl_process *owner, i
 /* Polling is over, and so what they had sent has counted: the end of the sessions whose processes
  * have ended. */
 void zkl_owners_settle(struct zkl_owners *owners, struct zkl_clock clock);
+/* Whether some of them end in a later turn, because the server has had no time for their requests. */
+bool zkl_owners_wait(const struct zkl_owners *owners);
 
 #endif

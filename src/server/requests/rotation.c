@@ -1,0 +1,105 @@
+/* Shares each turn of the loop among the clients.
+ *
+ * Requests are executed as they arrive until the clients' budget is spent. After that, a connection may
+ * still have a few small requests executed at once, so that a burst of others does not delay them.
+ * The rest waits in the rotation, where each connection in turn gets a short time. The driver sends
+ * its replies before the next one is served. */
+#include "server/requests/requests.h"
+
+enum {
+    CLIENTS_US = 2000,  /* of each turn, for requests as they arrive */
+    ROTATION_US = 5000, /* of each turn, including the driver's writes */
+    VISIT_US = 250      /* of one connection in the rotation */
+};
+
+static bool has_time(const struct zkl_server *server)
+{
+    return !zkl_budget_is_spent(&server->work, &server->client_budget, CLIENTS_US);
+}
+
+static void enter(struct zkl_connection *connection)
+{
+    connection->is_in_rotation = true;
+    zkl_list_push(&connection->server->rotation, &connection->resting);
+}
+
+/* In bytes, and at least one step. */
+static uint64_t cost_of(const struct zkl_connection *connection, struct zkl_slice body)
+{
+    uint64_t cost = ZKL_STEP_SIZE + zkl_request_size_predict(connection, body);
+    if (zkl_request_op(body) != ZKL_OP_CLOSE_SESSION) return cost;
+    const struct zkl_owner *owner = zkl_tree_owner(&connection->server->tree,
+                                                   connection->session_id);
+    return cost + (owner != NULL ? (uint64_t)owner->count * ZKL_STEP_SIZE : 0);
+}
+
+bool zkl_rotation_may_take(struct zkl_connection *connection, struct zkl_slice body,
+                           uint64_t *allowance)
+{
+    if (has_time(connection->server)) return true;
+    uint64_t cost = cost_of(connection, body);
+    if (cost > *allowance) {
+        enter(connection);
+        return false;
+    }
+    *allowance -= cost;
+    return true;
+}
+
+bool zkl_rotation_may_answer(struct zkl_connection *connection)
+{
+    if (connection->is_in_rotation) return false;
+    if (has_time(connection->server) || !zkl_list_empty(&connection->resting)) return true;
+    enter(connection);
+    return false;
+}
+
+void zkl_rotation_fed(struct zkl_connection *connection, size_t size)
+{
+    if (size > ZKL_ROTATION_ALLOWANCE && !has_time(connection->server) &&
+        zkl_connection_takes(connection)) {
+        enter(connection);
+    }
+}
+
+bool zkl_server_serve_next(struct zkl_server *server, struct zkl_clock clock)
+{
+    struct zkl_work *work = &server->work;
+    if (zkl_list_empty(&server->rotation)) return false;
+    /* The budget runs on between the calls of one turn. */
+    if (server->rotation_budget.turn != work->turn) zkl_budget_begin(work, &server->rotation_budget);
+    zkl_work_report(work);
+    if (zkl_budget_is_spent(work, &server->rotation_budget, ROTATION_US)) return false;
+    struct zkl_connection *connection = ZKL_LIST_ELEMENT(server->rotation.next,
+                                                         struct zkl_connection, resting);
+    zkl_list_remove(&connection->resting);
+    connection->is_in_rotation = false;
+    connection->served_turn = work->turn;
+    server->clock = clock;
+    server->client_budget = (struct zkl_budget) { work->turn, CLIENTS_US - VISIT_US, 0 };
+    zkl_intake_resume(connection);
+    server->client_budget.used_us = CLIENTS_US;
+    zkl_intake_wake(server);
+    return true;
+}
+
+void zkl_server_next_turn(struct zkl_server *server, struct zkl_clock clock)
+{
+    server->work.turn++;
+    if (server->backlog_zxid != 0) zkl_server_committed(server, server->backlog_zxid, clock);
+    if (!zkl_list_empty(&server->departed)) zkl_connection_free_departed(server);
+}
+
+bool zkl_server_is_busy(const struct zkl_server *server)
+{
+    return server->backlog_zxid != 0 || !zkl_list_empty(&server->rotation) ||
+           !zkl_list_empty(&server->departed);
+}
+
+bool zkl_server_delays(const struct zkl_server *server, int64_t session_id)
+{
+    const struct zkl_server_session *session = zkl_sessions_find(&server->sessions, session_id);
+    const struct zkl_connection *connection = session != NULL ? session->connection : NULL;
+    return connection != NULL &&
+           (connection->is_in_rotation || connection->served_turn == server->work.turn);
+}
