@@ -294,7 +294,7 @@ struct zkl_slice zkl_channel_output(struct zkl_channel *channel)
 {
     if (channel->ending) return (struct zkl_slice) { NULL, 0 };
     if (zkl_buffer_size(&channel->shown) == 0) {
-        if (zkl_buffer_size(&channel->output) == 0) fill(channel);
+        if (zkl_buffer_size(&channel->output) == 0 && !channel->member->is_interrupted) fill(channel);
         struct zkl_buffer written = channel->shown;
         channel->shown = channel->output;
         channel->output = written;
@@ -305,7 +305,7 @@ struct zkl_slice zkl_channel_output(struct zkl_channel *channel)
 
 void zkl_channel_sent(struct zkl_channel *channel, size_t size, struct zkl_clock clock)
 {
-    channel->member->clock = clock;
+    if (!channel->member->is_interrupted) channel->member->clock = clock;
     channel->sent += size;
     zkl_buffer_consume(&channel->shown, size);
     zkl_channel_show(channel); /* there may be more */

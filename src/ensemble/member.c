@@ -398,6 +398,26 @@ void zkl_member_tick(struct zkl_member *member, struct zkl_clock clock)
     finish(member);
 }
 
+bool zkl_member_interrupt(struct zkl_member *member, int64_t silent_ms)
+{
+    enum { SIGNS_PER_TIMEOUT = 8, INTERVAL_MAX_MS = 100 };
+    const struct zkl_member_options *options = &member->options;
+    int64_t timeout_ms = zkl_member_ticks(member, options->sync_limit);
+    if (options->failover_delay_ms != ZKL_FAILOVER_OFF)
+        timeout_ms = zkl_earlier(timeout_ms, options->failover_delay_ms);
+    if (silent_ms <= zkl_earlier(timeout_ms / SIGNS_PER_TIMEOUT, INTERVAL_MAX_MS)) return false;
+    if (!member->served || member->ending.due) return false;
+    if (member->master != NULL) zkl_leader_show_life(member);
+    if (member->learner != NULL) zkl_learner_show_life(member);
+    member->is_interrupted = true;
+    return true;
+}
+
+void zkl_member_end_interrupt(struct zkl_member *member)
+{
+    member->is_interrupted = false;
+}
+
 /* --- what can be asked ------------------------------------------------------------------------------ */
 
 void zkl_member_status(const struct zkl_member *member, struct zkl_member_status *status)

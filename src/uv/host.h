@@ -61,6 +61,7 @@ struct zkl_host {
     uv_idle_t busy; /* active while work is left for the next turn: polling does not wait */
     uv_timer_t alarm;
     int64_t alarm_at_ms;
+    int64_t silent_since_ms; /* this turn's first work, or its last sign of life; 0: neither yet */
     uv_signal_t signals[ZKL_SIGNALS];
     bool stopping, failed, closed;
     bool hung_up;       /* what stops it is SIGHUP */

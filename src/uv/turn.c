@@ -157,8 +157,14 @@ void zkl_host_finish_stop(struct zkl_host *host)
 
 int64_t zkl_host_progress(void *context)
 {
-    (void)context;
-    return (int64_t)(uv_hrtime() / 1000);
+    struct zkl_host *host = context;
+    int64_t now_us = (int64_t)(uv_hrtime() / 1000), now_ms = now_us / 1000;
+    if (host->members == NULL || now_ms == host->silent_since_ms) return now_us;
+    if (host->silent_since_ms == 0 ||
+        zkl_members_show_life(host->members, now_ms - host->silent_since_ms)) {
+        host->silent_since_ms = now_ms;
+    }
+    return now_us;
 }
 
 /* Sends replies. Once none are left, serves the clients that wait for their turn, and sends each one's
@@ -253,4 +259,5 @@ void zkl_host_pump(uv_check_t *check)
     if (host->auditor != NULL && zkl_host_has_server(host))
         next = zkl_earlier(next, zkl_auditor_deadline(host->auditor));
     zkl_host_set_alarm(host, next, now_ms);
+    host->silent_since_ms = 0;
 }

@@ -232,6 +232,15 @@ static bool ping(struct zkl_member *member)
     return timed_out;
 }
 
+void zkl_leader_show_life(struct zkl_member *member)
+{
+    const struct zkl_leader *leader = member->master;
+    for (struct zkl_following *following = NULL; (following = zkl_next_of(leader, following));) {
+        if (following->stage != ZKL_LIVE) continue;
+        zkl_channel_say(following->channel, ZKL_PACKET_PING, ZKL_PING_WORKING, ZKL_NO_DATA);
+    }
+}
+
 /* Who was here and is gone votes again, and finds no leader while this one waits for him. One that
  * wants the tree instead of a cut comes back at once. */
 static bool is_deserted(const struct zkl_member *member)

@@ -21,13 +21,22 @@ void zkl_learner_probe(struct zkl_member *member)
     zkl_learner_send(member, &probe);
 }
 
+/* A PING that reports no session. Apache's leaders need its data to be empty rather than null. */
+void zkl_learner_show_life(struct zkl_member *member)
+{
+    if (member->learner->phase != ZKL_SERVING || member->learner->channel == NULL) return;
+    zkl_channel_say(member->learner->channel, ZKL_PACKET_PING, 0, zkl_text(""));
+}
+
 /* Under load, the answer to a probe can be far behind, so other packets count, too. A leader that
  * receives nothing still sends a PING or a PROPOSAL, but TCP lets it send only a few. */
-static bool shows_life(struct zkl_learner *learner, int32_t type, size_t size)
+static bool shows_life(struct zkl_learner *learner, const struct zkl_packet *packet)
 {
+    int32_t type = packet->type;
     if (learner->phase != ZKL_SERVING) return true;
+    if (type == ZKL_PACKET_PING && packet->zxid == ZKL_PING_WORKING) return true;
     if (type != ZKL_PACKET_PING && type != ZKL_PACKET_PROPOSAL) return true;
-    if (type == ZKL_PACKET_PROPOSAL) learner->proposed_size += size;
+    if (type == ZKL_PACKET_PROPOSAL) learner->proposed_size += ZKL_PACKET_SIZE + packet->data.size;
     return learner->proposed_size >= STREAM_SIZE_MIN;
 }
 
@@ -40,7 +49,7 @@ void zkl_learner_hear_bytes(struct zkl_member *member, size_t size)
 bool zkl_learner_hear_life(struct zkl_member *member, const struct zkl_packet *packet)
 {
     struct zkl_learner *learner = member->learner;
-    if (shows_life(learner, packet->type, ZKL_PACKET_SIZE + packet->data.size)) {
+    if (shows_life(learner, packet)) {
         member->leader_alive_ms = member->clock.now_ms;
         learner->proposed_size = 0;
     }

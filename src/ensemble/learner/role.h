@@ -14,6 +14,7 @@ void zkl_learner_closed(struct zkl_channel *channel);
 /* The disk has finished a job. Returns the channel that waited for it, to be resumed; or NULL. */
 struct zkl_channel *zkl_learner_done(struct zkl_member *member, enum zkl_job_kind kind);
 void zkl_learner_probe(struct zkl_member *member); /* while it serves: asks for a sign of life */
+void zkl_learner_show_life(struct zkl_member *member); /* for zkl_member_interrupt */
 void zkl_learner_tick(struct zkl_member *member); /* each turn: ACKs, forwards, deadlines */
 int64_t zkl_learner_deadline(const struct zkl_member *member);
 const char *zkl_learner_phase(const struct zkl_member *member);

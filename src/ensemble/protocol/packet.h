@@ -31,6 +31,10 @@ enum zkl_packet_type {
 /* The zxid of a PING is the leader's last one, or a negated round (leader/rounds.c), which the learner
  * copies into its reply; or the negated version of a list that a follower has stored (reconfig_reply.c). */
 
+/* The zxid of a PING that a leader sends from inside long work. It belongs to no round, so its reply
+ * confirms nothing. */
+#define ZKL_PING_WORKING INT64_MAX
+
 /* No session has this id. A zklua leader answers a REVALIDATE for it at once, which makes that a probe. */
 #define ZKL_SESSION_OF_PROBE (-2)
 

@@ -110,7 +110,8 @@ struct zkl_member {
     struct zkl_leader *master;     /* what learners are connected to: `leader`, or the relay's */
 
     struct zkl_list channels, changed, dialling;
-    bool has_input; /* of a channel that yields */
+    bool has_input;      /* of a channel that yields */
+    bool is_interrupted; /* the server is in the middle of its work: zkl_member_interrupt */
     uint64_t next_dial, channel_count; /* ever */
     bool explains;
     struct zkl_member_event news[ZKL_MEMBER_NEWS_MAX];

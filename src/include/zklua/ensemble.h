@@ -218,6 +218,11 @@ void zkl_member_disk_paused(struct zkl_member *member, int64_t pause_ms);
 
 int64_t zkl_member_deadline(const struct zkl_member *member);
 void zkl_member_tick(struct zkl_member *member, struct zkl_clock clock);
+/* For zkl_progress, when the server has worked for `silent_ms` since the turn began or this last returned
+ * true. true: the quorum channels have a sign of life in their output, which renews no lease. Write it
+ * with zkl_channel_output and zkl_channel_sent, call nothing else, and then end the interrupt. */
+bool zkl_member_interrupt(struct zkl_member *member, int64_t silent_ms);
+void zkl_member_end_interrupt(struct zkl_member *member);
 /* Like zkl_server_is_busy: whether input of other members is left for the next turn's tick. */
 bool zkl_member_has_input(const struct zkl_member *member);
 

@@ -67,23 +67,38 @@ static struct zkl_slice next_output(struct zkl_line *line)
     return zkl_secure_output(line->secure);
 }
 
-void zkl_line_write(struct zkl_line *line)
+/* Returns 0 if all is written, or else libuv's error, with what is left in `output`. */
+static int try_write(struct zkl_line *line, struct zkl_slice *output)
 {
-    while (zkl_line_is_open(line) && line->write_size == 0) {
-        struct zkl_slice output = next_output(line);
-        if (output.size == 0) return;
-        uv_buf_t bytes = uv_buf_init((char *)(uintptr_t)output.base, (unsigned)output.size);
+    while ((*output = next_output(line)).size > 0) {
+        uv_buf_t bytes = uv_buf_init((char *)(uintptr_t)output->base, (unsigned)output->size);
         int sent = uv_try_write((uv_stream_t *)&line->socket, &bytes, 1);
-        if (sent == UV_EAGAIN) {
-            write_later(line, output);
-        } else if (sent < 0) {
-            zkl_line_end_early(line, "cannot be written to");
-        } else if (line->secure != NULL) {
+        if (sent < 0) return sent;
+        if (line->secure != NULL) {
             zkl_secure_sent(line->secure, (size_t)sent);
         } else {
             sent_plain(line, (size_t)sent);
         }
     }
+    return 0;
+}
+
+void zkl_line_write(struct zkl_line *line)
+{
+    struct zkl_slice output;
+    if (!zkl_line_is_open(line) || line->write_size > 0) return;
+    int status = try_write(line, &output);
+    if (status == UV_EAGAIN) {
+        write_later(line, output);
+    } else if (status != 0) {
+        zkl_line_end_early(line, "cannot be written to");
+    }
+}
+
+void zkl_line_write_now(struct zkl_line *line)
+{
+    struct zkl_slice output;
+    if (zkl_line_is_open(line) && line->write_size == 0) try_write(line, &output);
 }
 
 void zkl_line_advance(struct zkl_line *line)

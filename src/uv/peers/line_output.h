@@ -7,6 +7,8 @@
 
 /* Writes as much as the socket accepts. A failure closes the line. */
 void zkl_line_write(struct zkl_line *line);
+/* The same from inside the server's work: leaves the rest, and any failure, to the next zkl_line_write. */
+void zkl_line_write_now(struct zkl_line *line);
 /* Writes the line's output. With `login`, then continues as far as the input allows. */
 void zkl_line_advance(struct zkl_line *line);
 /* Reads or not, and writes, as the channel wants it now. */

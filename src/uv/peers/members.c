@@ -200,6 +200,18 @@ void zkl_members_settle(struct zkl_members *all)
     while (zkl_member_next_dial(member, &dial)) zkl_lines_call(all->lines, &dial);
 }
 
+bool zkl_members_show_life(struct zkl_members *all, int64_t silent_ms)
+{
+    struct zkl_list *lines = &all->lines->list;
+    if (!zkl_member_interrupt(all->options.member, silent_ms)) return false;
+    for (struct zkl_list *link = lines->next; link != lines; link = link->next) {
+        struct zkl_line *line = ZKL_LIST_ELEMENT(link, struct zkl_line, link);
+        if (line->channel != NULL) zkl_line_write_now(line);
+    }
+    zkl_member_end_interrupt(all->options.member);
+    return true;
+}
+
 int64_t zkl_members_deadline(const struct zkl_members *all)
 {
     return zkl_lines_deadline(all->lines);

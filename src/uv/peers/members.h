@@ -43,6 +43,8 @@ bool zkl_members_listen_at(struct zkl_members *members, enum zkl_port port, cons
                            struct zkl_listener_error *error);
 /* Does what the member wants: calls, writes, ends. Once in each turn. */
 void zkl_members_settle(struct zkl_members *members);
+/* From inside the server's work: sends a sign of life if one is due (zkl_member_interrupt). */
+bool zkl_members_show_life(struct zkl_members *members, int64_t silent_ms);
 /* When a call is to be given up, or ZKL_NEVER. */
 int64_t zkl_members_deadline(const struct zkl_members *members);
 /* Hangs up everywhere and tells the member no more. The loop closes the sockets, then frees it. */
