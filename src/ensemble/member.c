@@ -290,7 +290,7 @@ static bool find_job(struct zkl_member *member, struct zkl_job *job)
     *job = (struct zkl_job) { .kind = ZKL_JOB_APPEND };
     if (may_log && zkl_server_next_txn(member->server, &job->logged)) {
         member->given_to = job->logged.zxid;
-        if (member->leader != NULL) zkl_leader_logged(member, job->logged.zxid);
+        if (member->leader != NULL) zkl_leader_logged(member, &job->logged);
         return true;
     }
     if (only_appends || member->job.kind == ZKL_JOB_NONE) return false;

@@ -68,10 +68,11 @@ void zkl_history_free(struct zkl_history *history)
     history->page_capacity = 0;
 }
 
-/* So that another page of `size` is within the limit, as far as nobody needs what goes. */
+/* So that another page of `size` is within the limit, as far as nobody needs what goes. Without another
+ * page, the newest one stays. */
 static void drop_oldest(struct zkl_history *history, size_t size, int64_t committed)
 {
-    while (history->page_count > 0 && history->bytes + size > history->max) {
+    while (history->page_count > (size == 0 ? 1 : 0) && history->bytes + size > history->max) {
         int64_t last = last_zxid(history->pages[0]);
         bool wanted = last > history->wanted && history->bytes / KEPT_TIMES < history->max;
         if (last > committed || wanted) return;
@@ -231,4 +232,10 @@ int64_t zkl_server_history_start(const struct zkl_server *server)
 void zkl_server_history_keep(struct zkl_server *server, int64_t zxid)
 {
     server->history.wanted = zxid;
+    drop_oldest(&server->history, 0, server->zxid);
+}
+
+bool zkl_server_history_is_stretched(const struct zkl_server *server)
+{
+    return server->history.bytes > KEPT_TIMES / 2 * server->history.max;
 }

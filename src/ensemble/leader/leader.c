@@ -5,6 +5,7 @@
 #include "ensemble/leader/leader.h"
 
 #include "base/memory.h"
+#include "base/moment.h"
 #include "ensemble/election/for_roles.h"
 
 bool zkl_leader_begin(struct zkl_member *member)
@@ -161,9 +162,10 @@ static void advance(struct zkl_member *member)
 
 /* --- what is given to the disk, and to learners ----------------------------------------------- */
 
-void zkl_leader_logged(struct zkl_member *member, int64_t zxid)
+void zkl_leader_logged(struct zkl_member *member, const struct zkl_logged *logged)
 {
-    member->leader->logged = zxid;
+    member->leader->logged = logged->zxid;
+    zkl_pace_charge(member, logged->payload.size);
     zkl_quorum_count(member->server, ZKL_COUNT_PROPOSALS);
     if (!member->leader->announced) announce(member->leader);
 }
@@ -227,7 +229,6 @@ static bool ping(struct zkl_member *member)
             zkl_channel_say(following->channel, ZKL_PACKET_PING, leader->logged, ZKL_NO_DATA);
         }
     }
-    zkl_leader_keep_history(member);
     leader->next_ping_ms = member->clock.now_ms + member->options.tick_time_ms / 2;
     return timed_out;
 }
@@ -323,6 +324,7 @@ enum zkl_leader_outcome zkl_leader_tick(struct zkl_member *member)
 {
     struct zkl_leader *leader = member->leader;
     if (zkl_leader_has_quorum(member, ZKL_INTRODUCED)) leader->quorum_ms = member->clock.now_ms;
+    zkl_pace_tick(member);
     if (leader->unanswered != 0) zkl_leader_apply(member);
     if (leader->phase >= ZKL_OPENING) decide(member);
     if (zkl_leader_hands_off(member)) {
@@ -339,6 +341,7 @@ enum zkl_leader_outcome zkl_leader_tick(struct zkl_member *member)
     }
     zkl_leader_run_rounds(member);
     if (leader->phase == ZKL_SERVING) zkl_identity_lead(member);
+    zkl_leader_keep_history(member);
     zkl_leader_send_tree(member);
     return ZKL_LEADER_TICKED;
 }
@@ -352,6 +355,7 @@ void zkl_master_tick(struct zkl_member *member, int64_t committed)
         announce(master);
     }
     if (member->clock.now_ms >= master->next_ping_ms) ping(member);
+    zkl_leader_keep_history(member);
     zkl_leader_send_tree(member);
 }
 
@@ -366,7 +370,8 @@ int64_t zkl_leader_deadline(const struct zkl_member *member)
     bool leads = member->leader != NULL;
     if (leads && zkl_leader_hands_off(member)) return zkl_leader_hand_off_deadline(member);
     bool has_work = leader->eager || (leads && zkl_server_needs_round(member->server));
-    return has_work ? member->clock.now_ms : leader->next_ping_ms;
+    if (has_work) return member->clock.now_ms;
+    return zkl_earlier(leader->next_ping_ms, zkl_pace_deadline(leader));
 }
 
 /* --- what can be asked ------------------------------------------------------------------------ */

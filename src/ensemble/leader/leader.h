@@ -87,6 +87,7 @@ struct zkl_leader {
     int64_t logged;   /* the last that the disk was given */
     int64_t committed;
     int64_t next_ping_ms;
+    int64_t paced_us;               /* when the proposals so far are paid for: pace.c */
     int64_t round, confirmed_round; /* the last that began, and that a quorum has confirmed */
     int64_t hand_off_ms;            /* when it designated a successor, or answered the reconfig */
     int64_t unanswered;             /* a committed reconfig whose reply is held back; 0: none */
@@ -94,6 +95,7 @@ struct zkl_leader {
     struct zkl_list learners;
     uint32_t live_count; /* that ever were LIVE: the numbers of learners */
     bool is_behind;      /* it has refused a voter with newer data */
+    bool is_paced;       /* the next proposal has to wait */
     bool announced;      /* all know that there is something new */
     bool sends_tree;     /* zkl_server_send_begin is on */
     bool eager;          /* and the next part can be made at once */
@@ -138,6 +140,14 @@ bool zkl_leader_has_quorum(const struct zkl_member *member, enum zkl_following_s
 int64_t zkl_leader_find_decided(const struct zkl_member *member);
 /* Whether a quorum has confirmed this round or a later one. */
 bool zkl_leader_is_confirmed(const struct zkl_member *member, int64_t round);
+
+/* --- pace.c -------------------------------------------------------------------------------- */
+
+/* A transaction of this size has been proposed. */
+void zkl_pace_charge(struct zkl_member *member, size_t size);
+/* Clears `is_paced` once the deadline has come. */
+void zkl_pace_tick(struct zkl_member *member);
+int64_t zkl_pace_deadline(const struct zkl_leader *leader);
 
 /* --- identity_lead.c ----------------------------------------------------------------------- */
 
@@ -193,7 +203,7 @@ void zkl_leader_sync(struct zkl_following *following);
 void zkl_following_sample_syncs(const struct zkl_following *following);
 /* The next part of the tree, to all who wait for it; each turn. */
 void zkl_leader_send_tree(struct zkl_member *member);
-/* Those who join need all behind the place where they are, however long they take. */
+/* Each turn: retains the transactions that a learner has not been sent, as far as they still exist. */
 void zkl_leader_keep_history(struct zkl_member *member);
 
 #endif

@@ -29,7 +29,7 @@ bool zkl_leader_may_log(struct zkl_member *member)
     const struct zkl_config *proposed = member->lists.proposed;
     struct zkl_reconfig reconfig;
     if (leader->phase < ZKL_OPENING) return true;
-    if (zkl_leader_hands_off(member)) return false;
+    if (zkl_leader_hands_off(member) || leader->is_paced) return false;
     if (proposed != NULL) return leader->logged < proposed->version;
     if (!zkl_server_next_reconfig(member->server, member->config->version, &reconfig)) return true;
     zkl_lists_hear_proposed(member, reconfig.list); /* without memory, the next turn tries again */

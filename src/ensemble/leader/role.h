@@ -18,8 +18,10 @@ size_t zkl_leader_take(struct zkl_channel *channel, const uint8_t *bytes, size_t
 /* Nothing waits on this channel: the next frames, made of the history, into channel->output. */
 void zkl_leader_fill(struct zkl_channel *channel);
 void zkl_leader_closed(struct zkl_channel *channel);
-bool zkl_leader_may_log(struct zkl_member *member); /* false: a reconfig holds the next one back */
-void zkl_leader_logged(struct zkl_member *member, int64_t zxid); /* given to the disk just now */
+/* false: a reconfig or the pace of writes holds the next transaction back. */
+bool zkl_leader_may_log(struct zkl_member *member);
+/* The disk has been given it just now. */
+void zkl_leader_logged(struct zkl_member *member, const struct zkl_logged *logged);
 void zkl_leader_holds(struct zkl_member *member, int64_t zxid);  /* its disk has all up to it now */
 enum zkl_leader_outcome {
     ZKL_LEADER_TICKED,

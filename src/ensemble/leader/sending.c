@@ -259,10 +259,10 @@ static bool is_awaited(const struct zkl_leader *leader)
 void zkl_leader_keep_history(struct zkl_member *member)
 {
     const struct zkl_leader *leader = member->master;
-    int64_t wanted = INT64_MAX;
+    int64_t wanted = INT64_MAX, start = zkl_server_history_start(member->server);
     for (struct zkl_following *following = NULL; (following = zkl_next_of(leader, following));) {
-        bool joins = following->stage == ZKL_GETS_TREE || following->stage == ZKL_CATCHES_UP;
-        if (joins && following->committed < wanted) wanted = following->committed;
+        bool is_sent_history = following->stage >= ZKL_GETS_TREE && following->proposed >= start;
+        if (is_sent_history && following->proposed < wanted) wanted = following->proposed;
     }
     zkl_server_history_keep(member->server, wanted);
 }
