@@ -7,6 +7,7 @@
 
 enum {
     BUCKETS_MIN = 16,
+    SHRINKS_ABOVE = 4096,
     SPLITS_AHEAD = 8, /* whose elements are on their way into the cache */
 };
 
@@ -54,6 +55,22 @@ bool zkl_map_reserve_ahead(struct zkl_map *map, size_t count)
         map->bucket_count = map->base = BUCKETS_MIN;
     }
     return true;
+}
+
+void zkl_map_shrink(struct zkl_map *map)
+{
+    if (map->capacity <= SHRINKS_ABOVE || map->count > map->capacity / 32) return;
+    struct zkl_map smaller;
+    zkl_map_init(&smaller, &map->allocator);
+    if (!zkl_map_reserve_ahead(&smaller, 2 * map->count + 1)) return;
+    for (size_t i = 0; i < map->bucket_count; i++) {
+        for (struct zkl_map_node *next, *node = map->buckets[i]; node != NULL; node = next) {
+            next = node->next;
+            zkl_map_insert(&smaller, node, node->hash);
+        }
+    }
+    zkl_map_free(map);
+    *map = smaller;
 }
 
 /* Shares the elements of the next unsplit bucket with a new one at the end. */

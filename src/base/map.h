@@ -30,6 +30,8 @@ void zkl_map_free(struct zkl_map *map); /* the elements are the caller's */
 bool zkl_map_reserve(struct zkl_map *map);
 /* The same for the next `count` insertions, whatever is removed in between. */
 bool zkl_map_reserve_ahead(struct zkl_map *map, size_t count);
+/* Gives memory back if a large map is nearly empty. That voids what was reserved, and ends an iteration. */
+void zkl_map_shrink(struct zkl_map *map);
 void zkl_map_insert(struct zkl_map *map, struct zkl_map_node *node, uint64_t hash);
 void zkl_map_remove(struct zkl_map *map, struct zkl_map_node *node);
 struct zkl_map_node *zkl_map_first(const struct zkl_map *map, uint64_t hash);

@@ -228,6 +228,11 @@ void zkl_server_committed(struct zkl_server *server, int64_t zxid, struct zkl_cl
         prefetch_following(server, proposal);
         commit(server, proposal);
     }
+    if (server->prep.count == 0) { /* nothing is reserved */
+        zkl_map_shrink(&server->tree.nodes);
+        zkl_map_shrink(&server->tree.owners);
+        zkl_map_shrink(&server->sessions.map);
+    }
     zkl_budget_end(&server->work, &server->commit_budget);
     if (server->opening) server->opening = server->zxid < server->prep.zxid_first;
     zkl_hold_release(server);

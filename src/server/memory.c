@@ -109,7 +109,8 @@ void zkl_memory_let_in(struct zkl_server *server)
  * as full as it was. */
 size_t zkl_memory_needed(const struct zkl_server *server, size_t block_size, size_t instead_of)
 {
-    if (block_size <= instead_of || zkl_pool_has(&server->tree.pool, block_size)) return 0;
+    (void)server;
+    if (block_size <= instead_of) return 0;
     return block_size - instead_of;
 }
 

@@ -36,6 +36,8 @@ struct zkl_serve_options {
     struct zkl_serve_local local;
     /* Called when the key stores and JAAS files are read, and signals are not yet caught. May be NULL. */
     void (*before_signals)(const struct zkl_serve_options *options);
+    /* Called after each turn, to return freed memory to the system. Returns its deadline. May be NULL. */
+    int64_t (*trim)(int64_t now_ms);
     const char *audit_file;                    /* NULL: no audit log */
     int64_t audit_bytes_max;                   /* of it and its older ones */
     struct zkl_logins_options logins;

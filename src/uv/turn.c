@@ -258,6 +258,7 @@ void zkl_host_pump(uv_check_t *check)
     if (host->durable != NULL) next = zkl_earlier(next, zkl_durable_deadline(host->durable));
     if (host->auditor != NULL && zkl_host_has_server(host))
         next = zkl_earlier(next, zkl_auditor_deadline(host->auditor));
+    if (host->options->trim != NULL) next = zkl_earlier(next, host->options->trim(now_ms));
     zkl_host_set_alarm(host, next, now_ms);
     host->silent_since_ms = 0;
 }

@@ -214,6 +214,7 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
             .seed = zkl_machine_seed(),
             .owner = owner,
         },
+        .trim = zkl_machine_trim,
         .group_reads = group_reads,
         .listen = plan->listen,
         .listen_count = plan->listen_count,

@@ -93,6 +93,7 @@ static void close_path(struct zkl_watches_table *table, struct zkl_watched_path 
     }
     zkl_map_remove(&table->paths, &watched->entry);
     zkl_pool_give_back(&table->pool, watched, sizeof *watched + watched->path_size);
+    zkl_map_shrink(&table->paths);
 }
 
 /* --- entries --------------------------------------------------------------------------- */
@@ -166,6 +167,7 @@ static void drop_entry(struct zkl_watches_table *table, struct zkl_server_watch_
     zkl_list_remove(&entry->on_connection);
     zkl_map_remove(&table->entries, &entry->entry);
     zkl_pool_give_back(&table->pool, entry, sizeof *entry);
+    zkl_map_shrink(&table->entries);
 }
 
 static bool add_entry(struct zkl_watches_table *table, struct zkl_watched_path *path,

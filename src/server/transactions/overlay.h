@@ -19,8 +19,6 @@
 #include "server/tree/tree.h"
 #include "server/work.h"
 
-#define ZKL_OVERLAY_KEPT_MAX (1024 * 1024) /* bytes that stay when it runs empty */
-
 struct zkl_record {
     bool exists;
     bool usage_known;     /* of a quota's stats node: what it will say (usage.c) */
