@@ -107,6 +107,19 @@ void zkl_buffer_consume(struct zkl_buffer *buffer, size_t size)
     rewind_empty(buffer);
 }
 
+void zkl_buffer_shrink(struct zkl_buffer *buffer)
+{
+    enum { KEPT_CAPACITY = 128 * 1024 };
+    ZKL_ASSERT(!buffer->held);
+    size_t size = zkl_buffer_size(buffer);
+    if (size > 0 && (buffer->capacity <= KEPT_CAPACITY || size > buffer->capacity / 8)) return;
+    struct zkl_buffer smaller;
+    zkl_buffer_init(&smaller, &buffer->allocator);
+    if (size > 0 && !zkl_buffer_append(&smaller, zkl_buffer_start(buffer), size)) return;
+    zkl_buffer_free(buffer);
+    *buffer = smaller;
+}
+
 void zkl_buffer_clear(struct zkl_buffer *buffer)
 {
     buffer->start = buffer->end;

@@ -32,13 +32,6 @@ static void *take(struct zkl_blocks *blocks, size_t class)
     return block;
 }
 
-static bool may_keep(const struct zkl_blocks *blocks, size_t size)
-{
-    uint64_t most = blocks->account->bytes_max;
-    return blocks->kept + size <= ZKL_BLOCKS_KEPT_MAX &&
-           (most == 0 || blocks->kept + size <= most / 8);
-}
-
 static void *hook(void *context, void *block, size_t old_size, size_t new_size)
 {
     struct zkl_blocks *blocks = context;
@@ -47,15 +40,12 @@ static void *hook(void *context, void *block, size_t old_size, size_t new_size)
         if (class < ZKL_BLOCK_CLASSES && blocks->free[class] != NULL) return take(blocks, class);
     } else if (block != NULL && new_size == 0) {
         size_t class = class_of(old_size);
-        if (class < ZKL_BLOCK_CLASSES && may_keep(blocks, old_size)) {
+        if (class < ZKL_BLOCK_CLASSES && blocks->kept + old_size <= ZKL_BLOCKS_KEPT_MAX) {
             memcpy(block, &blocks->free[class], sizeof block);
             blocks->free[class] = block;
             blocks->kept += old_size;
             return NULL;
         }
-    }
-    if (new_size > ZKL_BLOCK_LARGE && zkl_account_scarce(blocks->account, new_size)) {
-        return zkl_account_refuse(blocks->account);
     }
     return zkl_reallocate(&blocks->account->hook, block, old_size, new_size);
 }

@@ -1,162 +1,241 @@
-/* What the limit of memory lets in (options.memory_max). Each kind of thing that clients can make
- * more of has an account with a limit of its own, so that a flood of one kind is refused and the
- * other kinds do not notice:
+/* One limit for all uses (options.memory_max).
  *
- *     data          11/16   nodes; what would add to them is refused by -125
- *     waiting        1/16   writes and reads that wait for the disk: asked for more slowly; a
- *                           multi that would take half of it alone is refused by -125
- *     sessions       1/16   who opens one more is cut off
- *     watches        1/16   one more is refused by -125
- *     connections    2/16   and their buffers: who needs more is cut off; at least 8 MiB,
- *                           and enough for one request or reply of jute.maxbuffer
+ * Nodes, watches and sessions are *stored*: the server cannot free them, so it refuses more of them once
+ * they reach a mark together.
  *
- * An account that is full refuses as an allocator does that has nothing left, which everything
- * here bears. The one of data never does: its limit is judged where a write can still be refused,
- * and deletes need a little memory to make room. What comes from disk is let in whole. */
+ *     13/16   watches and sessions, unless that kind has less than 1/32 of the limit
+ *     14/16   nodes
+ *     15/16   the reserve, for clients that have little: a connection's first watches, a session's first
+ *             small ephemeral nodes, and new sessions at a low rate
+ *
+ * So a flood of watches or sessions leaves room for nodes, and no flood keeps another client from
+ * connecting, deleting or taking a lock. What comes from disk or from a leader is never refused.
+ *
+ * The rest is the *room* for connections, and for requests and replies in flight. These are not refused
+ * but delayed (connections/pressure.c). The room has a minimum, also where the stored data exceeds the
+ * limit. */
 #include "base/memory.h"
 #include "server/state.h"
 #include "server/transactions/overlay.h"
 
-enum { SHARES = 16, DATA = 11, WAITING = 1, SESSIONS = 1, WATCHES = 1, CONNECTIONS = 2 };
+enum { PARTS = 16, FLOOD_MARK = 13, NODES_MARK = 14, RESERVE_MARK = 15, FLOOR_DIVISOR = 32 };
+/* What a client that has little may have. */
+enum { FEW = 100, SMALL_NODE_SIZE = 2048 };
 enum { CHILDREN_CACHE_DIVISOR = 64 };
-#define CONNECTIONS_BYTES_MIN (8 * 1024 * 1024)
-/* An input buffer doubles up to 8/3 of its frame, and its previous block exists meanwhile. Large
- * blocks get three quarters of the account: 8/3 * 3/2 * 4/3, rounded up. */
-enum { CONNECTIONS_FRAMES_MIN = 6 };
-/* Requests that wait for the disk, all connections together: above it (or less, with a limit of
- * memory) connections with some are not read. Their number has a limit too:
- * options.outstanding_max. */
-#define WAITING_BYTES_MAX (64 * 1024 * 1024)
+#define ROOM_MIN (8 * 1024 * 1024)
+/* A buffer doubles up to 8/3 of its content. The least room has space for one frame in each direction. */
+enum { BUFFER_FACTOR = 3, ROOM_FRAMES_MIN = 2 * BUFFER_FACTOR };
+/* A write queues behind at most so much. Their number has a limit too: options.outstanding_max. */
+#define PENDING_MAX (16 * 1024 * 1024)
+
+/* --- counting ------------------------------------------------------------------- */
 
 static void *count(void *context, void *block, size_t old_size, size_t new_size)
 {
     struct zkl_account *account = context;
-    if (new_size > old_size && zkl_account_full(account, new_size - old_size)) {
-        return zkl_account_refuse(account);
-    }
     void *moved = account->outer.allocate(account->outer.context, block, old_size, new_size);
-    if (new_size > 0 && moved == NULL) {
-        *account->refusal = NULL;
-        return NULL;
-    }
+    if (new_size > 0 && moved == NULL) return NULL;
     account->bytes += new_size;
     account->bytes -= old_size;
     return moved;
 }
 
-void zkl_account_init(struct zkl_account *account, const struct zkl_allocator *outer,
-                      const char **refusal, const char *when_full)
+void zkl_account_init(struct zkl_account *account, const struct zkl_allocator *outer)
 {
-    *account = (struct zkl_account) {
-        .hook = { count, account }, .outer = *outer, .refusal = refusal, .when_full = when_full
-    };
-}
-
-void *zkl_account_refuse(const struct zkl_account *account)
-{
-    *account->refusal = account->when_full;
-    return NULL;
-}
-
-const char *zkl_memory_take_refusal(struct zkl_server *server)
-{
-    const char *refusal = server->refusal;
-    server->refusal = NULL;
-    return refusal;
-}
-
-const char *zkl_server_shortage(struct zkl_server *server)
-{
-    const char *refusal = zkl_memory_take_refusal(server);
-    return refusal != NULL ? refusal : "out of memory";
+    *account = (struct zkl_account) { .hook = { count, account }, .outer = *outer };
 }
 
 /* The cache is in no account, so that a listing never causes another request to be refused. */
-static void limit_children_cache(struct zkl_server *server)
+void zkl_memory_limit_children_cache(struct zkl_server *server)
 {
     struct zkl_children_cache *cache = &server->tree.children_cache;
     uint64_t share = server->options.memory_max / CHILDREN_CACHE_DIVISOR;
-    cache->allocator = server->data_account.outer;
+    cache->allocator = server->nodes_account.outer;
     cache->bytes_max = ZKL_CHILDREN_CACHE_BYTES_MAX;
     if (server->options.memory_max != 0 && share < cache->bytes_max) cache->bytes_max = share;
 }
 
-void zkl_memory_limit(struct zkl_server *server)
-{
-    limit_children_cache(server);
-    uint64_t share = server->options.memory_max / SHARES;
-    server->waiting_bytes_max = WAITING_BYTES_MAX;
-    if (server->options.memory_max == 0) return;
-    uint64_t connections = share * CONNECTIONS;
-    /* Half of it: one more request comes in when the other is not quite full. */
-    uint64_t waiting = share * WAITING / 2;
-    if (waiting < server->waiting_bytes_max) server->waiting_bytes_max = waiting;
-    if (connections < CONNECTIONS_BYTES_MIN) connections = CONNECTIONS_BYTES_MIN;
-    uint64_t for_frame = CONNECTIONS_FRAMES_MIN * (uint64_t)server->options.frame_size_max;
-    if (connections < for_frame) connections = for_frame;
-    server->sessions_account.bytes_max = share * SESSIONS;
-    server->watches_account.bytes_max = share * WATCHES;
-    server->connections_account.bytes_max = connections;
-}
-
-void zkl_memory_let_in(struct zkl_server *server)
-{
-    server->sessions_account.bytes_max = server->watches_account.bytes_max = 0;
-    server->connections_account.bytes_max = 0;
-}
-
-/* What was deleted is memory of the tree's already: it makes room although the account stays
- * as full as it was. */
-size_t zkl_memory_needed(const struct zkl_server *server, size_t block_size, size_t instead_of)
-{
-    (void)server;
-    if (block_size <= instead_of) return 0;
-    return block_size - instead_of;
-}
-
-/* To whoever runs the server: clients are only told that some quota is used up. */
-static void tell_full(struct zkl_server *server, int64_t *again_ms, const char *what)
-{
-    if (server->options.memory_max == 0 || server->clock.now_ms < *again_ms) return;
-    *again_ms = server->clock.now_ms + ZKL_TOLD_EVERY_MS;
-    zkl_news(server, ZKL_NEWS_FULL, NULL, 0, (int64_t)server->options.memory_max, what);
-}
-
-bool zkl_memory_full(struct zkl_server *server, size_t size)
-{
-    if (size == 0 || server->options.memory_max == 0) return false;
-    uint64_t most = server->options.memory_max / SHARES * DATA;
-    uint64_t used = server->data_account.bytes - server->prep.spares.bytes;
-    if (used <= most && size <= most - used) return false;
-    tell_full(server, &server->nodes_full_ms, "nodes");
-    return true;
-}
-
-bool zkl_memory_no_multi(struct zkl_server *server, size_t count)
-{
-    if (server->options.memory_max == 0) return false;
-    /* Each may leave something in the overlay too. */
-    size_t each = sizeof(struct zkl_change) + sizeof(struct zkl_overlay_entry);
-    if (count <= server->waiting_bytes_max / each) return false;
-    tell_full(server, &server->writes_full_ms, "pending writes");
-    return true;
-}
-
-void zkl_memory_no_watch(struct zkl_server *server)
-{
-    if (zkl_memory_take_refusal(server) == NULL) return; /* the limit was not reached */
-    tell_full(server, &server->watches_full_ms, "watches");
-}
-
-static size_t idle(const struct zkl_pool *pool)
+static uint64_t idle(const struct zkl_pool *pool)
 {
     return pool->total - pool->used;
 }
 
+static uint64_t watches_bytes(const struct zkl_server *server)
+{
+    return server->watches_account.bytes - idle(&server->watches.pool);
+}
+
+static uint64_t stored_in_use(const struct zkl_server *server)
+{
+    return server->nodes_account.bytes - idle(&server->tree.pool) + watches_bytes(server) +
+           server->sessions_account.bytes;
+}
+
+static uint64_t passing_in_use(const struct zkl_server *server)
+{
+    return server->connections_account.bytes + server->buffers_account.bytes - server->blocks.kept +
+           server->pending_account.bytes - idle(&server->prep.overlay->pool) -
+           server->prep.spares.bytes;
+}
+
+/* Holes between the blocks of a page are free, so that any delete makes room for any write. Only a
+ * pattern that keeps leaving more holes reaches the point where they count. */
+static uint64_t stored(const struct zkl_server *server)
+{
+    uint64_t holes = idle(&server->tree.pool) + idle(&server->watches.pool);
+    uint64_t allowed = server->options.memory_max / 2 + ROOM_MIN;
+    bool is_excess = server->options.memory_max != 0 && holes > allowed;
+    return stored_in_use(server) + (is_excess ? holes - allowed : 0);
+}
+
+static uint64_t passing(const struct zkl_server *server)
+{
+    return passing_in_use(server) + server->expected_bytes;
+}
+
 uint64_t zkl_memory_bytes(const struct zkl_server *server)
 {
-    uint64_t held = server->data_account.bytes + server->sessions_account.bytes +
-                    server->watches_account.bytes + server->connections_account.bytes;
-    return held - idle(&server->tree.pool) - idle(&server->watches.pool) -
-           idle(&server->prep.overlay->pool) - server->blocks.kept - server->prep.spares.bytes;
+    return stored_in_use(server) + passing_in_use(server);
+}
+
+uint64_t zkl_memory_limited_bytes(const struct zkl_server *server)
+{
+    return stored(server) + passing(server);
+}
+
+/* --- what is stored --------------------------------------------------------------- */
+
+static bool is_below(const struct zkl_server *server, uint64_t mark, uint64_t size)
+{
+    uint64_t limit = server->options.memory_max;
+    return limit == 0 || stored(server) + size <= limit / PARTS * mark;
+}
+
+/* Whether watches or sessions, which have `bytes`, may grow. */
+static bool admits_more(const struct zkl_server *server, uint64_t bytes, bool may_use_reserve)
+{
+    return bytes < server->options.memory_max / FLOOR_DIVISOR ||
+           is_below(server, may_use_reserve ? RESERVE_MARK : FLOOD_MARK, 0);
+}
+
+/* For the log: clients are only told that some quota is used up. Returns false. */
+static bool refuse(struct zkl_server *server, int64_t *again_ms, const char *what)
+{
+    if (server->clock.now_ms < *again_ms) return false;
+    *again_ms = server->clock.now_ms + ZKL_TOLD_EVERY_MS;
+    zkl_news(server, ZKL_NEWS_FULL, NULL, 0, (int64_t)server->options.memory_max, what);
+    return false;
+}
+
+static bool has_few_nodes(const struct zkl_server *server, int64_t session_id)
+{
+    const struct zkl_owner *owner = zkl_tree_owner(&server->tree, session_id);
+    return owner == NULL || owner->count < FEW;
+}
+
+bool zkl_memory_admits_data(struct zkl_server *server, size_t size, int64_t session_id)
+{
+    if (size == 0 || is_below(server, NODES_MARK, size)) return true;
+    bool may_use_reserve = session_id != 0 && size <= SMALL_NODE_SIZE &&
+                           has_few_nodes(server, session_id);
+    return (may_use_reserve && is_below(server, RESERVE_MARK, size)) ||
+           refuse(server, &server->nodes_full_ms, "nodes");
+}
+
+bool zkl_memory_admits_watch(struct zkl_server *server, size_t count)
+{
+    return admits_more(server, watches_bytes(server), count < FEW) ||
+           refuse(server, &server->watches_full_ms, "watches");
+}
+
+bool zkl_memory_admits_session(const struct zkl_server *server)
+{
+    return admits_more(server, server->sessions_account.bytes, true);
+}
+
+bool zkl_memory_rations_sessions(const struct zkl_server *server)
+{
+    return !admits_more(server, server->sessions_account.bytes, false);
+}
+
+/* --- the room ------------------------------------------------------------------- */
+
+static uint64_t greatest(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static uint64_t room_min(const struct zkl_server *server)
+{
+    const struct zkl_server_options *options = &server->options;
+    return greatest(greatest(ROOM_MIN, options->memory_max / PARTS),
+                    ROOM_FRAMES_MIN * (uint64_t)options->frame_size_max);
+}
+
+static uint64_t room(const struct zkl_server *server)
+{
+    uint64_t limit = server->options.memory_max, used = stored(server);
+    return greatest(room_min(server), used < limit ? limit - used : 0);
+}
+
+/* Whether `size` bytes of the room are free. */
+static bool is_free(const struct zkl_server *server, uint64_t size)
+{
+    return server->options.memory_max == 0 || passing(server) + size <= room(server);
+}
+
+bool zkl_memory_admits_connection(const struct zkl_server *server)
+{
+    return server->options.memory_max == 0 ||
+           server->connections_account.bytes < room(server) / 4 * 3;
+}
+
+bool zkl_memory_admits_identity(const struct zkl_server *server)
+{
+    return server->options.memory_max == 0 || server->connections_account.bytes < room(server);
+}
+
+bool zkl_memory_has_room(const struct zkl_server *server, uint64_t size)
+{
+    return is_free(server, BUFFER_FACTOR * size + room_min(server) / 2);
+}
+
+bool zkl_memory_is_ample(const struct zkl_server *server)
+{
+    return server->options.memory_max == 0 || passing(server) <= room(server) / 4;
+}
+
+bool zkl_memory_is_short(const struct zkl_server *server)
+{
+    return server->options.memory_max != 0 && !is_free(server, room_min(server) / 8);
+}
+
+bool zkl_memory_is_exceeded(const struct zkl_server *server)
+{
+    return !is_free(server, 0);
+}
+
+uint64_t zkl_memory_fair_share(const struct zkl_server *server)
+{
+    return room(server) / greatest(server->connection_count, 1);
+}
+
+static uint64_t pending_share(const struct zkl_server *server)
+{
+    return greatest(room(server) / 4, server->options.memory_max / FLOOR_DIVISOR);
+}
+
+uint64_t zkl_memory_pending_max(const struct zkl_server *server)
+{
+    if (server->options.memory_max == 0) return PENDING_MAX;
+    uint64_t share = pending_share(server);
+    return share < PENDING_MAX ? share : PENDING_MAX;
+}
+
+bool zkl_memory_admits_multi(struct zkl_server *server, size_t count)
+{
+    /* Each may leave something in the overlay too. */
+    size_t each = sizeof(struct zkl_change) + sizeof(struct zkl_overlay_entry);
+    return server->options.memory_max == 0 || count <= pending_share(server) / each ||
+           refuse(server, &server->writes_full_ms, "pending writes");
 }

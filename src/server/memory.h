@@ -1,5 +1,5 @@
-/* Memory that clients can make the server take: counted in accounts, and refused above their
- * limits (memory.c says which there are). */
+/* Counts the memory that clients can make the server take, and decides what options.memory_max admits.
+ * memory.c has the rules. */
 #ifndef ZKLUA_SERVER_MEMORY_H
 #define ZKLUA_SERVER_MEMORY_H
 
@@ -8,37 +8,18 @@
 
 struct zkl_server;
 
+/* An account only counts. What may be refused is judged before it is allocated. */
 struct zkl_account {
-    struct zkl_allocator hook;  /* takes from `outer`; what its context points to stays in place */
+    struct zkl_allocator hook; /* takes from `outer`; what its context points to stays in place */
     struct zkl_allocator outer;
     uint64_t bytes;
-    uint64_t bytes_max;         /* 0: none */
-    const char **refusal;       /* the server's: see zkl_server_shortage */
-    const char *when_full;      /* what the limit puts there */
 };
-void zkl_account_init(struct zkl_account *account, const struct zkl_allocator *outer,
-                      const char **refusal, const char *when_full);
-/* Records that the limit is the reason for a failure. Returns NULL. */
-void *zkl_account_refuse(const struct zkl_account *account);
-static inline bool zkl_account_full(const struct zkl_account *account, size_t size)
-{
-    uint64_t most = account->bytes_max;
-    return most != 0 && (account->bytes > most || size > most - account->bytes);
-}
-
-/* The same with a quarter left over, for who asks for little. */
-static inline bool zkl_account_scarce(const struct zkl_account *account, size_t size)
-{
-    uint64_t most = account->bytes_max;
-    return most != 0 && zkl_account_full(account, size + (size_t)(most / 4));
-}
+void zkl_account_init(struct zkl_account *account, const struct zkl_allocator *outer);
 
 /* Blocks that connections' buffers gave back and will take again: connections that are idle
  * have none, and busy ones do not go to the allocator for each request (blocks.c). */
 #define ZKL_BLOCK_CLASSES 7                   /* 4 KiB to 256 KiB */
 #define ZKL_BLOCKS_KEPT_MAX (2 * 1024 * 1024) /* bytes; more is given back */
-/* A block larger than this is refused when three quarters of the account are used. */
-#define ZKL_BLOCK_LARGE (64 * 1024)
 struct zkl_blocks {
     struct zkl_account *account;
     void *free[ZKL_BLOCK_CLASSES];
@@ -48,21 +29,43 @@ void zkl_blocks_init(struct zkl_blocks *blocks, struct zkl_account *account);
 void zkl_blocks_free(struct zkl_blocks *blocks);
 struct zkl_allocator zkl_blocks_hook(struct zkl_blocks *blocks);
 
-/* From now on accounts have their limits; or none, for what is restored. */
-void zkl_memory_limit(struct zkl_server *server);
-void zkl_memory_let_in(struct zkl_server *server);
-/* How many bytes more the account of data is when the tree has taken this block instead of a
- * smaller one (0: of none). */
-size_t zkl_memory_needed(const struct zkl_server *server, size_t block_size, size_t instead_of);
-/* Whether they are too many: then what asked for them is refused, and the news say so. */
-bool zkl_memory_full(struct zkl_server *server, size_t size);
-/* Whether a multi of so many operations would take too much of what may wait; told as well. */
-bool zkl_memory_no_multi(struct zkl_server *server, size_t count);
-/* One watch more was refused, for its account or because there is no memory at all. */
-void zkl_memory_no_watch(struct zkl_server *server);
-/* Returns the limit behind the last failure to get memory, once, or NULL if it was the allocator. */
-const char *zkl_memory_take_refusal(struct zkl_server *server);
+/* For the log, after the name of a use. */
+#define ZKL_SHARE_IS_USED_UP " have used up their share of memoryLimitInMb"
+
+/* Once the tree exists. */
+void zkl_memory_limit_children_cache(struct zkl_server *server);
+
 /* In use: without what is kept for later. */
 uint64_t zkl_memory_bytes(const struct zkl_server *server);
+/* What counts against the limit: also expected replies, and any excess of fragmentation. */
+uint64_t zkl_memory_limited_bytes(const struct zkl_server *server);
+
+/* --- what stays: nodes, watches, sessions and connections -------------------------------------- */
+
+/* Whether nodes may grow by `size` bytes. `session_id` is that of a new ephemeral node, or 0. A refusal
+ * is logged, here and in the next two. */
+bool zkl_memory_admits_data(struct zkl_server *server, size_t size, int64_t session_id);
+/* For a connection that has `count` watches. */
+bool zkl_memory_admits_watch(struct zkl_server *server, size_t count);
+bool zkl_memory_admits_multi(struct zkl_server *server, size_t count);
+bool zkl_memory_admits_session(const struct zkl_server *server);
+/* Whether new sessions take from the reserve, and so are opened slowly. */
+bool zkl_memory_rations_sessions(const struct zkl_server *server);
+bool zkl_memory_admits_connection(const struct zkl_server *server);
+bool zkl_memory_admits_identity(const struct zkl_server *server);
+
+/* --- what passes: requests and replies ----------------------------------------------------------- */
+
+/* Whether a request or reply of `size` bytes fits, and leaves room for small ones. */
+bool zkl_memory_has_room(const struct zkl_server *server, uint64_t size);
+/* Whether so much is free that no reply needs to be looked at. */
+bool zkl_memory_is_ample(const struct zkl_server *server);
+/* Whether even the room for small ones is running out; and whether it has. */
+bool zkl_memory_is_short(const struct zkl_server *server);
+bool zkl_memory_is_exceeded(const struct zkl_server *server);
+/* One connection's part of the room. */
+uint64_t zkl_memory_fair_share(const struct zkl_server *server);
+/* Of the requests that wait for the disk or the leader, all together. */
+uint64_t zkl_memory_pending_max(const struct zkl_server *server);
 
 #endif

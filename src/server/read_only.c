@@ -14,7 +14,6 @@ bool zkl_server_serve_read_only(struct zkl_server *server, struct zkl_clock cloc
     server->role = ZKL_READ_ONLY;
     /* Ids come from the ensemble's table, so that no later session gets one of them. */
     zkl_sessions_begin(&server->sessions, server->options.server_id, clock);
-    zkl_memory_limit(server);
     server->serving = true;
     server->started_ms = clock.now_ms;
     zkl_rates_reset(&server->rates, clock.now_ms);

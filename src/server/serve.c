@@ -17,6 +17,7 @@
 /* Sessions and ephemeral nodes that expire together. The next batch waits until these are deleted, so
  * that a client's write never queues behind more. */
 #define EXPIRY_BATCH_MAX 4096
+#define EXPIRY_DELAY_MAX_MS 250 /* from one batch to the next, while watchers cannot keep up */
 
 /* One that finds no memory for its end lives on, and is tried again when it is due next. */
 static void expire_session(struct zkl_server *server, struct zkl_server_session *session)
@@ -101,7 +102,6 @@ void zkl_server_serve(struct zkl_server *server, enum zkl_role role, int64_t epo
     zkl_sessions_restart(&server->sessions, clock.now_ms, zkl_learns(server));
     zkl_hold_rejoin(server, epoch);
     server->epoch = epoch;
-    zkl_memory_limit(server);
     server->serving = true;
     server->started_ms = server->last_tick_ms = clock.now_ms;
     server->next_reap_ms = clock.now_ms + server->options.reap_interval_ms;
@@ -195,10 +195,18 @@ static bool may_expire_more(const struct zkl_server *server)
     return server->expiring.size < EXPIRY_BATCH_MAX || server->zxid >= server->expiring.zxid;
 }
 
+/* Only after a full batch, so that busy watchers delay no ordinary expiry. */
+static bool waits_for_watchers(const struct zkl_server *server)
+{
+    return server->expiring.size >= EXPIRY_BATCH_MAX && zkl_pressure_is_congested(server) &&
+           server->clock.now_ms < server->expiring.began_ms + EXPIRY_DELAY_MAX_MS;
+}
+
 static int64_t next_batch_deadline(const struct zkl_server *server)
 {
     if (zkl_list_empty(&server->sessions.due) || !may_expire_more(server)) return ZKL_NEVER;
-    return server->last_tick_ms + 1;
+    return waits_for_watchers(server) ? server->expiring.began_ms + EXPIRY_DELAY_MAX_MS
+                                      : server->last_tick_ms + 1;
 }
 
 int64_t zkl_server_deadline(const struct zkl_server *server)
@@ -218,6 +226,7 @@ int64_t zkl_server_deadline(const struct zkl_server *server)
     deadline_ms = zkl_earlier(deadline_ms, zkl_leases_deadline(&server->leases));
     deadline_ms = zkl_earlier(deadline_ms, zkl_connection_rest_deadline(server));
     deadline_ms = zkl_earlier(deadline_ms, zkl_read_ahead_deadline(server));
+    deadline_ms = zkl_earlier(deadline_ms, zkl_pressure_deadline(server));
     if (zkl_list_empty(&server->handshakes)) return deadline_ms;
     const struct zkl_connection *first = ZKL_LIST_ELEMENT(server->handshakes.next,
                                                           struct zkl_connection, in_time);
@@ -243,7 +252,7 @@ static void expire_in_batch(struct zkl_server *server, struct zkl_server_session
 {
     struct zkl_expiry_batch *batch = &server->expiring;
     const struct zkl_owner *owner = zkl_tree_owner(&server->tree, session->id);
-    if (server->zxid >= batch->zxid) batch->size = 0;
+    if (server->zxid >= batch->zxid) *batch = (struct zkl_expiry_batch) { .began_ms = server->clock.now_ms };
     batch->size += 1 + (owner != NULL ? owner->count : 0);
     expire_session(server, session);
     batch->zxid = zkl_prep_last_zxid(server);
@@ -255,7 +264,7 @@ static void expire_sessions(struct zkl_server *server)
     int64_t now_ms = server->clock.now_ms;
     forgive_stall(server);
     server->last_tick_ms = now_ms;
-    while (may_expire_more(server) &&
+    while (may_expire_more(server) && !waits_for_watchers(server) &&
            (session = zkl_sessions_next_expired(&server->sessions, now_ms)) != NULL) {
         int64_t until_ms = server->spared_until_ms;
         if (until_ms != 0 && now_ms < until_ms + session->timeout_ms) {
@@ -287,6 +296,8 @@ void zkl_server_tick(struct zkl_server *server, struct zkl_clock clock)
     zkl_leases_tick(server);
     zkl_intake_rested(server);
     zkl_intake_early(server);
+    zkl_pressure_tick(server);
+    zkl_intake_wake(server);
     if (judges) zkl_reap(server);
     if (server->serving) zkl_ttl_warn(server);
     if (server->opening) open_epoch(server);

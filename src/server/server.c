@@ -100,7 +100,8 @@ static void init_lists(struct zkl_server *server)
     zkl_forwards_init(&server->forwards);
     zkl_leases_init(&server->leases, &server->connections_account.hook);
     zkl_map_init(&server->addresses, &server->connections_account.hook);
-    zkl_blocks_init(&server->blocks, &server->connections_account);
+    zkl_blocks_init(&server->blocks, &server->buffers_account);
+    zkl_pressure_init(&server->pressure);
 }
 
 /* Each part frees what it has, also after an init that failed half-way. */
@@ -108,7 +109,7 @@ enum stage { STAGE_TEXTS, STAGE_TREE, STAGE_SESSIONS, STAGE_PREP, STAGE_ALL };
 
 static void free_server(struct zkl_server *server, enum stage reached)
 {
-    struct zkl_allocator outer = server->data_account.outer;
+    struct zkl_allocator outer = server->nodes_account.outer;
     if (reached >= STAGE_ALL) zkl_prep_free(server);
     if (reached >= STAGE_PREP) {
         zkl_watches_table_free(&server->watches);
@@ -130,7 +131,8 @@ static enum stage init_parts(struct zkl_server *server, const struct zkl_server_
     struct zkl_hash_key key;
     if (!copy_texts(server, options)) return STAGE_TEXTS;
     crypto->random(crypto->context, (uint8_t *)&key, sizeof key);
-    if (!zkl_tree_init(&server->tree, &server->allocator, &key, true)) return STAGE_TREE;
+    if (!zkl_tree_init(&server->tree, &server->nodes_account.hook, &key, true)) return STAGE_TREE;
+    zkl_memory_limit_children_cache(server);
     server->tree.ttl_353 = options->ttl_353;
     if (!zkl_sessions_init(&server->sessions, &server->sessions_account.hook, &server->options,
                            &key)) {
@@ -147,15 +149,14 @@ struct zkl_server *zkl_server_new(const struct zkl_server_options *options)
     struct zkl_server *server = zkl_allocate(&options->allocator, sizeof *server);
     if (server == NULL) return NULL;
     memset(server, 0, sizeof *server);
-    zkl_account_init(&server->data_account, &options->allocator, &server->refusal, NULL);
-    zkl_account_init(&server->sessions_account, &options->allocator, &server->refusal,
-                     "sessions have used up their share of memoryLimitInMb");
-    zkl_account_init(&server->watches_account, &options->allocator, &server->refusal,
-                     "watches have used up their share of memoryLimitInMb");
-    zkl_account_init(&server->connections_account, &options->allocator, &server->refusal,
-                     "connections have used up their share of memoryLimitInMb");
-    server->allocator = server->data_account.hook;
-    server->data_account.bytes = sizeof *server;
+    zkl_account_init(&server->nodes_account, &options->allocator);
+    zkl_account_init(&server->sessions_account, &options->allocator);
+    zkl_account_init(&server->watches_account, &options->allocator);
+    zkl_account_init(&server->connections_account, &options->allocator);
+    zkl_account_init(&server->buffers_account, &options->allocator);
+    zkl_account_init(&server->pending_account, &options->allocator);
+    server->allocator = server->pending_account.hook;
+    server->pending_account.bytes = sizeof *server;
     server->options = *options;
     server->work.progress = options->progress;
     fill_in_defaults(&server->options);
@@ -187,6 +188,13 @@ void zkl_server_free(struct zkl_server *server)
 }
 
 /* --- what can be asked -------------------------------------------------------- */
+
+const char *zkl_server_shortage(struct zkl_server *server)
+{
+    const char *refusal = server->refusal;
+    server->refusal = NULL;
+    return refusal != NULL ? refusal : "out of memory";
+}
 
 struct zkl_work *zkl_server_work(struct zkl_server *server)
 {

@@ -5,6 +5,7 @@
 
 #include "server/audit.h"
 #include "server/connections/lease.h"
+#include "server/connections/pressure.h"
 #include "server/connections/watches.h"
 #include "server/forwards.h"
 #include "server/history.h"
@@ -97,10 +98,11 @@ struct zkl_logins {
 };
 
 struct zkl_server {
-    struct zkl_allocator allocator; /* data_account's hook: for all that has no other account */
-    struct zkl_account data_account, sessions_account, watches_account, connections_account;
+    struct zkl_allocator allocator; /* pending_account's hook: for all that has no other account */
+    struct zkl_account nodes_account, sessions_account, watches_account;
+    struct zkl_account connections_account, buffers_account, pending_account;
     const char *refusal; /* the limit behind the last ZKL_E_NOMEM; NULL: the allocator failed */
-    uint64_t waiting_bytes_max;
+    struct zkl_pressure pressure;
     /* When that is told again, not before. */
     int64_t nodes_full_ms, watches_full_ms, writes_full_ms, ahead_ms, multi_read_ms;
     struct zkl_server_options options; /* defaults filled in; slices are ours */
@@ -157,6 +159,8 @@ struct zkl_server {
     struct zkl_blocks blocks;
     size_t connection_count, outstanding;
     size_t deferred_bytes;
+    uint64_t expected_bytes;        /* of the replies to deferred reads */
+    uint64_t output_bytes;          /* that wait to be sent, of all connections */
     size_t burst;                   /* output of connections above ZKL_OUTPUT_CLOSE */
     struct zkl_list stopped;        /* connections that are not read before what waits is less */
     struct zkl_list blocked; /* connections that wait for their own requests, ping or output */
@@ -175,6 +179,7 @@ struct zkl_server {
     struct zkl_expiry_batch {
         size_t size;  /* sessions and their ephemeral nodes */
         int64_t zxid; /* of its last transaction */
+        int64_t began_ms;
     } expiring;
     int64_t last_tick_ms, next_reap_ms, reap_round_ms;
     struct zkl_list *reap_list;     /* reaper.c: the tree's list it is in; NULL: in none */

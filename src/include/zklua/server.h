@@ -90,10 +90,10 @@ struct zkl_server_options {
                                        ZKL_OUTPUT_STOP */
     size_t txn_extra_size;          /* frame_size_max, which is also its limit: by how much a
                                        transaction may be larger; jute.maxbuffer.extrasize */
-    size_t memory_max;              /* 0: none. Of all that the server takes; kinds of things
-                                       have shares of it (server/memory.c): writes that add and
-                                       watches are refused by -125, who needs more for sessions
-                                       or buffers is closed; what is restored is let in */
+    size_t memory_max;              /* 0: none. Of all that clients make the server take
+                                       (server/memory.c): writes that add and watches are refused
+                                       by -125, large requests and replies wait; what is restored
+                                       or learned is let in */
     uint64_t received_max;          /* 0: none. Bytes that a leader's tree may take: the machine's
                                        memory, or one that never ends would take all of it */
     uint32_t connection_max;        /* 0: none. maxCnxns */
@@ -249,6 +249,8 @@ int zkl_connection_certified(struct zkl_connection *connection, struct zkl_slice
  * Ignored once the connection is to be closed. Whether a password was among them: then clear them. */
 bool zkl_server_feed(struct zkl_connection *connection, const uint8_t *bytes, size_t size,
                      struct zkl_clock clock);
+/* How much to feed at a time, at most: what is fed may have to be kept, and memory may be short. */
+size_t zkl_server_feed_size(const struct zkl_server *server);
 /* The session that is attached to it now; 0: none, yet or any more. The connection is given by
  * next_connection after each change. */
 int64_t zkl_connection_session(const struct zkl_connection *connection);

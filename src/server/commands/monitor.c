@@ -65,7 +65,7 @@ static void print_state(struct zkl_text *text, zkl_print_fact *print)
         { "local_sessions", 0 },
         { "uptime", server->clock.now_ms - server->started_ms },
         { "memory_bytes", (int64_t)zkl_memory_bytes(server) },         /* ours alone */
-        { "memory_limited_bytes", (int64_t)zkl_memory_bytes(server) }, /* likewise */
+        { "memory_limited_bytes", (int64_t)zkl_memory_limited_bytes(server) }, /* likewise */
     };
     const struct row known_to_driver[] = {
         { "open_file_descriptor_count", server->report.open_descriptors },

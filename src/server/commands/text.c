@@ -37,6 +37,7 @@ static uint8_t *room_for(struct zkl_text *text, size_t size)
     }
     uint8_t *room = zkl_buffer_end(buffer);
     zkl_buffer_commit(buffer, size);
+    if (text->connection != NULL) text->server->output_bytes += size;
     text->size += size;
     return room;
 }

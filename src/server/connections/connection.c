@@ -123,9 +123,9 @@ static int lacks_memory(struct zkl_server *server, const struct zkl_peer *peer,
 {
     drop_address(server, address);
     server->tally.refused++;
-    const char *refusal = zkl_memory_take_refusal(server);
     zkl_news(server, ZKL_NEWS_NOMEM, NULL, 0, (int64_t)server->connection_count,
-             refusal != NULL ? refusal : "out of memory for a new connection")
+             zkl_memory_admits_connection(server) ? "out of memory for a new connection"
+                                                  : "connections" ZKL_SHARE_IS_USED_UP)
         ->peer = *peer;
     return ZKL_E_NOMEM;
 }
@@ -140,12 +140,9 @@ int zkl_server_accept(struct zkl_server *server, const struct zkl_peer *peer,
     int status = admit(server, peer, &address);
     if (status == ZKL_E_NOMEM) return lacks_memory(server, peer, NULL);
     if (status != ZKL_OK) return status;
-    const struct zkl_account *account = &server->connections_account;
-    const struct zkl_allocator *allocator = &account->hook;
-    /* Those that there are need buffers. */
-    struct zkl_connection *connection = zkl_account_scarce(account, sizeof *connection)
-                                            ? zkl_account_refuse(account)
-                                            : zkl_allocate(allocator, sizeof *connection);
+    const struct zkl_allocator *allocator = &server->connections_account.hook;
+    struct zkl_connection *connection =
+        zkl_memory_admits_connection(server) ? zkl_allocate(allocator, sizeof *connection) : NULL;
     if (connection == NULL) return lacks_memory(server, peer, address);
     init_connection(connection, server, peer);
     if (!zkl_identities_init(&connection->identities, allocator, &server->tree.key, peer)) {
@@ -221,6 +218,9 @@ void zkl_connection_wrote(struct zkl_connection *connection, size_t size)
     ZKL_ASSERT(size <= zkl_buffer_size(&connection->shown));
     zkl_buffer_consume(&connection->shown, size);
     connection->server->bytes_out += size;
+    connection->server->output_bytes -= size;
+    connection->flow.moved += (uint32_t)size;
+    connection->flow.sent_ms = connection->server->clock.now_ms;
     if (zkl_buffer_size(&connection->shown) == 0) zkl_buffer_free(&connection->shown);
     if (zkl_connection_waiting(connection) <= ZKL_OUTPUT_CLOSE) end_burst(connection);
 }
@@ -237,16 +237,16 @@ bool zkl_connection_takes(const struct zkl_connection *connection)
 {
     return (connection->phase == ZKL_CONNECTION_NEW || connection->phase == ZKL_CONNECTION_OPEN) &&
            !connection->held && connection->login == NULL && !zkl_connection_is_paused(connection) &&
-           zkl_connection_waiting(connection) <= ZKL_OUTPUT_STOP &&
+           !zkl_connection_is_full(connection) &&
            !zkl_prep_is_spent(&connection->server->prep);
 }
 
 void zkl_connection_update(struct zkl_connection *connection)
 {
     /* So that it reads ahead, and its pings renew its session. */
-    if (connection->phase == ZKL_CONNECTION_OPEN && zkl_list_empty(&connection->stopped) &&
-        zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP) {
-        zkl_connection_block(connection);
+    if (connection->phase == ZKL_CONNECTION_OPEN && zkl_connection_is_full(connection)) {
+        connection->flow.was_full = true;
+        if (zkl_list_empty(&connection->stopped)) zkl_connection_block(connection);
     }
     bool reads = zkl_connection_reads(connection);
     if (reads == connection->reads) return;
@@ -300,6 +300,12 @@ uint8_t *zkl_connection_room(struct zkl_connection *connection, size_t size)
         zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
         return NULL;
     }
+    bool grows = size > connection->output.capacity - connection->output.end;
+    if (grows && zkl_pressure_refuses_output(connection)) {
+        zkl_connection_starve(connection, "connections" ZKL_SHARE_IS_USED_UP
+                                          ", and this client does not read its replies");
+        return NULL;
+    }
     if (!zkl_buffer_reserve(&connection->output, size)) {
         zkl_connection_starve(connection, "out of memory for its replies");
         return NULL;
@@ -310,6 +316,7 @@ uint8_t *zkl_connection_room(struct zkl_connection *connection, size_t size)
 void zkl_connection_commit(struct zkl_connection *connection, size_t size)
 {
     zkl_buffer_commit(&connection->output, size);
+    connection->server->output_bytes += size;
     zkl_work_step(&connection->server->work, size);
     connection->sent++;
     connection->server->sent++;
@@ -333,7 +340,8 @@ void zkl_deferred_free(struct zkl_connection *connection, struct zkl_deferred *d
     connection->reserved -= deferred->reserved;
     zkl_list_remove(&deferred->link);
     server->deferred_bytes -= deferred->size;
-    zkl_release(&server->connections_account.hook, deferred, sizeof *deferred + deferred->size);
+    server->expected_bytes -= deferred->expected;
+    zkl_release(&server->buffers_account.hook, deferred, sizeof *deferred + deferred->size);
 }
 
 static void forget_deferred(struct zkl_connection *connection)
@@ -411,8 +419,7 @@ void zkl_connection_refuse(struct zkl_connection *connection, int64_t number, co
 
 void zkl_connection_starve(struct zkl_connection *connection, const char *detail)
 {
-    const char *refusal = zkl_memory_take_refusal(connection->server);
-    if (refusal != NULL) detail = refusal;
+    if (connection->server->refusal != NULL) detail = zkl_server_shortage(connection->server);
     connection->server->tally.cut_off++;
     zkl_news(connection->server, ZKL_NEWS_NOMEM, connection, connection->session_id, 0, detail);
     zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
@@ -489,6 +496,8 @@ void zkl_connection_free(struct zkl_connection *connection)
     zkl_list_remove(&connection->changed);
     zkl_list_remove(&connection->link);
     end_burst(connection);
+    if (server->pressure.overdrawn == connection) server->pressure.overdrawn = NULL;
+    server->output_bytes -= zkl_connection_waiting(connection);
     zkl_buffer_free(&connection->input);
     zkl_buffer_free(&connection->shown);
     zkl_buffer_free(&connection->output);

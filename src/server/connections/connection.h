@@ -119,12 +119,13 @@ struct zkl_connection {
     struct zkl_write_sizes write_sizes;
     struct zkl_list waiting;       /* in a proposal's waiters, or a session's close_waiters */
     struct zkl_list stopped;       /* in server->stopped, or in server->blocked */
-    struct zkl_list resting;       /* in server->resting, ->early or ->rotation */
+    struct zkl_list resting;       /* in server->resting, ->early, ->rotation or ->pressure */
     uint64_t served_turn;          /* when it last left the rotation */
     struct zkl_lease lease;
     size_t outstanding;            /* requests that are not answered: proposals and deferred */
     struct zkl_buffer input;       /* the beginning of a frame; frames while reading is stopped */
     struct zkl_read_ahead read_ahead;
+    struct zkl_flow flow;
     struct zkl_buffer shown;       /* output that the driver is writing */
     struct zkl_buffer output;      /* output behind it */
     int64_t read_ms;               /* when no more than ZKL_OUTPUT_STOP waited, last */
@@ -183,7 +184,7 @@ static inline bool zkl_connection_is_paused(const struct zkl_connection *connect
 void zkl_connection_asks(struct zkl_connection *connection);
 void zkl_connection_answered(struct zkl_connection *connection);
 /* Whether a write may be taken from it now; if not, its input waits for those before. */
-bool zkl_connection_may_write(struct zkl_connection *connection);
+bool zkl_connection_may_write(struct zkl_connection *connection, size_t size);
 /* Takes no more requests from it until its own are answered and its output has room, or its ping is
  * confirmed. No other connection waits behind it. */
 void zkl_connection_block(struct zkl_connection *connection);

@@ -101,6 +101,7 @@ void zkl_reply_watch(struct zkl_connection *connection, int32_t type, struct zkl
     if (!zkl_reply_begin(connection, &writer, &header, 4 + 4 + 4 + path.size)) return;
     zkl_watch_event_write(&writer, &event);
     zkl_reply_end(connection, &writer);
+    zkl_pressure_note_event(connection);
     connection->server->tally.event_bytes += writer.size - LENGTH_SIZE;
 }
 

@@ -5,9 +5,11 @@
  *   blocked  the connection waits for its own requests, a ping's confirmation or room in its output
  *   resting  its next request is expensive, and waits for its turn
  *   rotation this turn of the loop has no time left for it (requests/rotation.c)
+ *   pressure there is no memory for its next request or reply yet (pressure.h)
  *   early    the client has seen a zxid that this server has not applied yet */
 #include "server/connections/connection.h"
 
+#define SMALL_WRITE_SIZE 512
 #define NODES_PER_REST_MS 200 /* looked at in less than a tenth of that time */
 
 static size_t bytes_of_writes(const struct zkl_server *server)
@@ -18,7 +20,8 @@ static size_t bytes_of_writes(const struct zkl_server *server)
 static bool too_much_waits(const struct zkl_server *server)
 {
     return server->outstanding > server->options.outstanding_max ||
-           bytes_of_writes(server) + server->deferred_bytes > server->waiting_bytes_max;
+           bytes_of_writes(server) + server->deferred_bytes > zkl_memory_pending_max(server) ||
+           zkl_memory_is_short(server) || zkl_pressure_is_congested(server);
 }
 
 /* A crowd in which everybody waits for one write only can fill the memory too. When what is
@@ -26,13 +29,16 @@ static bool too_much_waits(const struct zkl_server *server)
 static bool writes_are_full(const struct zkl_server *server)
 {
     return server->prep.count + server->forwards.count > 0 &&
-           bytes_of_writes(server) > server->waiting_bytes_max;
+           bytes_of_writes(server) > zkl_memory_pending_max(server);
 }
 
-bool zkl_connection_may_write(struct zkl_connection *connection)
+/* One small write takes less memory than its connection, and need not queue behind large ones. */
+bool zkl_connection_may_write(struct zkl_connection *connection, size_t size)
 {
     struct zkl_server *server = connection->server;
-    if (!writes_are_full(server)) return true;
+    if ((connection->outstanding == 0 && size <= SMALL_WRITE_SIZE) || !writes_are_full(server)) {
+        return true;
+    }
     zkl_list_push(&server->stopped, &connection->stopped);
     return false;
 }

@@ -30,6 +30,7 @@ static int create_session(struct zkl_server *server, int64_t learner,
         zkl_local_sessions_upgrading(server, id) != NULL) {
         return refuse(server, forward, ZKL_CODE_BADARGUMENTS);
     }
+    if (!zkl_memory_admits_session(server)) return refuse(server, forward, ZKL_CODE_QUOTAEXCEEDED);
     int status = zkl_prep_create_session(server, NULL, id, timeout_ms, learner);
     if (status == ZKL_OK) zkl_local_sessions_note_upgrade(server);
     return status;

@@ -232,6 +232,10 @@ void zkl_handshake_take(struct zkl_connection *connection, struct zkl_slice body
         turn_away(connection, &record);
         return;
     }
+    if (record.session_id == 0 && !zkl_memory_admits_session(server)) {
+        zkl_connection_starve(connection, "sessions" ZKL_SHARE_IS_USED_UP);
+        return;
+    }
     connection->timeout_ms = clamp_timeout(&server->options, record.timeout_ms);
     if (zkl_is_read_only(server)) {
         take_read_only(connection, &record);

@@ -14,6 +14,7 @@ enum {
     LENGTH_SIZE = 4,
     OP_AT = 4,                                   /* in a request's header */
     ZXID_SEEN_AT = 4,                            /* in a ConnectRequest */
+    SESSION_AT = 16,                             /* likewise */
     LOGIN_FRAME_MAX = ZKL_LOGIN_TOKEN_MAX + 1024 /* a token of SASL, or a password */
 };
 
@@ -189,18 +190,38 @@ static int64_t zxid_seen(struct zkl_slice body)
     return body.size >= ZXID_SEEN_AT + 8 ? zkl_load_i64(body.base + ZXID_SEEN_AT) : 0;
 }
 
+/* Where memory is scarce, a client that keeps opening sessions must not use up the rest. */
+static bool may_open_session(struct zkl_connection *connection, struct zkl_slice body)
+{
+    bool is_new = body.size >= SESSION_AT + 8 && zkl_load_i64(body.base + SESSION_AT) == 0;
+    if (!is_new || !zkl_memory_rations_sessions(connection->server)) return true;
+    if (!zkl_connection_may_toil(connection)) return false;
+    zkl_connection_toiled(connection->server, 0);
+    return true;
+}
+
+static bool has_room_for_reply(struct zkl_connection *connection, struct zkl_slice body)
+{
+    return zkl_pressure_is_absent(connection->server) ||
+           zkl_pressure_admits(connection, zkl_request_size_predict(connection, body) - body.size);
+}
+
 /* Whether it may be looked at now; if not, the connection waits for its turn. */
 static bool may_take(struct zkl_connection *connection, struct zkl_slice body, uint64_t *allowance)
 {
     if (connection->phase == ZKL_CONNECTION_NEW) {
-        return zkl_connection_may_attach(connection, zxid_seen(body));
+        return zkl_connection_may_attach(connection, zxid_seen(body)) &&
+               may_open_session(connection, body);
     }
     if (body.size < ZKL_REQUEST_HEADER_SIZE) return true;
     int32_t op = zkl_load_i32(body.base + OP_AT);
     if (!zkl_order_may_take(connection, op)) return false;
     if (!zkl_rotation_may_take(connection, body, allowance)) return false;
-    if (zkl_operation_of(op)->kind == ZKL_WRITES) return zkl_connection_may_write(connection);
+    if (zkl_operation_of(op)->kind == ZKL_WRITES) {
+        return zkl_connection_may_write(connection, body.size);
+    }
     if (op == ZKL_OP_PING) return zkl_ping_may_take(connection, body);
+    if (!has_room_for_reply(connection, body)) return false;
     if (op != ZKL_OP_GET_EPHEMERALS) return true;
     size_t nodes = zkl_read_toil(connection);
     if (nodes == 0) return true;
@@ -270,6 +291,29 @@ static size_t take_frames(struct zkl_connection *connection, const uint8_t *byte
     return taken;
 }
 
+/* How many bytes the frame that `input` begins with still lacks; its length first. */
+static size_t lacks(const struct zkl_connection *connection)
+{
+    size_t size = zkl_buffer_size(&connection->input);
+    if (size < LENGTH_SIZE) return LENGTH_SIZE - size;
+    size_t length = zkl_load_u32(zkl_buffer_start(&connection->input));
+    return length > size - LENGTH_SIZE ? length - (size - LENGTH_SIZE) : 0;
+}
+
+/* Under a memory limit, a large frame gets all its memory before it is read on. Otherwise many
+ * incomplete ones could take the room, and none could end. */
+static void make_room_for_frame(struct zkl_connection *connection)
+{
+    struct zkl_buffer *input = &connection->input;
+    if (connection->server->options.memory_max == 0 || connection->phase != ZKL_CONNECTION_OPEN ||
+        zkl_buffer_size(input) == 0 || !zkl_connection_takes(connection)) {
+        return;
+    }
+    size_t size = lacks(connection);
+    if (size <= input->capacity - input->end || size > frame_size_max(connection)) return;
+    if (zkl_pressure_admits(connection, size) && !zkl_buffer_reserve(input, size)) starve(connection);
+}
+
 /* Whole frames in `input`. */
 static void take_input(struct zkl_connection *connection)
 {
@@ -282,7 +326,8 @@ static void take_input(struct zkl_connection *connection)
     }
     zkl_buffer_consume(input, taken);
     if (taken > 0) zkl_read_ahead_consumed(connection);
-    if (zkl_buffer_size(input) == 0) zkl_buffer_free(input);
+    if (taken > 0) zkl_buffer_shrink(input);
+    make_room_for_frame(connection);
 }
 
 static void go_on(struct zkl_connection *connection)
@@ -303,15 +348,6 @@ static void keep(struct zkl_connection *connection, const uint8_t *bytes, size_t
     }
 }
 
-/* How many bytes the frame that `input` begins with still lacks; its length first. */
-static size_t lacks(const struct zkl_connection *connection)
-{
-    size_t size = zkl_buffer_size(&connection->input);
-    if (size < LENGTH_SIZE) return LENGTH_SIZE - size;
-    size_t length = zkl_load_u32(zkl_buffer_start(&connection->input));
-    return length > size - LENGTH_SIZE ? length - (size - LENGTH_SIZE) : 0;
-}
-
 bool zkl_server_feed(struct zkl_connection *connection, const uint8_t *bytes, size_t size,
                      struct zkl_clock clock)
 {
@@ -322,6 +358,7 @@ bool zkl_server_feed(struct zkl_connection *connection, const uint8_t *bytes, si
     if (connection->phase == ZKL_CONNECTION_ENDING) return false;
     zkl_rates_follow(&server->rates, clock.now_ms, server->received);
     server->bytes_in += size;
+    connection->flow.moved += (uint32_t)size;
     const size_t fed = size;
     zkl_budget_begin(&server->work, &server->client_budget);
     /* The frame that was begun is put together in `input`, and no other is copied. */
@@ -339,7 +376,10 @@ bool zkl_server_feed(struct zkl_connection *connection, const uint8_t *bytes, si
         bytes += taken;
         size -= taken;
     }
-    if (connection->phase != ZKL_CONNECTION_ENDING && size > 0) keep(connection, bytes, size);
+    if (connection->phase != ZKL_CONNECTION_ENDING && size > 0) {
+        keep(connection, bytes, size);
+        make_room_for_frame(connection);
+    }
     zkl_rotation_fed(connection, fed);
     zkl_budget_end(&server->work, &server->client_budget);
     zkl_connection_update(connection);
@@ -364,6 +404,12 @@ void zkl_intake_resume(struct zkl_connection *connection)
  * and ends the loop. */
 void zkl_intake_wake(struct zkl_server *server)
 {
+    while (!zkl_list_empty(&server->pressure.waiting) && zkl_rotation_has_time(server)) {
+        struct zkl_connection *admitted = zkl_pressure_next(server);
+        if (admitted == NULL) break;
+        go_on_again(admitted);
+        server->pressure.admitted = NULL;
+    }
     while (!zkl_list_empty(&server->stopped)) {
         struct zkl_connection *connection =
             ZKL_LIST_ELEMENT(server->stopped.next, struct zkl_connection, stopped);
@@ -431,7 +477,8 @@ void zkl_connection_login(struct zkl_connection *connection, const struct zkl_lo
 /* A client that keeps taking a large reply is alive, even if it sends no ping meanwhile. */
 void zkl_connection_sent(struct zkl_connection *connection, size_t size)
 {
-    bool was_full = zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP;
+    bool was_full = connection->flow.was_full || zkl_connection_is_full(connection);
+    connection->flow.was_full = false;
     if (size > 0 && was_full && !connection->held) zkl_renew_session(connection);
     zkl_connection_wrote(connection, size);
     if (was_full && connection->outstanding == 0) zkl_list_remove(&connection->stopped);

@@ -77,6 +77,14 @@ static void check_ensemble(struct zkl_connection *connection, int32_t xid, struc
     answer(connection, xid, ZKL_CODE_OK);
 }
 
+/* If so, the connection is ending. */
+static bool lacks_memory(struct zkl_connection *connection)
+{
+    if (zkl_memory_admits_identity(connection->server)) return false;
+    zkl_connection_starve(connection, "connections" ZKL_SHARE_IS_USED_UP);
+    return true;
+}
+
 void zkl_login_auth(struct zkl_connection *connection, int32_t xid, struct zkl_reader *reader)
 {
     struct zkl_server *server = connection->server;
@@ -93,6 +101,7 @@ void zkl_login_auth(struct zkl_connection *connection, int32_t xid, struct zkl_r
     }
     server->heard_password = true;
     if (server->options.digest_users.size > 0 && is_crowded(connection)) return;
+    if (lacks_memory(connection)) return;
     int32_t code = zkl_identities_add(&connection->identities, &server->connections_account.hook,
                                       &server->options, request.scheme, request.data);
     if (code == ZKL_CODE_SYSTEMERROR) {
@@ -147,7 +156,7 @@ void zkl_login_sasl(struct zkl_connection *connection, int32_t xid, struct zkl_r
         refuse(connection, xid, "invalid SASL token");
         return;
     }
-    if (is_crowded(connection)) return;
+    if (is_crowded(connection) || lacks_memory(connection)) return;
     size_t size = request.data.size;
     struct zkl_login *login =
         zkl_allocate(&server->connections_account.hook, sizeof *login + size);

@@ -79,7 +79,7 @@ static struct zkl_deferred *defer(struct zkl_connection *connection, const struc
 {
     struct zkl_server *server = connection->server;
     struct zkl_deferred *deferred =
-        zkl_allocate(&server->connections_account.hook, sizeof *deferred + bytes.size);
+        zkl_allocate(&server->buffers_account.hook, sizeof *deferred + bytes.size);
     if (deferred == NULL) {
         zkl_connection_starve(connection, "out of memory for its request");
         return NULL;
@@ -97,6 +97,7 @@ static struct zkl_deferred *defer(struct zkl_connection *connection, const struc
     if (bytes.size > 0) memcpy(deferred->bytes, bytes.base, bytes.size);
     zkl_list_push(&connection->deferred, &deferred->link);
     server->deferred_bytes += bytes.size;
+    server->expected_bytes += deferred->expected;
     connection->reserved += deferred->reserved;
     if (zkl_connection_waiting(connection) + connection->reserved > ZKL_OUTPUT_STOP) {
         zkl_connection_block(connection);

@@ -133,15 +133,20 @@ bool zkl_read_watch(const struct zkl_read *read, struct zkl_slice path, uint32_t
 {
     struct zkl_connection *connection = read->connection;
     int32_t op = read->request->op;
-    if (zkl_watch_add(&read->server->watches, &connection->watches, path, kind)) return true;
+    struct zkl_watches_table *table = &read->server->watches;
+    bool is_admitted = zkl_memory_admits_watch(read->server, connection->watches.count);
+    if (is_admitted ? zkl_watch_add(table, &connection->watches, path, kind)
+                    : (zkl_watches_kinds(table, &connection->watches, path) & kind) != 0) {
+        return true;
+    }
     if (connection->watches.count >= ZKL_WATCHES_PER_CONNECTION) {
         zkl_news(read->server, ZKL_NEWS_PROTOCOL, connection, connection->session_id,
                  (int64_t)connection->watches.count, "too many watches");
         zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
     } else if (op == ZKL_OP_SET_WATCHES || op == ZKL_OP_SET_WATCHES2) {
-        zkl_connection_starve(connection, "out of memory for its watches");
+        zkl_connection_starve(connection, is_admitted ? "out of memory for its watches"
+                                                      : "watches" ZKL_SHARE_IS_USED_UP);
     } else {
-        zkl_memory_no_watch(read->server);
         zkl_read_code(read, ZKL_CODE_QUOTAEXCEEDED);
     }
     return false;

@@ -1,7 +1,7 @@
 /* Pings behind requests that the server does not take yet.
  *
  * Connections are stopped or blocked while they wait for the disk, the leader or their output (turns.c),
- * or are in the rotation. Normally that lasts a millisecond. Those that a periodic check finds waiting read on into their
+ * or for time or memory. Normally that lasts a millisecond. Those that a periodic check finds waiting read on into their
  * input buffer, up to a limit, which renews their sessions. Early pings in it (pings.c) are taken ahead
  * of the other requests. The frames stay where they are, and are skipped in their turn.
  *
@@ -25,18 +25,13 @@ static bool is_ping(struct zkl_slice body)
     return body.size >= ZKL_REQUEST_HEADER_SIZE && zkl_load_i32(body.base + OP_AT) == ZKL_OP_PING;
 }
 
-static bool is_full(const struct zkl_connection *connection)
-{
-    return zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP;
-}
-
 /* Credentials that are required may be among the requests that wait. */
 static bool may_take_pings(const struct zkl_connection *connection)
 {
     const struct zkl_server *server = connection->server;
     return zkl_lets_clients_in(server) && connection->session != NULL &&
            !connection->session->closing && !zkl_order_ends(connection) &&
-           (connection->let_in || server->options.auth_schemes.size == 0) && !is_full(connection);
+           (connection->let_in || server->options.auth_schemes.size == 0) && !zkl_connection_is_full(connection);
 }
 
 static void take_ping(struct zkl_connection *connection, struct zkl_slice body)
@@ -69,15 +64,15 @@ static bool has_room(const struct zkl_connection *connection)
     const struct zkl_buffer *input = &connection->input;
     size_t size = zkl_buffer_size(input);
     size_t first = size >= LENGTH_SIZE ? zkl_load_u32(zkl_buffer_start(input)) : 0;
-    /* The buffer may double, and a connection that finds no memory is closed. */
     return size < first + connection->read_ahead.allowance &&
-           !zkl_account_scarce(&connection->server->connections_account, 2 * (size + READ_SIZE));
+           zkl_list_empty(&connection->server->pressure.waiting) &&
+           zkl_memory_has_room(connection->server, size + READ_SIZE);
 }
 
 static void scan(struct zkl_connection *connection)
 {
     struct zkl_read_ahead *ahead = &connection->read_ahead;
-    ahead->has_room = !ahead->peer_closed && (is_full(connection) || take_pings(connection)) &&
+    ahead->has_room = !ahead->peer_closed && (zkl_connection_is_full(connection) || take_pings(connection)) &&
                       has_room(connection);
 }
 
@@ -126,7 +121,7 @@ static uint32_t count_of(const struct zkl_list *list)
 int64_t zkl_read_ahead_deadline(const struct zkl_server *server)
 {
     bool is_idle = zkl_list_empty(&server->stopped) && zkl_list_empty(&server->blocked) &&
-                   zkl_list_empty(&server->rotation);
+                   zkl_list_empty(&server->rotation) && zkl_list_empty(&server->pressure.waiting);
     return is_idle ? ZKL_NEVER : server->read_ahead_ms;
 }
 
@@ -136,7 +131,7 @@ static void check(struct zkl_connection *connection, uint32_t allowance)
     ahead->allowance = allowance;
     scan(connection);
     /* With a full output, the client shows that it is alive by reading or sending. */
-    if (!ahead->has_room && !ahead->peer_closed && !is_full(connection))
+    if (!ahead->has_room && !ahead->peer_closed && !zkl_connection_is_full(connection))
         zkl_renew_session(connection);
     zkl_connection_update(connection);
 }
@@ -144,8 +139,15 @@ static void check(struct zkl_connection *connection, uint32_t allowance)
 static void check_stopped(struct zkl_list *list, uint32_t allowance)
 {
     for (struct zkl_list *next, *link = list->next; link != list; link = next) {
+        struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection, stopped);
         next = link->next; /* an answer can end the connection */
-        check(ZKL_LIST_ELEMENT(link, struct zkl_connection, stopped), allowance);
+        if (connection->flow.was_full && connection->outstanding == 0 &&
+            !zkl_connection_is_full(connection)) {
+            connection->flow.was_full = false; /* others have made room */
+            zkl_connection_soon(connection);
+        } else {
+            check(connection, allowance);
+        }
     }
 }
 
@@ -172,4 +174,5 @@ void zkl_read_ahead_tick(struct zkl_server *server)
     check_stopped(&server->stopped, allowance);
     check_stopped(&server->blocked, allowance);
     check_resting(&server->rotation, allowance, server->clock.now_ms - 2 * interval_ms);
+    check_resting(&server->pressure.waiting, allowance, server->clock.now_ms - 2 * interval_ms);
 }

@@ -32,6 +32,8 @@ bool zkl_rotation_may_take(struct zkl_connection *connection, struct zkl_slice b
 bool zkl_rotation_may_answer(struct zkl_connection *connection);
 /* After `size` bytes were fed: reading a large request takes time too. */
 void zkl_rotation_fed(struct zkl_connection *connection, size_t size);
+/* Whether the clients' budget has time left. Not while it runs. */
+bool zkl_rotation_has_time(struct zkl_server *server);
 
 /* logins.c: who a client is. An auth packet, a token of SASL; the reader is behind the header. */
 void zkl_login_auth(struct zkl_connection *connection, int32_t xid, struct zkl_reader *reader);

@@ -62,23 +62,45 @@ void zkl_rotation_fed(struct zkl_connection *connection, size_t size)
     }
 }
 
+bool zkl_rotation_has_time(struct zkl_server *server)
+{
+    zkl_budget_begin(&server->work, &server->client_budget);
+    return has_time(server);
+}
+
+static void visit(struct zkl_connection *connection)
+{
+    struct zkl_server *server = connection->server;
+    connection->served_turn = server->work.turn;
+    server->client_budget = (struct zkl_budget) { server->work.turn, CLIENTS_US - VISIT_US, 0 };
+    zkl_intake_resume(connection);
+    server->client_budget.used_us = CLIENTS_US;
+}
+
+static bool has_clients_to_serve(const struct zkl_server *server)
+{
+    return !zkl_list_empty(&server->rotation) || zkl_pressure_has_next(server);
+}
+
+/* Those that have waited for memory alternate with the others. */
 bool zkl_server_serve_next(struct zkl_server *server, struct zkl_clock clock)
 {
     struct zkl_work *work = &server->work;
-    if (zkl_list_empty(&server->rotation)) return false;
+    if (!has_clients_to_serve(server)) return false;
     /* The budget runs on between the calls of one turn. */
     if (server->rotation_budget.turn != work->turn) zkl_budget_begin(work, &server->rotation_budget);
     zkl_work_report(work);
     if (zkl_budget_is_spent(work, &server->rotation_budget, ROTATION_US)) return false;
-    struct zkl_connection *connection = ZKL_LIST_ELEMENT(server->rotation.next,
-                                                         struct zkl_connection, resting);
-    zkl_list_remove(&connection->resting);
-    connection->is_in_rotation = false;
-    connection->served_turn = work->turn;
     server->clock = clock;
-    server->client_budget = (struct zkl_budget) { work->turn, CLIENTS_US - VISIT_US, 0 };
-    zkl_intake_resume(connection);
-    server->client_budget.used_us = CLIENTS_US;
+    struct zkl_connection *connection = zkl_pressure_next(server);
+    if (connection != NULL) visit(connection);
+    server->pressure.admitted = NULL;
+    if (!zkl_list_empty(&server->rotation)) {
+        connection = ZKL_LIST_ELEMENT(server->rotation.next, struct zkl_connection, resting);
+        zkl_list_remove(&connection->resting);
+        connection->is_in_rotation = false;
+        visit(connection);
+    }
     zkl_intake_wake(server);
     return true;
 }
@@ -92,7 +114,7 @@ void zkl_server_next_turn(struct zkl_server *server, struct zkl_clock clock)
 
 bool zkl_server_is_busy(const struct zkl_server *server)
 {
-    return server->backlog_zxid != 0 || !zkl_list_empty(&server->rotation) ||
+    return server->backlog_zxid != 0 || has_clients_to_serve(server) ||
            !zkl_list_empty(&server->departed);
 }
 

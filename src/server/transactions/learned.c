@@ -78,15 +78,10 @@ static bool reserve_create(struct zkl_server *server, struct zkl_proposal *propo
     return true;
 }
 
-/* Whoever has judged has let it in: the limit here is for those that are made here. */
 static bool reserve_session(struct zkl_server *server, struct zkl_proposal *proposal)
 {
     struct zkl_prep *prep = &server->prep;
-    struct zkl_account *account = &server->sessions_account;
-    uint64_t most = account->bytes_max;
-    account->bytes_max = 0;
     proposal->session = zkl_sessions_reserve(&server->sessions, prep->sessions_ahead);
-    account->bytes_max = most;
     if (proposal->session == NULL) return false;
     prep->sessions_ahead++;
     return true;

@@ -99,7 +99,7 @@ static int32_t judge_set_data(struct zkl_preparing *p, const struct zkl_request 
     size_t before = (size_t)node->record.stat.data_length, after = request->data.size;
     int32_t code = zkl_usage_judge(p, request->path, 0, (int64_t)after - (int64_t)before);
     if (code != 0) return code;
-    if (zkl_memory_full(p->server, zkl_memory_needed(p->server, after, before))) {
+    if (after > before && !zkl_memory_admits_data(p->server, after - before, 0)) {
         return ZKL_CODE_QUOTAEXCEEDED;
     }
     return check_version(request->version, node->record.stat.version);
@@ -152,7 +152,7 @@ static int32_t prepare_set_acl(struct zkl_preparing *p, const struct zkl_request
     if (!zkl_prepare_allowed(p, record->acl, ZKL_ADMIN)) return ZKL_CODE_NOAUTH;
     code = check_version(request->version, record->stat.aversion);
     if (code != 0) return code;
-    if (zkl_memory_full(p->server, zkl_acls_needed(tree->acls, txn.acl, record->acl))) {
+    if (!zkl_memory_admits_data(p->server, zkl_acls_needed(tree->acls, txn.acl, record->acl), 0)) {
         return ZKL_CODE_QUOTAEXCEEDED;
     }
     if (!zkl_tree_reserve_set_acl(tree, txn.acl, &change->reserved)) return ZKL_PREPARE_NOMEM;

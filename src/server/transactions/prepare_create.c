@@ -89,10 +89,11 @@ static int32_t judge(struct zkl_preparing *p, const struct zkl_request *request,
     int32_t code = zkl_usage_judge(p, txn->path, 1, (int64_t)request->data.size);
     if (code != 0) return code;
     size_t node_size = offsetof(struct zkl_node, name) + zkl_path_name(txn->path).size;
-    size_t needed = zkl_memory_needed(server, node_size, 0) +
-                    zkl_memory_needed(server, request->data.size, 0) +
+    size_t needed = node_size + request->data.size +
                     zkl_acls_needed(server->tree.acls, txn->acl, ZKL_ACL_OPEN);
-    if (zkl_memory_full(server, needed)) return ZKL_CODE_QUOTAEXCEEDED;
+    if (!zkl_memory_admits_data(server, needed, is_ephemeral(request->flags) ? p->session->id : 0)) {
+        return ZKL_CODE_QUOTAEXCEEDED;
+    }
     txn->parent_cversion = zkl_next_version(number);
     return 0;
 }

@@ -124,7 +124,7 @@ int32_t zkl_prepare_multi(struct zkl_preparing *p, const struct zkl_request *req
 {
     if (!is_readable(request->operations)) return ZKL_CODE_MARSHALLINGERROR;
     size_t count = (size_t)request->operations.count;
-    if (zkl_memory_no_multi(p->server, count)) return ZKL_CODE_QUOTAEXCEEDED;
+    if (!zkl_memory_admits_multi(p->server, count)) return ZKL_CODE_QUOTAEXCEEDED;
     if (!take_changes(p, count)) return ZKL_PREPARE_NOMEM;
     p->in_multi = true;
     write_count(p);

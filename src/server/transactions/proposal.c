@@ -69,7 +69,7 @@ void zkl_proposal_free(struct zkl_server *server, struct zkl_proposal *proposal)
     if (audit != NULL) zkl_release(&server->allocator, audit, sizeof *audit + audit->size);
     /* A learner takes no spares, so it keeps none. */
     zkl_spares_give_back(&server->prep.spares, &server->allocator, proposal,
-                         proposal->learned ? 0 : server->waiting_bytes_max);
+                         proposal->learned ? 0 : ZKL_SPARES_BYTES_MAX);
 }
 
 /* A multi of many small operations takes far more than its payload. */

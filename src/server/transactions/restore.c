@@ -9,7 +9,6 @@ void zkl_server_restore_begin(struct zkl_server *server)
 {
     ZKL_ASSERT(!server->serving);
     zkl_prep_forget(server); /* a member's, from a leader that is gone */
-    zkl_memory_let_in(server);
     zkl_history_restart(&server->history, 0);
     zkl_tree_clear(&server->tree);
     server->tree.ttl_nodes = true;

@@ -37,7 +37,7 @@ void zkl_spares_give_back(struct zkl_spares *spares, const struct zkl_allocator 
     uint8_t *payload = proposal->payload;
     size_t capacity = proposal->payload_capacity;
     size_t bytes = spares->bytes + PROPOSAL_SIZE + capacity;
-    if (capacity > ZKL_SPARE_PAYLOAD_MAX || bytes > ZKL_SPARES_BYTES_MAX || bytes > bytes_max) {
+    if (capacity > ZKL_SPARE_PAYLOAD_MAX || bytes > bytes_max) {
         zkl_release(allocator, payload, capacity);
         zkl_release(allocator, proposal, PROPOSAL_SIZE);
         return;

@@ -158,6 +158,9 @@ static void on_input_wanted(uv_handle_t *handle, size_t suggested, uv_buf_t *buf
     buffer->len = sizeof connection->host->input;
     if (connection->secure != NULL && zkl_secure_state(connection->secure) == ZKL_TLS_HANDSHAKE) {
         buffer->len = ZKL_HANDSHAKE_READ_MAX;
+    } else if (connection->core != NULL) {
+        size_t size = zkl_server_feed_size(connection->host->server);
+        if (size < buffer->len) buffer->len = size;
     }
 }
 

@@ -1,0 +1,179 @@
+/* See pressure.h. */
+#include "server/connections/connection.h"
+
+enum {
+    SMALL_SIZE = 64 * 1024,
+    TINY_SIZE = 2 * 1024,           /* takes its place while memory is short */
+    BACKLOG_MAX = 32 * 1024 * 1024, /* of all output, with or without a memory limit */
+    CHECK_MS = 100,
+    PATIENCE_MS = 5000, /* of pressure, before a client is disconnected */
+    STALL_MS = 1000     /* in which a client has to move SMALL_SIZE bytes */
+};
+
+void zkl_pressure_init(struct zkl_pressure *pressure)
+{
+    *pressure = (struct zkl_pressure) { .since_ms = ZKL_NEVER, .congested_until_ms = INT64_MIN };
+    zkl_list_init(&pressure->waiting);
+}
+
+size_t zkl_server_feed_size(const struct zkl_server *server)
+{
+    return zkl_memory_is_short(server) ? TINY_SIZE : SMALL_SIZE;
+}
+
+static bool is_large(const struct zkl_server *server, uint64_t size)
+{
+    return size > TINY_SIZE && size > zkl_server_feed_size(server);
+}
+
+/* --- output ------------------------------------------------------------------- */
+
+static bool is_backed_up(const struct zkl_connection *connection)
+{
+    const struct zkl_server *server = connection->server;
+    size_t waiting = zkl_connection_waiting(connection);
+    return waiting > TINY_SIZE &&
+           ((waiting > SMALL_SIZE && server->output_bytes > BACKLOG_MAX) ||
+            zkl_memory_is_short(server));
+}
+
+bool zkl_connection_is_full(const struct zkl_connection *connection)
+{
+    return zkl_connection_waiting(connection) > ZKL_OUTPUT_STOP || is_backed_up(connection);
+}
+
+bool zkl_pressure_refuses_output(const struct zkl_connection *connection)
+{
+    const struct zkl_server *server = connection->server;
+    size_t size = zkl_buffer_size(&connection->output);
+    return size > SMALL_SIZE && zkl_memory_is_exceeded(server) &&
+           size > zkl_memory_fair_share(server);
+}
+
+/* A watcher that does not read at all slows nobody: it is disconnected in the end. */
+void zkl_pressure_note_event(struct zkl_connection *connection)
+{
+    struct zkl_server *server = connection->server;
+    if (is_backed_up(connection) && server->clock.now_ms - connection->flow.sent_ms < STALL_MS) {
+        server->pressure.congested_until_ms = server->clock.now_ms + CHECK_MS;
+    }
+}
+
+bool zkl_pressure_is_congested(const struct zkl_server *server)
+{
+    return server->clock.now_ms < server->pressure.congested_until_ms;
+}
+
+/* --- waiting for room ----------------------------------------------------------- */
+
+static bool holds_much(const struct zkl_connection *connection)
+{
+    return connection->input.capacity > 2 * SMALL_SIZE ||
+           zkl_connection_waiting(connection) + connection->reserved > SMALL_SIZE;
+}
+
+static bool may_overdraw(const struct zkl_pressure *pressure)
+{
+    return pressure->overdrawn == NULL || !holds_much(pressure->overdrawn);
+}
+
+static bool find_room(struct zkl_connection *connection, uint64_t size)
+{
+    struct zkl_pressure *pressure = &connection->server->pressure;
+    if (zkl_memory_has_room(connection->server, size)) return true;
+    if (!may_overdraw(pressure)) return false;
+    pressure->overdrawn = connection;
+    return true;
+}
+
+static struct zkl_connection *first_waiting(const struct zkl_pressure *pressure)
+{
+    if (zkl_list_empty(&pressure->waiting)) return NULL;
+    return ZKL_LIST_ELEMENT(pressure->waiting.next, struct zkl_connection, resting);
+}
+
+bool zkl_pressure_is_absent(const struct zkl_server *server)
+{
+    return zkl_memory_is_ample(server) && zkl_list_empty(&server->pressure.waiting);
+}
+
+bool zkl_pressure_admits(struct zkl_connection *connection, uint64_t size)
+{
+    struct zkl_pressure *pressure = &connection->server->pressure;
+    if (!is_large(connection->server, size)) return true;
+    if (connection == pressure->admitted) {
+        pressure->admitted = NULL;
+        return true;
+    }
+    if (zkl_list_empty(&pressure->waiting) && find_room(connection, size)) return true;
+    connection->flow.needed = size;
+    zkl_list_push(&pressure->waiting, &connection->resting);
+    return false;
+}
+
+bool zkl_pressure_has_next(const struct zkl_server *server)
+{
+    const struct zkl_connection *first = first_waiting(&server->pressure);
+    return first != NULL &&
+           (may_overdraw(&server->pressure) || zkl_memory_has_room(server, first->flow.needed));
+}
+
+struct zkl_connection *zkl_pressure_next(struct zkl_server *server)
+{
+    struct zkl_pressure *pressure = &server->pressure;
+    struct zkl_connection *first = first_waiting(pressure);
+    if (first == NULL || !find_room(first, first->flow.needed)) return NULL;
+    zkl_list_remove(&first->resting);
+    return pressure->admitted = first;
+}
+
+/* --- clients that do not move ------------------------------------------------------ */
+
+static bool is_present(const struct zkl_server *server)
+{
+    return !zkl_list_empty(&server->pressure.waiting) || zkl_memory_is_exceeded(server);
+}
+
+/* Whether it holds memory until its client reads a reply or completes a request. */
+static bool waits_for_client(const struct zkl_connection *connection)
+{
+    return zkl_buffer_size(&connection->shown) > 0 ||
+           (zkl_buffer_size(&connection->input) > 0 && zkl_connection_takes(connection));
+}
+
+static void check(struct zkl_connection *connection)
+{
+    struct zkl_flow *flow = &connection->flow;
+    int64_t now_ms = connection->server->clock.now_ms;
+    if (!waits_for_client(connection) || flow->moved >= SMALL_SIZE) {
+        flow->moved = 0;
+        flow->advanced_ms = now_ms;
+    } else if (now_ms - connection->server->pressure.since_ms >= PATIENCE_MS &&
+               now_ms - flow->advanced_ms >= STALL_MS && connection->ending != ZKL_CLOSE_AT_ONCE) {
+        zkl_connection_starve(connection, "connections" ZKL_SHARE_IS_USED_UP
+                                          ", and this client has stalled in a request or reply");
+    }
+}
+
+void zkl_pressure_tick(struct zkl_server *server)
+{
+    struct zkl_pressure *pressure = &server->pressure;
+    int64_t now_ms = server->clock.now_ms;
+    if (now_ms < zkl_pressure_deadline(server)) return;
+    pressure->check_ms = now_ms + CHECK_MS;
+    if (!is_present(server)) {
+        pressure->since_ms = ZKL_NEVER;
+        return;
+    }
+    if (pressure->since_ms == ZKL_NEVER) pressure->since_ms = now_ms;
+    struct zkl_list *all = &server->connections;
+    for (struct zkl_list *link = all->next; link != all; link = link->next) {
+        check(ZKL_LIST_ELEMENT(link, struct zkl_connection, link));
+    }
+}
+
+int64_t zkl_pressure_deadline(const struct zkl_server *server)
+{
+    const struct zkl_pressure *pressure = &server->pressure;
+    return pressure->since_ms != ZKL_NEVER || is_present(server) ? pressure->check_ms : ZKL_NEVER;
+}

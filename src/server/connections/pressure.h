@@ -1,0 +1,54 @@
+/* Slows clients down when their requests and replies take too much memory, and disconnects them only
+ * if that does not help.
+ *
+ * A large request or reply needs room (server/memory.c). Without it, the connection is not read until
+ * the ones before it have had theirs. One connection at a time may overdraw the room, so that anything
+ * can be sent in the end. Small requests never wait. */
+#ifndef ZKLUA_SERVER_PRESSURE_H
+#define ZKLUA_SERVER_PRESSURE_H
+
+#include "base/list.h"
+#include "zklua/server.h"
+
+struct zkl_pressure {
+    struct zkl_list waiting;          /* for room, oldest first; of zkl_connection.resting */
+    struct zkl_connection *admitted;  /* the one that has just left `waiting` */
+    struct zkl_connection *overdrawn; /* the last one that was admitted without room; or NULL */
+    int64_t since_ms;                 /* when a check first found pressure; ZKL_NEVER: there is none */
+    int64_t check_ms;                 /* of the next check */
+    int64_t congested_until_ms;       /* writers have been faster than their watchers */
+};
+
+/* Of one connection. */
+struct zkl_flow {
+    bool was_full;       /* since its output last had room */
+    uint32_t moved;      /* bytes in and out since `advanced_ms`; wraps */
+    int64_t advanced_ms; /* when a check last found it idle, or moving enough */
+    int64_t sent_ms;     /* when the driver last sent something */
+    uint64_t needed;     /* in `waiting`: the size of its request or reply */
+};
+
+void zkl_pressure_init(struct zkl_pressure *pressure);
+
+/* Whether so much of its output waits that it takes no more requests. */
+bool zkl_connection_is_full(const struct zkl_connection *connection);
+/* Whether requests and replies of any size may be taken without asking. */
+bool zkl_pressure_is_absent(const struct zkl_server *server);
+/* Whether there is room for a request or reply of `size` bytes. If not, the connection waits. */
+bool zkl_pressure_admits(struct zkl_connection *connection, uint64_t size);
+/* Whether there is room for the first waiting connection now. */
+bool zkl_pressure_has_next(const struct zkl_server *server);
+/* If so, removes it and makes it `admitted`, which the caller clears after serving it. Or NULL. */
+struct zkl_connection *zkl_pressure_next(struct zkl_server *server);
+/* Whether its output may not grow, because the limit is exceeded and it has more than its share. */
+bool zkl_pressure_refuses_output(const struct zkl_connection *connection);
+/* An event has been queued for it. */
+void zkl_pressure_note_event(struct zkl_connection *connection);
+/* While it is, each client has only one write in flight, and sessions expire more slowly. */
+bool zkl_pressure_is_congested(const struct zkl_server *server);
+
+/* Disconnects the clients that keep others waiting. */
+void zkl_pressure_tick(struct zkl_server *server);
+int64_t zkl_pressure_deadline(const struct zkl_server *server);
+
+#endif
