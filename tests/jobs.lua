@@ -63,7 +63,7 @@ local FILES = {
   { "c/ensemble", "diverged", "core system threads", "apache" },
   { "c/ensemble", "hung_leader", "core system", "apache" },
   { "c/ensemble", "local_sessions reconfig_requests records", "apache" },
-  { "c/ensemble", "autocreate hung_disk report", "core" },
+  { "c/ensemble", "autocreate burst hung_disk report", "core" },
   { "c/ensemble", "observer_master quorums", "apache sanitize", "apache utilities" },
   { "c/ensemble", "electing", "core simulation sanitize search" },
   { "c/ensemble", "sasl", "apache", "sasl" },

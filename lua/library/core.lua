@@ -574,6 +574,7 @@ function client:metrics() end
 ---@field container_interval number|nil  seconds between two checks for empty containers; default 60
 ---@field four_letter_commands boolean|nil  enables all of them; default: only srvr and wait
 ---@field large_requests boolean|nil  accepts requests of up to 32 MiB instead of 1 MiB
+---@field step_time_us integer|nil  simulated time of a few steps of work; tick then continues what had no time
 ---@field log boolean|nil  pass transactions to the driver; see next_txn
 ---@field id integer|nil  the high byte of session IDs; default 1
 ---@field history integer|nil  bytes of committed transactions that are kept for learners; default 0

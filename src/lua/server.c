@@ -122,6 +122,19 @@ static void secret_option(lua_State *L, struct zkl_hosted *hosted,
     memcpy(options->secret, secret.base, secret.size);
 }
 
+/* For simulations: each report of progress counts as `step_time_us` of work. */
+static int64_t count_work(void *context)
+{
+    struct zkl_hosted *hosted = context;
+    hosted->work_us += hosted->step_us;
+    if (hosted->member != NULL &&
+        zkl_member_interrupt(hosted->member, (hosted->work_us - hosted->turn_us) / 1000)) {
+        zkl_member_end_interrupt(hosted->member);
+        hosted->turn_us = hosted->work_us;
+    }
+    return hosted->work_us;
+}
+
 /* core.server(options) */
 int zkl_new_server(lua_State *L)
 {
@@ -153,6 +166,8 @@ int zkl_new_server(lua_State *L)
         /* what was a day ago must not grow old */
         .reap_interval_ms = past ? INT32_MAX : zkl_milliseconds_option(L, 1, "container_interval"),
     };
+    hosted->step_us = number_option(L, "step_time_us", INT32_MAX);
+    if (hosted->step_us > 0) options.progress = (struct zkl_progress) { count_work, hosted };
     lua_getfield(L, 1, "super_digest"); /* the options keep the string alive */
     struct zkl_arg super_digest = { lua_gettop(L), "super_digest", 1, 0 };
     if (!lua_isnil(L, -1)) options.super_digest = zkl_arg_string(L, super_digest);
@@ -297,7 +312,12 @@ static int method_changed(lua_State *L)
 
 static int method_deadline(lua_State *L)
 {
-    int64_t deadline_ms = zkl_server_deadline(zkl_check_server(L)->core);
+    struct zkl_hosted *hosted = zkl_check_server(L);
+    int64_t deadline_ms = zkl_server_deadline(hosted->core);
+    if (zkl_server_is_busy(hosted->core) ||
+        (hosted->member != NULL && zkl_member_has_input(hosted->member))) {
+        deadline_ms = zkl_hosted_clock(hosted).now_ms;
+    }
     if (deadline_ms == ZKL_NEVER) return 0;
     lua_pushnumber(L, (lua_Number)deadline_ms / 1000.0);
     return 1;
@@ -306,7 +326,11 @@ static int method_deadline(lua_State *L)
 static int method_tick(lua_State *L)
 {
     struct zkl_hosted *hosted = zkl_check_server(L);
-    zkl_server_tick(hosted->core, zkl_hosted_clock(hosted));
+    struct zkl_clock clock = zkl_hosted_clock(hosted);
+    hosted->turn_us = hosted->work_us;
+    zkl_server_next_turn(hosted->core, clock);
+    zkl_server_tick(hosted->core, clock);
+    while (zkl_server_serve_next(hosted->core, clock)) continue;
     commit(hosted);
     return 0;
 }
@@ -360,6 +384,7 @@ static int method_event(lua_State *L)
         [ZKL_NEWS_TTL_353] = "ttl353",
         [ZKL_NEWS_LEASE] = "lease",
         [ZKL_NEWS_MULTI_READ] = "multiread",
+        [ZKL_NEWS_DELAYED] = "delayed",
     };
     struct zkl_hosted *hosted = zkl_check_server(L);
     struct zkl_server_event event;

@@ -118,13 +118,23 @@ static bool admits_more(const struct zkl_server *server, uint64_t bytes, bool ma
            is_below(server, may_use_reserve ? RESERVE_MARK : FLOOD_MARK, 0);
 }
 
-/* For the log: clients are only told that some quota is used up. Returns false. */
-static bool refuse(struct zkl_server *server, int64_t *again_ms, const char *what)
+static void warn(struct zkl_server *server, enum zkl_news kind, int64_t *again_ms, const char *use)
 {
-    if (server->clock.now_ms < *again_ms) return false;
+    if (server->clock.now_ms < *again_ms) return;
     *again_ms = server->clock.now_ms + ZKL_TOLD_EVERY_MS;
-    zkl_news(server, ZKL_NEWS_FULL, NULL, 0, (int64_t)server->options.memory_max, what);
+    zkl_news(server, kind, NULL, 0, (int64_t)server->options.memory_max, use);
+}
+
+/* For the log: clients are only told that some quota is used up. Returns false. */
+static bool refuse(struct zkl_server *server, int64_t *again_ms, const char *use)
+{
+    warn(server, ZKL_NEWS_FULL, again_ms, use);
     return false;
+}
+
+void zkl_memory_warn_of_delay(struct zkl_server *server, const char *use)
+{
+    warn(server, ZKL_NEWS_DELAYED, &server->delayed_ms, use);
 }
 
 static bool has_few_nodes(const struct zkl_server *server, int64_t session_id)

@@ -35,6 +35,9 @@ struct zkl_allocator zkl_blocks_hook(struct zkl_blocks *blocks);
 /* Once the tree exists. */
 void zkl_memory_limit_children_cache(struct zkl_server *server);
 
+/* Logs that clients wait because of "sessions" or "connections", at most once a minute. */
+void zkl_memory_warn_of_delay(struct zkl_server *server, const char *use);
+
 /* In use: without what is kept for later. */
 uint64_t zkl_memory_bytes(const struct zkl_server *server);
 /* What counts against the limit: also expected replies, and any excess of fragmentation. */

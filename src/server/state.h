@@ -104,7 +104,7 @@ struct zkl_server {
     const char *refusal; /* the limit behind the last ZKL_E_NOMEM; NULL: the allocator failed */
     struct zkl_pressure pressure;
     /* When that is told again, not before. */
-    int64_t nodes_full_ms, watches_full_ms, writes_full_ms, ahead_ms, multi_read_ms;
+    int64_t nodes_full_ms, watches_full_ms, writes_full_ms, delayed_ms, ahead_ms, multi_read_ms;
     struct zkl_server_options options; /* defaults filled in; slices are ours */
     struct zkl_clock clock;         /* of the current call */
     enum zkl_role role;             /* while `serving` */

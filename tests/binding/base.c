@@ -154,6 +154,12 @@ static int map_reserve_ahead(lua_State *L)
     return 1;
 }
 
+static int map_shrink(lua_State *L)
+{
+    zkl_map_shrink(to_map(L));
+    return 0;
+}
+
 /* each(): a list of all keys; each(true): of those removed, which are all of them, too */
 static int map_each(lua_State *L)
 {
@@ -501,7 +507,7 @@ int zkl_testing_open_base(lua_State *L)
     static const luaL_Reg map[] = {
         { "insert", map_insert }, { "has", map_has }, { "remove", map_remove },
         { "reserve_ahead", map_reserve_ahead }, { "each", map_each }, { "shape", map_shape },
-        MEMORY, { "free", map_free }, { NULL, NULL },
+        { "shrink", map_shrink }, MEMORY, { "free", map_free }, { NULL, NULL },
     };
     static const luaL_Reg heap[] = {
         { "insert", heap_insert }, { "remove", heap_remove }, { "first", heap_first },

@@ -21,6 +21,7 @@ struct server_object {
     struct zkl_clock clock;
     struct zkl_connection **connections; /* by number; NULL: closed */
     size_t connection_count, connection_capacity;
+    int64_t step_us, work_us;
 };
 
 static struct server_object *to_object(lua_State *L)
@@ -108,7 +109,13 @@ static void read_options(lua_State *L, struct zkl_server_options *options)
     };
 }
 
-/* new{ fields as in zkl_server_options, shorter; now=, wall=, secret=, fail= }; nil, memory when
+static int64_t count_work(void *context)
+{
+    struct server_object *object = context;
+    return object->work_us += object->step_us;
+}
+
+/* new{ fields as in zkl_server_options, shorter; step_us= of each report of progress, now=, wall=, secret=, fail= }; nil, memory when
  * the core gave NULL */
 static int server_new(lua_State *L)
 {
@@ -131,6 +138,8 @@ static int server_new(lua_State *L)
     options.allocator = zkl_testing_hook(&object->allocator);
     options.crypto = (struct zkl_crypto) { zkl_testing_sha1, zkl_testing_seeded_bytes,
                                            &object->random };
+    object->step_us = zkl_testing_i64_field(L, 1, "step_us");
+    if (object->step_us > 0) options.progress = (struct zkl_progress) { count_work, object };
     object->server = zkl_server_new(&options);
     if (object->server != NULL) return 1;
     lua_pushnil(L);
@@ -316,6 +325,26 @@ static int server_tick(lua_State *L)
     return 0;
 }
 
+static int server_next_turn(lua_State *L)
+{
+    struct server_object *object = to_object(L);
+    zkl_server_next_turn(object->server, object->clock);
+    return 0;
+}
+
+static int server_serve_next(lua_State *L)
+{
+    struct server_object *object = to_object(L);
+    lua_pushboolean(L, zkl_server_serve_next(object->server, object->clock));
+    return 1;
+}
+
+static int server_is_busy(lua_State *L)
+{
+    lua_pushboolean(L, zkl_server_is_busy(to_object(L)->server));
+    return 1;
+}
+
 /* nil: never */
 static int server_deadline(lua_State *L)
 {
@@ -458,7 +487,8 @@ static int server_event(lua_State *L)
     static const char *const KINDS[] = { "none",    "new",   "moved",  "closed",   "expired",
                                          "refused", "ahead", "limit",  "protocol", "slow",
                                          "nomem",   "stall", "full",   "late",     "digest",
-                                         "login",   "ttl",   "ttl353", "lease",    "multiread" };
+                                         "login",   "ttl",   "ttl353", "lease",    "multiread",
+                                         "delayed" };
     struct zkl_server *server = to_object(L)->server;
     struct zkl_server_event event;
     zkl_server_peek_event(server, &event);
@@ -494,10 +524,12 @@ int zkl_testing_open_server(lua_State *L)
         { "feed", server_feed },
         { "free", server_free },
         { "has_session", server_has_session },
+        { "is_busy", server_is_busy },
         { "log_failed", server_log_failed },
         { "memory", zkl_testing_object_memory },
         { "next_connection", server_next_connection },
         { "next_txn", server_next_txn },
+        { "next_turn", server_next_turn },
         { "output", server_output },
         { "reads", server_reads },
         { "audit", server_audit },
@@ -508,6 +540,7 @@ int zkl_testing_open_server(lua_State *L)
         { "restore_node", server_restore_node },
         { "restore_session", server_restore_session },
         { "sent", server_sent },
+        { "serve_next", server_serve_next },
         { "session", server_session },
         { "set_time", server_set_time },
         { "snapshot", server_snapshot },

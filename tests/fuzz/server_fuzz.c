@@ -41,6 +41,7 @@ struct run {
     int64_t sessions[CONNECTIONS];
     bool stuck[CONNECTIONS]; /* takes no output */
     struct zkl_clock clock;
+    int64_t work_us;
     int64_t shown;           /* zxid of the last transaction that the log has */
     uint8_t *log;            /* sizes and payloads */
     size_t log_size;
@@ -434,7 +435,9 @@ static void pass_time(struct run *run, int64_t ms)
 {
     run->clock.now_ms += ms;
     run->clock.wall_ms += ms;
+    zkl_server_next_turn(run->server, run->clock);
     zkl_server_tick(run->server, run->clock);
+    while (zkl_server_serve_next(run->server, run->clock)) continue;
     if (run->leader != NULL) zkl_server_tick(run->leader, run->clock);
 }
 
@@ -536,6 +539,8 @@ static void finish(struct run *run)
     commit(run, INT64_MAX);
     serve(run);
     for (size_t slot = 0; slot < CONNECTIONS; slot++) hang_up(run, slot);
+    run->server->work = (struct zkl_work) { .turn = run->server->work.turn }; /* time stands still */
+    zkl_server_next_turn(run->server, run->clock);
     ask_word(run, "rate", (const char *const[]) { "path", "sess" });
     ask_word(run, "slow", (const char *const[]) { "slow", "slow" });
     commit(run, INT64_MAX);
@@ -558,6 +563,12 @@ static void not_random(void *context, uint8_t *bytes, size_t size)
     memset(bytes, 7, size);
 }
 
+/* So slow that two requests or transactions are too many for one turn. */
+static int64_t count_work(void *context)
+{
+    return ((struct run *)context)->work_us += 3000;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -576,7 +587,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         .slow_request_ms = 20,
         .commands = { (const uint8_t *)"*", 1 },
     };
+    if (choice % 8 == 6) options.progress = (struct zkl_progress) { count_work, &run };
     run.server = start(&run, &options);
+    options.progress.report = NULL;
     if ((choice & 32) == 0) {
         zkl_server_start(run.server, run.clock);
     } else {

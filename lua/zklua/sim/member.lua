@@ -36,6 +36,7 @@ local FAILURES = { UNRESOLVED = "does not resolve", CONNECT = "refuses", TIMEOUT
 ---@field session_timeout_min number|nil  seconds; default two ticks
 ---@field read_only boolean|nil  serves read-only clients while it has no leader
 ---@field history integer|nil  bytes of transactions kept for learners
+---@field step_time_us integer|nil  as for core.server; 1000 or more splits even small bursts over several turns
 ---@field rate number|nil  of its clock; default 1
 ---@field tree_every integer|nil  transactions between two snapshots; default 100
 ---@field reconfig boolean|nil  reconfigEnabled=true and standaloneEnabled=false
@@ -73,6 +74,7 @@ function M.new(world, options)
     id = id,
     name = "zk" .. id,
     lines = options.ensemble,
+    step_time_us = options.step_time_us,
     tick_time = options.tick_time or 2,
     container_interval = options.container_interval,
     init_limit = options.init_limit,
@@ -401,7 +403,7 @@ function Member:start()
   set_clocks(self)
   self.core = self.system.server({
     log = true, id = self.id, history = self.history, secret = SECRET, tick_time = self.tick_time,
-    ttl_nodes = true, reconfig_enabled = self.reconfig, super_digest = self.super_digest,
+    step_time_us = self.step_time_us, ttl_nodes = true, reconfig_enabled = self.reconfig, super_digest = self.super_digest,
     container_interval = self.container_interval, session_timeout_min = self.session_timeout_min,
   })
   self.new_tree = take_tree(self)

@@ -623,14 +623,15 @@ enum zkl_news {
     ZKL_NEWS_TTL,     /* the tree has TTL nodes, and `ttl_nodes` is off; once */
     ZKL_NEWS_TTL_353, /* it has TTL nodes of Apache 3.5.3, and `ttl_353` is off; once */
     ZKL_NEWS_LEASE,   /* closed before its session, of `number` ms, can expire; `detail` says why */
-    ZKL_NEWS_MULTI_READ /* rejected: its reply of `number` bytes exceeds `limit`; at most once a
-                           minute */
+    ZKL_NEWS_MULTI_READ, /* rejected: its reply of `number` bytes exceeds `limit`; at most once a
+                            minute */
+    ZKL_NEWS_DELAYED     /* as FULL, but `detail` (sessions, connections) only have to wait */
 };
 struct zkl_server_event {
     enum zkl_news kind;
     int64_t session_id;   /* 0: none */
     struct zkl_peer peer;
-    int64_t number;       /* timeout_ms; zxid; bytes; FULL: memory_max */
+    int64_t number;       /* timeout_ms; zxid; bytes; FULL, DELAYED: memory_max */
     int64_t limit;        /* MULTI_READ: bytes */
     const char *detail;   /* NULL: none. Static text, except of LATE and LOGIN */
 };

@@ -220,7 +220,7 @@ void zkl_connection_wrote(struct zkl_connection *connection, size_t size)
     connection->server->bytes_out += size;
     connection->server->output_bytes -= size;
     connection->flow.moved += (uint32_t)size;
-    connection->flow.sent_ms = connection->server->clock.now_ms;
+    connection->flow.sent_ms = (uint32_t)connection->server->clock.now_ms;
     if (zkl_buffer_size(&connection->shown) == 0) zkl_buffer_free(&connection->shown);
     if (zkl_connection_waiting(connection) <= ZKL_OUTPUT_CLOSE) end_burst(connection);
 }
@@ -278,7 +278,7 @@ static bool may_burst(struct zkl_connection *connection, size_t size)
     struct zkl_server *server = connection->server;
     if (server->clock.now_ms - connection->read_ms >= ZKL_BURST_TIME_MS) return false;
     if (size > ZKL_BURST_MAX - server->burst) return false;
-    connection->burst += size;
+    connection->burst += (uint32_t)size;
     server->burst += size;
     return true;
 }
@@ -291,9 +291,9 @@ uint8_t *zkl_connection_room(struct zkl_connection *connection, size_t size)
     size_t waiting = zkl_connection_waiting(connection);
     if (waiting <= ZKL_OUTPUT_STOP) {
         connection->read_ms = connection->server->clock.now_ms;
-        connection->large_reply = size > ZKL_OUTPUT_STOP ? size : 0;
+        connection->large_reply = size > ZKL_OUTPUT_STOP ? (uint32_t)size : 0;
     }
-    if (waiting > ZKL_OUTPUT_CLOSE + connection->large_reply && !may_burst(connection, size)) {
+    if (waiting > ZKL_OUTPUT_CLOSE + (size_t)connection->large_reply && !may_burst(connection, size)) {
         connection->server->tally.cut_off++;
         zkl_news(connection->server, ZKL_NEWS_SLOW, connection, connection->session_id,
                  (int64_t)waiting, "the client does not read its replies");

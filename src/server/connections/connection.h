@@ -71,7 +71,7 @@ struct zkl_pings {
 struct zkl_read_ahead {
     uint32_t allowance; /* bytes that are read beyond the first frame; 0: none */
     uint32_t pings;     /* the first so many in `input` were taken already */
-    size_t unscanned;   /* bytes at the end of `input`, from the start of a frame */
+    uint32_t unscanned; /* bytes at the end of `input`, from the start of a frame */
     bool has_room;      /* for more input, as of the last scan */
     bool peer_closed;
 };
@@ -109,7 +109,8 @@ struct zkl_connection {
     int64_t session_id;            /* stays: what is deferred may be answered after the end */
     int64_t attached_zxid;         /* the last one known here when it got its session */
     int64_t heard_ms;              /* of its last input */
-    size_t rewound;                /* frames at the front of `input` that were counted before */
+    uint32_t rewound;              /* frames at the front of `input` that were counted before */
+    uint32_t served_turn;          /* when it last left the rotation; wraps */
     struct zkl_identities identities;
     struct zkl_login *login;       /* NULL: none is under way */
     struct zkl_watch_list watches;
@@ -120,17 +121,16 @@ struct zkl_connection {
     struct zkl_list waiting;       /* in a proposal's waiters, or a session's close_waiters */
     struct zkl_list stopped;       /* in server->stopped, or in server->blocked */
     struct zkl_list resting;       /* in server->resting, ->early, ->rotation or ->pressure */
-    uint64_t served_turn;          /* when it last left the rotation */
     struct zkl_lease lease;
     size_t outstanding;            /* requests that are not answered: proposals and deferred */
+    struct zkl_flow flow;
     struct zkl_buffer input;       /* the beginning of a frame; frames while reading is stopped */
     struct zkl_read_ahead read_ahead;
-    struct zkl_flow flow;
     struct zkl_buffer shown;       /* output that the driver is writing */
     struct zkl_buffer output;      /* output behind it */
     int64_t read_ms;               /* when no more than ZKL_OUTPUT_STOP waited, last */
-    size_t large_reply;            /* size of a reply above ZKL_OUTPUT_STOP that began then, or 0 */
-    size_t burst;                  /* its part of server->burst */
+    uint32_t large_reply;          /* size of a reply above ZKL_OUTPUT_STOP that began then, or 0 */
+    uint32_t burst;                /* its part of server->burst */
     /* for `cons` */
     uint64_t received, sent;
     int64_t last_zxid, established_wall_ms, last_response_ms;

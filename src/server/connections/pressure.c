@@ -54,7 +54,8 @@ bool zkl_pressure_refuses_output(const struct zkl_connection *connection)
 void zkl_pressure_note_event(struct zkl_connection *connection)
 {
     struct zkl_server *server = connection->server;
-    if (is_backed_up(connection) && server->clock.now_ms - connection->flow.sent_ms < STALL_MS) {
+    if (is_backed_up(connection) &&
+        (uint32_t)server->clock.now_ms - connection->flow.sent_ms < STALL_MS) {
         server->pressure.congested_until_ms = server->clock.now_ms + CHECK_MS;
     }
 }
@@ -106,7 +107,7 @@ bool zkl_pressure_admits(struct zkl_connection *connection, uint64_t size)
         return true;
     }
     if (zkl_list_empty(&pressure->waiting) && find_room(connection, size)) return true;
-    connection->flow.needed = size;
+    connection->flow.needed = size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
     zkl_list_push(&pressure->waiting, &connection->resting);
     return false;
 }
@@ -144,12 +145,13 @@ static bool waits_for_client(const struct zkl_connection *connection)
 static void check(struct zkl_connection *connection)
 {
     struct zkl_flow *flow = &connection->flow;
-    int64_t now_ms = connection->server->clock.now_ms;
+    const struct zkl_server *server = connection->server;
     if (!waits_for_client(connection) || flow->moved >= SMALL_SIZE) {
-        flow->moved = 0;
-        flow->advanced_ms = now_ms;
-    } else if (now_ms - connection->server->pressure.since_ms >= PATIENCE_MS &&
-               now_ms - flow->advanced_ms >= STALL_MS && connection->ending != ZKL_CLOSE_AT_ONCE) {
+        flow->moved = flow->stalls = 0;
+    } else if (flow->stalls < STALL_MS / CHECK_MS) {
+        flow->stalls++;
+    } else if (server->clock.now_ms - server->pressure.since_ms >= PATIENCE_MS &&
+               connection->ending != ZKL_CLOSE_AT_ONCE) {
         zkl_connection_starve(connection, "connections" ZKL_SHARE_IS_USED_UP
                                           ", and this client has stalled in a request or reply");
     }
@@ -166,6 +168,7 @@ void zkl_pressure_tick(struct zkl_server *server)
         return;
     }
     if (pressure->since_ms == ZKL_NEVER) pressure->since_ms = now_ms;
+    if (now_ms - pressure->since_ms >= STALL_MS) zkl_memory_warn_of_delay(server, "connections");
     struct zkl_list *all = &server->connections;
     for (struct zkl_list *link = all->next; link != all; link = link->next) {
         check(ZKL_LIST_ELEMENT(link, struct zkl_connection, link));

@@ -21,11 +21,11 @@ struct zkl_pressure {
 
 /* Of one connection. */
 struct zkl_flow {
-    bool was_full;       /* since its output last had room */
-    uint32_t moved;      /* bytes in and out since `advanced_ms`; wraps */
-    int64_t advanced_ms; /* when a check last found it idle, or moving enough */
-    int64_t sent_ms;     /* when the driver last sent something */
-    uint64_t needed;     /* in `waiting`: the size of its request or reply */
+    uint32_t moved;   /* bytes in and out since a check last found it idle, or moving enough; wraps */
+    uint32_t sent_ms; /* when the driver last sent something; wraps */
+    uint32_t needed;  /* in `waiting`: the size of its request or reply */
+    uint8_t stalls;   /* checks since `moved` was reset */
+    bool was_full;    /* since its output last had room */
 };
 
 void zkl_pressure_init(struct zkl_pressure *pressure);

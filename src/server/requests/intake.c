@@ -195,6 +195,7 @@ static bool may_open_session(struct zkl_connection *connection, struct zkl_slice
 {
     bool is_new = body.size >= SESSION_AT + 8 && zkl_load_i64(body.base + SESSION_AT) == 0;
     if (!is_new || !zkl_memory_rations_sessions(connection->server)) return true;
+    zkl_memory_warn_of_delay(connection->server, "sessions");
     if (!zkl_connection_may_toil(connection)) return false;
     zkl_connection_toiled(connection->server, 0);
     return true;

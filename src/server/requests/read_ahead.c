@@ -53,7 +53,7 @@ static bool take_pings(struct zkl_connection *connection)
         if (zkl_frame_peek(at, ahead->unscanned, size_max, &size) != ZKL_OK) return false;
         if (size < 0) return true;
         struct zkl_slice body = { at + LENGTH_SIZE, (size_t)size };
-        ahead->unscanned -= LENGTH_SIZE + body.size;
+        ahead->unscanned -= (uint32_t)(LENGTH_SIZE + body.size);
         if (is_ping(body) && zkl_ping_is_early(connection, body)) take_ping(connection, body);
     }
     return false;
@@ -78,7 +78,7 @@ static void scan(struct zkl_connection *connection)
 
 void zkl_read_ahead_appended(struct zkl_connection *connection, size_t size)
 {
-    connection->read_ahead.unscanned += size;
+    connection->read_ahead.unscanned += (uint32_t)size;
     if (connection->read_ahead.allowance == 0 || !zkl_connection_is_paused(connection)) return;
     zkl_renew_session(connection);
     scan(connection);
@@ -88,7 +88,7 @@ void zkl_read_ahead_consumed(struct zkl_connection *connection)
 {
     struct zkl_read_ahead *ahead = &connection->read_ahead;
     size_t size = zkl_buffer_size(&connection->input);
-    if (ahead->unscanned > size) ahead->unscanned = size;
+    if (ahead->unscanned > size) ahead->unscanned = (uint32_t)size;
     ahead->allowance = 0;
     ahead->has_room = false;
 }

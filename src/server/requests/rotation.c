@@ -71,7 +71,7 @@ bool zkl_rotation_has_time(struct zkl_server *server)
 static void visit(struct zkl_connection *connection)
 {
     struct zkl_server *server = connection->server;
-    connection->served_turn = server->work.turn;
+    connection->served_turn = (uint32_t)server->work.turn;
     server->client_budget = (struct zkl_budget) { server->work.turn, CLIENTS_US - VISIT_US, 0 };
     zkl_intake_resume(connection);
     server->client_budget.used_us = CLIENTS_US;
@@ -123,5 +123,5 @@ bool zkl_server_delays(const struct zkl_server *server, int64_t session_id)
     const struct zkl_server_session *session = zkl_sessions_find(&server->sessions, session_id);
     const struct zkl_connection *connection = session != NULL ? session->connection : NULL;
     return connection != NULL &&
-           (connection->is_in_rotation || connection->served_turn == server->work.turn);
+           (connection->is_in_rotation || connection->served_turn == (uint32_t)server->work.turn);
 }

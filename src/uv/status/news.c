@@ -101,6 +101,12 @@ static void tell(const struct zkl_host *host, const struct zkl_server_event *eve
                 "with QUOTAEXCEEDED",
                 detail, number / (1024 * 1024));
         break;
+    case ZKL_NEWS_DELAYED:
+        zkl_log(ZKL_LOG_WARNING,
+                "%s have used up their share of memoryLimitInMb=%lld: clients are slowed down; if "
+                "this repeats, raise the limit",
+                detail, number / (1024 * 1024));
+        break;
     case ZKL_NEWS_LATE:
         zkl_log(ZKL_LOG_WARNING,
                 "slow request: %s took %lld ms for session 0x%llx; at most one is logged per "

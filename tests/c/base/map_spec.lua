@@ -45,6 +45,23 @@ describe("a map", function()
     map:free()
   end)
 
+  it("gives memory back when it is nearly empty, and keeps its elements", function()
+    local map = base.map()
+    for key = 1, 20000 do
+      assert(map:insert(key, key))
+    end
+    local full = map:memory().bytes
+    for key = 20000, 101, -1 do
+      map:remove(key, key)
+      map:shrink()
+    end
+    assert.is_true(map:memory().bytes <= full / 8)
+    for key = 1, 101 do
+      assert.are.equal(key <= 100, map:has(key, key))
+    end
+    map:free()
+  end)
+
   it("finds nothing in nothing", function()
     local map = base.map()
     assert.is_false(map:has(1, 1))

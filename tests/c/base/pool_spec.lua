@@ -1,7 +1,7 @@
 local base = require("zklua_testing").base
 local codec = require("c.wire.codec")
 
-local PAGE = 65536
+local PAGE, HEADER, EMPTY_MAX = 16368, 48, 32
 local BLOCK_MAX = 512
 
 describe("a pool", function()
@@ -23,21 +23,21 @@ describe("a pool", function()
       for number in pairs(taken) do
         assert.is_true(pool:give_back(number))
       end
-      assert.are.equal(pool:total(), pool:memory().bytes)
+      assert.is_true(pool:total() <= EMPTY_MAX * PAGE)
       assert.are.equal(0, pool:free().bytes)
     end
   end)
 
   it("takes a page for many blocks and has no header per block", function()
     local pool = base.pool()
-    local count = PAGE / 64 - 1 -- the page's link takes the room of one
+    local count = (PAGE - HEADER) / 64
     for number = 1, count do
       pool:take(number, 64)
     end
     assert.are.equal(PAGE, pool:total())
     pool:take(count + 1, 64)
     assert.are.equal(2 * PAGE, pool:total())
-    assert.are.equal(2, pool:memory().blocks)
+    assert.are.equal(3, pool:memory().blocks) -- and the index of pages
     pool:free()
   end)
 
@@ -64,20 +64,23 @@ describe("a pool", function()
     end)
   end
 
-  it("uses the rest of a page for smaller blocks", function()
+  it("uses an empty page for blocks of any size, and returns all but a few", function()
     local pool = base.pool()
-    for number = 1, 2 * 127 do -- 65520 = 127 * 512 + 496: two pages with a rest
-      pool:take(number, BLOCK_MAX)
+    for number = 1, 2000 do
+      pool:take(number, 500)
     end
-    pool:take(300, 496)
-    pool:take(301, 496)
-    assert.are.equal(2 * PAGE, pool:total())
-    pool:take(302, 496)
-    assert.are.equal(3 * PAGE, pool:total())
-    for _, number in ipairs({ 300, 301, 302, 1, 254 }) do
+    local total = pool:total()
+    assert.is_true(total > 2 * EMPTY_MAX * PAGE)
+    for number = 1, 2000 do
+      assert.is_true(pool:give_back(number))
+      assert.is_true(pool:take(number, 400))
+    end
+    assert.is_true(pool:total() <= total)
+    for number = 1, 2000 do
       assert.is_true(pool:give_back(number))
     end
-    pool:free()
+    assert.are.equal(EMPTY_MAX * PAGE, pool:total())
+    assert.are.equal(0, pool:free().bytes)
   end)
 
   it("sends larger blocks to the hook, and back at once", function()
@@ -96,19 +99,18 @@ describe("a pool", function()
     pool:fail(1)
     assert.is_nil(pool:take(1, 8))
     assert.are.equal(0, pool:total())
-    assert.is_true(pool:take(1, 8))
+    assert.is_true(pool:take(1, 90))
     pool:fail(1, 1e9)
     assert.is_nil(pool:take(2, BLOCK_MAX + 1))
     local number = 2
     while pool:take(number, 90) do -- what is left of the page
       number = number + 1
     end
-    assert.are.equal(2 + 682, number) -- (65536 - 8 - 8) / 96
+    assert.are.equal((PAGE - HEADER) / 96 + 1, number)
     assert.are.equal(PAGE, pool:total())
-    assert.is_true(pool:take(number, 8)) -- still some left for a small one
     pool:fail(0)
-    assert.is_true(pool:take(number + 1, 90))
-    for i = 1, number + 1 do
+    assert.is_true(pool:take(number, 90))
+    for i = 1, number do
       assert.is_true(pool:give_back(i))
     end
     pool:free()

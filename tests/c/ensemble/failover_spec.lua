@@ -55,6 +55,28 @@ describe("a leader that stops responding is replaced", function()
     assert.matches("^1 following, 2 leading", g:roles())
   end)
 
+  it("only once its long work has ended, and its signs of life confirm no heartbeat", function()
+    local g = group.new(THREE, { step_time_us = 1000 })
+    local function turn()
+      for _, one in pairs(g.hosts) do
+        one.server:tick()
+      end
+      g:wait(0.4)
+    end
+    turn()
+    local busy, waiting = g:client(3), g:client(1)
+    turn()
+    g.withheld[3] = "" -- as if it did not get to read
+    waiting:write(("\255"):rep(3) .. "\254\0\0\0\11")
+    local check = "\0\0\0\13\0\255\255\255\255\0\0\0\1/\255\255\255\255"
+    for _ = 1, 5 do -- each takes more than 0.1 s of work, and fails in the end
+      busy:ask(14, check:rep(4000) .. check:gsub("/", "?") .. "\255\255\255\255\1\255\255\255\255")
+      turn()
+    end
+    assert.equal("1 following, 2 following, 3 leading", g:roles())
+    assert.same({}, waiting.replies)
+  end)
+
   it("also if it knows no early failover itself", function()
     local g = group.new(THREE, { old = { [3] = true } })
     stop(g, 3)

@@ -50,11 +50,13 @@ end
 
 --- Starts the voters `ids` and waits for a leader. Options, by server: `old` (like 0.4 and Apache ZooKeeper, it knows
 --- no early failover and does not report the lists that it stores), `delays` (failover_delay_ms), `observers`.
+--- `step_time_us` is for all of them.
 function group.new(ids, options)
   options = options or {}
   local self = setmetatable({
     hosts = {}, disks = {}, configured = {}, cuts = {}, stalled = {}, now = 1,
     old = options.old or {}, delays = options.delays or {}, observers = options.observers or {},
+    step_time_us = options.step_time_us,
     ignores_digests = {}, -- by server, from its next start on
     withheld = {}, -- by server: it receives nothing from these bytes on
     slow = {}, -- by server: a function of a disk job, true while that job has to wait
@@ -97,7 +99,7 @@ function group:start(id, ids, list_version)
   self.hosts[id] = host.new({
     id = id, members = members, reconfig_enabled = true, disk = self.disks[id], leader = network, now = self.now,
     failover_delay_ms = self.old[id] and -1 or self.delays[id],
-    ignores_digests = self.ignores_digests[id], list_version = list_version,
+    ignores_digests = self.ignores_digests[id], list_version = list_version, step_time_us = self.step_time_us,
     dial = function(from, found) self:dial(from, found) end,
   })
   self.disks[id] = self.hosts[id].disk

@@ -31,6 +31,7 @@ function host:start()
   self.server = self.core.server({
     id = id, log = true, tick_time = 2, reconfig_enabled = enabled, skip_acl = enabled, history = enabled and 65536,
     ignores_digests = self.options.ignores_digests, secret = ("s"):rep(20), four_letter_commands = true,
+    step_time_us = self.options.step_time_us,
   })
   self:recover()
   self.member = self.server:member({

@@ -211,17 +211,35 @@ describe("a write", function()
     stage:create(client, "/a", ("x"):rep(100000))
     stage:turn()
     local before = stage.server:info().memory
-    for i = 1, 20 do
+    for i = 1, 60 do
       stage:create(client, "/" .. i, ("x"):rep(100000))
-      stage:turn()
+      stage:pass(0.01)
     end
-    assert.equal(22, stage:answered(client))
-    assert.is_true(stage.server:info().memory - before < 20 * 100000 + 1000000 + 200000) -- nodes, history
+    assert.equal(62, stage:answered(client))
+    assert.is_true(stage.server:info().memory - before < 60 * 100000 + 1000000 + 200000) -- nodes, history
     two.deaf = false
     stage:wait(1)
     assert.is_true(two.closed)
     assert.same({ "it lags behind the transactions that the leader retains for followers and observers" },
       stage:told("lost"))
+  end)
+
+  it("is retained for a follower that pauses, and a burst of large ones is slowed for it", function()
+    local stage, _, two, client = serving()
+    two.deaf = true
+    for i = 1, 35 do
+      stage:create(client, "/" .. i, ("x"):rep(100000))
+      stage:turn()
+    end
+    assert.is_true(stage:answered(client) > 15 and stage:answered(client) < 30)
+    assert.is_true(stage.member:deadline() < stage.time + 0.02)
+    two.deaf = false
+    for _ = 1, 10 do
+      stage:pass(0.01)
+    end
+    assert.equal(36, stage:answered(client))
+    assert.same({}, stage:told("lost"))
+    assert.equal(2, stage:status().synced_followers)
   end)
 
   it("is known to followers of 3.8, whatever the order of their acknowledgements", function()

@@ -85,10 +85,11 @@ describe("a history", function()
 
   it("keeps most of what it may", function()
     local core = fresh(100000)
-    local before = core:memory().bytes
+    local before
     for zxid = 1, 3000 do
       learn(core, zxid, 60)
       commit(core, zxid)
+      before = before or core:memory().bytes -- with the pages of the first transaction
     end
     local bytes = 0
     for _, one in ipairs(walk(core)) do

@@ -131,11 +131,20 @@ function host:commit(count)
   self:drain()
 end
 
+--- One turn of a driver's loop, for a server with `step_us`.
+function host:turn()
+  self.server:next_turn()
+  repeat
+    self:drain()
+  until not self.server:serve_next()
+end
+
 --- Everything that was asked becomes durable and is answered, and what that lets in too.
 function host:settle()
   self:drain()
-  while self:log() > 0 or #self.shown > 0 do
+  while self:log() > 0 or #self.shown > 0 or self.server:is_busy() do
     self:commit()
+    self:turn()
   end
 end
 

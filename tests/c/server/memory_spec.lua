@@ -1,5 +1,4 @@
---- The limit of memory: each kind of thing has its share, and a flood of one kind leaves the
---- others alone.
+--- The memory limit: any use can take what is free, and a flood leaves other clients a reserve.
 local host = require("c.server.host")
 
 local MIB = 1024 * 1024
@@ -38,6 +37,59 @@ describe("a limit of memory", function()
     local news = h:news()
     assert.are.equal(kind, news[#news])
   end
+
+  local function restart(memory_max)
+    h:free()
+    h = host.new({ memory_max = memory_max, timeout_max = 600000, commands = "ruok" })
+    other = h:attach({ timeout_ms = 600000 })
+    assert.are.equal("OK", other:code("create", { path = "/a", data = "1", acl = host.OPEN_ACL }))
+  end
+
+  --- Creates nodes with this much data until one is refused. Returns how many there are.
+  local function fill_nodes(c, prefix, size)
+    for number = 1, 10000 do
+      if c:code("create", { path = prefix .. number, data = ("x"):rep(size), acl = host.OPEN_ACL }) ~= "OK" then
+        return number - 1
+      end
+    end
+    error("no node was refused")
+  end
+
+  it("gives nodes seven eighths of it, and leaves other clients locks, watches and deletes", function()
+    assert.are.equal(58, fill_nodes(other, "/large", 500000))
+    fill_nodes(other, "/small", 100)
+    local late = h:attach()
+    assert.are.equal("QUOTAEXCEEDED", late:code("create", { path = "/p", data = ("x"):rep(500), acl = host.OPEN_ACL }))
+    assert.are.equal("OK", late:code("create", { path = "/lock-", data = "me", acl = host.OPEN_ACL, flags = 3 }))
+    assert.are.equal(500000, #late:ask("get", { path = "/large1", watch = true }).result.data)
+    assert.are.equal("OK", late:code("delete", { path = "/large1", version = -1 }))
+    others_do_not_notice()
+  end)
+
+  it("uses what values have freed for values of any other size", function()
+    restart(2 * MIB)
+    for i = 1, 3000 do
+      other:create("/n" .. i, { data = "" })
+      h:settle()
+    end
+    other:receive()
+    for size = 60, 380, 40 do
+      for i = 1, 3000 do
+        other:set("/n" .. i, ("x"):rep(size))
+        h:settle()
+      end
+      assert.is_nil(table.concat(other:brief()):find("QUOTAEXCEEDED"))
+    end
+    assert.is_true(held() < 4 * MIB, held() .. " bytes") -- 1.5 MiB of them are for `rate`
+  end)
+
+  it("lets a delete make room for a node of any size", function()
+    restart(MIB)
+    for i = 1, fill_nodes(other, "/n", 100), 2 do
+      assert.are.equal("OK", other:code("delete", { path = "/n" .. i, version = -1 }))
+    end
+    assert.is_true(fill_nodes(other, "/m", 400) * 500 > 0.4 * MIB)
+  end)
 
   it("refuses nodes by an error, and lets everything else be", function()
     local code, number = "OK", 0
@@ -140,20 +192,29 @@ describe("a limit of memory", function()
     end)
   end)
 
-  it("cuts off who floods it with sessions", function()
-    local c
+  --- Opens and drops sessions until one has to wait, and returns that one's connection.
+  local function flood_with_sessions()
     for _ = 1, 40000 do
-      c = assert(h:connect())
+      local c = assert(h:connect())
       c:handshake({ timeout_ms = 600000 })
       h:settle()
-      if c.gone then
-        break
+      if #c:receive() == 0 then
+        return c
       end
       c:close()
     end
-    assert.are.equal("at once", c.gone)
-    is_last_news("nomem")
-    assert.is_true(count().sessions > 5000)
+    error("no session had to wait")
+  end
+
+  it("opens sessions slowly after a flood of them, so that another client gets one", function()
+    restart(2 * MIB)
+    local flooder = flood_with_sessions()
+    assert.is_true(count().sessions > 8000)
+    local operator = assert(h:connect())
+    operator:handshake()
+    h:after(200)
+    assert.are.same({ "session" }, flooder:brief())
+    assert.are.same({ "session" }, operator:brief())
     assert.are.equal("OK", other:code("get", { path = "/a", watch = true }))
     others_do_not_notice()
     h:after(700000)
@@ -161,23 +222,25 @@ describe("a limit of memory", function()
     assert.is_truthy(h:attach())
   end)
 
-  it("lets go on who has a session, although no other may be opened", function()
-    local c = h:attach()
+  it("refuses sessions when the reserve is used up too, and still lets a client resume", function()
+    restart(MIB / 2)
+    local c = flood_with_sessions()
     while not c.gone do
       c:close()
       c = assert(h:connect())
-      c:handshake()
-      h:settle()
+      c:handshake({ timeout_ms = 600000 })
+      h:after(100)
     end
+    is_last_news("nomem")
     local again = assert(h:connect())
     again:handshake({ session_id = other.session, password = other.password })
     h:settle()
     assert.are.equal(other.session, again:receive()[1].session)
-    other = again
-    others_do_not_notice()
+    assert.are.equal("OK", again:code("delete", { path = "/a", version = -1 }))
   end)
 
   it("refuses watches by an error, and keeps those that there are", function()
+    restart(4 * MIB)
     local c, number = h:attach(), 0
     local answer = "OK"
     while answer == "OK" or answer == "NONODE" do
@@ -189,7 +252,8 @@ describe("a limit of memory", function()
     assert.are.equal("QUOTAEXCEEDED", answer)
     is_last_news("full")
     assert.are.equal(number - 1, count().watches)
-    assert.is_true(number > 5000)
+    assert.is_true(number > 15000)
+    assert.are.equal("OK", other:code("get", { path = "/zookeeper", watch = true }))
     assert.are.equal("QUOTAEXCEEDED", c:code("add_watch", { path = "/x", kind = 1 }))
     assert.are.equal("QUOTAEXCEEDED", c:code("get", { path = "/a", watch = true }))
     assert.are.equal("1", c:ask("get", { path = "/a" }).result.data)
@@ -198,10 +262,12 @@ describe("a limit of memory", function()
     assert.is_truthy(h:attach())
     assert.are.equal("OK", other:code("create", { path = "/w1", data = "", acl = host.OPEN_ACL }))
     assert.are.same({ "event created /w1" }, c:brief())
-    assert.are.equal("OK", c:code("get", { path = "/a", watch = true }))
+    c:close()
+    assert.is_true(fill_nodes(other, "/n", 100000) >= 35)
   end)
 
   it("turns connections away when there are too many of them", function()
+    restart(8 * MIB)
     local list, number, status = {}, nil, nil
     repeat
       number, status = h:connect()
@@ -226,50 +292,112 @@ describe("a limit of memory", function()
     assert.is_truthy(h:connect())
   end)
 
-  it("cuts off who sends the beginnings of requests on many connections", function()
-    local beginning = host.request_frame(1, host.op.create, { path = "/x", acl = host.OPEN_ACL,
-      data = ("x"):rep(1000000) }):sub(1, 900000)
-    local list, cut = {}, 0
-    for i = 1, 40 do
+  local CREATE = host.request_frame(1, host.op.create, { path = "/x", acl = host.OPEN_ACL, data = ("x"):rep(1000000) })
+
+  --- Feeds as a driver does: in pieces, and only while the server reads.
+  local function send_on(c, bytes)
+    c.fed = c.fed or 0
+    while c.fed < #bytes and not c.gone and h.server:reads(c.number) do
+      c:feed(bytes:sub(c.fed + 1, c.fed + 65536))
+      c.fed = c.fed + 65536
+    end
+  end
+
+  local function gone(list)
+    local number = 0
+    for _, c in ipairs(list) do
+      number = number + (c.gone and 1 or 0)
+    end
+    return number
+  end
+
+  it("reads more large requests than fit at once one after the other", function()
+    local list, answered = {}, 0
+    for i = 1, 60 do
       list[i] = h:attach()
-      list[i]:feed(beginning)
-      cut = cut + (list[i].gone and 1 or 0)
+      list[i]:expect(1, host.op.create)
+      send_on(list[i], CREATE:sub(1, 13 * 65536))
     end
-    assert.is_true(cut > 20 and cut < 40)
-    is_last_news("nomem")
-    others_do_not_notice()
-    for i = 1, 40 do
-      if not list[i].gone then
-        list[i]:close()
+    assert.is_true(held() < 32 * MIB, held() .. " bytes")
+    for _ = 1, 60 do
+      for _, c in ipairs(list) do
+        send_on(c, CREATE)
+        answered = answered + #c:receive()
       end
+      h:settle()
     end
-    local c = h:attach()
-    c:expect(1, host.op.create)
-    c:feed(host.request_frame(1, host.op.create, { path = "/x", acl = host.OPEN_ACL,
-      data = ("x"):rep(1000000) }))
-    h:settle()
-    assert.are.same({ "1 OK" }, c:brief())
+    assert.are.same({ 60, 0 }, { answered, gone(list) })
   end)
 
-  it("cuts off who does not read what they asked for, on many connections", function()
-    assert.are.equal("OK", other:code("create", { path = "/large", data = ("x"):rep(500000),
-      acl = host.OPEN_ACL }))
-    local cut = 0
-    for _ = 1, 40 do
-      local c = h:attach()
-      c.stuck = true
-      for _ = 1, 4 do
-        c:get("/large")
-      end
-      h:drain()
-      cut = cut + (c.gone and 1 or 0)
+  it("disconnects clients that leave large requests incomplete, but only after five seconds", function()
+    restart(32 * MIB)
+    local list = {}
+    for i = 1, 30 do
+      list[i] = h:attach({ timeout_ms = 600000 })
+      send_on(list[i], CREATE:sub(1, 13 * 65536))
     end
-    assert.is_true(cut > 20, tostring(cut))
-    others_do_not_notice()
-    assert.are.equal(500000, #other:ask("get", { path = "/large" }).result.data)
+    assert.are.equal("1", other:ask("get", { path = "/a" }).result.data)
+    assert.are.equal("OK", h:attach():code("set", { path = "/a", data = "1", version = -1 }))
+    other:expect(1, host.op.create)
+    send_on(other, CREATE)
+    h:after(4900)
+    assert.are.equal(0, gone(list))
+    h:after(4000)
+    assert.is_true(gone(list) > 10)
+    send_on(other, CREATE)
+    h:settle()
+    assert.are.same({ "1 OK" }, other:brief())
+  end)
+
+  describe("with more large replies than fit at once", function()
+    local list
+
+    before_each(function()
+      restart(32 * MIB)
+      assert.are.equal("OK", other:code("create", { path = "/large", data = ("x"):rep(500000), acl = host.OPEN_ACL }))
+      list = {}
+      for i = 1, 60 do
+        list[i] = h:attach({ timeout_ms = 600000 })
+        list[i].stuck = true
+        list[i]:get("/large")
+        list[i]:get("/large")
+      end
+      assert.is_true(held() < 32 * MIB, held() .. " bytes")
+    end)
+
+    it("delays them, and disconnects no client that reads", function()
+      h:after(4000)
+      assert.are.equal("1", other:ask("get", { path = "/a" }).result.data)
+      for _, c in ipairs(list) do
+        c.stuck = false
+        c:take_output()
+      end
+      h:settle()
+      for _, c in ipairs(list) do
+        assert.are.same({ "1 OK", "2 OK" }, c:brief())
+      end
+    end)
+
+    it("disconnects the clients that never read, and not the one that waits behind them", function()
+      other:get("/large")
+      h:after(12000)
+      assert.are.equal(500000, #other:receive()[1].result.data)
+      assert.is_true(gone(list) > 10)
+      others_do_not_notice()
+    end)
+  end)
+
+  it("sends a listing that is larger than the free memory", function()
+    restart(16 * MIB)
+    local children = fill_nodes(other, "/a/" .. ("n"):rep(100000), 0)
+    assert.is_true(children > 130)
+    other:send("get_children", { path = "/a" })
+    assert.is_true(#other.bytes > children * 100000)
+    assert.is_nil(other.gone)
   end)
 
   it("holds requests back that wait for the disk, and answers all of them", function()
+    restart(8 * MIB)
     local list = {}
     for i = 1, 20 do
       list[i] = h:attach()
@@ -289,6 +417,10 @@ describe("a limit of memory", function()
 
   -- The smallest operations, each of which is a change like any other.
   describe("counts the changes of a multi:", function()
+    before_each(function()
+      restart(8 * MIB)
+    end)
+
     local function checks(number)
       local operations = {}
       for i = 1, number do

@@ -75,13 +75,7 @@ end)
 
 describe("a limit of memory", function()
   it("refuses what adds and lets the rest be", function()
-    local world = prepared.new()
-    world:made(create("/a", { data = ("x"):rep(100000) }))
-    world.core:commit()
-    local used = world.core:memory().bytes - 8192 * 192 -- what the rates have is beside the limit
-    world:free()
-    -- Nodes have 11 of 16 parts of it, and a request is there twice while it waits.
-    world = prepared.new({ memory_max = math.floor((used + 110000) / 11 * 16) })
+    local world = prepared.new({ memory_max = 160000 }) -- 140,000 bytes for nodes
     world:made(create("/a", { data = ("x"):rep(100000) }))
     world.core:commit()
     world:made(create("/b"))

@@ -110,7 +110,7 @@ end
 local function run(seed)
   local random = codec.random(seed)
   local h = host.new({ audit_user = "zoe", outstanding_max = random.pick({ 3, 20, 1000 }),
-    split = random.below(10) == 0 })
+    split = random.below(10) == 0, step_us = seed % 2 * 1500, memory_max = seed % 3 == 0 and 16 * 1024 * 1024 or 0 })
   local first, list = h:attach(), {}
   for i = 1, 4 do
     first:ask("create", { path = "/own" .. i, data = "", acl = host.OPEN_ACL })
@@ -138,6 +138,7 @@ local function run(seed)
     else
       h:set_time(h.now + random.below(50))
       h.server:tick()
+      h:turn()
     end
     for _, one in ipairs(list) do
       if not one.broken then

@@ -139,7 +139,7 @@ end)
 
 describe("a stopped connection in an ensemble", function()
   it("gets pings answered at the limit of pending bytes, and holds up no client that resumes", function()
-    local all = ensemble.new(1, { memory_max = 64 * 1024 * 1024 })
+    local all = ensemble.new(1, { memory_max = 8 * 1024 * 1024 })
     finally(function() all:free() end)
     local h = all.leader
     local c, old = all:attach(h), all:attach(h)
