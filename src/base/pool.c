@@ -1,6 +1,8 @@
 /* Pages and their free lists: see pool.h. */
 #include "base/pool.h"
 
+#include <string.h>
+
 #include "base/memory.h"
 #include "base/poison.h"
 
@@ -167,4 +169,22 @@ void zkl_pool_give_back(struct zkl_pool *pool, void *block, size_t size)
         zkl_list_push(&pool->empty, &page->link);
         pool->empty_count++;
     }
+}
+
+/* The first open page takes what the others give up. Larger blocks leave holes of whole pages anyway. */
+static bool is_worth_moving(struct zkl_pool *pool, const void *block, size_t size)
+{
+    if (size > ZKL_POOL_BLOCK_MAX) return size <= 2 * ZKL_POOL_PAGE_SIZE;
+    const struct page *page = page_of(pool, block);
+    return page->used * rounded(size) < ZKL_POOL_PAGE_SIZE / 8 * 7 &&
+           open_pages(pool, rounded(size))->next != &page->link;
+}
+
+void *zkl_pool_move(struct zkl_pool *pool, void *block, size_t size)
+{
+    void *moved = is_worth_moving(pool, block, size) ? zkl_pool_take(pool, size) : NULL;
+    if (moved == NULL) return block;
+    memcpy(moved, block, size);
+    zkl_pool_give_back(pool, block, size);
+    return moved;
 }

@@ -34,5 +34,8 @@ void zkl_pool_free(struct zkl_pool *pool);
 void *zkl_pool_take(struct zkl_pool *pool, size_t size);
 /* `size` as it was taken; block NULL does nothing. */
 void zkl_pool_give_back(struct zkl_pool *pool, void *block, size_t size);
+/* For a block whose only owner can take a new address: moves it out of a page that has many holes, or lets
+ * the hook find it a tighter place. Returns where it is now. Never fails. */
+void *zkl_pool_move(struct zkl_pool *pool, void *block, size_t size);
 
 #endif

@@ -95,20 +95,17 @@ static void release_page(uint8_t *page)
 
 /* --- the hook ------------------------------------------------------------------- */
 
-static atomic_size_t heap_size, heap_peak; /* bytes from malloc; the most since the last trim */
+static atomic_size_t heap_size, heap_freed; /* bytes from malloc; those freed since the last trim */
 
 static bool is_in_heap(size_t size)
 {
     return size < LARGE && !is_page(size);
 }
 
-/* A peak that two threads race for is only approximate, which is enough. */
 static void *resize_in_heap(void *block, size_t old_size, size_t new_size)
 {
     void *moved = realloc(block, new_size);
-    if (moved == NULL) return NULL;
-    size_t size = heap_size += new_size - old_size;
-    if (size > heap_peak) atomic_store_explicit(&heap_peak, size, memory_order_relaxed);
+    if (moved != NULL) heap_size += new_size - old_size;
     return moved;
 }
 
@@ -122,6 +119,7 @@ static void release(void *block, size_t size)
 {
     if (is_in_heap(size)) {
         heap_size -= size;
+        heap_freed += size;
         free(block);
     } else if (is_page(size)) {
         release_page(block);
@@ -151,19 +149,18 @@ static void *allocate(void *context, void *block, size_t old_size, size_t new_si
 
 const struct zkl_allocator zkl_machine_allocator = { allocate, NULL };
 
-/* glibc returns only the end of its heap by itself. A trim visits every hole, so it is done only once the
- * heap has shrunk by much. */
+/* glibc returns only the end of its heap by itself. A trim visits every hole, so it is done only once much
+ * has been freed. */
 int64_t zkl_machine_trim(int64_t now_ms)
 {
-    enum { SHRUNK_MIN = 2 * 1024 * 1024, SHRUNK_DIVISOR = 8, INTERVAL_MS = 1000 };
-    static int64_t next_ms;
-    size_t size = heap_size;
-    if (heap_peak < size + size / SHRUNK_DIVISOR + SHRUNK_MIN) return ZKL_NEVER;
-    if (now_ms < next_ms) return next_ms;
+    enum { FREED_MIN = 1024 * 1024, FREED_DIVISOR = 4, INTERVAL_MS = 1000 };
+    static int64_t due_ms = ZKL_NEVER;
+    if (heap_freed < heap_size / FREED_DIVISOR + FREED_MIN) return ZKL_NEVER;
+    if (due_ms == ZKL_NEVER) due_ms = now_ms + INTERVAL_MS;
+    if (now_ms < due_ms) return due_ms;
 #ifdef __GLIBC__
     malloc_trim(0);
 #endif
-    heap_peak = size;
-    next_ms = now_ms + INTERVAL_MS;
-    return ZKL_NEVER;
+    heap_freed = 0;
+    return due_ms = ZKL_NEVER;
 }

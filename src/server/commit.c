@@ -208,6 +208,16 @@ static bool has_time_to_commit(const struct zkl_server *server)
            !zkl_budget_is_spent(&server->work, &server->commit_budget, COMMITS_US);
 }
 
+static void reclaim_memory(struct zkl_server *server)
+{
+    if (!server->compaction.is_running) server->compaction_ms = server->clock.now_ms + 1;
+    zkl_compaction_check(&server->compaction, &server->tree);
+    if (server->prep.count > 0) return; /* proposals have reserved room in the maps */
+    zkl_map_shrink(&server->tree.nodes);
+    zkl_map_shrink(&server->tree.owners);
+    zkl_map_shrink(&server->sessions.map);
+}
+
 void zkl_server_committed(struct zkl_server *server, int64_t zxid, struct zkl_clock clock)
 {
     server->clock = clock;
@@ -228,11 +238,7 @@ void zkl_server_committed(struct zkl_server *server, int64_t zxid, struct zkl_cl
         prefetch_following(server, proposal);
         commit(server, proposal);
     }
-    if (server->prep.count == 0) { /* nothing is reserved */
-        zkl_map_shrink(&server->tree.nodes);
-        zkl_map_shrink(&server->tree.owners);
-        zkl_map_shrink(&server->sessions.map);
-    }
+    reclaim_memory(server);
     zkl_budget_end(&server->work, &server->commit_budget);
     if (server->opening) server->opening = server->zxid < server->prep.zxid_first;
     zkl_hold_release(server);

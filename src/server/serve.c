@@ -10,6 +10,7 @@
 #include "server/transactions/prepare.h"
 #include "server/transactions/ttl.h"
 
+#define COMPACTION_STEP_MS 3
 #define EPOCH_BITS 32
 /* Apache's leaders step down before they use the last number, too. */
 #define EPOCH_ZXIDS (UINT32_MAX - 1)
@@ -209,6 +210,11 @@ static int64_t next_batch_deadline(const struct zkl_server *server)
                                       : server->last_tick_ms + 1;
 }
 
+static int64_t compaction_deadline(const struct zkl_server *server)
+{
+    return server->serving && server->compaction.is_running ? server->compaction_ms : ZKL_NEVER;
+}
+
 int64_t zkl_server_deadline(const struct zkl_server *server)
 {
     if (server->failed) return ZKL_NEVER;
@@ -227,6 +233,7 @@ int64_t zkl_server_deadline(const struct zkl_server *server)
     deadline_ms = zkl_earlier(deadline_ms, zkl_connection_rest_deadline(server));
     deadline_ms = zkl_earlier(deadline_ms, zkl_read_ahead_deadline(server));
     deadline_ms = zkl_earlier(deadline_ms, zkl_pressure_deadline(server));
+    deadline_ms = zkl_earlier(deadline_ms, compaction_deadline(server));
     if (zkl_list_empty(&server->handshakes)) return deadline_ms;
     const struct zkl_connection *first = ZKL_LIST_ELEMENT(server->handshakes.next,
                                                           struct zkl_connection, in_time);
@@ -284,6 +291,18 @@ void zkl_server_spare_sessions(struct zkl_server *server, int64_t until_ms)
     server->spared_until_ms = until_ms;
 }
 
+/* Blocks that are kept for reuse lie all over the heap, and would keep its pages from being returned. */
+static void compact(struct zkl_server *server)
+{
+    zkl_compaction_step(&server->compaction, &server->tree);
+    if (!server->compaction.is_running) {
+        zkl_spares_free(&server->prep.spares, &server->allocator);
+        zkl_blocks_free(&server->blocks);
+    }
+    zkl_compaction_check(&server->compaction, &server->tree);
+    server->compaction_ms = server->clock.now_ms + COMPACTION_STEP_MS;
+}
+
 void zkl_server_tick(struct zkl_server *server, struct zkl_clock clock)
 {
     server->clock = clock;
@@ -299,6 +318,7 @@ void zkl_server_tick(struct zkl_server *server, struct zkl_clock clock)
     zkl_pressure_tick(server);
     zkl_intake_wake(server);
     if (judges) zkl_reap(server);
+    if (clock.now_ms >= compaction_deadline(server)) compact(server);
     if (server->serving) zkl_ttl_warn(server);
     if (server->opening) open_epoch(server);
 }

@@ -18,6 +18,7 @@
 #include "server/slow.h"
 #include "server/spread.h"
 #include "server/transactions/prep.h"
+#include "server/tree/compaction.h"
 #include "server/tree/parts.h"
 #include "server/tree/tree.h"
 #include "server/work.h"
@@ -120,6 +121,8 @@ struct zkl_server {
     char why[256];                  /* written by news.c only */
 
     struct zkl_tree tree;
+    struct zkl_compaction compaction;
+    int64_t compaction_ms; /* of its next step */
     struct zkl_prep prep;
     struct zkl_history history;
     struct zkl_sessions sessions;

@@ -339,6 +339,12 @@ static int server_serve_next(lua_State *L)
     return 1;
 }
 
+static int server_feed_size(lua_State *L)
+{
+    lua_pushinteger(L, (lua_Integer)zkl_server_feed_size(to_object(L)->server));
+    return 1;
+}
+
 static int server_is_busy(lua_State *L)
 {
     lua_pushboolean(L, zkl_server_is_busy(to_object(L)->server));
@@ -522,6 +528,7 @@ int zkl_testing_open_server(lua_State *L)
         { "expire", server_expire },
         { "fail", zkl_testing_object_fail },
         { "feed", server_feed },
+        { "feed_size", server_feed_size },
         { "free", server_free },
         { "has_session", server_has_session },
         { "is_busy", server_is_busy },

@@ -93,6 +93,7 @@ struct zkl_connection {
     int32_t timeout_ms;            /* of its session, as it may have it */
     struct zkl_peer peer;
     struct zkl_pings pings;
+    bool is_in_rotation;           /* by `resting` */
     struct zkl_address *address;   /* NULL: not counted */
     enum zkl_connection_phase phase;
     enum zkl_ending ending;
@@ -103,7 +104,6 @@ struct zkl_connection {
     bool unproven;                 /* it was held, and none of its writes has been answered since */
     bool old_client;               /* its handshake had no readOnly byte */
     bool let_in;                   /* it has an identity of options.auth_schemes */
-    bool is_in_rotation;           /* by `resting` */
     bool defers_sync;              /* since `deferred` was last empty */
     struct zkl_server_session *session; /* NULL until attached, and when it has ended */
     int64_t session_id;            /* stays: what is deferred may be answered after the end */

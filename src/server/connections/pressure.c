@@ -67,9 +67,10 @@ bool zkl_pressure_is_congested(const struct zkl_server *server)
 
 /* --- waiting for room ----------------------------------------------------------- */
 
+/* The input of one that waits for room again is freed only after it has had that room. */
 static bool holds_much(const struct zkl_connection *connection)
 {
-    return connection->input.capacity > 2 * SMALL_SIZE ||
+    return (connection->input.capacity > 2 * SMALL_SIZE && connection->flow.needed == 0) ||
            zkl_connection_waiting(connection) + connection->reserved > SMALL_SIZE;
 }
 
@@ -125,6 +126,7 @@ struct zkl_connection *zkl_pressure_next(struct zkl_server *server)
     struct zkl_connection *first = first_waiting(pressure);
     if (first == NULL || !find_room(first, first->flow.needed)) return NULL;
     zkl_list_remove(&first->resting);
+    first->flow.needed = 0;
     return pressure->admitted = first;
 }
 

@@ -23,7 +23,7 @@ struct zkl_pressure {
 struct zkl_flow {
     uint32_t moved;   /* bytes in and out since a check last found it idle, or moving enough; wraps */
     uint32_t sent_ms; /* when the driver last sent something; wraps */
-    uint32_t needed;  /* in `waiting`: the size of its request or reply */
+    uint32_t needed;  /* in `waiting`: the size of its request or reply; otherwise 0 */
     uint8_t stalls;   /* checks since `moved` was reset */
     bool was_full;    /* since its output last had room */
 };

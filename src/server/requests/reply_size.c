@@ -9,6 +9,7 @@
 
 enum {
     FIXED_SIZE = 128,
+    PATH_SIZE = 256, /* of a typical ephemeral node */
     UNKNOWN_SIZE = ZKL_OUTPUT_STOP,
     /* A learner lags, so any node may be larger than it knows. With this size, it admits only as many
      * reads as ZKL_BURST_MAX has room for at 1 MiB each. */
@@ -45,9 +46,9 @@ static uint64_t content_size(const struct zkl_connection *connection,
     return own.total + 4 * (uint64_t)zkl_node_children_count(node) + zkl_node_names_size(node);
 }
 
-/* `*nodes` counts the nodes whose content is in the reply. */
+/* The likely size. `*extra` grows by what the reply may have beyond that. */
 static uint64_t predict(const struct zkl_connection *connection, struct zkl_slice body,
-                        uint64_t *nodes)
+                        uint64_t *extra)
 {
     struct zkl_reader reader = { body.base, body.base + body.size, false };
     struct zkl_request_header header;
@@ -55,17 +56,18 @@ static uint64_t predict(const struct zkl_connection *connection, struct zkl_slic
     zkl_request_header_read(&reader, &header);
     zkl_request_read(&reader, header.op, &request);
     uint64_t size = FIXED_SIZE + body.size;
+    uint64_t node_extra = zkl_learns(connection->server) ? LEARNER_EXTRA_SIZE : 0;
     if (reader.failed) return size;
     switch (header.op) {
     case ZKL_OP_GET_DATA:
     case ZKL_OP_GET_ACL:
     case ZKL_OP_GET_CHILDREN:
     case ZKL_OP_GET_CHILDREN2:
-        ++*nodes;
+        *extra += node_extra;
         return size + content_size(connection, &request);
     case ZKL_OP_MULTI_READ:
         while (zkl_multi_next_operation(&request.operations, &part)) {
-            ++*nodes;
+            *extra += node_extra;
             size += FIXED_SIZE + content_size(connection, &part);
         }
         return size;
@@ -82,21 +84,22 @@ static uint64_t predict(const struct zkl_connection *connection, struct zkl_slic
     default:
         /* This blocks the connection. The limit on getEphemerals (own.c) relies on that, because it
          * charges a call only when it runs. */
-        return size + UNKNOWN_SIZE;
+        *extra += UNKNOWN_SIZE;
+        return size + (header.op == ZKL_OP_GET_EPHEMERALS ? zkl_owned_count(connection) * PATH_SIZE : 0);
     }
 }
 
 uint64_t zkl_request_size_predict(const struct zkl_connection *connection, struct zkl_slice body)
 {
-    uint64_t nodes = 0;
+    uint64_t extra = 0;
     if (zkl_operation_of(zkl_request_op(body))->kind != ZKL_READS) return body.size;
-    return predict(connection, body, &nodes);
+    return predict(connection, body, &extra);
 }
 
 uint64_t zkl_reply_size_reserve(const struct zkl_connection *connection, struct zkl_slice body,
                                 uint64_t *expected)
 {
-    uint64_t nodes = 0;
-    *expected = predict(connection, body, &nodes);
-    return *expected + (zkl_learns(connection->server) ? nodes * LEARNER_EXTRA_SIZE : 0);
+    uint64_t extra = 0;
+    *expected = predict(connection, body, &extra);
+    return *expected + extra;
 }

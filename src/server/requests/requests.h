@@ -11,6 +11,13 @@ static inline int32_t zkl_request_op(struct zkl_slice body)
     return body.size >= ZKL_REQUEST_HEADER_SIZE ? zkl_load_i32(body.base + 4) : ZKL_OP_ERROR;
 }
 
+/* The number of ephemeral nodes of the connection's session. */
+static inline uint64_t zkl_owned_count(const struct zkl_connection *connection)
+{
+    const struct zkl_owner *owner = zkl_tree_owner(&connection->server->tree, connection->session_id);
+    return owner != NULL ? owner->count : 0;
+}
+
 /* intake.c */
 /* Continues with a connection's deferred reads, and then with its input. */
 void zkl_intake_resume(struct zkl_connection *connection);

@@ -28,9 +28,7 @@ static uint64_t cost_of(const struct zkl_connection *connection, struct zkl_slic
 {
     uint64_t cost = ZKL_STEP_SIZE + zkl_request_size_predict(connection, body);
     if (zkl_request_op(body) != ZKL_OP_CLOSE_SESSION) return cost;
-    const struct zkl_owner *owner = zkl_tree_owner(&connection->server->tree,
-                                                   connection->session_id);
-    return cost + (owner != NULL ? (uint64_t)owner->count * ZKL_STEP_SIZE : 0);
+    return cost + zkl_owned_count(connection) * ZKL_STEP_SIZE;
 }
 
 bool zkl_rotation_may_take(struct zkl_connection *connection, struct zkl_slice body,

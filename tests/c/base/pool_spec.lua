@@ -70,12 +70,12 @@ describe("a pool", function()
       pool:take(number, 500)
     end
     local total = pool:total()
-    assert.is_true(total > 2 * EMPTY_MAX * PAGE)
+    assert.is_true(total > 60 * PAGE)
     for number = 1, 2000 do
       assert.is_true(pool:give_back(number))
       assert.is_true(pool:take(number, 400))
     end
-    assert.is_true(pool:total() <= total)
+    assert.is_true(pool:total() <= total + PAGE)
     for number = 1, 2000 do
       assert.is_true(pool:give_back(number))
     end

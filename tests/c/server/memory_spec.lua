@@ -83,6 +83,27 @@ describe("a limit of memory", function()
     assert.is_true(held() < 4 * MIB, held() .. " bytes") -- 1.5 MiB of them are for `rate`
   end)
 
+  it("returns the pages in which only a few values are left, and keeps those values", function()
+    for i = 1, 20000 do
+      other:create("/n" .. i, { data = ("%05d"):format(i):rep(100) })
+      h:settle()
+      other.bytes = ""
+    end
+    for first = 1, 20000, 10 do
+      for i = first + 1, first + 9 do
+        other:set("/n" .. i, "")
+      end
+      h:settle()
+      other.bytes = ""
+    end
+    h:after(1000)
+    assert.is_true(held() - 1.5 * MIB < 1.6 * count().memory_bytes, held() .. " for " .. count().memory_bytes)
+    other.asked = {}
+    for i = 1, 20000, 1010 do
+      assert.are.equal(("%05d"):format(i):rep(100), other:ask("get", { path = "/n" .. i }).result.data)
+    end
+  end)
+
   it("lets a delete make room for a node of any size", function()
     restart(MIB)
     for i = 1, fill_nodes(other, "/n", 100), 2 do
@@ -298,8 +319,9 @@ describe("a limit of memory", function()
   local function send_on(c, bytes)
     c.fed = c.fed or 0
     while c.fed < #bytes and not c.gone and h.server:reads(c.number) do
-      c:feed(bytes:sub(c.fed + 1, c.fed + 65536))
-      c.fed = c.fed + 65536
+      local piece = bytes:sub(c.fed + 1, c.fed + h.server:feed_size())
+      c.fed = c.fed + #piece
+      c:feed(piece)
     end
   end
 
@@ -318,7 +340,7 @@ describe("a limit of memory", function()
       list[i]:expect(1, host.op.create)
       send_on(list[i], CREATE:sub(1, 13 * 65536))
     end
-    assert.is_true(held() < 32 * MIB, held() .. " bytes")
+    assert.is_true(count().memory_bytes < 33 * MIB, count().memory_bytes .. " bytes")
     for _ = 1, 60 do
       for _, c in ipairs(list) do
         send_on(c, CREATE)

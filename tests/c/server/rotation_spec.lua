@@ -231,9 +231,8 @@ describe("a member that has not applied all commits", function()
     all:propose()
     all:commit()
     local learner = all.learners[1]
-    while all:hear(learner) do
-      all:write(learner)
-    end
+    while all:hear(learner) do end
+    all:sync(learner)
   end
 
   it("lets a client resume its session only once it can read its own writes", function()

@@ -153,6 +153,7 @@ function M.options(options)
         lines = quorums.draw(world, voters, world:pick("ensemble", 0, 2), world:random("groups") < 0.2),
         member = { tick_time = TICK, init_limit = INIT_LIMIT, sync_limit = SYNC_LIMIT,
           container_interval = given.container_interval,
+          step_time_us = world:random("work") < 0.3 and world:pick("work", 300, 2400) or nil,
           tree_every = world:pick("ensemble", 5, 100),
           history = math.floor(10 ^ (2 + 4 * world:random("ensemble"))) },
       })
