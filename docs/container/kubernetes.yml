@@ -112,8 +112,8 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
           resources:
-            requests: { cpu: 250m, memory: 1Gi }
-            limits: { memory: 1Gi }
+            requests: { cpu: 250m, memory: 1280Mi }
+            limits: { memory: 1280Mi }
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
