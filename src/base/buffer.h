@@ -46,9 +46,9 @@ static inline const uint8_t *zkl_buffer_start(const struct zkl_buffer *buffer)
 }
 void zkl_buffer_consume(struct zkl_buffer *buffer, size_t size);
 /* Empties it and keeps at most a small block. */
+void zkl_buffer_clear(struct zkl_buffer *buffer);
 /* Frees the block if it is empty, and replaces a large one that is nearly so. Not while it is held. */
 void zkl_buffer_shrink(struct zkl_buffer *buffer);
-void zkl_buffer_clear(struct zkl_buffer *buffer);
 static inline void zkl_buffer_hold(struct zkl_buffer *buffer)
 {
     buffer->held = true;

@@ -104,6 +104,7 @@ struct zkl_server {
     struct zkl_account connections_account, buffers_account, pending_account;
     const char *refusal; /* the limit behind the last ZKL_E_NOMEM; NULL: the allocator failed */
     struct zkl_pressure pressure;
+    int64_t next_session_ms; /* of a learner's client, while sessions are rationed */
     /* When that is told again, not before. */
     int64_t nodes_full_ms, watches_full_ms, writes_full_ms, delayed_ms, ahead_ms, multi_read_ms;
     struct zkl_server_options options; /* defaults filled in; slices are ours */

@@ -119,7 +119,7 @@ static bool is_busy(const struct zkl_host *host)
 {
     return (zkl_host_has_server(host) && zkl_server_is_busy(host->server)) ||
            (host->members != NULL && zkl_member_has_input(host->member)) ||
-           (host->owners != NULL && !host->stopping && zkl_owners_wait(host->owners));
+           (host->owners != NULL && !host->stopping && zkl_owners_have_delayed(host->owners));
 }
 
 static bool everything_is_settled(const struct zkl_host *host)

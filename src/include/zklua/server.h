@@ -5,8 +5,8 @@
  * The driver's loop, the same under every event loop:
  *
  *     accept, feed, closed             what happened on the connections
- *     tick                             after polling: bytes that wait count first
  *     next_turn                        with options.progress only, like serve_next and is_busy
+ *     tick                             after polling: bytes that wait count first
  *     next_txn until false             append each to the log, in this order
  *     committed                        once they are durable: now they happen
  *     next_login until NULL            if it offers SASL: answered by zkl_connection_login

@@ -16,6 +16,18 @@ static int refuse(struct zkl_server *server, const struct zkl_forward *forward, 
     return zkl_prep_error(server, forward->session_id, forward->cxid, code);
 }
 
+/* A zklua learner rations new sessions itself, by making them wait. Those of Apache ZooKeeper cannot wait
+ * here, so too many are refused. */
+static bool admits_session(struct zkl_server *server)
+{
+    enum { RATIONED_INTERVAL_MS = 10 };
+    if (!zkl_memory_rations_sessions(server)) return true;
+    zkl_memory_warn_of_delay(server, "sessions");
+    if (server->clock.now_ms < server->next_session_ms) return false;
+    server->next_session_ms = server->clock.now_ms + RATIONED_INTERVAL_MS;
+    return zkl_memory_admits_session(server);
+}
+
 /* Ids are made by learners, each with its own high byte. */
 static int create_session(struct zkl_server *server, int64_t learner,
                           const struct zkl_forward *forward)
@@ -30,7 +42,7 @@ static int create_session(struct zkl_server *server, int64_t learner,
         zkl_local_sessions_upgrading(server, id) != NULL) {
         return refuse(server, forward, ZKL_CODE_BADARGUMENTS);
     }
-    if (!zkl_memory_admits_session(server)) return refuse(server, forward, ZKL_CODE_QUOTAEXCEEDED);
+    if (!admits_session(server)) return refuse(server, forward, ZKL_CODE_QUOTAEXCEEDED);
     int status = zkl_prep_create_session(server, NULL, id, timeout_ms, learner);
     if (status == ZKL_OK) zkl_local_sessions_note_upgrade(server);
     return status;

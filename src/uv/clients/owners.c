@@ -316,7 +316,7 @@ void zkl_owners_settle(struct zkl_owners *owners, struct zkl_clock clock)
     }
 }
 
-bool zkl_owners_wait(const struct zkl_owners *owners)
+bool zkl_owners_have_delayed(const struct zkl_owners *owners)
 {
     return !zkl_list_empty(&owners->ended);
 }

@@ -41,6 +41,6 @@ void zkl_owners_attached(struct zkl_owners *owners, struct zkl_process *owner, i
  * have ended. */
 void zkl_owners_settle(struct zkl_owners *owners, struct zkl_clock clock);
 /* Whether some of them end in a later turn, because the server has had no time for their requests. */
-bool zkl_owners_wait(const struct zkl_owners *owners);
+bool zkl_owners_have_delayed(const struct zkl_owners *owners);
 
 #endif

@@ -20,10 +20,10 @@ describe("the end of a session with a million ephemeral nodes #once #slow #bulk"
       members:start(id, ALL)
     end
     local leader = members:leader(ALL)
-    local owner, bystander = talk.open(members.ports[leader]), talk.open(members.ports[leader % 3 + 1])
+    local owner, bystander = talk.open(members.ports[leader]), nil
     finally(function()
       owner:close()
-      bystander:close()
+      talk.close(bystander or owner)
     end)
     owner:handshake({ timeout = 40000 })
     local parts = {}
@@ -35,6 +35,7 @@ describe("the end of a session with a million ephemeral nodes #once #slow #bulk"
       owner:send(i, MULTI, (multi:gsub("@@@", ("%03d"):format(i))))
       assert.equal(0, (select(2, owner:reply())))
     end
+    bystander = talk.open(members.ports[leader % 3 + 1])
     bystander:handshake({ timeout = 40000 })
     local epoch = members:await(leader, "Zxid: 0x(%x+)%x%x%x%x%x%x%x%x\n")
     owner:send(101, CLOSE)

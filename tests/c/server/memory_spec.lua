@@ -1,4 +1,5 @@
 --- The memory limit: any use can take what is free, and a flood leaves other clients a reserve.
+local ensemble = require("c.server.ensemble")
 local host = require("c.server.host")
 
 local MIB = 1024 * 1024
@@ -258,6 +259,24 @@ describe("a limit of memory", function()
     h:settle()
     assert.are.equal(other.session, again:receive()[1].session)
     assert.are.equal("OK", again:code("delete", { path = "/a", version = -1 }))
+  end)
+
+  it("refuses a learner's new session by a transaction, and goes on replicating", function()
+    local all = ensemble.new(1, { memory_max = MIB / 4 })
+    finally(function() all:free() end)
+    local c, opened = all:attach(all.members[2]), 0
+    repeat
+      local id = ("0x9%014x"):format(opened + 1)
+      local before = all.leader.server:count().sessions
+      assert.are.equal("OK", all.leader.server:forwarded(3, { kind = "request", session = id, cxid = 0, op = -10,
+        body = "\0\0\39\16", identities = "" }))
+      all:settle()
+      opened = opened + 1
+    until all.leader.server:count().sessions == before or opened == 5000
+    assert.is_true(opened > 500 and opened < 5000, opened .. " sessions")
+    c:create("/a")
+    all:settle()
+    assert.are.same({ "1 OK" }, c:brief())
   end)
 
   it("refuses watches by an error, and keeps those that there are", function()
