@@ -3,7 +3,7 @@
  * Nodes, watches and sessions are *stored*: the server cannot free them, so it refuses more of them once
  * they reach a mark together.
  *
- *     13/16   watches and sessions, unless that kind has less than 1/32 of the limit
+ *     13/16   watches and sessions, unless that kind has less than 1/16 of the limit
  *     14/16   nodes
  *     15/16   the reserve, for clients that have little: a connection's first watches, a session's first
  *             small ephemeral nodes, and new sessions at a low rate
@@ -18,10 +18,12 @@
 #include "server/state.h"
 #include "server/transactions/overlay.h"
 
-enum { PARTS = 16, FLOOD_MARK = 13, NODES_MARK = 14, RESERVE_MARK = 15, FLOOR_DIVISOR = 32 };
+enum { PARTS = 16, FLOOD_MARK = 13, NODES_MARK = 14, RESERVE_MARK = 15, PENDING_DIVISOR = 32 };
 /* What a client that has little may have. */
 enum { FEW = 100, SMALL_NODE_SIZE = 2048 };
 enum { CHILDREN_CACHE_DIVISOR = 64 };
+/* More than the sessions that are opened at a low rate within one timeout. */
+#define RATIONED_SIZE (1024 * 1024)
 #define ROOM_MIN (8 * 1024 * 1024)
 /* A buffer doubles up to 8/3 of its content. The least room has space for one frame in each direction. */
 enum { BUFFER_FACTOR = 3, ROOM_FRAMES_MIN = 2 * BUFFER_FACTOR };
@@ -114,7 +116,7 @@ static bool is_below(const struct zkl_server *server, uint64_t mark, uint64_t si
 /* Whether watches or sessions, which have `bytes`, may grow. */
 static bool admits_more(const struct zkl_server *server, uint64_t bytes, bool may_use_reserve)
 {
-    return bytes < server->options.memory_max / FLOOR_DIVISOR ||
+    return bytes < server->options.memory_max / PARTS ||
            is_below(server, may_use_reserve ? RESERVE_MARK : FLOOD_MARK, 0);
 }
 
@@ -149,7 +151,8 @@ bool zkl_memory_admits_data(struct zkl_server *server, size_t size, int64_t sess
     bool may_use_reserve = session_id != 0 && size <= SMALL_NODE_SIZE &&
                            has_few_nodes(server, session_id);
     return (may_use_reserve && is_below(server, RESERVE_MARK, size)) ||
-           refuse(server, &server->nodes_full_ms, "nodes");
+           refuse(server, &server->nodes_full_ms,
+                  stored(server) > stored_in_use(server) ? "partly used pages, which a restart frees," : "nodes");
 }
 
 bool zkl_memory_admits_watch(struct zkl_server *server, size_t count)
@@ -160,7 +163,8 @@ bool zkl_memory_admits_watch(struct zkl_server *server, size_t count)
 
 bool zkl_memory_admits_session(const struct zkl_server *server)
 {
-    return admits_more(server, server->sessions_account.bytes, true);
+    uint64_t bytes = server->sessions_account.bytes;
+    return admits_more(server, bytes > RATIONED_SIZE ? bytes - RATIONED_SIZE : 0, true);
 }
 
 bool zkl_memory_rations_sessions(const struct zkl_server *server)
@@ -232,7 +236,7 @@ uint64_t zkl_memory_fair_share(const struct zkl_server *server)
 
 static uint64_t pending_share(const struct zkl_server *server)
 {
-    return greatest(room(server) / 4, server->options.memory_max / FLOOR_DIVISOR);
+    return greatest(room(server) / 4, server->options.memory_max / PENDING_DIVISOR);
 }
 
 uint64_t zkl_memory_pending_max(const struct zkl_server *server)

@@ -496,7 +496,7 @@ void zkl_connection_free(struct zkl_connection *connection)
     zkl_list_remove(&connection->changed);
     zkl_list_remove(&connection->link);
     end_burst(connection);
-    if (server->pressure.overdrawn == connection) server->pressure.overdrawn = NULL;
+    zkl_pressure_forget(connection);
     server->output_bytes -= zkl_connection_waiting(connection);
     zkl_buffer_free(&connection->input);
     zkl_buffer_free(&connection->shown);

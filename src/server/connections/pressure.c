@@ -13,7 +13,15 @@ enum {
 void zkl_pressure_init(struct zkl_pressure *pressure)
 {
     *pressure = (struct zkl_pressure) { .since_ms = ZKL_NEVER, .congested_until_ms = INT64_MIN };
-    zkl_list_init(&pressure->waiting);
+    for (int i = 0; i < ZKL_DIRECTIONS; i++) zkl_list_init(&pressure->queues[i].waiting);
+}
+
+void zkl_pressure_forget(const struct zkl_connection *connection)
+{
+    struct zkl_room_queue *queues = connection->server->pressure.queues;
+    for (int i = 0; i < ZKL_DIRECTIONS; i++) {
+        if (queues[i].overdrawn == connection) queues[i].overdrawn = NULL;
+    }
 }
 
 size_t zkl_server_feed_size(const struct zkl_server *server)
@@ -74,67 +82,77 @@ static bool holds_much(const struct zkl_connection *connection)
            zkl_connection_waiting(connection) + connection->reserved > SMALL_SIZE;
 }
 
-static bool may_overdraw(const struct zkl_pressure *pressure)
+static bool can_admit(const struct zkl_server *server, const struct zkl_room_queue *queue,
+                      uint64_t size)
 {
-    return pressure->overdrawn == NULL || !holds_much(pressure->overdrawn);
+    return queue->overdrawn == NULL || !holds_much(queue->overdrawn) ||
+           zkl_memory_has_room(server, size);
 }
 
-static bool find_room(struct zkl_connection *connection, uint64_t size)
+static void admit(struct zkl_connection *connection, struct zkl_room_queue *queue, uint64_t size)
 {
-    struct zkl_pressure *pressure = &connection->server->pressure;
-    if (zkl_memory_has_room(connection->server, size)) return true;
-    if (!may_overdraw(pressure)) return false;
-    pressure->overdrawn = connection;
-    return true;
+    if (!zkl_memory_has_room(connection->server, size)) queue->overdrawn = connection;
 }
 
-static struct zkl_connection *first_waiting(const struct zkl_pressure *pressure)
+/* NULL: nobody waits, or there is no room yet. */
+static struct zkl_connection *find_next(const struct zkl_server *server,
+                                        const struct zkl_room_queue *queue)
 {
-    if (zkl_list_empty(&pressure->waiting)) return NULL;
-    return ZKL_LIST_ELEMENT(pressure->waiting.next, struct zkl_connection, resting);
+    if (zkl_list_empty(&queue->waiting)) return NULL;
+    struct zkl_connection *first = ZKL_LIST_ELEMENT(queue->waiting.next, struct zkl_connection,
+                                                    resting);
+    return can_admit(server, queue, first->flow.needed) ? first : NULL;
 }
 
 bool zkl_pressure_is_absent(const struct zkl_server *server)
 {
-    return zkl_memory_is_ample(server) && zkl_list_empty(&server->pressure.waiting);
+    return zkl_memory_is_ample(server) && !zkl_pressure_has_waiters(&server->pressure);
 }
 
-bool zkl_pressure_admits(struct zkl_connection *connection, uint64_t size)
+bool zkl_pressure_admits(struct zkl_connection *connection, enum zkl_direction direction,
+                         uint64_t size)
 {
     struct zkl_pressure *pressure = &connection->server->pressure;
+    struct zkl_room_queue *queue = &pressure->queues[direction];
     if (!is_large(connection->server, size)) return true;
     if (connection == pressure->admitted) {
         pressure->admitted = NULL;
         return true;
     }
-    if (zkl_list_empty(&pressure->waiting) && find_room(connection, size)) return true;
+    if (zkl_list_empty(&queue->waiting) && can_admit(connection->server, queue, size)) {
+        admit(connection, queue, size);
+        return true;
+    }
     connection->flow.needed = size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
-    zkl_list_push(&pressure->waiting, &connection->resting);
+    zkl_list_push(&queue->waiting, &connection->resting);
     return false;
 }
 
 bool zkl_pressure_has_next(const struct zkl_server *server)
 {
-    const struct zkl_connection *first = first_waiting(&server->pressure);
-    return first != NULL &&
-           (may_overdraw(&server->pressure) || zkl_memory_has_room(server, first->flow.needed));
+    const struct zkl_room_queue *queues = server->pressure.queues;
+    return find_next(server, &queues[ZKL_REPLIES]) != NULL ||
+           find_next(server, &queues[ZKL_REQUESTS]) != NULL;
 }
 
+/* Requests go first, because the replies of a busy server could keep them waiting for ever. */
 struct zkl_connection *zkl_pressure_next(struct zkl_server *server)
 {
-    struct zkl_pressure *pressure = &server->pressure;
-    struct zkl_connection *first = first_waiting(pressure);
-    if (first == NULL || !find_room(first, first->flow.needed)) return NULL;
+    struct zkl_room_queue *queue = &server->pressure.queues[ZKL_REQUESTS];
+    if (find_next(server, queue) == NULL) queue = &server->pressure.queues[ZKL_REPLIES];
+    struct zkl_connection *first = find_next(server, queue);
+    if (first == NULL) return NULL;
+    admit(first, queue, first->flow.needed);
     zkl_list_remove(&first->resting);
     first->flow.needed = 0;
-    return pressure->admitted = first;
+    return server->pressure.admitted = first;
 }
 
 /* --- clients that do not move ------------------------------------------------------ */
 
 static bool is_present(const struct zkl_server *server)
 {
-    return !zkl_list_empty(&server->pressure.waiting) || zkl_memory_is_exceeded(server);
+    return zkl_pressure_has_waiters(&server->pressure) || zkl_memory_is_exceeded(server);
 }
 
 /* Whether it holds memory until its client reads a reply or completes a request. */

@@ -2,18 +2,24 @@
  * if that does not help.
  *
  * A large request or reply needs room (server/memory.c). Without it, the connection is not read until
- * the ones before it have had theirs. One connection at a time may overdraw the room, so that anything
- * can be sent in the end. Small requests never wait. */
+ * the ones before it have had theirs. In each direction, one connection at a time may overdraw the room,
+ * so that anything can be sent in the end. Small requests never wait. */
 #ifndef ZKLUA_SERVER_PRESSURE_H
 #define ZKLUA_SERVER_PRESSURE_H
 
 #include "base/list.h"
 #include "zklua/server.h"
 
-struct zkl_pressure {
-    struct zkl_list waiting;          /* for room, oldest first; of zkl_connection.resting */
-    struct zkl_connection *admitted;  /* the one that has just left `waiting` */
+enum zkl_direction { ZKL_REPLIES, ZKL_REQUESTS, ZKL_DIRECTIONS };
+
+struct zkl_room_queue {
+    struct zkl_list waiting;          /* oldest first; of zkl_connection.resting */
     struct zkl_connection *overdrawn; /* the last one that was admitted without room; or NULL */
+};
+
+struct zkl_pressure {
+    struct zkl_room_queue queues[ZKL_DIRECTIONS];
+    struct zkl_connection *admitted;  /* the one that has just left its queue */
     int64_t since_ms;                 /* when a check first found pressure; ZKL_NEVER: there is none */
     int64_t check_ms;                 /* of the next check */
     int64_t congested_until_ms;       /* writers have been faster than their watchers */
@@ -23,20 +29,29 @@ struct zkl_pressure {
 struct zkl_flow {
     uint32_t moved;   /* bytes in and out since a check last found it idle, or moving enough; wraps */
     uint32_t sent_ms; /* when the driver last sent something; wraps */
-    uint32_t needed;  /* in `waiting`: the size of its request or reply; otherwise 0 */
+    uint32_t needed;  /* in a queue: the size of its request or reply; otherwise 0 */
     uint8_t stalls;   /* checks since `moved` was reset */
     bool was_full;    /* since its output last had room */
 };
 
 void zkl_pressure_init(struct zkl_pressure *pressure);
+/* Before a connection is freed. */
+void zkl_pressure_forget(const struct zkl_connection *connection);
+
+static inline bool zkl_pressure_has_waiters(const struct zkl_pressure *pressure)
+{
+    return !zkl_list_empty(&pressure->queues[ZKL_REPLIES].waiting) ||
+           !zkl_list_empty(&pressure->queues[ZKL_REQUESTS].waiting);
+}
 
 /* Whether so much of its output waits that it takes no more requests. */
 bool zkl_connection_is_full(const struct zkl_connection *connection);
 /* Whether requests and replies of any size may be taken without asking. */
 bool zkl_pressure_is_absent(const struct zkl_server *server);
 /* Whether there is room for a request or reply of `size` bytes. If not, the connection waits. */
-bool zkl_pressure_admits(struct zkl_connection *connection, uint64_t size);
-/* Whether there is room for the first waiting connection now. */
+bool zkl_pressure_admits(struct zkl_connection *connection, enum zkl_direction direction,
+                         uint64_t size);
+/* Whether there is room for the first connection of a queue now. */
 bool zkl_pressure_has_next(const struct zkl_server *server);
 /* If so, removes it and makes it `admitted`, which the caller clears after serving it. Or NULL. */
 struct zkl_connection *zkl_pressure_next(struct zkl_server *server);

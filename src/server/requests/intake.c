@@ -204,7 +204,7 @@ static bool may_open_session(struct zkl_connection *connection, struct zkl_slice
 static bool has_room_for_reply(struct zkl_connection *connection, struct zkl_slice body)
 {
     return zkl_pressure_is_absent(connection->server) ||
-           zkl_pressure_admits(connection, zkl_request_size_predict(connection, body) - body.size);
+           zkl_pressure_admits(connection, ZKL_REPLIES, zkl_request_size_predict(connection, body) - body.size);
 }
 
 /* Whether it may be looked at now; if not, the connection waits for its turn. */
@@ -301,18 +301,18 @@ static size_t lacks(const struct zkl_connection *connection)
     return length > size - LENGTH_SIZE ? length - (size - LENGTH_SIZE) : 0;
 }
 
-/* Under a memory limit, a large frame gets all its memory before it is read on. Otherwise many
+/* Under a memory limit, a large frame gets all its memory once its first part has arrived. Otherwise many
  * incomplete ones could take the room, and none could end. */
 static void make_room_for_frame(struct zkl_connection *connection)
 {
     struct zkl_buffer *input = &connection->input;
     if (connection->server->options.memory_max == 0 || connection->phase != ZKL_CONNECTION_OPEN ||
-        zkl_buffer_size(input) == 0 || !zkl_connection_takes(connection)) {
+        zkl_buffer_size(input) < zkl_server_feed_size(connection->server) || !zkl_connection_takes(connection)) {
         return;
     }
     size_t size = lacks(connection);
     if (size <= input->capacity - input->end || size > frame_size_max(connection)) return;
-    if (zkl_pressure_admits(connection, size) && !zkl_buffer_reserve(input, size)) starve(connection);
+    if (zkl_pressure_admits(connection, ZKL_REQUESTS, size) && !zkl_buffer_reserve(input, size)) starve(connection);
 }
 
 /* Whole frames in `input`. */
@@ -405,7 +405,7 @@ void zkl_intake_resume(struct zkl_connection *connection)
  * and ends the loop. */
 void zkl_intake_wake(struct zkl_server *server)
 {
-    while (!zkl_list_empty(&server->pressure.waiting) && zkl_rotation_has_time(server)) {
+    while (zkl_pressure_has_waiters(&server->pressure) && zkl_rotation_has_time(server)) {
         struct zkl_connection *admitted = zkl_pressure_next(server);
         if (admitted == NULL) break;
         go_on_again(admitted);

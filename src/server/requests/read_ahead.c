@@ -65,7 +65,7 @@ static bool has_room(const struct zkl_connection *connection)
     size_t size = zkl_buffer_size(input);
     size_t first = size >= LENGTH_SIZE ? zkl_load_u32(zkl_buffer_start(input)) : 0;
     return size < first + connection->read_ahead.allowance &&
-           zkl_list_empty(&connection->server->pressure.waiting) &&
+           !zkl_pressure_has_waiters(&connection->server->pressure) &&
            zkl_memory_has_room(connection->server, size + READ_SIZE);
 }
 
@@ -121,7 +121,7 @@ static uint32_t count_of(const struct zkl_list *list)
 int64_t zkl_read_ahead_deadline(const struct zkl_server *server)
 {
     bool is_idle = zkl_list_empty(&server->stopped) && zkl_list_empty(&server->blocked) &&
-                   zkl_list_empty(&server->rotation) && zkl_list_empty(&server->pressure.waiting);
+                   zkl_list_empty(&server->rotation) && !zkl_pressure_has_waiters(&server->pressure);
     return is_idle ? ZKL_NEVER : server->read_ahead_ms;
 }
 
@@ -173,6 +173,9 @@ void zkl_read_ahead_tick(struct zkl_server *server)
                                                                 : ALLOWANCE_MAX;
     check_stopped(&server->stopped, allowance);
     check_stopped(&server->blocked, allowance);
-    check_resting(&server->rotation, allowance, server->clock.now_ms - 2 * interval_ms);
-    check_resting(&server->pressure.waiting, allowance, server->clock.now_ms - 2 * interval_ms);
+    int64_t since_ms = server->clock.now_ms - 2 * interval_ms;
+    check_resting(&server->rotation, allowance, since_ms);
+    for (int i = 0; i < ZKL_DIRECTIONS; i++) {
+        check_resting(&server->pressure.queues[i].waiting, allowance, since_ms);
+    }
 }

@@ -98,7 +98,8 @@ static void tell(const struct zkl_host *host, const struct zkl_server_event *eve
     case ZKL_NEWS_FULL:
         zkl_log(ZKL_LOG_WARNING,
                 "%s have used up their share of memoryLimitInMb=%lld: requests that add more fail "
-                "with QUOTAEXCEEDED",
+                "with QUOTAEXCEEDED; nodes, watches and sessions count together, so reduce any of "
+                "them or raise the limit",
                 detail, number / (1024 * 1024));
         break;
     case ZKL_NEWS_DELAYED:

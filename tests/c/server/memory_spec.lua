@@ -3,6 +3,7 @@ local ensemble = require("c.server.ensemble")
 local host = require("c.server.host")
 
 local MIB = 1024 * 1024
+local LONG_MS = 3000000
 
 describe("a limit of memory", function()
   local h, other
@@ -41,8 +42,8 @@ describe("a limit of memory", function()
 
   local function restart(memory_max)
     h:free()
-    h = host.new({ memory_max = memory_max, timeout_max = 600000, commands = "ruok" })
-    other = h:attach({ timeout_ms = 600000 })
+    h = host.new({ memory_max = memory_max, timeout_max = LONG_MS, commands = "ruok" })
+    other = h:attach({ timeout_ms = LONG_MS })
     assert.are.equal("OK", other:code("create", { path = "/a", data = "1", acl = host.OPEN_ACL }))
   end
 
@@ -244,13 +245,38 @@ describe("a limit of memory", function()
     assert.is_truthy(h:attach())
   end)
 
+  it("lets a client connect and delete after floods of nodes and of sessions", function()
+    restart(MIB)
+    fill_nodes(other, "/n", 1000)
+    flood_with_sessions():close()
+    for _ = 1, 1000 do
+      local c = assert(h:connect())
+      c:handshake({ timeout_ms = 600000 })
+      h:after(100)
+      assert.are.same({ "session" }, c:brief())
+      c:close()
+    end
+    h:after(100)
+    assert.are.equal("OK", h:attach():code("delete", { path = "/n1", version = -1 }))
+  end)
+
+  it("lets a client restore watches of a sixteenth of it after a flood of nodes", function()
+    fill_nodes(other, "/large", 500000)
+    fill_nodes(other, "/small", 1000)
+    local c = h:attach()
+    for i = 1, 8000 do
+      c:send("exists", { path = "/w" .. i, watch = true })
+    end
+    assert.are.equal(8000, count().watches)
+  end)
+
   it("refuses sessions when the reserve is used up too, and still lets a client resume", function()
     restart(MIB / 2)
     local c = flood_with_sessions()
     while not c.gone do
       c:close()
       c = assert(h:connect())
-      c:handshake({ timeout_ms = 600000 })
+      c:handshake({ timeout_ms = LONG_MS })
       h:after(100)
     end
     is_last_news("nomem")
@@ -372,6 +398,7 @@ describe("a limit of memory", function()
 
   it("disconnects clients that leave large requests incomplete, but only after five seconds", function()
     restart(32 * MIB)
+    other:code("create", { path = "/large", data = ("x"):rep(100000), acl = host.OPEN_ACL })
     local list = {}
     for i = 1, 30 do
       list[i] = h:attach({ timeout_ms = 600000 })
@@ -379,6 +406,7 @@ describe("a limit of memory", function()
     end
     assert.are.equal("1", other:ask("get", { path = "/a" }).result.data)
     assert.are.equal("OK", h:attach():code("set", { path = "/a", data = "1", version = -1 }))
+    assert.are.equal(100000, #other:ask("get", { path = "/large" }).result.data)
     other:expect(1, host.op.create)
     send_on(other, CREATE)
     h:after(4900)
