@@ -8,7 +8,7 @@
 enum {
     DIGEST_INTERVAL = 128,
     COMMITS_US = 5000, /* of each turn */
-    BACKLOG_SIZE_MAX = 8 * 1024 * 1024
+    BACKLOG_SIZE_MAX = 128 * 1024 * 1024
 };
 
 bool zkl_server_next_txn(struct zkl_server *server, struct zkl_logged *logged)
@@ -246,9 +246,11 @@ void zkl_server_committed(struct zkl_server *server, int64_t zxid, struct zkl_cl
     zkl_intake_wake(server);
 }
 
+/* The limit is high, because the leader's confirmations of leases wait behind what is not taken. */
 bool zkl_server_is_backlogged(const struct zkl_server *server)
 {
-    return server->backlog_zxid != 0 && zkl_prep_bytes(&server->prep) > BACKLOG_SIZE_MAX;
+    return server->backlog_zxid != 0 &&
+           (zkl_prep_bytes(&server->prep) > BACKLOG_SIZE_MAX || zkl_memory_is_short(server));
 }
 
 void zkl_server_log_failed(struct zkl_server *server)

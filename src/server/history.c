@@ -237,5 +237,6 @@ void zkl_server_history_keep(struct zkl_server *server, int64_t zxid)
 
 bool zkl_server_history_is_stretched(const struct zkl_server *server)
 {
-    return server->history.bytes > KEPT_TIMES / 2 * server->history.max;
+    const struct zkl_history *history = &server->history;
+    return history->bytes > KEPT_TIMES / 2 * history->max && history->wanted < server->zxid;
 }

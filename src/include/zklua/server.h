@@ -507,7 +507,7 @@ int64_t zkl_server_history_start(const struct zkl_server *server);
 /* Somebody who is slow, or is being sent the tree, still needs what is behind `zxid`: it is kept up to
  * four times that size. INT64_MAX, as at first: nobody does. */
 void zkl_server_history_keep(struct zkl_server *server, int64_t zxid);
-/* Whether more than half of that is in use. */
+/* Whether more than half of that is in use, and what is needed is older than the tree. */
 bool zkl_server_history_is_stretched(const struct zkl_server *server);
 
 /* A reconfig transaction that was prepared or learned, and is not applied yet. */

@@ -468,6 +468,17 @@ static void release(struct zkl_connection *connection)
     zkl_release(allocator, connection, sizeof *connection);
 }
 
+void zkl_connection_remove_departed_watch(struct zkl_server *server)
+{
+    if (zkl_list_empty(&server->departed)) return;
+    struct zkl_connection *connection = ZKL_LIST_ELEMENT(server->departed.next,
+                                                         struct zkl_connection, link);
+    zkl_work_step(&server->work, 0);
+    if (zkl_watch_remove_first(&server->watches, &connection->watches)) return;
+    zkl_list_remove(&connection->link);
+    release(connection);
+}
+
 void zkl_connection_free_departed(struct zkl_server *server)
 {
     enum { DEPARTURES_US = 2000 };
@@ -475,12 +486,7 @@ void zkl_connection_free_departed(struct zkl_server *server)
     zkl_budget_begin(work, &server->departure_budget);
     while (!zkl_list_empty(&server->departed) &&
            !zkl_budget_is_spent(work, &server->departure_budget, DEPARTURES_US)) {
-        struct zkl_connection *connection = ZKL_LIST_ELEMENT(server->departed.next,
-                                                             struct zkl_connection, link);
-        zkl_work_step(work, 0);
-        if (zkl_watch_remove_first(&server->watches, &connection->watches)) continue;
-        zkl_list_remove(&connection->link);
-        release(connection);
+        zkl_connection_remove_departed_watch(server);
     }
     zkl_budget_end(work, &server->departure_budget);
 }

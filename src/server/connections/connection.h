@@ -172,6 +172,8 @@ void zkl_connection_expire(struct zkl_server *server);
 void zkl_connection_free(struct zkl_connection *connection); /* detached from all, then gone */
 /* Frees closed connections and their watches, as far as this turn has time. */
 void zkl_connection_free_departed(struct zkl_server *server);
+/* One step of that, if any is left. */
+void zkl_connection_remove_departed_watch(struct zkl_server *server);
 
 /* --- turns.c ------------------------------------------------------------------ */
 

@@ -10,6 +10,7 @@
 #include "server/connections/connection.h"
 
 #define SMALL_WRITE_SIZE 512
+#define PENDING_EVENTS_MAX 50000 /* a write queues behind the time that it takes to send them */
 #define NODES_PER_REST_MS 200 /* looked at in less than a tenth of that time */
 
 static size_t bytes_of_writes(const struct zkl_server *server)
@@ -20,6 +21,7 @@ static size_t bytes_of_writes(const struct zkl_server *server)
 static bool too_much_waits(const struct zkl_server *server)
 {
     return server->outstanding > server->options.outstanding_max ||
+           server->prep.events > PENDING_EVENTS_MAX ||
            bytes_of_writes(server) + server->deferred_bytes > zkl_memory_pending_max(server) ||
            zkl_memory_is_short(server) || zkl_pressure_is_congested(server);
 }

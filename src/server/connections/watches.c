@@ -79,7 +79,8 @@ static struct zkl_watched_path *make_path(struct zkl_watches_table *table, struc
         zkl_pool_take(&table->pool, sizeof *watched + path.size);
     if (watched == NULL) return NULL;
     for (unsigned i = 0; i < ZKL_WATCHES_KIND_COUNT; i++) zkl_list_init(&watched->watches[i]);
-    watched->path_size = path.size;
+    watched->path_size = (uint32_t)path.size;
+    watched->lasting = 0;
     if (path.size > 0) memcpy(watched->path, path.base, path.size);
     zkl_map_insert(&table->paths, &watched->entry, hash_path(table, path));
     return watched;
@@ -147,6 +148,7 @@ static void count_entry(struct zkl_watches_table *table,
     size_t one = comes ? 1 : (size_t)0 - 1; /* to be added: these wrap */
     struct zkl_watch_list *list = entry->list;
     list->count += one;
+    if ((entry->kind & ONE_SHOT) == 0) entry->path->lasting += (uint32_t)one;
     table->kind_counts[kind_number(entry->kind)] += one;
     if ((entry->kind & DATA_TABLE) != 0 && !has_other(table, entry, DATA_TABLE)) {
         if (list->data_count == (comes ? 0 : 1)) table->data_connections += one;
@@ -277,6 +279,20 @@ static bool next_above(struct zkl_firing *firing)
     zkl_hash_add(&firing->hasher, path.base + done, size - done);
     firing->at.size = firing->above = size;
     return true;
+}
+
+size_t zkl_watches_reach(const struct zkl_watches_table *table, struct zkl_slice path)
+{
+    if (table->kind_counts[KIND_PERSISTENT] + table->kind_counts[KIND_RECURSIVE] == 0) return 0;
+    const struct zkl_watched_path *watched = find_path(table, path);
+    size_t count = watched != NULL ? watched->lasting : 0;
+    struct zkl_firing firing = { .path = path, .at = path };
+    zkl_hash_begin(&firing.hasher, &table->key);
+    while (next_above(&firing)) {
+        watched = find_hashed(table, firing.at, zkl_hash_end(&firing.hasher));
+        if (watched != NULL) count += watched->lasting;
+    }
+    return count;
 }
 
 static void start_list(struct zkl_firing *firing, unsigned kind)

@@ -33,7 +33,8 @@ struct zkl_watch_list {
 struct zkl_watched_path {
     struct zkl_map_node entry;
     struct zkl_list watches[ZKL_WATCHES_KIND_COUNT]; /* of zkl_server_watch_entry.on_path */
-    size_t path_size;
+    uint32_t path_size;
+    uint32_t lasting; /* persistent and recursive ones among its watches */
     uint8_t path[];
 };
 
@@ -74,6 +75,9 @@ uint32_t zkl_watches_kinds(const struct zkl_watches_table *table,
                            const struct zkl_watch_list *list, struct zkl_slice path);
 /* false: the connection has no watch left. */
 bool zkl_watch_remove_first(struct zkl_watches_table *table, struct zkl_watch_list *list);
+
+/* At most so many persistent and recursive watches fire when this node changes. */
+size_t zkl_watches_reach(const struct zkl_watches_table *table, struct zkl_slice path);
 
 /* Who is to be told of one event, each connection once, one-shot watches gone afterwards:
  *

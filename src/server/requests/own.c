@@ -134,6 +134,9 @@ bool zkl_read_watch(const struct zkl_read *read, struct zkl_slice path, uint32_t
     struct zkl_connection *connection = read->connection;
     int32_t op = read->request->op;
     struct zkl_watches_table *table = &read->server->watches;
+    /* So that clients cannot set watches faster than those of closed connections are removed. */
+    zkl_connection_remove_departed_watch(read->server);
+    zkl_connection_remove_departed_watch(read->server);
     bool is_admitted = zkl_memory_admits_watch(read->server, connection->watches.count);
     if (is_admitted ? zkl_watch_add(table, &connection->watches, path, kind)
                     : (zkl_watches_kinds(table, &connection->watches, path) & kind) != 0) {

@@ -38,6 +38,7 @@ struct zkl_proposal {
     bool shown;                  /* next_txn has given it */
     bool learned;                /* judged elsewhere: it has `logged` instead of `digest` */
     bool delays_sync;            /* a learner's sync request waits for its commit */
+    uint64_t events; /* that it will probably cause here; 0 if it was learned */
     struct zkl_txn_digest logged;
 
     int32_t op;                  /* of the request: enum zkl_op; createSession, closeSession too */
@@ -76,6 +77,7 @@ struct zkl_asker {
 struct zkl_overlay; /* overlay.h */
 
 struct zkl_prep {
+    uint64_t events; /* of all proposals */
     struct zkl_overlay *overlay;
     struct zkl_list proposals;   /* oldest first */
     size_t count;

@@ -108,10 +108,11 @@ describe("a limit of memory", function()
 
   it("lets a delete make room for a node of any size", function()
     restart(MIB)
-    for i = 1, fill_nodes(other, "/n", 100), 2 do
+    local created = fill_nodes(other, "/n", 100)
+    for i = 1, created, 2 do
       assert.are.equal("OK", other:code("delete", { path = "/n" .. i, version = -1 }))
     end
-    assert.is_true(fill_nodes(other, "/m", 400) * 500 > 0.4 * MIB)
+    assert.is_true(fill_nodes(other, "/m", 400) * (104 + 400) > 0.95 * created / 2 * (104 + 100))
   end)
 
   it("refuses nodes by an error, and lets everything else be", function()
@@ -241,7 +242,7 @@ describe("a limit of memory", function()
     assert.are.equal("OK", other:code("get", { path = "/a", watch = true }))
     others_do_not_notice()
     h:after(700000)
-    assert.are.equal(0, count().sessions)
+    assert.are.equal(1, count().sessions)
     assert.is_truthy(h:attach())
   end)
 

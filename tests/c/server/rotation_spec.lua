@@ -145,6 +145,16 @@ describe("commits with many watchers", function()
     assert.are.equal(100, #list[50]:receive())
   end)
 
+  it("are prepared only a few at a time, so that another client's write does not queue behind all", function()
+    new({ step_us = 1 })
+    local writer, other = h:attach(), h:attach()
+    writer:create("/a")
+    watchers(500)
+    burst(writer, 900, op.set, { path = "/a", data = "", version = -1 })
+    other:set("/a", "")
+    assert.are.equal(101 + 1, h:log())
+  end)
+
   it("slow a writer down while its watchers read too slowly, but not if they do not read at all", function()
     new()
     local writer, list = h:attach(), watchers(8)
@@ -181,6 +191,20 @@ describe("the watches of a closed connection", function()
     assert.are.equal(1, h.server:count().connections)
     assert.are.equal("OK", other:code("create", { path = "/3000", data = "", acl = host.OPEN_ACL }))
     assert.are.equal(0, h.server:count().watches)
+  end)
+
+  it("are removed faster than other clients can set new ones", function()
+    new()
+    local c, other, paths = h:attach(), h:attach(), {}
+    for i = 1, 5000 do
+      paths[i] = "/" .. i
+      c:send("exists", { path = paths[i], watch = true })
+    end
+    h:settle()
+    c:close()
+    other:send("set_watches", { zxid = "0x0", data_watches = {}, exist_watches = paths, child_watches = {} })
+    h:turn()
+    assert.are.equal(5000, h.server:count().watches)
   end)
 end)
 
