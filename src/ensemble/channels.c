@@ -294,7 +294,8 @@ struct zkl_slice zkl_channel_output(struct zkl_channel *channel)
 {
     if (channel->ending) return (struct zkl_slice) { NULL, 0 };
     if (zkl_buffer_size(&channel->shown) == 0) {
-        if (zkl_buffer_size(&channel->output) == 0 && !channel->member->is_interrupted) fill(channel);
+        if (zkl_buffer_size(&channel->output) == 0 && !channel->member->is_interrupted)
+            fill(channel);
         struct zkl_buffer written = channel->shown;
         channel->shown = channel->output;
         channel->output = written;

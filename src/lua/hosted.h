@@ -18,7 +18,7 @@ struct zkl_hosted {
     bool busy;      /* inside output, or lent */
     bool logs;      /* its transactions are kept elsewhere */
     bool started;
-    int64_t step_us, work_us, turn_us;       /* simulated work: of a step, of all, until this turn */
+    int64_t step_us, work_us, turn_us; /* simulated work: of a step, of all, until this turn */
     int64_t shown_zxid;                      /* of the last transaction that was handed out */
     struct zkl_places connections, channels; /* their `user` is their number */
     struct zkl_places dials;                 /* under way: the core's numbers of them */

@@ -48,7 +48,8 @@ static void *map(size_t size, int advice)
 enum {
     PAGE = ZKL_POOL_PAGE_ALIGNMENT,
     PAGES_PER_BLOCK = LARGE / PAGE,
-    SMALL_BLOCKS = 2 /* the first ones have no huge page: a small server needs only a part of them */
+    SMALL_BLOCKS =
+        2 /* the first ones have no huge page: a small server needs only a part of them */
 };
 
 static struct {
@@ -65,13 +66,15 @@ static bool is_page(size_t size)
 
 static void add_block(void)
 {
-    void **unused = realloc(pages.unused, (pages.block_count + 1) * PAGES_PER_BLOCK * sizeof *unused);
+    void **unused = realloc(pages.unused,
+                            (pages.block_count + 1) * PAGES_PER_BLOCK * sizeof *unused);
     if (unused == NULL) return;
     pages.unused = unused;
     uint8_t *block = map(LARGE, pages.block_count < SMALL_BLOCKS ? MADV_NOHUGEPAGE : MADV_HUGEPAGE);
     if (block == NULL) return;
     pages.block_count++;
-    for (size_t i = PAGES_PER_BLOCK; i > 0; i--) unused[pages.unused_count++] = block + (i - 1) * PAGE;
+    for (size_t i = PAGES_PER_BLOCK; i > 0; i--)
+        unused[pages.unused_count++] = block + (i - 1) * PAGE;
 }
 
 static void *take_page(void)
@@ -136,7 +139,8 @@ static void *allocate(void *context, void *block, size_t old_size, size_t new_si
         return NULL;
     }
     if (block == NULL) old_size = 0;
-    if (is_in_heap(old_size) && is_in_heap(new_size)) return resize_in_heap(block, old_size, new_size);
+    if (is_in_heap(old_size) && is_in_heap(new_size))
+        return resize_in_heap(block, old_size, new_size);
     if (old_size >= LARGE && new_size >= LARGE && mapped_size(new_size) == mapped_size(old_size)) {
         return block;
     }

@@ -65,7 +65,8 @@ static void answer(struct zkl_server *server, struct zkl_proposal *proposal)
     if (is_new) {
         zkl_handshake_session_made(connection, proposal->session);
     } else if (zkl_moves_rejected(proposal) || proposal->op == ZKL_OP_CREATE_SESSION) {
-        zkl_connection_end(connection, ZKL_CLOSE_AFTER_OUTPUT); /* it has moved, or gets no session */
+        zkl_connection_end(connection,
+                           ZKL_CLOSE_AFTER_OUTPUT); /* it has moved, or gets no session */
     } else {
         zkl_order_answer(connection, proposal);
     }

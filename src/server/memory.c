@@ -152,7 +152,9 @@ bool zkl_memory_admits_data(struct zkl_server *server, size_t size, int64_t sess
                            has_few_nodes(server, session_id);
     return (may_use_reserve && is_below(server, RESERVE_MARK, size)) ||
            refuse(server, &server->nodes_full_ms,
-                  stored(server) > stored_in_use(server) ? "partly used pages, which a restart frees," : "nodes");
+                  stored(server) > stored_in_use(server)
+                      ? "partly used pages, which a restart frees,"
+                      : "nodes");
 }
 
 bool zkl_memory_admits_watch(struct zkl_server *server, size_t count)

@@ -259,7 +259,8 @@ static void expire_in_batch(struct zkl_server *server, struct zkl_server_session
 {
     struct zkl_expiry_batch *batch = &server->expiring;
     const struct zkl_owner *owner = zkl_tree_owner(&server->tree, session->id);
-    if (server->zxid >= batch->zxid) *batch = (struct zkl_expiry_batch) { .began_ms = server->clock.now_ms };
+    if (server->zxid >= batch->zxid)
+        *batch = (struct zkl_expiry_batch) { .began_ms = server->clock.now_ms };
     batch->size += 1 + (owner != NULL ? owner->count : 0);
     expire_session(server, session);
     batch->zxid = zkl_prep_last_zxid(server);

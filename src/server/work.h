@@ -7,7 +7,7 @@
 
 #include "zklua/server.h"
 
-#define ZKL_STEP_SIZE 1024      /* bytes that count as one step, like a request, a node or an event */
+#define ZKL_STEP_SIZE 1024 /* bytes that count as one step, like a request, a node or an event */
 #define ZKL_STEPS_PER_REPORT 32
 
 struct zkl_work {

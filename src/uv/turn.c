@@ -124,7 +124,8 @@ static bool is_busy(const struct zkl_host *host)
 
 static bool everything_is_settled(const struct zkl_host *host)
 {
-    return host->members == NULL && !is_busy(host) && (host->durable == NULL || zkl_durable_idle(host->durable)) &&
+    return host->members == NULL && !is_busy(host) &&
+           (host->durable == NULL || zkl_durable_idle(host->durable)) &&
            (host->auditor == NULL || zkl_auditor_idle(host->auditor));
 }
 

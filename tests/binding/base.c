@@ -505,9 +505,11 @@ int zkl_testing_open_base(lua_State *L)
         { NULL, NULL },
     };
     static const luaL_Reg map[] = {
-        { "insert", map_insert }, { "has", map_has }, { "remove", map_remove },
-        { "reserve_ahead", map_reserve_ahead }, { "each", map_each }, { "shape", map_shape },
-        { "shrink", map_shrink }, MEMORY, { "free", map_free }, { NULL, NULL },
+        { "insert", map_insert }, { "has", map_has },
+        { "remove", map_remove }, { "reserve_ahead", map_reserve_ahead },
+        { "each", map_each },     { "shape", map_shape },
+        { "shrink", map_shrink }, MEMORY,
+        { "free", map_free },     { NULL, NULL },
     };
     static const luaL_Reg heap[] = {
         { "insert", heap_insert }, { "remove", heap_remove }, { "first", heap_first },

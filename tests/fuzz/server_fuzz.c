@@ -539,7 +539,9 @@ static void finish(struct run *run)
     commit(run, INT64_MAX);
     serve(run);
     for (size_t slot = 0; slot < CONNECTIONS; slot++) hang_up(run, slot);
-    run->server->work = (struct zkl_work) { .turn = run->server->work.turn }; /* time stands still */
+    run->server->work = (struct zkl_work) {
+        .turn = run->server->work.turn
+    }; /* time stands still */
     zkl_server_next_turn(run->server, run->clock);
     ask_word(run, "rate", (const char *const[]) { "path", "sess" });
     ask_word(run, "slow", (const char *const[]) { "slow", "slow" });

@@ -30,7 +30,7 @@ enum zkl_leader_outcome {
 /* Each turn: quorums, syncs, pings, deadlines. */
 enum zkl_leader_outcome zkl_leader_tick(struct zkl_member *member);
 int64_t zkl_leader_deadline(const struct zkl_member *member);
-void zkl_leader_show_life(struct zkl_member *member); /* for zkl_member_interrupt */
+void zkl_leader_show_life(struct zkl_member *member);     /* for zkl_member_interrupt */
 bool zkl_leader_gathers(const struct zkl_member *member); /* no quorum has come yet */
 bool zkl_leader_has_writes_in_flight(const struct zkl_member *member);
 /* Whether the connected voters are a quorum without this leader. */

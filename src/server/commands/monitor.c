@@ -64,7 +64,7 @@ static void print_state(struct zkl_text *text, zkl_print_fact *print)
         { "global_sessions", (int64_t)server->sessions.map.count },
         { "local_sessions", 0 },
         { "uptime", server->clock.now_ms - server->started_ms },
-        { "memory_bytes", (int64_t)zkl_memory_bytes(server) },         /* ours alone */
+        { "memory_bytes", (int64_t)zkl_memory_bytes(server) },                 /* ours alone */
         { "memory_limited_bytes", (int64_t)zkl_memory_limited_bytes(server) }, /* likewise */
     };
     const struct row known_to_driver[] = {

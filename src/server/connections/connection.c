@@ -141,8 +141,9 @@ int zkl_server_accept(struct zkl_server *server, const struct zkl_peer *peer,
     if (status == ZKL_E_NOMEM) return lacks_memory(server, peer, NULL);
     if (status != ZKL_OK) return status;
     const struct zkl_allocator *allocator = &server->connections_account.hook;
-    struct zkl_connection *connection =
-        zkl_memory_admits_connection(server) ? zkl_allocate(allocator, sizeof *connection) : NULL;
+    struct zkl_connection *connection = zkl_memory_admits_connection(server)
+                                            ? zkl_allocate(allocator, sizeof *connection)
+                                            : NULL;
     if (connection == NULL) return lacks_memory(server, peer, address);
     init_connection(connection, server, peer);
     if (!zkl_identities_init(&connection->identities, allocator, &server->tree.key, peer)) {
@@ -236,8 +237,8 @@ void zkl_connection_show(struct zkl_connection *connection)
 bool zkl_connection_takes(const struct zkl_connection *connection)
 {
     return (connection->phase == ZKL_CONNECTION_NEW || connection->phase == ZKL_CONNECTION_OPEN) &&
-           !connection->held && connection->login == NULL && !zkl_connection_is_paused(connection) &&
-           !zkl_connection_is_full(connection) &&
+           !connection->held && connection->login == NULL &&
+           !zkl_connection_is_paused(connection) && !zkl_connection_is_full(connection) &&
            !zkl_prep_is_spent(&connection->server->prep);
 }
 
@@ -293,7 +294,8 @@ uint8_t *zkl_connection_room(struct zkl_connection *connection, size_t size)
         connection->read_ms = connection->server->clock.now_ms;
         connection->large_reply = size > ZKL_OUTPUT_STOP ? (uint32_t)size : 0;
     }
-    if (waiting > ZKL_OUTPUT_CLOSE + (size_t)connection->large_reply && !may_burst(connection, size)) {
+    if (waiting > ZKL_OUTPUT_CLOSE + (size_t)connection->large_reply &&
+        !may_burst(connection, size)) {
         connection->server->tally.cut_off++;
         zkl_news(connection->server, ZKL_NEWS_SLOW, connection, connection->session_id,
                  (int64_t)waiting, "the client does not read its replies");

@@ -40,9 +40,8 @@ static bool is_backed_up(const struct zkl_connection *connection)
 {
     const struct zkl_server *server = connection->server;
     size_t waiting = zkl_connection_waiting(connection);
-    return waiting > TINY_SIZE &&
-           ((waiting > SMALL_SIZE && server->output_bytes > BACKLOG_MAX) ||
-            zkl_memory_is_short(server));
+    return waiting > TINY_SIZE && ((waiting > SMALL_SIZE && server->output_bytes > BACKLOG_MAX) ||
+                                   zkl_memory_is_short(server));
 }
 
 bool zkl_connection_is_full(const struct zkl_connection *connection)

@@ -19,15 +19,15 @@ struct zkl_room_queue {
 
 struct zkl_pressure {
     struct zkl_room_queue queues[ZKL_DIRECTIONS];
-    struct zkl_connection *admitted;  /* the one that has just left its queue */
-    int64_t since_ms;                 /* when a check first found pressure; ZKL_NEVER: there is none */
-    int64_t check_ms;                 /* of the next check */
-    int64_t congested_until_ms;       /* writers have been faster than their watchers */
+    struct zkl_connection *admitted; /* the one that has just left its queue */
+    int64_t since_ms;           /* when a check first found pressure; ZKL_NEVER: there is none */
+    int64_t check_ms;           /* of the next check */
+    int64_t congested_until_ms; /* writers have been faster than their watchers */
 };
 
 /* Of one connection. */
 struct zkl_flow {
-    uint32_t moved;   /* bytes in and out since a check last found it idle, or moving enough; wraps */
+    uint32_t moved; /* bytes in and out since a check last found it idle, or moving enough; wraps */
     uint32_t sent_ms; /* when the driver last sent something; wraps */
     uint32_t needed;  /* in a queue: the size of its request or reply; otherwise 0 */
     uint8_t stalls;   /* checks since `moved` was reset */

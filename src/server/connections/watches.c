@@ -236,8 +236,8 @@ uint32_t zkl_watches_kinds(const struct zkl_watches_table *table,
 bool zkl_watch_remove_first(struct zkl_watches_table *table, struct zkl_watch_list *list)
 {
     if (zkl_list_empty(&list->entries)) return false;
-    struct zkl_server_watch_entry *entry =
-        ZKL_LIST_ELEMENT(list->entries.next, struct zkl_server_watch_entry, on_connection);
+    struct zkl_server_watch_entry *entry = ZKL_LIST_ELEMENT(
+        list->entries.next, struct zkl_server_watch_entry, on_connection);
     struct zkl_watched_path *path = entry->path;
     drop_entry(table, entry);
     close_path(table, path);

@@ -204,7 +204,8 @@ static bool may_open_session(struct zkl_connection *connection, struct zkl_slice
 static bool has_room_for_reply(struct zkl_connection *connection, struct zkl_slice body)
 {
     return zkl_pressure_is_absent(connection->server) ||
-           zkl_pressure_admits(connection, ZKL_REPLIES, zkl_request_size_predict(connection, body) - body.size);
+           zkl_pressure_admits(connection, ZKL_REPLIES,
+                               zkl_request_size_predict(connection, body) - body.size);
 }
 
 /* Whether it may be looked at now; if not, the connection waits for its turn. */
@@ -307,12 +308,14 @@ static void make_room_for_frame(struct zkl_connection *connection)
 {
     struct zkl_buffer *input = &connection->input;
     if (connection->server->options.memory_max == 0 || connection->phase != ZKL_CONNECTION_OPEN ||
-        zkl_buffer_size(input) < zkl_server_feed_size(connection->server) || !zkl_connection_takes(connection)) {
+        zkl_buffer_size(input) < zkl_server_feed_size(connection->server) ||
+        !zkl_connection_takes(connection)) {
         return;
     }
     size_t size = lacks(connection);
     if (size <= input->capacity - input->end || size > frame_size_max(connection)) return;
-    if (zkl_pressure_admits(connection, ZKL_REQUESTS, size) && !zkl_buffer_reserve(input, size)) starve(connection);
+    if (zkl_pressure_admits(connection, ZKL_REQUESTS, size) && !zkl_buffer_reserve(input, size))
+        starve(connection);
 }
 
 /* Whole frames in `input`. */

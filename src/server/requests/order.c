@@ -78,8 +78,8 @@ static struct zkl_deferred *defer(struct zkl_connection *connection, const struc
                                   enum zkl_deferred_kind kind, struct zkl_slice bytes)
 {
     struct zkl_server *server = connection->server;
-    struct zkl_deferred *deferred =
-        zkl_allocate(&server->buffers_account.hook, sizeof *deferred + bytes.size);
+    struct zkl_deferred *deferred = zkl_allocate(&server->buffers_account.hook,
+                                                 sizeof *deferred + bytes.size);
     if (deferred == NULL) {
         zkl_connection_starve(connection, "out of memory for its request");
         return NULL;
@@ -172,7 +172,8 @@ static bool answer_in_budget(struct zkl_connection *connection, struct zkl_defer
     struct zkl_server *server = connection->server;
     bool is_large = deferred->expected > ZKL_ROTATION_ALLOWANCE;
     if (is_large) zkl_budget_begin(&server->work, &server->client_budget);
-    if (is_large && zkl_list_empty(&connection->proposals) && !zkl_rotation_may_answer(connection)) {
+    if (is_large && zkl_list_empty(&connection->proposals) &&
+        !zkl_rotation_may_answer(connection)) {
         return false;
     }
     zkl_list_remove(&deferred->link);

@@ -31,7 +31,8 @@ static bool may_take_pings(const struct zkl_connection *connection)
     const struct zkl_server *server = connection->server;
     return zkl_lets_clients_in(server) && connection->session != NULL &&
            !connection->session->closing && !zkl_order_ends(connection) &&
-           (connection->let_in || server->options.auth_schemes.size == 0) && !zkl_connection_is_full(connection);
+           (connection->let_in || server->options.auth_schemes.size == 0) &&
+           !zkl_connection_is_full(connection);
 }
 
 static void take_ping(struct zkl_connection *connection, struct zkl_slice body)
@@ -72,7 +73,8 @@ static bool has_room(const struct zkl_connection *connection)
 static void scan(struct zkl_connection *connection)
 {
     struct zkl_read_ahead *ahead = &connection->read_ahead;
-    ahead->has_room = !ahead->peer_closed && (zkl_connection_is_full(connection) || take_pings(connection)) &&
+    ahead->has_room = !ahead->peer_closed &&
+                      (zkl_connection_is_full(connection) || take_pings(connection)) &&
                       has_room(connection);
 }
 
@@ -121,7 +123,8 @@ static uint32_t count_of(const struct zkl_list *list)
 int64_t zkl_read_ahead_deadline(const struct zkl_server *server)
 {
     bool is_idle = zkl_list_empty(&server->stopped) && zkl_list_empty(&server->blocked) &&
-                   zkl_list_empty(&server->rotation) && !zkl_pressure_has_waiters(&server->pressure);
+                   zkl_list_empty(&server->rotation) &&
+                   !zkl_pressure_has_waiters(&server->pressure);
     return is_idle ? ZKL_NEVER : server->read_ahead_ms;
 }
 

@@ -85,7 +85,8 @@ static uint64_t predict(const struct zkl_connection *connection, struct zkl_slic
         /* This blocks the connection. The limit on getEphemerals (own.c) relies on that, because it
          * charges a call only when it runs. */
         *extra += UNKNOWN_SIZE;
-        return size + (header.op == ZKL_OP_GET_EPHEMERALS ? zkl_owned_count(connection) * PATH_SIZE : 0);
+        return size +
+               (header.op == ZKL_OP_GET_EPHEMERALS ? zkl_owned_count(connection) * PATH_SIZE : 0);
     }
 }
 

@@ -14,7 +14,8 @@ static inline int32_t zkl_request_op(struct zkl_slice body)
 /* The number of ephemeral nodes of the connection's session. */
 static inline uint64_t zkl_owned_count(const struct zkl_connection *connection)
 {
-    const struct zkl_owner *owner = zkl_tree_owner(&connection->server->tree, connection->session_id);
+    const struct zkl_owner *owner = zkl_tree_owner(&connection->server->tree,
+                                                   connection->session_id);
     return owner != NULL ? owner->count : 0;
 }
 

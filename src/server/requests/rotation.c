@@ -86,7 +86,8 @@ bool zkl_server_serve_next(struct zkl_server *server, struct zkl_clock clock)
     struct zkl_work *work = &server->work;
     if (!has_clients_to_serve(server)) return false;
     /* The budget runs on between the calls of one turn. */
-    if (server->rotation_budget.turn != work->turn) zkl_budget_begin(work, &server->rotation_budget);
+    if (server->rotation_budget.turn != work->turn)
+        zkl_budget_begin(work, &server->rotation_budget);
     zkl_work_report(work);
     if (zkl_budget_is_spent(work, &server->rotation_budget, ROTATION_US)) return false;
     server->clock = clock;

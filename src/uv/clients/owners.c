@@ -293,7 +293,8 @@ static void end_sessions(struct zkl_owners *owners, struct zkl_process *owner,
 
 static bool is_delayed(const struct zkl_process *owner)
 {
-    for (struct zkl_list *link = owner->sessions.next; link != &owner->sessions; link = link->next) {
+    for (struct zkl_list *link = owner->sessions.next; link != &owner->sessions;
+         link = link->next) {
         int64_t id = ZKL_LIST_ELEMENT(link, struct owned, link)->session_id;
         if (zkl_server_delays(owner->all->server, id)) return true;
     }
