@@ -1,5 +1,6 @@
 """The servers that are measured, each in a process of its own on loopback with its data in a
 directory that goes with it, and what all comparisons share: rounds, medians, tables."""
+import collections
 import concurrent.futures
 import ctypes
 import http.client
@@ -67,10 +68,18 @@ def alternate(names, rounds, measure):
             for name, all_rounds in results.items()}
 
 
+RECENT_PORTS = collections.deque(maxlen=100)
+
+
 def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+    """The kernel may offer a port again that no server has bound yet."""
+    while True:
+        with socket.socket() as probe:
+            probe.bind(("127.0.0.1", 0))
+            port = probe.getsockname()[1]
+        if port not in RECENT_PORTS:
+            RECENT_PORTS.append(port)
+            return port
 
 
 def print_table(title, header, rows):
