@@ -47,6 +47,13 @@ void zkl_account_init(struct zkl_account *account, const struct zkl_allocator *o
     *account = (struct zkl_account) { .hook = { count, account }, .outer = *outer };
 }
 
+const char *zkl_server_shortage(struct zkl_server *server)
+{
+    const char *refusal = server->refusal;
+    server->refusal = NULL;
+    return refusal != NULL ? refusal : "out of memory";
+}
+
 /* The cache is in no account, so that a listing never causes another request to be refused. */
 void zkl_memory_limit_children_cache(struct zkl_server *server)
 {

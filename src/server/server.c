@@ -189,13 +189,6 @@ void zkl_server_free(struct zkl_server *server)
 
 /* --- what can be asked -------------------------------------------------------- */
 
-const char *zkl_server_shortage(struct zkl_server *server)
-{
-    const char *refusal = server->refusal;
-    server->refusal = NULL;
-    return refusal != NULL ? refusal : "out of memory";
-}
-
 struct zkl_work *zkl_server_work(struct zkl_server *server)
 {
     return &server->work;

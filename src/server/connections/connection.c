@@ -268,11 +268,6 @@ enum zkl_ending zkl_connection_ending(const struct zkl_connection *connection)
 
 /* --- output ------------------------------------------------------------------- */
 
-size_t zkl_connection_waiting(const struct zkl_connection *connection)
-{
-    return zkl_buffer_size(&connection->shown) + zkl_buffer_size(&connection->output);
-}
-
 /* One commit can bring more events than may wait, before anybody could read the first. */
 static bool may_burst(struct zkl_connection *connection, size_t size)
 {

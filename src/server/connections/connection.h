@@ -148,7 +148,10 @@ void zkl_connection_commit(struct zkl_connection *connection, size_t size);
 void zkl_connection_wrote(struct zkl_connection *connection, size_t size);
 void zkl_connection_show(struct zkl_connection *connection);
 /* Output that waits. */
-size_t zkl_connection_waiting(const struct zkl_connection *connection);
+static inline size_t zkl_connection_waiting(const struct zkl_connection *connection)
+{
+    return zkl_buffer_size(&connection->shown) + zkl_buffer_size(&connection->output);
+}
 /* Tells the driver when reading is to stop or to go on. */
 void zkl_connection_update(struct zkl_connection *connection);
 /* Whether frames are taken from it now. */

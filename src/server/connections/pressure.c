@@ -2,12 +2,8 @@
 #include "server/connections/connection.h"
 
 enum {
-    SMALL_SIZE = 64 * 1024,
-    TINY_SIZE = 2 * 1024,           /* takes its place while memory is short */
-    BACKLOG_MAX = 32 * 1024 * 1024, /* of all output, with or without a memory limit */
-    CHECK_MS = 100,
-    PATIENCE_MS = 5000, /* of pressure, before a client is disconnected */
-    STALL_MS = 1000     /* in which a client has to move SMALL_SIZE bytes */
+    TINY_SIZE = 2 * 1024,          /* takes the place of ZKL_SMALL_SIZE while memory is short */
+    BACKLOG_MAX = 32 * 1024 * 1024 /* of all output, with or without a memory limit */
 };
 
 void zkl_pressure_init(struct zkl_pressure *pressure)
@@ -26,7 +22,7 @@ void zkl_pressure_forget(const struct zkl_connection *connection)
 
 size_t zkl_server_feed_size(const struct zkl_server *server)
 {
-    return zkl_memory_is_short(server) ? TINY_SIZE : SMALL_SIZE;
+    return zkl_memory_is_short(server) ? TINY_SIZE : ZKL_SMALL_SIZE;
 }
 
 static bool is_large(const struct zkl_server *server, uint64_t size)
@@ -40,8 +36,9 @@ static bool is_backed_up(const struct zkl_connection *connection)
 {
     const struct zkl_server *server = connection->server;
     size_t waiting = zkl_connection_waiting(connection);
-    return waiting > TINY_SIZE && ((waiting > SMALL_SIZE && server->output_bytes > BACKLOG_MAX) ||
-                                   zkl_memory_is_short(server));
+    return waiting > TINY_SIZE &&
+           ((waiting > ZKL_SMALL_SIZE && server->output_bytes > BACKLOG_MAX) ||
+            zkl_memory_is_short(server));
 }
 
 bool zkl_connection_is_full(const struct zkl_connection *connection)
@@ -53,7 +50,7 @@ bool zkl_pressure_refuses_output(const struct zkl_connection *connection)
 {
     const struct zkl_server *server = connection->server;
     size_t size = zkl_buffer_size(&connection->output);
-    return size > SMALL_SIZE && zkl_memory_is_exceeded(server) &&
+    return size > ZKL_SMALL_SIZE && zkl_memory_is_exceeded(server) &&
            size > zkl_memory_fair_share(server);
 }
 
@@ -62,8 +59,8 @@ void zkl_pressure_note_event(struct zkl_connection *connection)
 {
     struct zkl_server *server = connection->server;
     if (is_backed_up(connection) &&
-        (uint32_t)server->clock.now_ms - connection->flow.sent_ms < STALL_MS) {
-        server->pressure.congested_until_ms = server->clock.now_ms + CHECK_MS;
+        (uint32_t)server->clock.now_ms - connection->flow.sent_ms < ZKL_CLIENT_STALL_MS) {
+        server->pressure.congested_until_ms = server->clock.now_ms + ZKL_PRESSURE_CHECK_MS;
     }
 }
 
@@ -77,8 +74,8 @@ bool zkl_pressure_is_congested(const struct zkl_server *server)
 /* The input of one that waits for room again is freed only after it has had that room. */
 static bool holds_much(const struct zkl_connection *connection)
 {
-    return (connection->input.capacity > 2 * SMALL_SIZE && connection->flow.needed == 0) ||
-           zkl_connection_waiting(connection) + connection->reserved > SMALL_SIZE;
+    return (connection->input.capacity > 2 * ZKL_SMALL_SIZE && connection->flow.needed == 0) ||
+           zkl_connection_waiting(connection) + connection->reserved > ZKL_SMALL_SIZE;
 }
 
 static bool can_admit(const struct zkl_server *server, const struct zkl_room_queue *queue,
@@ -145,57 +142,4 @@ struct zkl_connection *zkl_pressure_next(struct zkl_server *server)
     zkl_list_remove(&first->resting);
     first->flow.needed = 0;
     return server->pressure.admitted = first;
-}
-
-/* --- clients that do not move ------------------------------------------------------ */
-
-static bool is_present(const struct zkl_server *server)
-{
-    return zkl_pressure_has_waiters(&server->pressure) || zkl_memory_is_exceeded(server);
-}
-
-/* Whether it holds memory until its client reads a reply or completes a request. */
-static bool waits_for_client(const struct zkl_connection *connection)
-{
-    return zkl_buffer_size(&connection->shown) > 0 ||
-           (zkl_buffer_size(&connection->input) > 0 && zkl_connection_takes(connection));
-}
-
-static void check(struct zkl_connection *connection)
-{
-    struct zkl_flow *flow = &connection->flow;
-    const struct zkl_server *server = connection->server;
-    if (!waits_for_client(connection) || flow->moved >= SMALL_SIZE) {
-        flow->moved = flow->stalls = 0;
-    } else if (flow->stalls < STALL_MS / CHECK_MS) {
-        flow->stalls++;
-    } else if (server->clock.now_ms - server->pressure.since_ms >= PATIENCE_MS &&
-               connection->ending != ZKL_CLOSE_AT_ONCE) {
-        zkl_connection_starve(connection, "connections" ZKL_SHARE_IS_USED_UP
-                                          ", and this client has stalled in a request or reply");
-    }
-}
-
-void zkl_pressure_tick(struct zkl_server *server)
-{
-    struct zkl_pressure *pressure = &server->pressure;
-    int64_t now_ms = server->clock.now_ms;
-    if (now_ms < zkl_pressure_deadline(server)) return;
-    pressure->check_ms = now_ms + CHECK_MS;
-    if (!is_present(server)) {
-        pressure->since_ms = ZKL_NEVER;
-        return;
-    }
-    if (pressure->since_ms == ZKL_NEVER) pressure->since_ms = now_ms;
-    if (now_ms - pressure->since_ms >= STALL_MS) zkl_memory_warn_of_delay(server, "connections");
-    struct zkl_list *all = &server->connections;
-    for (struct zkl_list *link = all->next; link != all; link = link->next) {
-        check(ZKL_LIST_ELEMENT(link, struct zkl_connection, link));
-    }
-}
-
-int64_t zkl_pressure_deadline(const struct zkl_server *server)
-{
-    const struct zkl_pressure *pressure = &server->pressure;
-    return pressure->since_ms != ZKL_NEVER || is_present(server) ? pressure->check_ms : ZKL_NEVER;
 }

@@ -10,6 +10,10 @@
 #include "base/list.h"
 #include "zklua/server.h"
 
+#define ZKL_SMALL_SIZE (64 * 1024) /* of a request or reply that does not wait */
+#define ZKL_PRESSURE_CHECK_MS 100
+#define ZKL_CLIENT_STALL_MS 1000 /* in which a client has to move ZKL_SMALL_SIZE bytes */
+
 enum zkl_direction { ZKL_REPLIES, ZKL_REQUESTS, ZKL_DIRECTIONS };
 
 struct zkl_room_queue {
@@ -62,7 +66,7 @@ void zkl_pressure_note_event(struct zkl_connection *connection);
 /* While it is, each client has only one write in flight, and sessions expire more slowly. */
 bool zkl_pressure_is_congested(const struct zkl_server *server);
 
-/* Disconnects the clients that keep others waiting. */
+/* stalls.c: disconnects the clients that keep others waiting. */
 void zkl_pressure_tick(struct zkl_server *server);
 int64_t zkl_pressure_deadline(const struct zkl_server *server);
 
