@@ -71,17 +71,19 @@ bool zkl_pressure_is_congested(const struct zkl_server *server)
 
 /* --- waiting for room ----------------------------------------------------------- */
 
-/* The input of one that waits for room again is freed only after it has had that room. */
-static bool holds_much(const struct zkl_connection *connection)
+/* Input is not freed while its connection waits for room for its next request, so it does not count then. */
+static bool holds_much(const struct zkl_connection *connection, bool is_for_requests)
 {
-    return (connection->input.capacity > 2 * ZKL_SMALL_SIZE && connection->flow.needed == 0) ||
-           zkl_connection_waiting(connection) + connection->reserved > ZKL_SMALL_SIZE;
+    if (!is_for_requests)
+        return zkl_connection_waiting(connection) + connection->reserved > ZKL_SMALL_SIZE;
+    return connection->input.capacity > 2 * ZKL_SMALL_SIZE && !connection->flow.waits_to_send;
 }
 
 static bool can_admit(const struct zkl_server *server, const struct zkl_room_queue *queue,
                       uint64_t size)
 {
-    return queue->overdrawn == NULL || !holds_much(queue->overdrawn) ||
+    bool is_for_requests = queue == &server->pressure.queues[ZKL_REQUESTS];
+    return queue->overdrawn == NULL || !holds_much(queue->overdrawn, is_for_requests) ||
            zkl_memory_has_room(server, size);
 }
 
@@ -120,6 +122,7 @@ bool zkl_pressure_admits(struct zkl_connection *connection, enum zkl_direction d
         return true;
     }
     connection->flow.needed = size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
+    connection->flow.waits_to_send = direction == ZKL_REQUESTS;
     zkl_list_push(&queue->waiting, &connection->resting);
     return false;
 }
@@ -140,6 +143,6 @@ struct zkl_connection *zkl_pressure_next(struct zkl_server *server)
     if (first == NULL) return NULL;
     admit(first, queue, first->flow.needed);
     zkl_list_remove(&first->resting);
-    first->flow.needed = 0;
+    first->flow.waits_to_send = false;
     return server->pressure.admitted = first;
 }

@@ -307,8 +307,10 @@ static size_t lacks(const struct zkl_connection *connection)
 static void make_room_for_frame(struct zkl_connection *connection)
 {
     struct zkl_buffer *input = &connection->input;
-    if (connection->server->options.memory_max == 0 || connection->phase != ZKL_CONNECTION_OPEN ||
-        zkl_buffer_size(input) < zkl_server_feed_size(connection->server) ||
+    if (connection->server->options.memory_max == 0 || zkl_buffer_size(input) == 0) return;
+    bool is_admitted = connection == connection->server->pressure.admitted;
+    size_t least = is_admitted ? LENGTH_SIZE : zkl_server_feed_size(connection->server);
+    if (connection->phase != ZKL_CONNECTION_OPEN || zkl_buffer_size(input) < least ||
         !zkl_connection_takes(connection)) {
         return;
     }
