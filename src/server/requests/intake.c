@@ -44,6 +44,15 @@ static void forward_write(struct zkl_connection *connection, struct zkl_request_
     }
 }
 
+static void count_events(struct zkl_server *server, struct zkl_proposal *proposal)
+{
+    for (size_t i = 0; i < proposal->change_count; i++) {
+        struct zkl_slice path = proposal->changes[i].txn.path;
+        if (path.size > 0) proposal->events += zkl_watches_reach(&server->watches, path);
+    }
+    server->prep.events += proposal->events;
+}
+
 static void take_write(struct zkl_connection *connection, struct zkl_request_header header,
                        struct zkl_reader *reader)
 {
@@ -64,9 +73,10 @@ static void take_write(struct zkl_connection *connection, struct zkl_request_hea
         status = zkl_request_prepare(server, &asker, &request, &code);
     }
     if (status == ZKL_OK) {
+        struct zkl_proposal *proposal = ZKL_LIST_ELEMENT(server->prep.proposals.previous,
+                                                         struct zkl_proposal, link);
+        count_events(server, proposal);
         if (zkl_audits(&server->options)) {
-            struct zkl_proposal *proposal = ZKL_LIST_ELEMENT(server->prep.proposals.previous,
-                                                             struct zkl_proposal, link);
             zkl_audit_asked(server, proposal, asker.identities, reader->failed ? NULL : &request);
         }
         zkl_connection_asks(connection);

@@ -31,6 +31,7 @@ void zkl_intake_early(struct zkl_server *server);
 void zkl_intake_confirmed(struct zkl_server *server);
 
 /* rotation.c. The first three are called while server->client_budget runs. */
+#define ZKL_CLIENTS_US 2000                /* of each turn, for requests as they arrive */
 #define ZKL_ROTATION_ALLOWANCE (16 * 1024) /* bytes of small requests and their replies at a time */
 /* Whether there is time for this request, or else `*allowance` covers it. false: the connection waits
  * in the rotation. */

@@ -153,11 +153,6 @@ static int queue(struct zkl_preparing *p)
     seal(p);
     zkl_sizes_note(&p->server->tally.proposals, (int64_t)proposal->payload_size);
     if (proposal->change_count > 0) read_changes(proposal);
-    for (size_t i = 0; i < proposal->change_count; i++) {
-        struct zkl_slice path = proposal->changes[i].txn.path;
-        if (path.size > 0) proposal->events += zkl_watches_reach(&p->server->watches, path);
-    }
-    prep->events += proposal->events;
     zkl_proposal_log(p->server, proposal);
     zkl_proposal_join(prep, proposal);
     prep->digest = proposal->digest;

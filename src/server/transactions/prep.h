@@ -38,7 +38,7 @@ struct zkl_proposal {
     bool shown;                  /* next_txn has given it */
     bool learned;                /* judged elsewhere: it has `logged` instead of `digest` */
     bool delays_sync;            /* a learner's sync request waits for its commit */
-    uint64_t events;             /* that it will probably cause here; 0 if it was learned */
+    uint64_t events; /* that it will probably cause here; 0 unless a client here asked */
     struct zkl_txn_digest logged;
 
     int32_t op;                  /* of the request: enum zkl_op; createSession, closeSession too */
