@@ -403,8 +403,9 @@ function Member:start()
   set_clocks(self)
   self.core = self.system.server({
     log = true, id = self.id, history = self.history, secret = SECRET, tick_time = self.tick_time,
-    step_time_us = self.step_time_us, ttl_nodes = true, reconfig_enabled = self.reconfig, super_digest = self.super_digest,
+    ttl_nodes = true, reconfig_enabled = self.reconfig, super_digest = self.super_digest,
     container_interval = self.container_interval, session_timeout_min = self.session_timeout_min,
+    step_time_us = self.step_time_us,
   })
   self.new_tree = take_tree(self)
   self.disk:recover(self.core, self.new_tree)
