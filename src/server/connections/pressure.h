@@ -32,11 +32,11 @@ struct zkl_pressure {
 /* Of one connection. */
 struct zkl_flow {
     uint32_t moved; /* bytes in and out since a check last found it idle, or moving enough; wraps */
-    uint32_t sent_ms; /* when the driver last sent something; wraps */
-    uint32_t needed;  /* in a queue: the size of its request or reply */
-    uint8_t stalls;   /* checks since `moved` was reset */
+    uint32_t sent_ms;   /* when the driver last sent something; wraps */
+    uint32_t needed;    /* in a queue: the size of its request or reply */
+    uint8_t stalls;     /* checks since `moved` was reset */
     bool waits_to_send; /* it is in the queue of requests */
-    bool was_full;    /* since its output last had room */
+    bool was_full;      /* since its output last had room */
 };
 
 void zkl_pressure_init(struct zkl_pressure *pressure);

@@ -41,7 +41,8 @@ void zkl_pressure_tick(struct zkl_server *server)
         return;
     }
     if (pressure->since_ms == ZKL_NEVER) pressure->since_ms = now_ms;
-    if (now_ms - pressure->since_ms >= ZKL_CLIENT_STALL_MS) zkl_memory_warn_of_delay(server, "connections");
+    if (now_ms - pressure->since_ms >= ZKL_CLIENT_STALL_MS)
+        zkl_memory_warn_of_delay(server, "connections");
     struct zkl_list *all = &server->connections;
     for (struct zkl_list *link = all->next; link != all; link = link->next) {
         check(ZKL_LIST_ELEMENT(link, struct zkl_connection, link));
