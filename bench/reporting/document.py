@@ -4,8 +4,8 @@ import re
 import textwrap
 from typing import Any
 
-from estimates import Estimate, of_rounds
-from results import Figures, Part, Results, table
+from estimates import Estimate, of_rounds, printed, ratio
+from results import Part, Results, table
 
 NAMES = {"zklua": "zklua", "zklua-jit": "zklua on LuaJIT", "zklua-apart": "zklua, two sessions",
          "apache": "Apache ZooKeeper", "c_client": "Apache's C client", "kazoo": "kazoo", "curator": "Curator",
@@ -14,6 +14,7 @@ SERVERS = ["zklua", "apache"]
 CLIENTS = ["zklua", "zklua-jit", "c_client", "kazoo"]
 LOCKERS = ["zklua", "zklua-apart", "kazoo", "curator"]
 CONTENDERS = ["zklua", "kazoo", "curator"]
+QUEUES = ["zklua", "redis"]
 # The heading of each part's section, in the order of the page.
 HEADINGS = {"server": "Standalone server", "ensemble": "Ensemble of three", "footprint": "Memory and restart time",
             "bursts": "Bursts of load",
@@ -30,6 +31,7 @@ OTHERS = "Other benchmarks"  # edited in the page itself
 HEADLINES = {"get 1 100": "reads per second, 100 clients", "set 1 100": "durable writes per second, 100 clients",
              "set 1 leader": "writes per second in an ensemble of three, one at a time",
              "handoff 100": "lock hand-offs per second between sessions",
+             "backlog 100": "queue items per second, 100 workers with jobs of 0.1 s",
              "apache-follower-stopped lock": "a lock holder's pause when its Apache follower hangs, s"}
 # What each figure of a request benchmark is called, and whether more is better.
 FIGURES = {"rate": ("per second", True), "p50_us": ("p50 latency, µs", False), "p99_us": ("p99 latency, µs", False),
@@ -82,7 +84,7 @@ def link_to(heading: str) -> str:
 
 def floor_us(server: Part, operation: str) -> float:
     """The median time of an echo, and for a write also of an fdatasync."""
-    return sum(server.median("set 1 1", "floor", step + "_p50_us")
+    return sum(printed(cell(server, "set 1 1", "floor", step + "_p50_us"))
                for step in (["echo"] if operation == "get" else ["echo", "sync"]))
 
 
@@ -94,16 +96,14 @@ def recipe_cpu(recipes: Part, workload: dict[str, Any]) -> list[float]:
     return [recipes.median("%s %d" % (workload["name"], size), "zklua", "cpu_us") for size in workload["sizes"]]
 
 
-def contention_figures(part: Part, row: dict[str, Any], subject: str) -> Figures:
+def contention_cells(part: Part, row: dict[str, Any], subject: str) -> dict[str, str]:
     """The slowest call and the smallest share are the worst of all rounds. One process has no share."""
-    figures = {figure: part.median(row["name"], subject, figure) for figure in ("rate", "requests")}
-    figures["slowest_ms"] = max(part.values(row["name"], subject, "slowest_ms"))
+    cells = {figure: cell(part, row["name"], subject, figure) for figure in ("rate", "requests")}
+    cells["slowest_ms"] = rounded(max(part.values(row["name"], subject, "slowest_ms")))
     if row["processes"] > 1:
-        figures["share"] = min(part.values(row["name"], subject, "share"))
-    alone = part.median(row["base"], subject, "rate")
-    if alone:
-        figures["ratio"] = figures["rate"] / alone
-    return figures
+        cells["share"] = rounded(min(part.values(row["name"], subject, "share")))
+    cells["ratio"] = ratio(cells["rate"], cell(part, row["base"], subject, "rate"))
+    return cells
 
 
 def contention_table(part: Part, subjects: list[str]) -> str:
@@ -112,9 +112,8 @@ def contention_table(part: Part, subjects: list[str]) -> str:
     rows = []
     for row, subject in itertools.product(part.settings["rows"], subjects):
         if part.values(row["name"], subject, "rate"):
-            figures = contention_figures(part, row, subject)
-            rows.append([row["label"], NAMES.get(subject, subject), cell(part, row["name"], subject, "rate"),
-                         *(rounded(figures[figure]) if figure in figures else "-" for figure, _ in columns[1:])])
+            cells = contention_cells(part, row, subject)
+            rows.append([row["label"], NAMES.get(subject, subject), *(cells.get(figure, "-") for figure, _ in columns)])
     return table(["workload", "client", *(name for _, name in columns)], rows)
 
 
@@ -132,7 +131,8 @@ def fleet_table(part: Part, subjects: list[str]) -> str:
             rows.append([row["label"], str(count), NAMES.get(subject, subject),
                          *(cell(part, case, subject, figure) if figure in part.rounds[case][subject][0] else "-"
                            for figure in FLEET_FIGURES),
-                         "%s %s" % ("rate" if row["backlog"] else "delay", rounded(own / redis))
+                         "%s %s" % ("rate" if row["backlog"] else "delay", ratio(
+                             *(cell(part, case, one, fleet_figure(row)) for one in (subject, "redis"))))
                          if redis and subject != "redis" else "-"])
     return table(["workload", "workers", "client", *FLEET_FIGURES.values(), "ratio to Redis"], rows)
 
@@ -153,7 +153,7 @@ def burst_tables(part: Part, subjects: list[str]) -> list[str]:
             node, churned, restarted = (part.median(case, subject, figure)
                                         for figure in ("node_bytes", "churned_mib", "restarted_mib"))
             churns.append(["{:,.0f}".format(count), NAMES.get(subject, subject), "%.0f" % node, rounded(churned),
-                           rounded(restarted), "%.2f" % (churned / restarted)])
+                           rounded(restarted), ratio(rounded(churned), rounded(restarted))])
     return [table(header, rows) for header, rows in (
         (["burst", "server", *BURST_FIGURES.values(), *BURST_COUNTS], bursts),
         (["nodes", "server", "resident bytes per node, before the churn", "resident MiB after the churn",
@@ -182,10 +182,9 @@ def failover_table(part: Part, subjects: list[str]) -> str:
     rows = []
     for case, workload in itertools.product(part.settings["cases"], part.settings["workloads"]):
         name, elections = "%s %s" % (case["name"], workload), part.values(case["name"], "servers", "election_s")
-        own, *others = (longest_pause(part, name, subject) for subject in subjects)
+        own, *others = (pause(name, subject) for subject in subjects)
         rows.append([*fault_label(case), seconds(max(elections)) if elections else "-", WORKLOADS[workload],
-                     " / ".join(pause(name, subject) for subject in subjects),
-                     " / ".join(rounded(own / other) for other in others) or "-",
+                     " / ".join([own, *others]), " / ".join(ratio(own, other) for other in others) or "-",
                      " / ".join("%d" % sum(part.values(name, subject, "kept")) for subject in subjects)])
     names = [NAMES.get(subject, subject) for subject in subjects]
     return table(["servers", "fault", "new leader after, s", "calls", "longest pause, s (%s)" % " / ".join(names),
@@ -261,19 +260,20 @@ class Page:
 
     def headline(self, what: str, peer: str, own: Estimate, other: Estimate) -> None:
         self.headlines.append([what, own.with_spread(), other.with_spread(), NAMES[peer],
-                               str(own / other) if other.value else "-", link_to(self.heading)])
+                               ratio(own, other), link_to(self.heading)])
 
-    def judge(self, what: str, peer: str, own: float, other: float, more_is_better: bool) -> None:
-        """Every comparison of the page comes through here, so that none is missing from the list of losses."""
-        good, bad = (own, other) if more_is_better else (other, own)
+    def judge(self, what: str, peer: str, own: object, other: object, more_is_better: bool) -> None:
+        """Every comparison of the page comes through here, with its figures as they are printed, so that none is
+        missing from the list of losses."""
+        good, bad = map(printed, (own, other) if more_is_better else (other, own))
         if good < bad * MARGIN or good == bad:
             verdict = "level" if bad < good * MARGIN or good == bad else "behind"
-            self.behind.append([self.heading, what, NAMES[peer], rounded(own / other) if other else "-", verdict])
+            self.behind.append([self.heading, what, NAMES[peer], ratio(own, other), verdict])
 
-    def pair(self, part: Part, case: str, what: str, figure: str) -> list[Estimate]:
+    def pair(self, part: Part, case: str, what: str, figure: str) -> list[str]:
         """A figure of zklua's server and of Apache's."""
-        own, other = (estimate(part, case, subject, figure) for subject in SERVERS)
-        self.judge("%s: %s" % (what, FIGURES[figure][0]), "apache", own.value, other.value, FIGURES[figure][1])
+        own, other = (cell(part, case, subject, figure) for subject in SERVERS)
+        self.judge("%s: %s" % (what, FIGURES[figure][0]), "apache", own, other, FIGURES[figure][1])
         return [own, other]
 
     def requests(self, part: Part, kind: str, cases: dict[str, str]) -> None:
@@ -281,10 +281,9 @@ class Page:
         for case, label in cases.items():
             rate, p50, p99 = (self.pair(part, case, "%s, %s" % (kind, label), figure)
                               for figure in ("rate", "p50_us", "p99_us"))
-            rows.append([label, *(one.with_spread() for one in rate), str(rate[0] / rate[1]),
-                         *(" / ".join(rounded(one.value) for one in pair) for pair in (p50, p99))])
+            rows.append([label, *rate, ratio(*rate), " / ".join(p50), " / ".join(p99)])
             if case in HEADLINES:
-                self.headline(HEADLINES[case], "apache", *rate)
+                self.headline(HEADLINES[case], "apache", *(estimate(part, case, one, "rate") for one in SERVERS))
         self.blocks.append(table(["requests", "zklua, per second", "Apache, per second", "ratio",
                                   "p50, µs (zklua / Apache)", "p99, µs (zklua / Apache)"], rows))
 
@@ -293,8 +292,8 @@ class Page:
         judged = {"zklua": label, "zklua-apart": label + ", two sessions"}
         for own, peer, figure in itertools.product(judged, subjects, figures):
             if own in subjects and not peer.startswith("zklua"):
-                self.judge("%s: %s" % (judged[own], FIGURES[figure][0]), peer, part.median(case, own, figure),
-                           part.median(case, peer, figure), FIGURES[figure][1])
+                self.judge("%s: %s" % (judged[own], FIGURES[figure][0]), peer, cell(part, case, own, figure),
+                           cell(part, case, peer, figure), FIGURES[figure][1])
         return [[label, NAMES[subject], *(cell(part, case, subject, figure) for figure in figures)]
                 for subject in subjects]
 
@@ -313,7 +312,7 @@ class Page:
             figures and ratios.""".format(**versions))
         self.text("""Rates and the summary show their spread, such as ±10%: half the range from the lowest to the
             highest round. A figure from one round has none. Figures have at most two significant digits, and one
-            can be all that the spread supports. Ratios are zklua's figure divided by the peer's, before rounding.""")
+            can be all that the spread supports. Ratios are zklua's figure divided by the peer's, as printed.""")
 
     def summary(self) -> None:
         self.blocks += ["## " + SUMMARY,
@@ -340,7 +339,7 @@ class Page:
              for label, step in (("TCP echo of 100 bytes", "echo"), ("`fdatasync` of 512 bytes", "sync"))]))
         self.text(" ".join(
             "At the median, one %s takes %s times the floor on zklua and %s times on Apache ZooKeeper." % (
-                operation, *(rounded(part.median(operation + " 1 1", subject, "p50_us") / floor_us(part, operation))
+                operation, *(ratio(cell(part, operation + " 1 1", subject, "p50_us"), floor_us(part, operation))
                              for subject in SERVERS)) for operation in ("get", "set")))
         self.plot("latency", "latency of one request on zklua and Apache ZooKeeper, and the floor")
 
@@ -355,7 +354,7 @@ class Page:
                 server_label(operation, window, 1), "the leader" if role == "leader" else "a follower")
             for operation, window, role in part.settings["cases"]})
         own, other = (estimate(part, "failover", subject, "first_ms") for subject in SERVERS)
-        self.judge("ensemble: failover time", "apache", own.value, other.value, False)
+        self.judge("ensemble: failover time", "apache", own, other, False)
         self.text("""After the leader's process is killed, the milliseconds until a new session is accepted are %s on
             zklua and %s on Apache ZooKeeper. %s.
             """ % (own.with_spread(), other.with_spread(), method(part.settings["failovers"])))
@@ -371,8 +370,8 @@ class Page:
 
         def row(label: str, case: str, figure: str, divisor: float = 1) -> list[Estimate]:
             own, other = (estimate(part, case, subject, figure, divisor) for subject in SERVERS)
-            self.judge(label, "apache", own.value, other.value, False)
-            rows.append([label, str(own), str(other), str(own / other) if other.value else "-"])
+            self.judge(label, "apache", own, other, False)
+            rows.append([label, str(own), str(other), ratio(own, other)])
             return [own, other]
 
         nodes, sessions = part.settings["nodes"], part.settings["sessions"]
@@ -439,7 +438,7 @@ class Page:
         self.blocks.append(contention_table(part, CONTENDERS))
         for row, peer in itertools.product(part.settings["rows"], CONTENDERS[1:]):
             if part.values(row["name"], peer, "rate"):
-                own, other = (contention_figures(part, row, subject) for subject in ("zklua", peer))
+                own, other = (contention_cells(part, row, subject) for subject in ("zklua", peer))
                 for figure, (name, more_is_better) in CONTENTION_FIGURES.items():
                     if figure in own:
                         self.judge("%s: %s" % (row["label"], name), peer, own[figure], other[figure], more_is_better)
@@ -460,7 +459,7 @@ class Page:
             finished = [all(part.values(row["name"], subject, "finished")) for subject in SERVERS]
             for figure in ["wait_s", "burst_s", "peak_mib", *BURST_COUNTS]:
                 own, other = (max(part.values(row["name"], subject, figure)) if figure in BURST_COUNTS
-                              else part.median(row["name"], subject, figure) for subject in SERVERS)
+                              else printed(cell(part, row["name"], subject, figure)) for subject in SERVERS)
                 what = "%s: %s" % (row["label"], BURST_FIGURES.get(figure, figure))
                 if figure == "burst_s" and not all(finished):
                     if not finished[0]:
@@ -480,15 +479,17 @@ class Page:
             Redis {redis}.""".format(hardware(part), **part.versions))
         self.blocks += [table(["workload", "puts per second", "backlog", "items due tomorrow", "time of a job, s"], [
             [row["label"], *(rounded(row[key]) for key in ("rate", "backlog", "delayed", "job_s"))]
-            for row in part.settings["rows"]]), fleet_table(part, ["zklua", "redis"])]
+            for row in part.settings["rows"]]), fleet_table(part, QUEUES)]
         self.text("""The ratio compares the rate if there is a backlog, and otherwise the median delay. Only that figure
             appears in %s.""" % link_to(NOT_AHEAD))
         for row, count in itertools.product(part.settings["rows"], part.settings["workers"]):
-            figure = fleet_figure(row)
-            own, redis = (part.find("%s %d" % (row["name"], count), one, figure) for one in ("zklua", "redis"))
-            if own and redis:
+            case, figure = "%s %d" % (row["name"], count), fleet_figure(row)
+            if all(part.find(case, one, figure) for one in QUEUES):
+                own, redis = (cell(part, case, one, figure) for one in QUEUES)
                 self.judge("%s, %d worker%s: %s" % (row["label"], count, "s" * (count > 1), FLEET_FIGURES[figure]),
                            "redis", own, redis, figure == "rate")
+                if case in HEADLINES:
+                    self.headline(HEADLINES[case], "redis", *(estimate(part, case, one, figure) for one in QUEUES))
 
     def failover(self) -> None:
         part = self.results["failover"]
@@ -518,8 +519,8 @@ class Page:
         labels = {"%s %s" % (case["name"], workload): "%s servers, %s, %s" % (*fault_label(case), WORKLOADS[workload])
                   for case in part.settings["cases"] for workload in part.settings["workloads"]}
         for (case, label), peer in itertools.product(labels.items(), CONTENDERS[1:]):
-            self.judge(label + ": longest pause, s", peer, longest_pause(part, case, "zklua"),
-                       longest_pause(part, case, peer), False)
+            self.judge(label + ": longest pause, s", peer, seconds(longest_pause(part, case, "zklua")),
+                       seconds(longest_pause(part, case, peer)), False)
         for case in HEADLINES.keys() & labels.keys():
             self.headline(HEADLINES[case], "curator", *(
                 of_rounds(part.values(case, subject, "pause_s"), longest_pause(part, case, subject))
@@ -545,13 +546,13 @@ class Page:
             """ % method(part.settings["rounds"]))
         rows = []
         for workload in part.settings["workloads"]:
-            small, large = recipe_cpu(part, workload)
+            small, large = map(rounded, recipe_cpu(part, workload))
             heaps = [part.median("%s %d" % (workload["name"], size), "zklua", "memory_kb") / 1024
                      for size in workload["sizes"]]
             rows.append([title_of(workload), "{:,} / {:,}".format(*workload["sizes"]),
-                         "%s / %s" % (rounded(small), rounded(large)), "%.1f" % (large / small),
+                         "%s / %s" % (small, large), ratio(large, small),
                          " / ".join(map(rounded, heaps))])
-            if large > small * GROWTH_MAX:
+            if printed(large) > printed(small) * GROWTH_MAX:
                 self.growing.append("* " + title_of(workload))
         self.blocks.append(table(["workload", "sizes", "CPU, µs", "growth", "Lua heap, MiB"], rows))
 

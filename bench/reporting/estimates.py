@@ -23,10 +23,6 @@ class Estimate:
             digits = min(max(certain + 1, 1), DIGITS_MAX)
         return number(float("%.*g" % (digits, self.value)))
 
-    def __truediv__(self, other: "Estimate") -> "Estimate":
-        spreads = [one.spread for one in (self, other) if one.spread is not None]
-        return Estimate(self.value / other.value, math.hypot(*spreads) if spreads else None)
-
     def with_spread(self) -> str:
         if self.spread is None:
             return str(self)
@@ -39,3 +35,13 @@ def of_rounds(values: Sequence[float], value: Optional[float] = None) -> Estimat
     """The estimate is the median, unless `value` is given."""
     value = statistics.median(values) if value is None else value
     return Estimate(value, (max(values) - min(values)) / 2 / value if len(values) > 1 and value else None, values)
+
+
+def printed(figure: object) -> float:
+    """The number that a reader sees in a figure or a cell, which may have a spread or start with ">"."""
+    return float(str(figure).split()[0].lstrip(">").replace(",", ""))
+
+
+def ratio(own: object, other: object) -> str:
+    """Divides two figures as they are printed, so that a reader gets the same result."""
+    return str(Estimate(printed(own) / printed(other))) if printed(other) else "-"

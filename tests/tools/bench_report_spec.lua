@@ -108,7 +108,7 @@ describe("bench/report --saved #once", function()
     end
     local result = report()
     assert.equal(0, result.code, result.stderr)
-    has(result.page, "| set, one at a time | 1,200 ±41% | 500 | 2.5 | 100 / 200 | 100 / 200 |")
+    has(result.page, "| set, one at a time | 1,200 ±41% | 500 | 2.4 | 100 / 200 | 100 / 200 |")
     has(result.page, "one set takes 2 times the floor on zklua and 4 times on Apache ZooKeeper")
     has(result.page, "2 CPUs (Z80)")
     has(result.page, "Apache ZooKeeper 3.9.3")
@@ -119,12 +119,12 @@ describe("bench/report --saved #once", function()
   end)
 
   for _, case in ipairs({
-    { rates = { 39712 }, cells = "40,000 | 500 | 79" },
-    { rates = { 4500, 4560, 4590 }, cells = "4,600 ±1% | 500 | 9.1" },
-    { rates = { 2760, 4560, 6360 }, cells = "5,000 ±40% | 500 | 9" },
+    { rates = { 39712 }, cells = "40,000 | 500 | 80" },
+    { rates = { 4500, 4560, 4590 }, cells = "4,600 ±1% | 500 | 9.2" },
+    { rates = { 2760, 4560, 6360 }, cells = "5,000 ±40% | 500 | 10" },
     { rates = { 15, 21, 250 }, cells = "20 (15 to 250) | 500 | 0.04" },
   }) do
-    it("prints no more digits than the spread supports: " .. case.cells, function()
+    it("prints the digits that the spread supports, and their ratio: " .. case.cells, function()
       local rounds = results.ensemble.rounds["set 1 leader"].zklua
       for i, rate in ipairs(case.rates) do
         rounds[i] = { rate = rate, p50_us = 100, p99_us = 100 }
@@ -132,6 +132,18 @@ describe("bench/report --saved #once", function()
       has(report().page, "| set, one at a time, at the leader | " .. case.cells .. " |")
     end)
   end
+
+  it("gives a comparison the ratio of its printed figures in its section, the summary and the losses", function()
+    local fleet, pauses = results.fleet.rounds["backlog 100"], results.failover.rounds["apache-leader-stopped read"]
+    fleet.zklua[1].rate, fleet.redis[1].rate = 754, 986
+    pauses.zklua[1].pause_s, pauses.kazoo[1].pause_s = 0.26, 0.24
+    local page = report().page
+    has(page, "| queue items per second, 100 workers with jobs of 0.1 s | 750 | 990 | Redis | 0.76 |")
+    has(page, "| rate 0.76 |")
+    has(page, "| backlog, 100 workers: items per second | Redis | 0.76 | behind |")
+    has(page, "| 0.3 / 0.2 / 200 | 1.5 / 0.0015 |")
+    has(page, "leader stopped, reads: longest pause, s | kazoo | 1.5 | behind |")
+  end)
 
   it("starts with a summary, and keeps the section that is edited by hand", function()
     local page = report().page
@@ -145,13 +157,13 @@ describe("bench/report --saved #once", function()
 
   it("lists what is behind a peer, level with it, or grows with size", function()
     results.locks.rounds["handoff 1000"].curator[1].rate = 2000
-    results.server.rounds["get 1 1"].apache[1].p99_us = 105
+    results.server.rounds["get 1 1"].apache[1].p99_us = 98
     results.recipes.rounds["lock 20"].zklua[1].cpu_us = 300
     local result = report()
     has(result.stdout, "| Take a lock; CPU at the large size / the small | 1 | 3 |")
     local section = result.page:match("\n## Where zklua is not ahead\n(.*)")
     has(section, "|---| "
-      .. "| Standalone server | standalone, get, one at a time: p99 latency, µs | Apache ZooKeeper | 0.95 | level | "
+      .. "| Standalone server | standalone, get, one at a time: p99 latency, µs | Apache ZooKeeper | 1 | level | "
       .. "| Locks | hand-offs, 1,000 waiters: per second | Curator | 0.5 | behind | "
       .. "| Locks | hand-offs, 1,000 waiters, two sessions: per second | Curator | 0.5 | behind | These operations")
     has(section, "* take a lock")
@@ -235,7 +247,7 @@ describe("bench/report --saved #once", function()
     has(page, "| 2 clients | Apache ZooKeeper | 200 | - | 200 |")
     has(page, "| 2 clients: time of the burst, s | Apache ZooKeeper | - | not finished |")
     has(page, "| 2 clients: elections | Apache ZooKeeper | 2 | behind |")
-    has(page, "| 10 | zklua | 100 | 120 | 100 | 1.25 |")
+    has(page, "| 10 | zklua | 100 | 120 | 100 | 1.2 |")
   end)
 
   describe("with results for one part only", function()
