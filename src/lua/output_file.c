@@ -3,7 +3,10 @@
  * A regular file is written under a temporary name and replaced only when the new content is
  * complete; its mode, owner and ACL are kept. Symbolic links are followed. A file that a rename
  * would change (hard links, an owner we cannot give, a mount point, a read-only directory) is
- * overwritten from the complete temporary file. Devices, fifos and /dev/fd/N are written directly. */
+ * overwritten from the complete temporary file. Devices, fifos and /dev/fd/N are written directly.
+ *
+ * With `atomic`, only a rename that keeps the owner is accepted. Other hard links then keep the
+ * old content. */
 #define _POSIX_C_SOURCE 200809L
 #define _DARWIN_C_SOURCE /* O_NOFOLLOW */
 
@@ -33,6 +36,8 @@ struct output {
     int file;                 /* what `write` writes to; -1: closed */
     int in_place;             /* the old file, if `file` is to be copied into it; else -1 */
     bool is_stream;           /* `file` is the target itself */
+    bool is_atomic;           /* fail rather than write to the target, or change its owner */
+    const char *problem;      /* a better reason for the failure than errno, or NULL */
     char target[PATH_MAX];    /* the name without symbolic links at its end */
     char temporary[PATH_MAX]; /* the name of `file`; "": it has none */
 };
@@ -42,6 +47,12 @@ static bool fail(int reason)
 {
     errno = reason;
     return false;
+}
+
+static bool refuse(struct output *self, const char *problem)
+{
+    self->problem = problem;
+    return fail(EPERM);
 }
 
 /* --- finding the target ------------------------------------------------------------ */
@@ -178,12 +189,24 @@ static bool open_regular(struct output *self, const struct stat *old)
     return open_in_place(self);
 }
 
+static bool open_atomic(struct output *self, const struct stat *old)
+{
+    if (!S_ISREG(old->st_mode)) return refuse(self, "not a regular file");
+    if (is_planted(self->target, old))
+        return refuse(self, "another user owns it, in a directory that all users can write to");
+    if (!open_temporary(self, self->target, 0600)) return false;
+    if (take_attributes(self, old)) return true;
+    return errno == EPERM &&
+           refuse(self, "cannot keep its owner and group; run as that user and group, or as root");
+}
+
 static bool open_output(struct output *self, const char *name)
 {
     struct stat found;
     if (name[0] == '\0') return fail(ENOENT);
     if (!beside("", name, self->target) || !follow(self->target, &found)) return false;
     if (found.st_mode == 0) return open_temporary(self, self->target, 0666);
+    if (self->is_atomic) return open_atomic(self, &found);
     return S_ISREG(found.st_mode) ? open_regular(self, &found) : open_stream(self, &found);
 }
 
@@ -230,6 +253,8 @@ static bool commit(struct output *self)
         return true;
     }
     /* EBUSY: a mount point, as a single file in a container is. */
+    if (errno == EBUSY && self->is_atomic)
+        return refuse(self, "it is a mount point; mount its directory instead");
     return errno == EBUSY && open_in_place(self) && copy_in_place(self);
 }
 
@@ -248,7 +273,8 @@ static int failure(lua_State *L, struct output *self)
     int reason = errno;
     discard(self);
     lua_pushnil(L);
-    lua_pushstring(L, reason == EAGAIN ? "the fifo has no reader" : strerror(reason));
+    if (reason == EAGAIN) self->problem = "the fifo has no reader";
+    lua_pushstring(L, self->problem != NULL ? self->problem : strerror(reason));
     lua_pushboolean(L, reason == EAGAIN);
     return 3;
 }
@@ -298,8 +324,9 @@ int zkl_output_file(lua_State *L)
 {
     size_t size;
     const char *name = luaL_checklstring(L, 1, &size);
+    bool is_atomic = lua_toboolean(L, 2);
     struct output *self = zkl_new_userdata(L, sizeof *self);
-    *self = (struct output) { .file = -1, .in_place = -1 };
+    *self = (struct output) { .file = -1, .in_place = -1, .is_atomic = is_atomic };
     luaL_getmetatable(L, class);
     lua_setmetatable(L, -2);
     bool is_open = strlen(name) == size ? open_output(self, name) : fail(EINVAL);

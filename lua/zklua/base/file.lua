@@ -20,9 +20,10 @@ end
 --- core.output_file. Several processes may do so at a time.
 ---@param name string
 ---@param bytes string
+---@param atomic boolean|nil  as for core.output_file
 ---@return true|nil, string|nil problem
-function file.write(name, bytes)
-  local output, problem = core.output_file(name)
+function file.write(name, bytes, atomic)
+  local output, problem = core.output_file(name, atomic)
   local count
   if output then
     count, problem = output:write(bytes)
