@@ -2,6 +2,8 @@
 local hold = require "zklua.cli.verbs.hold.run"
 local json = require "zklua.cli.display.json"
 
+local M = {}
+
 -- Calls fn(data, stat) with the node's state, now and after each change, until fn returns a value.
 local function each_value(client, path, fn)
   local live, message, why = client:live(path)
@@ -45,7 +47,34 @@ local function each_subtree(client, path, fn)
   return nil, message, code
 end
 
-return hold.apart(function(sh, args, client, command)
+--- Runs COMMAND once. Returns a function that gives the result of `watch`, if that has to exit. Otherwise returns
+--- nil, and the message of a failed run.
+---@param sh zklua.Shell
+---@param args table
+---@param client zklua.Client
+---@param command table  see hold.apart
+---@param data string|nil
+---@param version integer|nil
+---@return function|nil exit, string|nil failure
+function M.run_command(sh, args, client, command, data, version)
+  local path = sh:path(args.path)
+  local result, trouble, status = hold.run(client, command, args.command, {
+    kind = "watch", path = path, input = data or "",
+    env = { ZKLUA_PATH = path, ZKLUA_VERSION = version and tostring(version) or "" },
+  })
+  if not result then
+    return function()
+      return hold.finish(sh, command, nil, trouble, status)
+    end
+  elseif result.stopped then -- perhaps when the command had just ended
+    return function()
+      return hold.finish(sh, command, { signal = result.signal or command.asked(), code = result.code })
+    end
+  end
+  return nil, result.code ~= 0 and ("%s: the command failed: %s"):format(path, hold.describe(result)) or nil
+end
+
+M.run = hold.apart(function(sh, args, client, command)
   local path = sh:path(args.path)
   local each = args.recursive and each_subtree or each_value
   local skip = not args.initial
@@ -54,24 +83,16 @@ return hold.apart(function(sh, args, client, command)
       skip = false
       return nil
     end
-    local result, trouble, status = hold.run(client, command, args.command, {
-      kind = "watch", path = path, input = data or "",
-      env = { ZKLUA_PATH = path, ZKLUA_VERSION = stat and tostring(stat.version) or "" },
-    })
-    if not result then
-      return function()
-        return hold.finish(sh, command, nil, trouble, status)
-      end
-    elseif result.stopped then -- perhaps when the command had just ended
-      return function()
-        return hold.finish(sh, command, { signal = result.signal or command.asked(), code = result.code })
-      end
-    elseif result.code ~= 0 then
-      sh:note(("%s: the command failed: %s"):format(path, hold.describe(result)))
+    local exit, failure = M.run_command(sh, args, client, command, data, stat and stat.version)
+    if failure then
+      sh:note(failure)
     end
+    return exit
   end)
   if ended then
     return ended()
   end
   return nil, problem, what
 end)
+
+return M

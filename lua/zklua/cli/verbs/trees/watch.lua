@@ -1,6 +1,7 @@
 local difference = require "zklua.cli.display.difference"
 local each_change = require "zklua.cli.verbs.hold.each_change"
 local hold = require "zklua.cli.verbs.hold.run"
+local output = require "zklua.cli.verbs.trees.watch.output"
 local recheck = require "zklua.client.recheck"
 local retry = require "zklua.contender.retry"
 local utf8 = require "zklua.cli.display.utf8"
@@ -127,7 +128,7 @@ local function watch_all(sh, client, path)
   return sh.runtime:sleep(0)
 end
 
-local SIGNS = { created = "+", deleted = "-", changed = "!", children = "/" }
+local SIGNS = { created = "+", deleted = "-", changed = "!", children = "/", written = ">" }
 
 local function is_line(data)
   return utf8.is_valid(data) and not data:find("\n.")
@@ -140,25 +141,27 @@ return {
   options = {
     { "-R --recursive", "watch the whole subtree" },
     { "-i --initial", "also run COMMAND once at startup" },
+    { "--output FILE", "keep the node's data in FILE, replacing it atomically; not with -R or -i" },
   },
   details = [[
 watch /app/config      + created, - deleted, ! data changed, / children changed
 watch --json -R /app   {"change":"changed","from":...,"path":...,"to":...}
 
-Press Ctrl-C to stop. Changes in quick succession may be merged, but the latest state is always
-reported. With -R, the whole subtree is kept in memory.
+Rapid changes may be merged, but the latest state is always reported. COMMAND receives the data on
+standard input, the path in ZKLUA_PATH, and the data version in ZKLUA_VERSION (empty if the node
+does not exist). Without --output, a failed run is reported and not retried.
 
-watch -i /app/config -- sh -c 'cat > app.conf && systemctl reload app'
+watch --output app.conf /app/config -- systemctl reload app
 
-COMMAND receives the data on standard input. ZKLUA_PATH is set to the node's path, and ZKLUA_VERSION
-to its data version (empty if the node does not exist). Changes that arrive while COMMAND runs cause
-one more run, with the latest data. If a run fails, the failure is reported, and the next change
-runs COMMAND again.
+--output waits for ZooKeeper, and leaves FILE alone while the node is missing or unreadable. COMMAND
+runs when FILE's content changes, and is retried until it succeeds. Until then, .FILE.pending exists
+beside FILE. Links are followed. If FILE's owner or mode cannot be kept, or FILE is a mount point,
+it is not replaced.
 
-watch -R -i /services -- sh -c 'cat > services.jsonl'
+watch -R -i /services -- wc -l
 
-With -R, COMMAND runs when any node of the subtree changes. Its standard input has one line of JSON
-for each node, sorted by path: {"data":...,"path":...}, with "data_base64" for binary data.]],
+With -R, the subtree is kept in memory. COMMAND receives one line of JSON for each node, sorted by
+path: {"data":...,"path":...}, with "data_base64" for binary data.]],
 
   status = function(words)
     for _, word in ipairs(words) do
@@ -169,10 +172,12 @@ for each node, sorted by path: {"data":...,"path":...}, with "data_base64" for b
   end,
 
   run = function(sh, args)
-    if args.initial and not args.command then
+    if args.output then
+      return output.run(sh, args)
+    elseif args.initial and not args.command then
       return nil, "watch: -i requires a command after --", "USAGE"
     elseif args.command then
-      return each_change(sh, args)
+      return each_change.run(sh, args)
     end
     local client, message, code = sh:client()
     if not client then
@@ -193,6 +198,8 @@ for each node, sorted by path: {"data":...,"path":...}, with "data_base64" for b
         parts[#parts + 1] = "-" .. visible.line(name)
       end
       return head .. " " .. table.concat(parts, " ")
+    elseif record.change == "written" then
+      return ("%s version %d written to %s"):format(head, record.version, visible.line(record.file))
     elseif record.change == "deleted" then
       return head
     elseif record.change == "changed" and is_line(record.from) and is_line(record.to) then

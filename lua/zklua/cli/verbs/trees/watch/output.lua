@@ -1,0 +1,178 @@
+--- `watch --output FILE`: keeps a file equal to a node's data, and runs COMMAND after each replacement.
+---
+--- A background task follows the node. The main task writes and runs COMMAND, so its retries need no server.
+local each_change = require "zklua.cli.verbs.hold.each_change"
+local file = require "zklua.base.file"
+local hold = require "zklua.cli.verbs.hold.run"
+local home = require "zklua.cli.shell.home"
+local retry = require "zklua.contender.retry"
+local targets = require "zklua.cli.verbs.trees.watch.target"
+
+local unpack = table.unpack or unpack
+
+local RETRY_FIRST, RETRY_MAX = 1, 60 -- seconds until a failed write or COMMAND is retried; the delay doubles
+local READ_RETRY = 1 -- seconds between attempts at the first read
+local UNREADABLE = { NOAUTH = true, TOOLARGE = true }
+
+---@class zklua.watch.Output
+---@field sh zklua.Shell
+---@field client zklua.Client
+---@field path string
+---@field target zklua.watch.Target
+---@field changed zklua.Event  set when the node changes, and with `ended`
+---@field live zklua.Live|nil  nil until the first read has succeeded
+---@field ended { message: string, code: string }|nil  why the node can no longer be followed
+---@field version integer|nil  the data version that the file contains, if known
+local Output = {}
+Output.__index = Output
+
+local M = {}
+
+--- Sets `changed` at each change of the node, until an error that waiting cannot fix.
+---@return nil, string message, string code
+function Output:follow()
+  local client, reported = self.client, nil
+  while not self.live do
+    local live, message, code = client:live(self.path, { deadline = client:never() })
+    if not live then
+      if not UNREADABLE[code] and not retry.passes(client, code) then
+        return nil, message, code
+      elseif code ~= reported then
+        reported = code
+        self.sh:note(message .. "; retrying", true)
+      end
+      message, code = select(2, client.runtime:sleep(READ_RETRY))
+      if code then
+        return nil, message, code
+      end
+    end
+    self.live = live
+  end
+  return self.live:each(function(data)
+    if not data then
+      self.sh:note(("%s does not exist; leaving %s unchanged"):format(self.path, self.target.name))
+    end
+    self.changed:set()
+  end)
+end
+
+--- Replaces the file if the node is readable and its data differs.
+---@return string|nil failure
+function Output:write()
+  local live, target = self.live, self.target
+  if not live or not live.exists or live.error then
+    return nil
+  end
+  local data, version = live.data, live.stat.version
+  if not target:contains(data) then
+    local done, failure = target:replace(data)
+    if not done then
+      return failure
+    end
+    self.sh:emit({ path = self.path, change = "written", file = target.name, version = version })
+    self.sh:flush() -- before COMMAND prints
+  end
+  self.version = version
+end
+
+--- Updates the file and runs COMMAND until zklua is stopped. Returns the result of `watch`.
+---@param run_command fun(data: string|nil, version: integer|nil): function|nil, string|nil
+---@return true|nil, string|nil message, string|nil code
+function Output:update(run_command)
+  local target = self.target
+  -- A run that an earlier process has left waits briefly too, because the node may have newer data.
+  local delay = target.is_pending and RETRY_FIRST or nil
+  while true do
+    local has_changed, message, code = self.changed:wait(delay)
+    if code then
+      return nil, message, code
+    elseif self.ended then
+      return nil, self.ended.message, self.ended.code
+    end
+    local failures = { (self:write()) }
+    if target.is_pending then
+      local exit, failure = run_command(file.read(target.name), self.version)
+      if exit then
+        return exit()
+      elseif not failure then
+        target:clear_pending()
+      end
+      failures[#failures + 1] = failure
+    end
+    local is_unfinished = failures[1] or self.live and self.live.error -- a read that recovers need not be a change
+    delay = is_unfinished and (has_changed and RETRY_FIRST or math.min(2 * delay, RETRY_MAX)) or nil
+    for _, failure in ipairs(failures) do
+      self.sh:note(("%s; retrying in %d s"):format(failure, delay), true)
+    end
+  end
+end
+
+---@param sh zklua.Shell
+---@param args table
+---@param client zklua.Client
+---@param command table|nil  see hold.apart
+---@param target zklua.watch.Target
+---@return true|nil, string|nil message, string|nil code
+local function keep_file(sh, args, client, command, target)
+  local runtime = sh.runtime
+  local self = setmetatable({
+    sh = sh, client = client, path = sh:path(args.path), target = target, changed = runtime:event(),
+  }, Output)
+  local follower = runtime:spawn(function()
+    local _, message, code = self:follow()
+    self.ended = { message = message, code = code }
+    self.changed:set()
+  end)
+  local ok, message, code = self:update(function(data, version)
+    return each_change.run_command(sh, args, client, command, data, version)
+  end)
+  follower:cancel()
+  if self.live then
+    self.live:close()
+  end
+  return ok, message, code
+end
+
+local with_command = hold.apart(keep_file, hold.background_client)
+
+local function without_command(sh, args, target)
+  local is_shared = sh:has_more_lines() -- the console has a session already
+  local client, message, code = (is_shared and sh.client or hold.background_client)(sh)
+  if not client then
+    return nil, message, code
+  end
+  message, code = select(2, keep_file(sh, args, client, nil, target))
+  if not is_shared then
+    client:close()
+  end
+  return nil, message, code
+end
+
+---@param sh zklua.Shell
+---@param args table
+---@return true|nil, string|nil message, string|nil code
+function M.run(sh, args)
+  if args.recursive then
+    return nil, "watch: --output cannot be used with -R: a file holds the data of one node", "USAGE"
+  elseif args.initial then
+    return nil, "watch: --output cannot be used with -i: it always updates the file at startup", "USAGE"
+  elseif args.output == "" or args.output == "-" then
+    return nil, "watch: --output requires the name of a regular file", "USAGE"
+  elseif args.command and not args.command[1] then
+    return nil, "watch: missing the command to run after --", "USAGE"
+  end
+  local target, problem = targets.open(home(args.output), args.command ~= nil)
+  if not target then
+    return nil, problem, "USAGE"
+  elseif not args.command then
+    return without_command(sh, args, target)
+  end
+  -- The console passes these words to a new process, and makes each that equals PATH absolute. FILE may equal it.
+  sh.words = { "watch", "--output=" .. target.name, args.path, "--", unpack(args.command) }
+  if sh.json then
+    table.insert(sh.words, 2, "--json")
+  end
+  return with_command(sh, args, target)
+end
+
+return M

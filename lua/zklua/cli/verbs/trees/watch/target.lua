@@ -1,0 +1,89 @@
+--- The FILE of `watch --output`, and whether its content still needs a successful run of COMMAND.
+---
+--- An empty marker file records that need. It is created before FILE is replaced and removed after COMMAND has
+--- succeeded, so a process that is killed in between leaves the run to its successor.
+local core = require "zklua.core"
+local file = require "zklua.base.file"
+local uv = require "luv"
+
+local LINKS_MAX = 40 -- as in src/lua/output_file.c
+local PRIVATE = tonumber("600", 8)
+
+---@class zklua.watch.Target
+---@field name string
+---@field marker string|nil  the marker's name; nil without COMMAND
+---@field is_pending boolean  COMMAND has yet to succeed
+local Target = {}
+Target.__index = Target
+
+local M = {}
+
+local function cannot_write(name, reason)
+  return nil, ("cannot write %s: %s"):format(name, reason)
+end
+
+-- The marker is beside the target of a symbolic link, because only that directory has to be writable.
+local function marker_of(name)
+  for _ = 1, LINKS_MAX do
+    local link = uv.fs_readlink(name)
+    if not link then
+      break
+    end
+    name = link:find("^/") and link or name:match("^(.-)[^/]*$") .. link
+  end
+  return (name:gsub("[^/]+$", ".%0.pending"))
+end
+
+--- Checks that the file can be replaced, without changing it.
+---@param name string
+---@param has_command boolean
+---@return zklua.watch.Target|nil, string|nil message
+function M.open(name, has_command)
+  local output, reason = core.output_file(name, true)
+  if not output then
+    return cannot_write(name, reason)
+  end
+  output:discard()
+  local marker = has_command and marker_of(name) or nil
+  local is_pending = marker ~= nil and uv.fs_lstat(marker) ~= nil and uv.fs_stat(name) ~= nil
+  return setmetatable({ name = name, marker = marker, is_pending = is_pending }, Target)
+end
+
+--- Whether the file exists and contains exactly `data`.
+---@param data string
+---@return boolean
+function Target:contains(data)
+  local stat = uv.fs_stat(self.name)
+  return stat ~= nil and stat.type == "file" and stat.size == #data and (file.read(self.name) or "") == data
+end
+
+--- Replaces the content. A failure changes nothing.
+---@param data string
+---@return true|nil, string|nil message
+function Target:replace(data)
+  if self.marker then
+    local descriptor, reason, code = uv.fs_open(self.marker, "wx", PRIVATE)
+    if descriptor then
+      uv.fs_close(descriptor)
+    elseif code ~= "EEXIST" then
+      return cannot_write(self.name, reason)
+    end
+  end
+  local done, reason = file.write(self.name, data, true)
+  if not done then
+    if self.marker and not self.is_pending then
+      uv.fs_unlink(self.marker)
+    end
+    return cannot_write(self.name, reason)
+  end
+  self.is_pending = self.marker ~= nil
+  return true
+end
+
+--- Records that COMMAND has succeeded. A marker that cannot be removed costs one more run after a restart.
+function Target:clear_pending()
+  self.is_pending = false
+  uv.fs_unlink(self.marker)
+end
+
+return M

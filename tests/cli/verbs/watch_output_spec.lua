@@ -1,0 +1,230 @@
+-- `watch --output FILE`.
+local capabilities = require("support.capabilities")
+local commands = require("support.commands")
+local files = require("support.file")
+local patience = require("support.patience")
+local ports = require("support.ports")
+local program = require("support.program")
+local uv = require("luv")
+local zk = require("zklua")
+local zkserver = require("support.zkserver")
+
+local FILE = "etc/app.conf"
+-- Prints the file, and fails while `broken` exists.
+local RELOAD = { "sh", "-c", 'test ! -e broken && echo "loaded $(cat etc/app.conf)."' }
+
+describe("watch --output #once", function()
+  local c, shell, started, watcher
+
+  local function start(line)
+    watcher = shell:start(line)
+    started[#started + 1] = watcher
+  end
+
+  local function watch(command)
+    local line = { "watch", "--output", FILE, "/config", command and "--" }
+    for _, word in ipairs(command or {}) do
+      line[#line + 1] = word
+    end
+    start(line)
+  end
+
+  local function stop(signal)
+    watcher:kill(signal)
+    return watcher:finish()
+  end
+
+  local function script(text)
+    local ran = program.run({ "sh", "-c", text, program.zklua() }, { cwd = shell.folder,
+      env = { ZKLUA_SERVER = shell.server, XDG_CONFIG_HOME = shell.folder, LD_PRELOAD = false } })
+    return ran.stdout .. ran.stderr
+  end
+
+  local function content()
+    return files.read(shell.folder .. "/" .. FILE)
+  end
+
+  local function wait_for_reload(data)
+    watcher:says("loaded " .. data .. "%.")
+    patience.eventually(zk, function()
+      return not uv.fs_stat(shell.folder .. "/etc/.app.conf.pending")
+    end)
+  end
+
+  local function reloads()
+    return select(2, watcher.stdout:gsub("loaded", ""))
+  end
+
+  before_each(function()
+    local servers = zkserver.shared().connect_string .. zkserver.fresh_path("output")
+    c, shell, started = assert(zk.connect(servers)), commands.new(servers), {}
+    assert(c:create("/config", "new", { parents = true }))
+    script("mkdir etc; printf old >etc/app.conf")
+  end)
+
+  after_each(function()
+    for _, process in ipairs(started) do
+      process:kill("sigkill")
+      process:finish()
+    end
+    c:close()
+    shell:close()
+  end)
+
+  it("writes the exact bytes without a command, and prints no data", function()
+    start({ "watch", "--json", "--output", FILE, "/config" })
+    watcher:says('^{"change":"written","file":"etc/app.conf","path":"/config","version":0}\n')
+    for version, data in ipairs({ "\0\255\r\n", "", "x", zk.null, ("y"):rep(900000) }) do
+      assert(c:set("/config", data))
+      watcher:says(('"version":%d}'):format(version))
+      assert.equal(data == zk.null and "" or data, content())
+    end
+    assert.equal("app.conf\n", script("ls -A etc"))
+  end)
+
+  it("renames a new file over the target of a link, and keeps the mode", function()
+    script("mkdir real; mv etc/app.conf real; chmod 600 real/app.conf; ln -s ../real/app.conf etc; ln real/app.conf b")
+    watch()
+    watcher:says("version 0 written to etc/app.conf")
+    assert.equal("newold600\n../real/app.conf\napp.conf\n",
+      script("cat real/app.conf b; stat -c %a real/app.conf; readlink etc/app.conf; ls -A real"))
+  end)
+
+  it("creates a missing file with the umask, also for empty data", function()
+    assert(c:set("/config", ""))
+    started[1] = program.start({ "sh", "-c", 'umask 027; exec "$0" -s "$1" watch --output new /config',
+      program.zklua(), shell.server }, { cwd = shell.folder, env = { XDG_CONFIG_HOME = shell.folder } })
+    started[1]:says("written")
+    assert.equal("640 0\n", script("stat -c '%a %s' new"))
+  end)
+
+  it("keeps the owner, or refuses the file #extra", function()
+    capabilities.need(pending, "change_user", "chown")
+    script("chown 4321:5678 etc/app.conf; chmod 666 etc/app.conf; chown 1234 etc; chmod 755 .")
+    assert.matches("cannot write etc/app.conf: cannot keep its owner", script([[cp "$0" copy
+      HOME=/nonexistent XDG_CONFIG_HOME= setpriv --reuid 1234 --regid 1234 --clear-groups \
+        ./copy watch --output etc/app.conf /config]]))
+    assert.equal("old", content())
+    watch(RELOAD)
+    wait_for_reload("new")
+    assert.equal("4321:5678 666\napp.conf\n", script("stat -c '%u:%g %a' etc/app.conf; ls -A etc"))
+  end)
+
+  it("reloads only for new content, also after a restart", function()
+    watch(RELOAD)
+    wait_for_reload("new")
+    assert.equal(15, stop("sigterm").signal)
+    watch(RELOAD)
+    assert(c:set("/config", "new"))
+    patience.eventually(zk, function() -- until the watcher has seen the node both present and absent
+      assert(c:delete("/config"))
+      assert(zk.sleep(0.05))
+      assert(c:create("/config", "new"))
+      assert(zk.sleep(0.05))
+      return select(2, watcher.stderr:gsub("does not exist", "")) >= 2
+    end)
+    assert(c:set("/config", "newer"))
+    wait_for_reload("newer")
+    assert.equal(1, reloads())
+  end)
+
+  it("leaves the file alone while the node is missing or unreadable", function()
+    assert(c:delete("/config"))
+    watch(RELOAD)
+    watcher:says("/config does not exist; leaving etc/app.conf unchanged", "stderr")
+    assert.equal("", stop("sigterm").stdout)
+    assert(c:create("/config", "secret", { acl = { { scheme = "world", id = "anyone", perms = "a" } } }))
+    watch(RELOAD)
+    watcher:says("NOAUTH.*retrying", "stderr")
+    assert.equal("old", content())
+    assert(c:set_acl("/config", "open"))
+    wait_for_reload("secret")
+    assert(c:delete("/config"))
+    watcher:says("does not exist", "stderr")
+    assert.equal("secret", content())
+    assert.equal(1, reloads())
+  end)
+
+  it("retries a failed command although the node does not change", function()
+    shell:file("broken", "")
+    watch(RELOAD)
+    watcher:says("the command failed: exit status 1; retrying in 2 s", "stderr")
+    script("rm broken")
+    wait_for_reload("new")
+  end)
+
+  it("runs the command that a killed process has left, even without a server", function()
+    watch({ "sh", "-c", "echo started; exec sleep 600" })
+    watcher:says("started")
+    stop("sigkill")
+    shell.server = "127.0.0.1:" .. ports.reserve(1)[1]
+    watch(RELOAD)
+    wait_for_reload("new")
+  end)
+
+  it("retries a failed write, and runs the command only after it", function()
+    watch(RELOAD)
+    wait_for_reload("new")
+    script("mv etc away")
+    assert(c:set("/config", "newer"))
+    watcher:says("cannot write etc/app.conf: [^\n]*[Nn]o such file[^\n]*; retrying", "stderr")
+    script("mv away etc")
+    wait_for_reload("newer")
+    assert.equal(2, reloads())
+  end)
+
+  it("leaves the old file on a full disk, and at a mount point #extra", function()
+    capabilities.need(pending, "mount_namespace")
+    assert(c:set("/config", ("x"):rep(100000)))
+    shell:file("script", [[
+      mount -t tmpfs -o size=64k tmpfs etc; echo old | tee etc/app.conf mounted >source; mount --bind source mounted
+      for name in etc/app.conf mounted; do
+        : >log; "$1" watch --output $name /config -- echo reloaded >>log 2>&1 &
+        until grep -m 1 retrying log; do sleep 0.05; done
+        kill $!; wait; cat $name
+      done; ls -A etc]])
+    assert.matches("app.conf: No space left[^\n]*\nold\n[^\n]*mounted: it is a mount point[^\n]*\nold\napp.conf\n",
+      script('unshare --mount sh script "$0"'))
+  end)
+
+  it("waits for a server that is down, and continues after session expiry", function()
+    local address = "127.0.0.1:" .. ports.reserve(1)[1]
+    shell.server = address
+    start({ "-timeout", "1000", "watch", "--output", FILE, "/config", "--", "sh", "-c", RELOAD[3] })
+    watcher:says("could not connect to any server yet", "stderr")
+    assert.equal("old", content())
+    for _, data in ipairs({ "first", "second" }) do -- the second server does not know the session
+      local server = zkserver.serve({ program.zklua(), "server", "--memory", "--listen", address })
+      started[#started + 1] = server.process
+      assert.equal(0, shell:run({ "create", "/config", data }).code)
+      wait_for_reload(data)
+      server:stop("sigkill")
+    end
+    assert.matches("has expired", watcher.stderr)
+  end)
+
+  it("works in a batch, with a file that has the name of the relative path", function()
+    assert(c:create("/config/etc", "below"))
+    shell:file("lines", "cd /config\nwatch --output etc etc -- ./missing\n")
+    assert.matches("below$", script('rm -r etc; "$0" <lines >log 2>&1; cat etc'))
+  end)
+
+  for message, line in pairs({
+    ["cannot be used with -R"] = { "watch", "-R", "--output", FILE, "/config" },
+    ["cannot be used with -i"] = { "watch", "-i", "--output", FILE, "/config", "--", "true" },
+    ["does not support --dry-run"] = { "watch", "--dry-run", "--output", FILE, "/config" },
+    ["missing the command"] = { "watch", "--output", FILE, "/config", "--" },
+    ["requires the name of a regular file"] = { "watch", "--output", "-", "/config" },
+    ["cannot write etc: not a regular file"] = { "watch", "--output", "etc", "/config" },
+    ["cannot write fifo: not a regular file"] = { "watch", "--output", "fifo", "/config" },
+    ["cannot write none/a: No such file"] = { "watch", "--output", "none/a", "/config", "--", "true" },
+  }) do
+    it("is a usage error: " .. message, function()
+      script("mkfifo fifo")
+      local result = shell:run(line)
+      assert.matches(message, result.stderr, 1, true)
+      assert.equal(table.concat(line, " "):find("/config --", 1, true) and 64 or 2, result.code)
+      assert.equal("old", content())
+    end)
+  end
+end)
