@@ -15,13 +15,13 @@ local READ_RETRY = 1 -- seconds between attempts at the first read
 local UNREADABLE = { NOAUTH = true, TOOLARGE = true }
 
 ---@class zklua.watch.Output
----@field sh zklua.Shell
+---@field sh table  the shell
 ---@field client zklua.Client
 ---@field path string
 ---@field target zklua.watch.Target
 ---@field changed zklua.Event  set when the node changes, and with `ended`
 ---@field live zklua.Live|nil  nil until the first read has succeeded
----@field ended { message: string, code: string }|nil  why the node can no longer be followed
+---@field ended { message: string|nil, code: string|nil }|nil  why the node can no longer be followed
 ---@field version integer|nil  the data version that the file contains, if known
 local Output = {}
 Output.__index = Output
@@ -29,7 +29,7 @@ Output.__index = Output
 local M = {}
 
 --- Sets `changed` at each change of the node, until an error that waiting cannot fix.
----@return nil, string message, string code
+---@return nil, string|nil message, string|nil code
 function Output:follow()
   local client, reported = self.client, nil
   while not self.live do
@@ -63,7 +63,7 @@ function Output:write()
   if not live or not live.exists or live.error then
     return nil
   end
-  local data, version = live.data, live.stat.version
+  local data, version = assert(live.data), live.stat.version
   if not target:contains(data) then
     local done, failure = target:replace(data)
     if not done then
@@ -107,7 +107,7 @@ function Output:update(run_command)
   end
 end
 
----@param sh zklua.Shell
+---@param sh table  the shell
 ---@param args table
 ---@param client zklua.Client
 ---@param command table|nil  see hold.apart
@@ -124,7 +124,7 @@ local function keep_file(sh, args, client, command, target)
     self.changed:set()
   end)
   local ok, message, code = self:update(function(data, version)
-    return each_change.run_command(sh, args, client, command, data, version)
+    return each_change.run_command(sh, args, client, assert(command), data, version)
   end)
   follower:cancel()
   if self.live then
@@ -148,7 +148,7 @@ local function without_command(sh, args, target)
   return nil, message, code
 end
 
----@param sh zklua.Shell
+---@param sh table  the shell
 ---@param args table
 ---@return true|nil, string|nil message, string|nil code
 function M.run(sh, args)

@@ -46,7 +46,8 @@ function M.open(name, has_command)
   output:discard()
   local marker = has_command and marker_of(name) or nil
   local is_pending = marker ~= nil and uv.fs_lstat(marker) ~= nil and uv.fs_stat(name) ~= nil
-  return setmetatable({ name = name, marker = marker, is_pending = is_pending }, Target)
+  local self = setmetatable({ name = name, marker = marker, is_pending = is_pending }, Target)
+  return self
 end
 
 --- Whether the file exists and contains exactly `data`.
