@@ -98,6 +98,7 @@ describe("the verbs of a page #once", function()
     for _, words in ipairs({
       { "lock", "/x", "--", "touch", folder .. "/made" },
       { "watch", "-i", "/x", "--", "touch", folder .. "/made" },
+      { "watch", "--output", folder .. "/made", "/zookeeper" },
       { "every", "1s", "once", "/x", "--", "touch", folder .. "/made" },
       { "boom" }, { "own" }, { "get", "/" }, { "every", "-n", "1", "1s", "own" }, { "edit", "/zookeeper" },
     }) do
