@@ -209,9 +209,18 @@ describe("watch --output #once", function()
     assert.matches("below$", script('rm -r etc; "$0" <lines >log 2>&1; cat etc'))
   end)
 
+  it("runs the command at startup with -i, although the file is current", function()
+    script("printf new >etc/app.conf")
+    start({ "watch", "-i", "--output", FILE, "/config", "--", RELOAD[1], RELOAD[2], RELOAD[3] })
+    wait_for_reload("new")
+    assert(c:set("/config", "newer"))
+    wait_for_reload("newer")
+    assert.equal(2, reloads())
+  end)
+
   for message, line in pairs({
     ["cannot be used with -R"] = { "watch", "-R", "--output", FILE, "/config" },
-    ["cannot be used with -i"] = { "watch", "-i", "--output", FILE, "/config", "--", "true" },
+    ["-i requires a command"] = { "watch", "-i", "--output", FILE, "/config" },
     ["does not support --dry-run"] = { "watch", "--dry-run", "--output", FILE, "/config" },
     ["missing the command"] = { "watch", "--output", FILE, "/config", "--" },
     ["requires the name of a regular file"] = { "watch", "--output", "-", "/config" },

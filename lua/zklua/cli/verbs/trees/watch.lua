@@ -141,7 +141,7 @@ return {
   options = {
     { "-R --recursive", "watch the whole subtree" },
     { "-i --initial", "also run COMMAND once at startup" },
-    { "--output FILE", "keep the node's data in FILE, replacing it atomically; not with -R or -i" },
+    { "--output FILE", "keep the node's data in FILE, replacing it atomically; not with -R" },
   },
   details = [[
 watch /app/config      + created, - deleted, ! data changed, / children changed
@@ -172,10 +172,10 @@ path: {"data":...,"path":...}, with "data_base64" for binary data.]],
   end,
 
   run = function(sh, args)
-    if args.output then
-      return output.run(sh, args)
-    elseif args.initial and not args.command then
+    if args.initial and not args.command then
       return nil, "watch: -i requires a command after --", "USAGE"
+    elseif args.output then
+      return output.run(sh, args)
     elseif args.command then
       return each_change.run(sh, args)
     end

@@ -23,6 +23,7 @@ local UNREADABLE = { NOAUTH = true, TOOLARGE = true }
 ---@field live zklua.Live|nil  nil until the first read has succeeded
 ---@field ended { message: string|nil, code: string|nil }|nil  why the node can no longer be followed
 ---@field version integer|nil  the data version that the file contains, if known
+---@field needs_initial_run boolean|nil  -i: COMMAND runs once the file is current, even if it was already
 local Output = {}
 Output.__index = Output
 
@@ -73,6 +74,9 @@ function Output:write()
     self.sh:flush() -- before COMMAND prints
   end
   self.version = version
+  if self.needs_initial_run then
+    target.is_pending, self.needs_initial_run = true, false
+  end
 end
 
 --- Updates the file and runs COMMAND until zklua is stopped. Returns the result of `watch`.
@@ -117,6 +121,7 @@ local function keep_file(sh, args, client, command, target)
   local runtime = sh.runtime
   local self = setmetatable({
     sh = sh, client = client, path = sh:path(args.path), target = target, changed = runtime:event(),
+    needs_initial_run = args.initial,
   }, Output)
   local follower = runtime:spawn(function()
     local _, message, code = self:follow()
@@ -154,8 +159,6 @@ end
 function M.run(sh, args)
   if args.recursive then
     return nil, "watch: --output cannot be used with -R: a file holds the data of one node", "USAGE"
-  elseif args.initial then
-    return nil, "watch: --output cannot be used with -i: it always updates the file at startup", "USAGE"
   elseif args.output == "" or args.output == "-" then
     return nil, "watch: --output requires the name of a regular file", "USAGE"
   elseif args.command and not args.command[1] then
