@@ -72,7 +72,7 @@ describe("zklua queue #once", function()
       ["put /q a --id " .. ("x"):rep(201)] = "1 to 200 bytes",
       ["discard /q"] = "or use --all",
       ["discard --all /q a"] = "not both",
-      ["discard --all -t 3 /q"] = "--tries does not apply",
+      ["discard --all -t 3 /q"] = "--tries applies only",
     }) do
       assert.matches(message, select(2, run(64, line)), 1, true)
     end
@@ -107,7 +107,7 @@ describe("zklua queue #once", function()
     end
 
     it("retries all of them with --all, as in 0.5, and warns that it ignores a name", function()
-      assert.matches("ignores the named", select(2, run(0, "retry --all /q", letters[1].path)), 1, true)
+      assert.matches("DATA has no effect", select(2, run(0, "retry --all /q", letters[1].path)), 1, true)
       assert.equal("", dead())
     end)
 

@@ -1,4 +1,4 @@
--- Under the name zkCli.sh, surplus arguments of a writing command are a version, or are ignored with a warning.
+-- Under the name zkCli.sh, surplus arguments of a command are a version, or are ignored with a warning.
 local program = require "support.program"
 local uv = require "luv"
 
@@ -60,7 +60,7 @@ describe("zkCli.sh #once", function()
       .. "usage: deleteall [-b batch] path" }, warnings(run("", "deleteall", "/a", "/b\n/c")))
   end)
 
-  it("does not warn without surplus arguments, or for a command that only reads", function()
-    assert.same({}, warnings(run("create /a old\nset -v 0 /a new\ngetAcl /a 7\ndelete /a\n")))
+  it("does not warn without surplus arguments", function()
+    assert.same({}, warnings(run("create /a old\nset -v 0 /a new\nget /a watch\ndelete /a\n")))
   end)
 end)

@@ -13,6 +13,7 @@ local lua_source = require "zklua.base.lua_source"
 local reasons = require "zklua.base.reasons"
 local statuses = require("zklua.cli.shell.status")
 local tasks = require("zklua.task.task")
+local unused_options = require("zklua.cli.runner.unused_options")
 local uv = require("luv")
 
 local runner = {}
@@ -344,6 +345,7 @@ local function run(host, plan)
     complain(message)
     return status
   end
+  unused_options.check(plan, warn)
   local auth
   auth, message = credentials.collect(os.getenv("ZKLUA_AUTH"), plan.auth, warn)
   if message then

@@ -23,7 +23,7 @@ local function unchecked_values(sh, verb, args)
   end
   for _, option in ipairs(verb.options or {}) do
     local names, kind = verbs.names_of(option)
-    add(kind == "COMMAND" and "LINE" or kind, (names[#names]:gsub("^%-+", ""):gsub("%-", "_")))
+    add(kind == "COMMAND" and "LINE" or kind, verbs.field_of(names[#names]))
   end
   return counts
 end

@@ -9,6 +9,7 @@ local globs = require "zklua.cli.shell.glob"
 local invisible = require "zklua.cli.shell.invisible"
 local invisible_arguments = require "zklua.cli.shell.invisible_arguments"
 local json = require "zklua.cli.display.json"
+local no_effect = require "zklua.cli.shell.no_effect"
 local paths = require "zklua.base.path"
 local screens = require "zklua.cli.display.screen"
 local tasks = require "zklua.task.task"
@@ -547,6 +548,15 @@ function Shell:run(words)
     return nil, ("%s is a write command, which --readonly does not allow"):format(name), "READONLY"
   elseif verb.command and (self.dry_run or args.dry_run) then
     return nil, ("%s does not support --dry-run: its effects cannot be predicted"):format(name), "USAGE"
+  end
+  local warnings
+  warnings, problem = no_effect.check(self, name, verb, args, before)
+  if not warnings then
+    return nil, problem, "USAGE"
+  elseif warnings[1] and not no_effect.is_delegated(self, verb, args) then
+    for _, warning in ipairs(warnings) do
+      self:warn(warning)
+    end
   end
   -- What holds for this run alone: a verb can run others, and several can run at a time.
   local root = self.root

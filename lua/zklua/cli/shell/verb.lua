@@ -7,12 +7,15 @@
 ---              A name tells what it is: PATH... are nodes, and completed as such
 ---   options    { { "-s --stat", "also the stat" }, { "-v --version N", "..." }, ... }. With
 ---              `repeatable = true` an option can be given several times, and its field of `args` is a list
+---   common     optional: those of M.COMMON that may have no effect, as { { "--dry-run", only = ... }, ... }
 ---   details    more about it, with examples, for `help VERB`
 ---   writes     true: it changes what is on the servers, and --readonly refuses it; or function(args)
 ---              that says so
 ---   runs_others  true: it runs lines or functions of others, of which only they know whether they write
 ---   command    optional: what the words behind `--` are, which go to `args.command` as they stand;
 ---              with a `?` there need not be any
+---   command_only  optional: as `only` below, for those words
+---   strict     optional: function(args), true for a use that no release accepted; as `strict` below, for all options
 ---   status     optional: function(words) that gives { CODE = exit status } where it is another than
 ---              status.lua has
 ---   words      optional: function(words, verb) that gives back what an old way of writing means
@@ -26,6 +29,16 @@
 ---              A second result, true: no line end goes behind it.
 ---              `sh.screen` knows how wide it is there, and paints
 ---   compat     the same as zkCli prints it, where that is another text
+---
+--- Nothing is ignored in silence. An argument or option that can be without effect declares when, and no_effect.lua
+--- prints a warning before `run`, as it does for an option that is given twice with different values. A request that
+--- is met anyway, such as --yes where nothing asks, needs no declaration.
+---
+---   only           { "to `queue put`", function(args, sh) }: where it has an effect
+---   overridden_by  { "--base64", "--json" }: the options that take precedence over it
+---   otherwise      what it still does in those cases, instead of "has no effect"
+---   strict         true: those cases are usage errors. Set it on every new option
+---   requires       "--check" or "--dialect dubbo": without that, it is a usage error
 local argparse = require "argparse"
 local words = require "zklua.cli.shell.words"
 
@@ -40,6 +53,9 @@ M.COMMON = {
   { "--dry-run", "show what would be done, without doing it" },
   { "--literal", "take paths literally: no wildcards and no backslash escapes" },
 }
+
+--- The `common` field of a command that changes only the console or its session, and does so even in a dry run.
+M.NO_DRY_RUN = { { "--dry-run", only = { "to commands that write", function() return false end } } }
 
 --- Whether it changes what is on the servers.
 ---@param args table  what `read` has given
@@ -82,6 +98,13 @@ local function names_of(option)
   return names, value
 end
 M.names_of = names_of
+
+--- Returns an option's key in `args`: "dry_run" for "--dry-run".
+---@param name string
+---@return string
+function M.field_of(name)
+  return (name:gsub("^%-+", ""):gsub("%-", "_"))
+end
 
 -- A word such as -5 is none of our options: it goes past argparse with a byte in front.
 local function guard_numbers(verb, list)
@@ -127,6 +150,15 @@ function M.version(text)
   return number, problem
 end
 
+-- Stores an option's value, and notes in `args._repeated` that it replaces a different one.
+local function store_last(args, field, value)
+  if args[field] ~= nil and args[field] ~= value then
+    args._repeated = args._repeated or {}
+    args._repeated[field] = "last"
+  end
+  args[field] = value
+end
+
 local function add_options(parser, options, hidden)
   for _, option in ipairs(options) do
     local names, value = names_of(option)
@@ -137,6 +169,8 @@ local function add_options(parser, options, hidden)
     end
     if option.repeatable then
       one:count("*")
+    elseif value then
+      one:action(store_last)
     end
     if value == "N" then
       one:convert(names[#names] == "--version" and M.version or whole)

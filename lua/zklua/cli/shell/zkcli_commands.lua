@@ -2,6 +2,7 @@
 --- a command that zkCli accepts changes the same nodes, except that a version after the arguments is honoured.
 --- With an option or an alias that only zklua has, zklua reads the words, but zkCli's rules for paths still apply.
 local api = require "zklua.base.api"
+local old_forms = require "zklua.cli.shell.old_forms"
 local paths = require "zklua.base.path"
 local shell_word = require "zklua.cli.display.shell_word"
 local syntax = require "zklua.cli.shell.zkcli_syntax"
@@ -12,7 +13,7 @@ local unpack = table.unpack or unpack
 local M = {}
 
 -- `options` lists NAME=FIELD, with :KIND where the option takes a value. `arguments` lists fields, with ? where the
--- argument is optional. Surplus arguments are ignored, unless `surplus` says otherwise.
+-- argument is optional. Surplus arguments are ignored with a warning, unless `surplus` says otherwise.
 local COMMANDS = {
   addauth = { arguments = "scheme id?" },
   addWatch = { options = "m=mode:text", arguments = "path", surplus = "reject" },
@@ -146,7 +147,7 @@ end
 
 local function warn_of_surplus(sh, name, words, advice)
   for i, word in ipairs(words) do
-    words[i] = shell_word(word):gsub("%c", function(control)
+    words[i] = shell_word(name == "addauth" and "..." or word):gsub("%c", function(control)
       return ("\\x%02x"):format(control:byte())
     end)
   end
@@ -167,18 +168,20 @@ local function read(sh, name, verb, rest)
   local known, usage = options_of(command)
   ---@type table<string, string|true>|nil, string[]|string
   local given, arguments = {}, { unpack(rest) }
+  local repeated, replaced
   if not command.unparsed then
-    given, arguments = syntax.options(words, known)
+    given, arguments, repeated = syntax.options(words, known)
   end
   if given and command.surplus == "watch" and arguments[2] then
     -- For the old form `get PATH watch`, zkCli overwrites the third word, whatever it is.
+    replaced = not old_forms.WATCH[words[3]] and words[3] or nil
     given, arguments = syntax.options({ name, words[2], "-w", unpack(words, 4) }, known)
   end
   if not given then
     return read_own(sh, name, verb, rest, ("%s\nusage: %s%s"):format(arguments, name, usage))
   end
   ---@cast arguments string[]
-  local args, count, is_complete = {}, 0, true
+  local args, count, is_complete = { _repeated = repeated }, 0, true
   for field, optional in (command.arguments or ""):gmatch("(%a+)(%??)") do
     count = count + 1
     args[field], is_complete = arguments[count], is_complete and (arguments[count] ~= nil or optional == "?")
@@ -200,8 +203,12 @@ local function read(sh, name, verb, rest)
   end
   if problem then
     return nil, problem, is_fatal
-  elseif surplus and verb.writes then
-    warn_of_surplus(sh, name, { unpack(arguments, count + 1) },
+  elseif surplus or replaced then
+    local extra = { unpack(arguments, count + 1) }
+    if replaced then
+      table.insert(extra, 1, replaced)
+    end
+    warn_of_surplus(sh, name, extra,
       known.v and "to require a version, use -v VERSION" or "usage: " .. name .. usage)
   end
   if args.path and verb.arguments[1][1]:find("[+*]$") then

@@ -1,6 +1,7 @@
 local connections = require "zklua.session.connection"
 local credentials = require "zklua.cli.shell.credentials"
 local invisible = require "zklua.cli.shell.invisible"
+local verbs = require "zklua.cli.shell.verb"
 
 -- A server closes the session whose credentials it rejects, so a doubtful form is tried in a session of its own.
 local function is_accepted(connection, credential)
@@ -31,6 +32,7 @@ session and to the sessions that replace it. If the server rejects them, it clos
 
 For a one-shot command, put --auth @FILE before the command name, or set ZKLUA_AUTH. Both take
 scheme:user:password.]],
+  common = verbs.NO_DRY_RUN,
 
   run = function(sh, args)
     local scheme, id, message, code = args.scheme, args.id or "", nil, nil

@@ -1,3 +1,5 @@
+local verbs = require "zklua.cli.shell.verb"
+
 return {
   summary = "turn the printing of watch notifications on or off",
   arguments = { { "SWITCH?", "on or off; omit it to print the current setting" } },
@@ -5,6 +7,7 @@ return {
   complete = function()
     return { "off", "on" }
   end,
+  common = verbs.NO_DRY_RUN,
 
   run = function(sh, args)
     local root = sh.root

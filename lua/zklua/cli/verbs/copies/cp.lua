@@ -9,7 +9,10 @@ return {
   },
   options = {
     { "-o --overwrite", "overwrite existing nodes; nodes that are not in the source are kept" },
-    { "-A --no-acl", "do not copy ACLs: new nodes get the open ACL" },
+    { "-A --no-acl", "do not copy ACLs: new nodes get the open ACL",
+      only = { "if FROM or TO is on a server", function(args)
+        return not (args.from:find("^@") and args.to:find("^@"))
+      end } },
     { "--parents-acl ACL", "the ACL of missing parents of the destination (default: open)" },
     { "-u --skip-unreadable", "skip and report subtrees that you may not read, then exit with status 1" },
   },

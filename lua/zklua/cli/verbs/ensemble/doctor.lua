@@ -63,7 +63,8 @@ end
 
 return {
   summary = "run health checks and suggest how to fix each problem",
-  arguments = { { "WHERE?", "a data directory, or servers in the format of -s (default: the current servers)" } },
+  arguments = { { "WHERE?", "a data directory, or servers in the format of -s (default: the current servers)",
+    overridden_by = { "--data" } } },
   options = {
     { "--data DIR", "check this data directory; the same as giving it as WHERE" },
     { "-q --quick", "do not open a session or scan the nodes" },
@@ -98,6 +99,9 @@ stopped server to read them in full.]],
     local skipped = {}
     for name in (args.skip or ""):gmatch("[^,%s]+") do
       skipped[name] = true
+      if not rounds.has_check(name) then
+        sh:warn(("doctor: --skip %q has no effect: no check has that name; -v lists the names"):format(name))
+      end
     end
     local report = doctor_report.new(skipped)
     local ok, message, code

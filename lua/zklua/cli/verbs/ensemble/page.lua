@@ -45,6 +45,8 @@ another program left in your browser for that port can read the web UI's traffic
         "USAGE"
     elseif args.write and sh.readonly then
       return nil, "page: --write cannot be used with --readonly", "USAGE"
+    elseif args.write and sh.dry_run then
+      return nil, "page: --write cannot be used with --dry-run", "USAGE"
     end
     if args.data then
       local directory, message, code = directories.find(sh, args.data)
@@ -53,6 +55,9 @@ another program left in your browser for that port can read the web UI's traffic
       end
     end
     local servers = args.servers and sh.settings and sh.settings:address(args.servers) or args.servers
+    if servers and (sh.runtime.servers or servers) ~= servers and not sh:has_more_lines() then
+      sh:warn("page: -s before the command has no effect with --servers")
+    end
     local page, message, code = pages.new(sh, { servers = servers, write = args.write, data = args.data })
     if not page then
       return nil, message, code

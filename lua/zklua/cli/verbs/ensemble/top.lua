@@ -98,7 +98,7 @@ return {
   summary = "show the busiest clients and paths",
   options = {
     { "-n --times N", "exit after N refreshes; use 1 in a pipe" },
-    { "-d --delay N", "seconds between refreshes (default: 3)" },
+    { "-d --delay N", "seconds between refreshes (default: 3)", overridden_by = { "--times 1" } },
     { "-o --sort COLUMN", "sort by watches, ephemerals, latency, since, address, session or who (default: requests)" },
   },
   details = [[

@@ -154,6 +154,24 @@ end
 local ACTIONS = { put = put, take = take, failed = failed, retry = failed, discard = failed }
 local ACTION_NAMES = "put, take, failed, retry or discard"
 
+-- Returns the scope of an argument or option that applies to these actions.
+---@param text string
+---@param actions table<string, boolean>
+---@return zklua.shell.Scope
+local function scope(text, actions)
+  return { text, function(args)
+    return actions[args.action] or not ACTIONS[args.action] -- `run` reports an unknown action
+  end }
+end
+
+local PUT, TAKE = scope("to `queue put`", { put = true }), scope("to `queue take`", { take = true })
+local WORKER = { "to `queue take PATH -- COMMAND`", function(args)
+  return args.action == "take" and args.command and args.command[1] or not ACTIONS[args.action]
+end }
+local ITEMS = { "to `queue put`, and to `retry` and `discard` without --all", function(args)
+  return args.action ~= "take" and args.action ~= "failed" and not (args.action == "retry" and args.all)
+end }
+
 return {
   summary = "add items to a distributed work queue, or take and process them",
   writes = function(args)
@@ -162,20 +180,31 @@ return {
   arguments = {
     { "ACTION", ACTION_NAMES }, { "PATH", "the queue's path; it need not exist" },
     { "DATA*", "put: the items, each a string, @FILE, or - for standard input (default); "
-      .. "retry, discard: dead letters" },
+      .. "retry, discard: dead letters", only = ITEMS },
   },
   command = "COMMAND?",
+  command_only = { "to `queue take`, and to `retry` and `discard` without --all", function(args)
+    return args.action ~= "put" and args.action ~= "failed" and not (args.action == "retry" and args.all)
+  end },
+  strict = function(args)
+    return args.action == "discard"
+  end,
   options = container.options("persistent", {
-    { "-n --nonblock", "take: do not wait if the queue is empty" },
-    { "-w --wait TIME", "take: wait at most TIME for an item, such as 30, 15m or 2h" },
-    { "-a --all", "take: keep taking items, one at a time; retry, discard: all dead letters" },
-    { "-t --tries N", "take: dead-letter an item after N failed attempts (default: never)" },
-    { "--backoff TIME", "take: retry a failed item after about TIME, doubled for each further failure" },
-    { "--max-backoff TIME", "take: the longest such delay (default: 1h, or the first delay if that is longer)" },
-    { "--drain TIME", "take: on SIGTERM, give the running COMMAND up to TIME to finish" },
-    { "-p --priority N", "put: the priority, 0 to 999; lower numbers are taken first (default: 100)" },
-    { "-d --delay TIME", "put: make the item available only after TIME" },
-    { "--id ID", "put: add one item, unless an item with this ID is waiting or running" },
+    { "-n --nonblock", "take: do not wait if the queue is empty", only = TAKE },
+    { "-w --wait TIME", "take: wait at most TIME for an item, such as 30, 15m or 2h",
+      only = TAKE, overridden_by = { "--nonblock" }, otherwise = "limits only the time to connect" },
+    { "-a --all", "take: keep taking items, one at a time; retry, discard: all dead letters",
+      only = scope("to `queue take`, `retry` and `discard`",
+        { take = true, retry = true, discard = true, failed = true }) },
+    { "-t --tries N", "take: dead-letter an item after N failed attempts (default: never)", only = WORKER },
+    { "--backoff TIME", "take: retry a failed item after about TIME, doubled for each further failure",
+      only = WORKER, strict = true },
+    { "--max-backoff TIME", "take: the longest such delay (default: 1h, or the first delay if that is longer)",
+      only = WORKER, strict = true, requires = "--backoff" },
+    { "--drain TIME", "take: on SIGTERM, give the running COMMAND up to TIME to finish", only = WORKER, strict = true },
+    { "-p --priority N", "put: the priority, 0 to 999; lower numbers are taken first (default: 100)", only = PUT },
+    { "-d --delay TIME", "put: make the item available only after TIME", only = PUT },
+    { "--id ID", "put: add one item, unless an item with this ID is waiting or running", only = PUT, strict = true },
     dialect.option("queue"),
   }),
   details = [[

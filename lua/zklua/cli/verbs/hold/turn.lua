@@ -13,8 +13,10 @@ local turn = {}
 function turn.options(kind)
   return container.options("dialect", {
     { "-n --nonblock", "fail instead of waiting" },
-    { "-w --wait TIME", "wait at most TIME, such as 30, 15m or 2h" },
-    { "-E --conflict-exit-code N", "the exit status if -n or -w fails to acquire it (default: 75)" },
+    { "-w --wait TIME", "wait at most TIME, such as 30, 15m or 2h",
+      overridden_by = { "--nonblock" }, otherwise = "limits only the time to connect" },
+    { "-E --conflict-exit-code N", "the exit status if -n or -w fails to acquire it (default: 75)",
+      only = { "with --nonblock or --wait", function(args) return args.nonblock or args.wait end } },
     started_file.OPTION,
     dialect.option(kind),
   })

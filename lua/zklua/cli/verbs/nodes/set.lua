@@ -17,8 +17,9 @@ return {
     { "-v --version N", "write only if the data version is N (compare-and-set)" },
     { "-b --base64", "decode DATA from base64" },
     { "-c --create", "create the node and its parents if they do not exist" },
-    { "--acl ACL", "with --create: the ACL of a new node (default: open)" },
-    { "--parents-acl ACL", "with --create: the ACL of new parents (default: open); `same`: that of --acl" },
+    { "--acl ACL", "with --create: the ACL of a new node (default: open)", requires = "--create" },
+    { "--parents-acl ACL", "with --create: the ACL of new parents (default: open); `same`: that of --acl",
+      requires = "--create" },
   },
   details = [[
 set /app/config @config.json              read the data from a file
@@ -34,9 +35,6 @@ set -v 3 /app/config x                    only if the node is still at version 3
 
   run = function(sh, args)
     local path = sh:path(args.path)
-    if (args.acl or args.parents_acl) and not args.create then
-      return nil, "--acl and --parents-acl apply to new nodes only: add --create, or use setAcl", "USAGE"
-    end
     local options, message, code = acl_options.read(args, sh.compat)
     if not options then
       return nil, message, code

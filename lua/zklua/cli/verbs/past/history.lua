@@ -97,19 +97,27 @@ local function emit_all(sh, found)
   end
 end
 
+local function lists_input(args, sh)
+  return sh.console and (not args.path or args.path:find("^%d+$"))
+end
+
+local NODE = { "to `history PATH`", function(args, sh) return not lists_input(args, sh) end }
+
 return {
   summary = "show the change history of a node: what changed, when, and by which session",
   arguments = { { "PATH?", "the node; in the console, omit it or give a number to list recent input lines for redo" } },
   options = {
-    { "-D --data DIR", "the server's dataDir (default: the one that the server reports, if you can read it)" },
-    { "-r --recursive", "include changes to all descendants" },
-    { "-c --children", "include the creation and deletion of children" },
-    { "-s --since TIME", "start at TIME: 10:42, \"yesterday 10:42\", 2h, 2026-12-20T10:42Z, or a zxid" },
-    { "-u --until TIME", "stop at TIME" },
-    { "-n --last N", "show only the last N changes" },
-    { "-a --all", "print data in full instead of one line" },
-    { "-d --diff", "show data changes as a diff" },
-    { "--audit FILE", "the audit log in which to look up session addresses (default: DIR/zookeeper_audit.log)" },
+    { "-D --data DIR", "the server's dataDir (default: the one that the server reports, if you can read it)",
+      only = NODE },
+    { "-r --recursive", "include changes to all descendants", only = NODE },
+    { "-c --children", "include the creation and deletion of children", only = NODE },
+    { "-s --since TIME", "start at TIME: 10:42, \"yesterday 10:42\", 2h, 2026-12-20T10:42Z, or a zxid", only = NODE },
+    { "-u --until TIME", "stop at TIME", only = NODE },
+    { "-n --last N", "show only the last N changes", only = NODE },
+    { "-a --all", "print data in full instead of one line", only = NODE },
+    { "-d --diff", "show data changes as a diff", only = NODE },
+    { "--audit FILE", "the audit log in which to look up session addresses (default: DIR/zookeeper_audit.log)",
+      only = NODE },
   },
   details = [[
 history /app/settings --data /var/lib/zookeeper --diff
@@ -132,7 +140,7 @@ records them. Times are in the local time zone; with --json they are in millisec
   words = moment.words,
 
   run = function(sh, args)
-    if sh.console and (not args.path or args.path:find("^%d+$")) then
+    if lists_input(args, sh) then
       return emit_lines(sh, tonumber(args.path) or LINES)
     elseif not args.path then
       return nil, "history: missing PATH; it can be omitted only in the console, to list input lines", "USAGE"

@@ -1,9 +1,12 @@
+local verbs = require "zklua.cli.shell.verb"
+
 return {
   summary = "change the current node, where relative paths start",
   arguments = { { "PATH?", "the new current node (default: /); - is the previous one" } },
   details = [[
 cd /app/config   `ls` and `get name` now refer to this node and its children
 cd ..            go to the parent node]],
+  common = verbs.NO_DRY_RUN,
 
   run = function(sh, args)
     local root = sh.root

@@ -11,8 +11,6 @@ local function condition_of(sh, args, path)
   local given = (args.gone and 1 or 0) + (args.value and 1 or 0) + (args.children and 1 or 0)
   if given > 1 then
     return nil, "use only one of --gone, --value and --children", "USAGE"
-  elseif args.exact and not args.value then
-    return nil, "--exact requires --value", "USAGE"
   elseif args.gone then
     return function(data) return data == nil end, "still exists"
   elseif args.value then
@@ -79,7 +77,7 @@ return {
   options = {
     { "-g --gone", "wait until the node does not exist" },
     { "-v --value DATA", "wait until the node's data equals DATA; @FILE reads it from a file" },
-    { "--exact", "with --value: compare byte by byte" },
+    { "--exact", "with --value: compare byte by byte", requires = "--value" },
     { "-c --children N", "wait until the node has at least N children" },
     { "-t --timeout TIME", "give up after TIME, such as 30s or 5m, and exit with status 4" },
   },

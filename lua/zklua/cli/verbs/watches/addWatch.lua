@@ -1,3 +1,4 @@
+local verbs = require "zklua.cli.shell.verb"
 local watching = require "zklua.cli.shell.watching"
 
 local MODES = { PERSISTENT = "persistent", PERSISTENT_RECURSIVE = "recursive" }
@@ -32,6 +33,7 @@ return {
 Run from a shell, the command prints events until you press Ctrl-C. In the console, events are
 printed as they arrive, until you run `removewatches PATH`. A PERSISTENT watch also fires when the
 list of children changes.]],
+  common = verbs.NO_DRY_RUN,
 
   run = function(sh, args)
     local kind = MODES[(args.mode or "PERSISTENT_RECURSIVE"):upper()]

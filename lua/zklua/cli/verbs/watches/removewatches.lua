@@ -1,34 +1,32 @@
+local verbs = require "zklua.cli.shell.verb"
 local watching = require "zklua.cli.shell.watching"
 local zkcli = require "zklua.cli.shell.zkcli"
-
--- The kinds that an option means; none: all.
-local KINDS = {
-  children = { child = true }, data = { data = true }, persistent = { persistent = true },
-  recursive = { recursive = true },
-}
 
 return {
   summary = "remove the watches that the console has set on a node",
   arguments = { { "PATH", "the node" } },
   options = {
     { "-c --children", "remove child watches (ls -w)" },
-    { "-d --data", "remove data watches (get -w, stat -w)" },
-    { "-p --persistent", "remove persistent watches (addWatch -m PERSISTENT)" },
-    { "-r --recursive", "remove persistent recursive watches (addWatch)" },
-    { "-a --any", "remove all watches (default)" },
+    { "-d --data", "remove data watches (get -w, stat -w)", overridden_by = { "--children" } },
+    { "-p --persistent", "remove persistent watches (addWatch -m PERSISTENT)",
+      overridden_by = { "--children", "--data" } },
+    { "-r --recursive", "remove persistent recursive watches (addWatch)",
+      overridden_by = { "--children", "--data", "--persistent" } },
+    { "-a --any", "remove all watches (default)",
+      overridden_by = { "--children", "--data", "--persistent", "--recursive" } },
     { "-l --local", "remove them even while disconnected; zklua always does this" },
   },
   details = [[
 Use this command in the console. Run from a shell, each command opens a new session, which has no
 watches.]],
+  common = verbs.NO_DRY_RUN,
 
   run = function(sh, args)
-    local path, kinds = sh:path(args.path), nil
-    for option, these in pairs(KINDS) do
-      kinds = args[option] and these or kinds
-    end
+    local path = sh:path(args.path)
+    local kind = args.children and "child" or args.data and "data" or args.persistent and "persistent"
+      or args.recursive and "recursive"
     local taken = watching.take(watching.set_of(sh), function(watch)
-      return watch.path == path and (not kinds or kinds[watch.kind])
+      return watch.path == path and (not kind or kind == watch.kind)
     end)
     if not taken[1] then
       return nil, ("NOWATCHER: no matching watch on %s"):format(path), "NOWATCHER"

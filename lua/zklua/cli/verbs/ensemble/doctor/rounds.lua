@@ -224,4 +224,18 @@ function M.servers(sh, report, named, is_quick)
   return true, look_at_disks(sh, report, patients)
 end
 
+--- Whether a check has this name.
+---@param name string
+---@return boolean
+function M.has_check(name)
+  for _, checks in ipairs({ coverage_checks, directory_checks, ensemble_checks, node_checks, server_checks }) do
+    for _, check in ipairs(checks) do
+      if check.name == name then
+        return true
+      end
+    end
+  end
+  return false
+end
+
 return M

@@ -32,9 +32,6 @@ return function(sh, queue, args)
   local list, message, code = queue:failed()
   if not list then
     return nil, message, code
-  elseif args.names and args.all then
-    sh:warn("queue retry --all requeues all dead letters, and ignores the named ones")
-    args.names = nil
   elseif args.names then
     local unknown
     list, unknown = select_named(list, args.names)

@@ -96,8 +96,6 @@ local function read_instance(args)
   end
   if not (address and metadata) then
     return nil, problem
-  elseif args.scheme and args.dialect ~= "dubbo" then
-    return nil, "--scheme requires --dialect dubbo"
   elseif args.scheme and not args.scheme:find("^%a[%w+.-]*$") then
     return nil, ("invalid --scheme %q: expected the name of a protocol, such as tri"):format(args.scheme)
   end
@@ -128,8 +126,6 @@ local function read_times(args)
       local seconds, problem = duration.read(args[name])
       if not seconds then
         return nil, option .. ": " .. problem
-      elseif name ~= "drain" and not args.check then
-        return nil, option .. " requires --check"
       elseif name ~= "drain" and seconds < INTERVAL_MIN then
         return nil, ("invalid %s %s: expected at least 100ms"):format(option, args[name])
       end
@@ -156,9 +152,7 @@ local function problem_of(args, base)
     return "missing the command to run after --"
   end
   for _, name in ipairs({ "fall", "rise" }) do
-    if args[name] and not args.check then
-      return ("--%s requires --check"):format(name)
-    elseif args[name] and args[name] < 1 then
+    if args[name] and args[name] < 1 then
       return ("invalid --%s %.0f: expected 1 or more"):format(name, args[name])
     end
   end
