@@ -184,6 +184,44 @@ static bool has_value(const char *word, const char *value, int *status)
     return false;
 }
 
+/* Warns if the option at argv[at] replaces another value of the same option. It warns once for each
+ * option, at its last occurrence. `count` is the number of words that the option takes. */
+static void warn_if_repeated(int argc, char **argv, int at, int count)
+{
+    bool differs = false;
+    if (at + count >= argc) return;
+    for (int i = 1; i + count < argc; i++) {
+        if (i == at || strcmp(argv[i], argv[at]) != 0) continue;
+        if (i > at) return;
+        for (int k = 1; k <= count; k++) {
+            differs = differs || strcmp(argv[i + k], argv[at + k]) != 0;
+        }
+    }
+    if (!differs) return;
+    zkl_complain("warning: %s is given more than once; only the last value is used%s", argv[at],
+                 strcmp(argv[at], "--listen") == 0 ? ": separate addresses with commas" : "");
+}
+
+static bool has_word(int argc, char **argv, const char *word)
+{
+    for (int i = 1; i < argc; i++) {
+        if (strcmp(argv[i], word) == 0) return true;
+    }
+    return false;
+}
+
+/* Warns about history options where the server keeps no history. */
+static void warn_if_no_history(int argc, char **argv, const struct zkl_plan *plan)
+{
+    bool is_off = plan->cfg.history_ms == 0;
+    if (plan->memory && !is_off && has_word(argc, argv, "--history"))
+        zkl_complain("warning: --history has no effect with --memory");
+    if ((plan->memory || is_off) && has_word(argc, argv, "--history-size")) {
+        zkl_complain("warning: --history-size has no effect with %s",
+                     plan->memory ? "--memory" : "--history 0");
+    }
+}
+
 /* --history and --history-size. */
 static int plan_history(struct zkl_plan *plan, const char *word, const char *value)
 {
@@ -349,7 +387,7 @@ static int run_options(int argc, char **argv, struct zkl_plan *plan)
             return reject_argument(word);
         }
         if (status != ZKL_EXIT_OK) return status;
-        if (valued) i++;
+        if (valued) warn_if_repeated(argc, argv, i++, 1);
     }
     if (has_port && has_listen) {
         return zkl_misused("--port and --listen cannot be used together: put the port in the "
@@ -374,6 +412,7 @@ static int run_options(int argc, char **argv, struct zkl_plan *plan)
         if (status != ZKL_EXIT_OK) return status;
     }
     plan->is_open = open;
+    warn_if_no_history(argc, argv, plan);
     status = zkl_start_check(plan, NULL, NULL);
     return status == ZKL_EXIT_OK ? zkl_plan_serve(plan) : status;
 }
@@ -391,18 +430,12 @@ static int run_local(int argc, char **argv, struct zkl_plan *plan)
             return zkl_misused("--local accepts only one directory, --history and --history-size");
         }
         if (status == ZKL_EXIT_OK) status = plan_history(plan, word, value);
+        if (status == ZKL_EXIT_OK) warn_if_repeated(argc, argv, at, 1);
     }
+    if (status == ZKL_EXIT_OK) warn_if_no_history(argc, argv, plan);
     /* It has no jute.maxbuffer to raise, so the clients' request_max decides. */
     plan->cfg.request_size_max = ZKL_REQUEST_SIZE_LIMIT;
     return status == ZKL_EXIT_OK ? zkl_local_main(directory, plan) : status;
-}
-
-static bool asks_for_playground(int argc, char **argv)
-{
-    for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--ensemble") == 0) return true;
-    }
-    return false;
 }
 
 static int run_playground(int argc, char **argv)
@@ -414,6 +447,7 @@ static int run_playground(int argc, char **argv)
         } else if (strcmp(argv[i], "--explain") == 0) {
             options.explain = true;
         } else if (strcmp(argv[i], "--port") == 0) {
+            warn_if_repeated(argc, argv, i, 1);
             options.port = i + 1 < argc ? parse_port(argv[++i]) : 0;
         } else if (strcmp(argv[i], "--ensemble") != 0) {
             return zkl_misused("%s cannot be used with --ensemble", argv[i]);
@@ -421,6 +455,7 @@ static int run_playground(int argc, char **argv)
             return zkl_misused("--ensemble takes the number of servers and a directory");
         } else {
             char *end;
+            warn_if_repeated(argc, argv, i, 2);
             options.count = (int)strtol(argv[++i], &end, 10);
             if (*end != '\0') return zkl_misused("--ensemble takes a number, not '%s'", argv[i]);
             options.directory = argv[++i];
@@ -494,7 +529,7 @@ int zkl_server_main(int argc, char **argv)
             zkl_complain("note: argument %d %s", i, found);
     }
     if (run_command(argc, argv, &status)) return status;
-    if (asks_for_playground(argc, argv)) return run_playground(argc, argv);
+    if (has_word(argc, argv, "--ensemble")) return run_playground(argc, argv);
     struct zkl_plan *plan = calloc(1, sizeof *plan);
     if (plan == NULL) return zkl_fail("cannot start: %s", strerror(ENOMEM));
     if (argc > 1 && strcmp(argv[1], "--local") == 0)
