@@ -141,8 +141,8 @@ function M.page()
   local status = command_line.HELP:match("\n(Exit status: .-%.)\n")
   return table.concat({ HEAD .. table.concat(contents, "\n") .. "\n", "## Exit status\n", status .. "\n",
     "## Common options\n",
-    "Every command accepts these options, where they apply. `zklua --help` lists the options that go before the "
-      .. "command name.\n",
+    "Every command accepts these options, and warns of any that has no effect. `zklua --help` lists those that go "
+      .. "before its name.\n",
     table_of(common), table.concat(sections, "\n"), FOOT }, "\n")
 end
 

@@ -84,6 +84,8 @@ describe("in a command #once", function()
     { "removewatches -c [-d] /a", "--data has no effect with --children" },
     { "removewatches -p [-a] /a", "--any has no effect with --persistent" },
     { "redo [--yes] 1", "--yes has no effect" },
+    { "locks --break [-w] /a", "locks: --watch has no effect with --break" },
+    { "elections --break [-l] /a", "elections: --long has no effect with --break" },
     { "cd [--dry-run] /a", "--dry-run has no effect" },
     { "addauth [--dry-run] digest a:b", "--dry-run has no effect" },
     { "addWatch [--dry-run] /a", "--dry-run has no effect", { interactive = true } },
@@ -169,6 +171,8 @@ describe("the executable #once", function()
     { "[--readonly] -e 'print(1)'", "--readonly has no effect on Lua code: it applies only to commands" },
     { "[--json] -", "--json has no effect on Lua code", "print(1)" },
     { "[--compat] -", "--compat has no effect on Lua code", "print(1)" },
+    { "[-timeout 9000] -timeout 8000 ls /zookeeper", "-timeout is given more than once" },
+    { "[--request-max 2M] ls --request-max 3M /zookeeper", "--request-max is given more than once" },
     { "[-n] -e 'print(1)'", "-n has no effect on Lua code" },
     { "-e 'print(1)' [job.lua]", "the arguments after -e CODE have no effect" },
   }) do
@@ -179,6 +183,23 @@ describe("the executable #once", function()
       assert.same({ 0, 0, expected.stdout, "" }, { result.code, expected.code, result.stdout, expected.stderr })
     end)
   end
+
+  it("warns of a second -s, and uses it", function()
+    local result = program.run({ ZKLUA, "-s", "memory:", "-server", address, "create", "/second" })
+    assert_one_warning("-server is given more than once", result.stderr)
+    assert.equal(0, run("get /second").code)
+  end)
+
+  it("warns of the options that zkCli.sh skips, and rejects --dry-run there", function()
+    assert(uv.fs_symlink(assert(uv.fs_realpath(ZKLUA)), folder .. "/zkCli.sh"))
+    local function zkcli(line)
+      return program.run({ folder .. "/zkCli.sh", "-server", address, unpack(words.texts(line)) })
+    end
+    assert_one_warning("-client-configuration has no effect", zkcli("-client-configuration x ls /").stderr)
+    assert_one_warning("--auth has no effect: zkCli.sh has no such option", zkcli("--auth=a:b ls /").stderr)
+    assert.equal("", zkcli("-waitforconnection ls -w /").stderr)
+    assert.same({ 2, 1 }, { zkcli("--dry-run create /dry").code, run("get /dry").code })
+  end)
 
   it("is silent about options that Lua code obeys", function()
     local result = run("--literal -r -timeout 9000 -e 'io.write(1)' -e 'io.write(arg[1])' 2")

@@ -63,11 +63,25 @@ status, and use 1, 2, and 64 and above for their own failures (see `zklua help l
 ---@field zkcli boolean|nil  the program is called zkCli.sh
 ---@field literal boolean|nil  paths have no wildcards
 ---@field no_newline boolean|nil
+---@field warnings string[]|nil  about options that have no effect
 ---@field arguments table<integer, string>  as a program's `arg`: 0 is its name, below are ours
 
 -- Options by the name they are written with: what each does to the plan, given its value.
 -- `nil, message` refuses the value.
 local VALUED = {}
+
+local function add_warning(plan, text)
+  plan.warnings = plan.warnings or {}
+  for _, known in ipairs(plan.warnings) do
+    if known == text then
+      return
+    end
+  end
+  plan.warnings[#plan.warnings + 1] = text
+end
+
+-- The options of which only the last value counts, and their fields in the plan.
+local SINGLE = { ["-s"] = "servers", ["-timeout"] = "session_timeout", ["--request-max"] = "request_max" }
 
 VALUED["-s"] = function(plan, value)
   if value == "" then
@@ -123,8 +137,13 @@ end
 -- Has the option words[i] take the word behind it: true, or nil and what is wrong.
 local function read_value(plan, words, i)
   local ok, message = nil, "requires a value"
+  local field = SINGLE[VALUED[words[i]] == VALUED["-s"] and "-s" or words[i]]
+  local before = field and plan[field]
   if words[i + 1] then
     ok, message = VALUED[words[i]](plan, words[i + 1])
+  end
+  if before and before ~= plan[field] then
+    add_warning(plan, words[i] .. " is given more than once; only the last value is used")
   end
   return ok, not ok and words[i] .. " " .. message or nil
 end
@@ -201,10 +220,9 @@ local function shift(words, origin)
   return arguments
 end
 
--- zkCli takes no notice of options that it does not know, and a command is whatever comes first
--- that is none.
+-- zkCli ignores options that it does not know, and the command is the first word that is no option.
 local function read_as_zkcli(words)
-  local plan = { action = "verb", compat = true, zkcli = true, servers = "localhost:2181" }
+  local plan = { action = "verb", compat = true, zkcli = true }
   local i = 1
   while words[i] and words[i]:find("^%-") do
     local option = words[i]
@@ -215,12 +233,18 @@ local function read_as_zkcli(words)
       end
       i = i + 1
     elseif option == "-client-configuration" then
+      add_warning(plan, option .. " has no effect: zklua does not read that file; use -server tls:HOST:PORT for TLS")
       i = i + 1
+    elseif option == "--dry-run" then
+      return nil, "put --dry-run after the command's name"
     elseif PLAIN[option] then
       PLAIN[option](plan)
+    elseif option ~= "-waitforconnection" and option ~= "--" then -- a command always waits
+      add_warning(plan, option:match("^[^=:]*") .. " has no effect: zkCli.sh has no such option")
     end
     i = i + 1
   end
+  plan.servers = plan.servers or "localhost:2181"
   if plan.action == "verb" and not words[i] then
     plan.action, plan.arguments = "console", shift(words, 0)
   end

@@ -5,7 +5,7 @@ local EVERY = 2 -- seconds
 
 local M = {}
 
-M.OPTION = { "-w --watch", "refresh continuously; press q to quit" }
+M.OPTION = { "-w --watch", "refresh continuously; press q to quit", overridden_by = { "--break" } }
 
 --- Runs show(sh) again and again: what that emits and says is the picture.
 ---@param sh zklua.Shell
