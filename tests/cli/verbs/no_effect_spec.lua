@@ -83,6 +83,7 @@ describe("in a command #once", function()
     { "doctor /none [--skip disc]", '--skip "disc" has no effect' },
     { "removewatches -c [-d] /a", "--data has no effect with --children" },
     { "removewatches -p [-a] /a", "--any has no effect with --persistent" },
+    { "page --write [--dry-run]", "--dry-run has no effect with --write" },
     { "redo [--yes] 1", "--yes has no effect" },
     { "locks --break [-w] /a", "locks: --watch has no effect with --break" },
     { "elections --break [-l] /a", "elections: --long has no effect with --break" },
@@ -190,7 +191,7 @@ describe("the executable #once", function()
     assert.equal(0, run("get /second").code)
   end)
 
-  it("warns of the options that zkCli.sh skips, and rejects --dry-run there", function()
+  it("warns of the options that zkCli.sh skips", function()
     assert(uv.fs_symlink(assert(uv.fs_realpath(ZKLUA)), folder .. "/zkCli.sh"))
     local function zkcli(line)
       return program.run({ folder .. "/zkCli.sh", "-server", address, unpack(words.texts(line)) })
@@ -198,7 +199,7 @@ describe("the executable #once", function()
     assert_one_warning("-client-configuration has no effect", zkcli("-client-configuration x ls /").stderr)
     assert_one_warning("--auth has no effect: zkCli.sh has no such option", zkcli("--auth=a:b ls /").stderr)
     assert.equal("", zkcli("-waitforconnection ls -w /").stderr)
-    assert.same({ 2, 1 }, { zkcli("--dry-run create /dry").code, run("get /dry").code })
+    assert_one_warning("--dry-run has no effect", zkcli("--dry-run ls /").stderr)
   end)
 
   it("is silent about options that Lua code obeys", function()
@@ -223,11 +224,6 @@ describe("the executable #once", function()
     desk.shell.console = { history = { lines = { "create /r" } }, run = function(_, line) return desk:run(line) end }
     assert(desk:run("redo --dry-run 0"))
     assert.same({ "would run create /r\n", false }, { desk.said, (desk.client:exists("/r")) })
-  end)
-
-  it("does not open a writable web UI in a dry run", function()
-    local result = run("page -n --write --dry-run")
-    assert.same({ 2, "zklua: page: --write cannot be used with --dry-run\n" }, { result.code, result.stderr })
   end)
 
   it("warns if `page` names other servers than -s", function()

@@ -219,7 +219,7 @@ describe("watch --output #once", function()
   end)
 
   for message, line in pairs({
-    ["cannot be used with -R"] = { "watch", "-R", "--output", FILE, "/config" },
+    ["cannot be used with --recursive"] = { "watch", "-R", "--output", FILE, "/config" },
     ["-i requires a command"] = { "watch", "-i", "--output", FILE, "/config" },
     ["does not support --dry-run"] = { "watch", "--dry-run", "--output", FILE, "/config" },
     ["missing the command"] = { "watch", "--output", FILE, "/config", "--" },

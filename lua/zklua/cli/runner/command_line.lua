@@ -235,8 +235,6 @@ local function read_as_zkcli(words)
     elseif option == "-client-configuration" then
       add_warning(plan, option .. " has no effect: zklua does not read that file; use -server tls:HOST:PORT for TLS")
       i = i + 1
-    elseif option == "--dry-run" then
-      return nil, "put --dry-run after the command's name"
     elseif PLAIN[option] then
       PLAIN[option](plan)
     elseif option ~= "-waitforconnection" and option ~= "--" then -- a command always waits

@@ -24,6 +24,7 @@ return {
     { "-n --no-browser", "print the URL without opening a browser" },
     { "-D --data DIR", "the server's data directory, for history (default: the one that it reports, if readable)" },
   },
+  common = { { "--dry-run", overridden_by = { "--write" } } },
   details = [[
 page                   serve the web UI for the default servers until Ctrl-C
 page -s prod --write   use other servers, and allow changes
@@ -45,8 +46,6 @@ another program left in your browser for that port can read the web UI's traffic
         "USAGE"
     elseif args.write and sh.readonly then
       return nil, "page: --write cannot be used with --readonly", "USAGE"
-    elseif args.write and sh.dry_run then
-      return nil, "page: --write cannot be used with --dry-run", "USAGE"
     end
     if args.data then
       local directory, message, code = directories.find(sh, args.data)

@@ -141,7 +141,8 @@ return {
   options = {
     { "-R --recursive", "watch the whole subtree" },
     { "-i --initial", "also run COMMAND once at startup" },
-    { "--output FILE", "keep the node's data in FILE, replacing it atomically; not with -R" },
+    { "--output FILE", "keep the node's data in FILE, replacing it atomically; not with -R",
+      overridden_by = { "--recursive" }, strict = true },
   },
   details = [[
 watch /app/config      + created, - deleted, ! data changed, / children changed

@@ -157,9 +157,7 @@ end
 ---@param args table
 ---@return true|nil, string|nil message, string|nil code
 function M.run(sh, args)
-  if args.recursive then
-    return nil, "watch: --output cannot be used with -R: a file holds the data of one node", "USAGE"
-  elseif args.output == "" or args.output == "-" then
+  if args.output == "" or args.output == "-" then
     return nil, "watch: --output requires the name of a regular file", "USAGE"
   elseif args.command and not args.command[1] then
     return nil, "watch: missing the command to run after --", "USAGE"
