@@ -10,8 +10,8 @@
 local check = {}
 
 local API_FILE = "lua/library/zklua.lua"
-local PAGES = { "README.md", "CHANGELOG.md", "SECURITY.md", "docs/*.md", "docs/*/*.md", "lua/README.md",
-  "bench/README.md" }
+local PAGES = { "README.md", "CHANGELOG.md", "SECURITY.md", "docs/*.md", "docs/*/*.md", "docs/reference/api/*.md",
+  "lua/README.md", "bench/README.md" }
 local loadtext = loadstring or load -- luacheck: ignore
 
 function check.read_file(name)

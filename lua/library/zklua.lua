@@ -617,7 +617,7 @@ function Channel:close() end
 ---@return string|nil code  error code
 function zk.run(argv, options) end
 
--- Utilities, ACLs and paths --------------------------------------------------------------------
+-- Utilities ------------------------------------------------------------------------------------
 
 --- Returns the metrics of all clients in this program. They cover latency by operation, pending requests, lost
 --- connections and sessions, watch events, and the wait and hold times of locks, permits and leadership. Counting
@@ -645,6 +645,8 @@ function zk.hostname() end
 ---@param zxid number  a transaction ID, such as `stat.mzxid`
 ---@return string text  the zxid in hexadecimal
 function zk.format_zxid(zxid) end
+
+-- ACLs -----------------------------------------------------------------------------------------
 
 --- One entry of an access control list (ACL).
 ---@class zklua.AclEntry
@@ -711,6 +713,8 @@ function zk.acl.sasl(name, perms) end
 ---@return zklua.AclEntry entry  an entry with the scheme "x509"
 function zk.acl.x509(subject, perms) end
 
+-- Paths ----------------------------------------------------------------------------------------
+
 --- `zk.path` contains string functions for node paths. They do not contact the server.
 ---@class zklua.path
 zk.path = {}
@@ -759,7 +763,7 @@ function zk.path.split_sequence(name) end
 ---@return string|nil problem  a phrase that says why the path is invalid, or nil if it is valid
 function zk.path.problem(path, sequential) end
 
--- Nodes, transactions and sessions -------------------------------------------------------------
+-- Nodes ----------------------------------------------------------------------------------------
 
 --- A ZooKeeper session and its operations, as returned by `zk.connect`. Every method that contacts the server accepts a
 --- `timeout` option and can fail with the common errors listed under "Conventions".
@@ -1081,6 +1085,8 @@ function Client:set_acl(path, acl, options) end
 ---@return zklua.Code|nil code  error code
 function Client:sync(path, options) end
 
+-- Server queries and reconfiguration -----------------------------------------------------------
+
 --- A feature that not every server has, with the version of Apache ZooKeeper that added it.
 ---@alias zklua.Feature
 ---| "session_resume" # a session survives the loss of its connection; not on ClickHouse Keeper (experimental)
@@ -1184,6 +1190,8 @@ function Client:config(options) end
 ---@return zklua.Code|nil code  error code
 function Client:reconfig(change, options) end
 
+-- Transactions and atomic reads ----------------------------------------------------------------
+
 --- Starts a transaction (ZooKeeper's multi): either all of its operations are applied, or none.
 ---
 --- ```lua
@@ -1279,6 +1287,8 @@ function Transaction:commit(options) end
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
 function Client:read_many(list, options) end
+
+-- Sessions -------------------------------------------------------------------------------------
 
 --- Authenticates the session, and returns when the server has accepted the credentials. The client sends them again on
 --- every reconnection. On AUTHFAILED the server closes the session.

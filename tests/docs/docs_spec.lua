@@ -20,15 +20,16 @@ local function program_of(block, servers)
     .. (fragment and "\nc:close()\n" or "")
 end
 
-local GENERATED = {
-  ["docs/reference/api.md"] = true, ["docs/reference/api-resty.md"] = true, ["docs/reference/api-sim.md"] = true,
-}
+local function in_api_reference(page)
+  return page:find("^docs/reference/api[./]") or page == "docs/reference/api-resty.md"
+    or page == "docs/reference/api-sim.md"
+end
 
 describe("the example at", function()
   for _, block in ipairs(check.all_blocks()) do
     -- A named file is run by its page, and the API reference by api/examples_spec.lua. The examples of resty.zklua
     -- are parts of nginx.conf, so tools/check_docs.lua only parses them.
-    local run = (block.kind:find("%.lua$") or GENERATED[block.page]) and function() end or it
+    local run = (block.kind:find("%.lua$") or in_api_reference(block.page)) and function() end or it
     run(("%s:%d runs"):format(block.page, block.line), function()
       local endless, servers = block.kind == "endless", chroot("docs")
       local output, status = child.run(program_of(block, servers), servers, endless and 1 or 30)

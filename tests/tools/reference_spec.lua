@@ -4,6 +4,15 @@ local check = dofile("tools/check_docs.lua")
 describe("the reference #once", function()
   local declarations
 
+  -- The pages of the API reference, with `lines` added to the last section of lua/library/zklua.lua.
+  local function api_pages(lines)
+    return require("reference.api").pages({
+      zklua = check.read_file("lua/library/zklua.lua") .. table.concat(lines, "\n"),
+      resty = check.read_file("lua/library/resty.lua"),
+      sim = check.read_file("lua/library/sim.lua"),
+    })
+  end
+
   setup(function()
     package.path = "./tools/?.lua;" .. package.path
     declarations = require("zklua.cli.api.declarations")
@@ -65,11 +74,11 @@ describe("the reference #once", function()
     end
   end)
 
-  it("has pages for resty.zklua and zklua.sim, which link to the types of the main page", function()
+  it("has pages for resty.zklua and zklua.sim, which link to the types of the topic pages", function()
     local page = check.read_file("docs/reference/api-resty.md")
     assert.matches("\n### zk.start(options)\n", page, 1, true)
     assert.matches("[StartOptions](#restyzkluastartoptions)", page, 1, true)
-    assert.matches("[Client](api.md#zkluaclient)", page, 1, true)
+    assert.matches("[Client](api/nodes.md#zkluaclient)", page, 1, true)
     assert.matches("\n### sim.run(options)\n", check.read_file("docs/reference/api-sim.md"), 1, true)
   end)
 
@@ -84,12 +93,12 @@ describe("the reference #once", function()
     end
     local options = check.read_file("lua/zklua/sim/init.lua"):match("\nlocal KNOWN = (%b{})"):gsub('= "%a+"', "")
     for name in (options .. table.concat(sim.ALL_FAULTS, " ")):gmatch("[%w_]+") do
-      assert.matches("\n| `" .. name .. "` |", page, 1, true)
+      assert.matches("\n| `" .. name .. "%??` |", page)
     end
   end)
 
   it("leaves no annotation of an alias value on the page", function()
-    assert.is_nil(check.read_file("docs/reference/api.md"):match('\n| "[^"\n]*" #[^\n]*'))
+    assert.is_nil(check.read_file("docs/reference/api/errors.md"):match('\n| "[^"\n]*" #[^\n]*'))
   end)
 
   it("reports missing descriptions", function()
@@ -106,29 +115,61 @@ describe("the reference #once", function()
       }, "\n"))))
   end)
 
-  it("renders each type whole, in one table cell", function()
-    local page = require("reference.api").page(table.concat({
+  it("links every function from the index to its entry on a short topic page", function()
+    local pages = api_pages({})
+    for name in check.read_file("lua/library/zklua.lua"):gmatch("\nfunction ([%w_.:]+)") do
+      local file = assert(pages["api.md"]:match("%[" .. name:gsub("%p", "%%%0") .. "%]%((api/[%l-]+%.md)#"), name)
+      assert.matches("\n### " .. name .. "(", pages[file], 1, true)
+    end
+    for file, text in pairs(pages) do
+      assert.is_true(select(2, text:gsub("%S+", "")) < 4500, file .. " is too long: see tools/reference/api_topics.lua")
+    end
+  end)
+
+  it("refuses a section that is on no page", function()
+    assert.has_error(function() api_pages({ "-- Things ------" }) end,
+      'the section "Things" has no page: add it to tools/reference/api_topics.lua')
+  end)
+
+  it("rewrites an outdated topic page, and deletes one that is no longer generated", function()
+    local pipe = assert(io.popen([[
+      root=$PWD; copy=$(mktemp -d); cd "$copy" || exit
+      ln -s "$root/build" "$root/lua" "$root/src" "$root/tools" "$root/CMakeLists.txt" .
+      cp -R "$root/docs" .
+      echo more >> docs/reference/api/locks.md
+      echo obsolete > docs/reference/api/old.md
+      lua5.4 tools/reference.lua 2>&1
+      diff -r "$root/docs/reference/api" docs/reference/api 2>&1
+      cd /; rm -r "$copy"
+    ]]))
+    local output = pipe:read("*a")
+    pipe:close()
+    assert.equal("written: docs/reference/api/locks.md\ndeleted: docs/reference/api/old.md\n", output)
+  end)
+
+  it("renders each type whole, with links within and between pages", function()
+    local page = api_pages({
       "--- Runs things.",
       "---@param fn fun(a: number): string|nil, string|nil  several results",
       "---@param test (fun(): boolean)|nil  optional",
-      "---@param list (number|string)[]  a list of alternatives",
+      "---@param list (zklua.Server|zklua.Stat)[]  a list of alternatives",
       "---@return fun(): string, zklua.Node iterator  two values",
       "---@return any value  anything",
       "---@return number|string|nil size  bytes; on failure, the error message",
       "function zk.things(fn, test, list) end",
-    }, "\n"))
+    })["api/testing.md"]
     assert.equal(table.concat({
-      "| `fn` | `fun(a: number): string\\|nil, string\\|nil` | several results |",
-      "| `test` | `fun(): boolean` or nil | optional |",
-      "| `list` | list of (number or string) | a list of alternatives |",
+      "* `fn` (`fun(a: number): string|nil, string|nil`): several results",
+      "* `test?` (`fun(): boolean`): optional",
+      "* `list` (list of ([Server](#zkluaserver) or [Stat](nodes.md#zkluastat))): a list of alternatives",
       "",
-      "| Result | Type | Description |",
-      "|---|---|---|",
-      "| `iterator` | `fun(): string, Node` | two values |",
-      "| `value` | any | anything |",
-      "| `size` | number | bytes |",
+      "**Returns:**",
       "",
-      "Returns `nil, message, code` on failure.",
-    }, "\n"), page:match("| `fn`.*on failure%."))
+      "* `iterator` (`fun(): string, Node`): two values",
+      "* `value` (any): anything",
+      "* `size` (number): bytes",
+      "",
+      "On failure: `nil, message, code`.",
+    }, "\n"), page:match("Runs things.-(%* `fn`.*code`%.)"))
   end)
 end)

@@ -5,8 +5,8 @@ local patience = require("support.patience")
 local zk = require("zklua")
 
 local blocks = {}
-for _, page in ipairs({ "docs/reference/api.md", "docs/reference/api-sim.md" }) do
-  for _, block in ipairs(check.blocks(page, check.read_file(page))) do
+for _, block in ipairs(check.all_blocks()) do
+  if block.page:find("^docs/reference/api[./]") or block.page == "docs/reference/api-sim.md" then
     blocks[#blocks + 1] = block
   end
 end
@@ -29,6 +29,14 @@ local function environment(server, printed)
     end,
   }, { __index = _G, __newindex = function(_, name) error("the example sets the global " .. name, 2) end })
 end
+
+describe("the API reference", function()
+  it("has every example of lua/library", function()
+    local _, count = (check.read_file("lua/library/zklua.lua") .. check.read_file("lua/library/sim.lua"))
+      :gsub("\n%-%-%- ```lua", "")
+    assert.equal(count + 1, #blocks) -- the index has one of its own
+  end)
+end)
 
 describe("the example at", function()
   after_each(function()
