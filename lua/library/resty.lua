@@ -12,9 +12,8 @@
 --- ```
 ---
 --- * **Cached reads.** The objects from `cache`, `live` and `discovery` are read from memory, so they work in every
----   phase, including `log_by_lua` and `balancer_by_lua`. One worker watches the nodes, and the others read them from a
----   shared dictionary. If that worker is killed, another takes over within a second. While ZooKeeper is unreachable,
----   the last known value and its age remain available.
+---   phase, including `log_by_lua` and `balancer_by_lua`. If the worker that watches the nodes is killed, another
+---   takes over within a second. While ZooKeeper is unreachable, the last known value and its age remain available.
 --- * **Calls to the server** suspend the calling request. They work in the rewrite, access, preread, content and
 ---   certificate phases and in timers; in other phases they raise an error immediately, so use `zk.spawn` there. Calls
 ---   and waits for a lock time out after 1 s by default. Locks that a request holds are released when it ends, however
@@ -85,17 +84,15 @@ function zk.client() end
 --- `age` return `nil, message, "NOTCONNECTED"` instead, and `error` has the message. Write `assert(cache:pairs())` in
 --- a loop.
 ---
---- Large caches are loaded in short steps. Above 10,000 nodes, a worker that only calls `get` keeps no copy of its own.
---- Call `children`, `list`, `pairs` and `changes` on small paths, because these cases can hold up a worker for more
---- than 10 ms:
+--- Call `children`, `list`, `pairs` and `changes` on small paths: each sorts its whole result in one step. Above
+--- 10,000 nodes, a worker that only calls `get` keeps no copy of its own. These cases can also hold up a worker for
+--- more than 10 ms:
 ---
---- * The worker has a copy of about 10,000 nodes or more, also from `zk.client():cache`. It takes about 1 kB per node
----   plus the data, and LuaJIT's garbage collection pauses grow with the heap.
---- * `children` sorts all names in one step, and `list`, `pairs` and `changes` all paths. Those three and `discovery`
----   need the copy; in a phase that cannot wait, their first call completes it at once.
+--- * The worker has a copy of about 10,000 nodes or more, at about 1 kB per node plus the data. `list`, `pairs`,
+---   `changes`, `discovery` and `zk.client():cache` need one, and load it in one step in a phase that cannot wait.
 --- * A node has about 100,000 children, or 100 nodes that are read together hold many megabytes.
---- * Release 0.3 wrote the dictionary before a reload. Until it is rewritten, each worker lists its keys in one step.
---- * The server is older than ZooKeeper 3.6, so one worker keeps a watch for each node.
+--- * Release 0.3 wrote the dictionary before a reload.
+--- * The server is older than ZooKeeper 3.6.
 ---@param path string  a path in the `cache` option of `start`, or a descendant of one; any other raises an error
 ---@return zklua.Cache cache  the shared cache
 function zk.cache(path) end

@@ -13,8 +13,9 @@
 ---   LOST). `once:run` returns `false` and who ran the job. Only local lookups return a plain nil for something absent:
 ---   `cache:get`, `cache:children` and the `zk.path` functions.
 --- * **Common errors.** Every call that contacts the server can fail with CONNECTIONLOSS, TIMEOUT, NOTCONNECTED,
----   CANCELLED, CLOSED, SESSIONEXPIRED, AUTHFAILED, LIMIT or THROTTLEDOP. Each function lists the codes that it adds.
----   In a function under a lock or other hold, every call that waits can also fail with LOST; see `zklua.Grace`.
+---   CANCELLED, CLOSED, SESSIONEXPIRED, AUTHFAILED, LIMIT or THROTTLEDOP. Its entry lists only the codes that it
+---   adds. In a function under a lock or other hold, every call that waits can also fail with LOST; see
+---   `zklua.Grace`.
 --- * **Callbacks.** A function that runs your callback (`lock:with`, `election:campaign`, `task:wait`, `zk.group`,
 ---   `zk.timeout`, `zk.shield`) returns `true` followed by the callback's results, or its own `nil, message, code`.
 ---   `assert` therefore works whatever the callback returns. An error raised in the callback is raised again. The
@@ -228,12 +229,11 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---@field failover_delay number|false|nil  seconds for which a request, ping or handshake may stay unanswered before the
 ---  client looks for another server; false switches that off. Default: `ZKLUA_FAILOVER_DELAY`, else a sixth of the session
 ---  timeout, from 0.4 s to 1 s. The manual's page "Limits" lists the cases in which the client waits longer
----@field max_block number|false|nil  seconds for which another thread keeps the session alive while the program is
----  in one blocking call, such as `os.execute`; up to 2,147,483. After that the session expires. With 0 or false no
+---@field max_block number|false|nil  seconds for which another thread keeps the session alive while the program is in
+---  one blocking call, such as `os.execute`; up to 2,147,483. After that the session expires. With 0 or false no
 ---  thread starts. Default: `ZKLUA_MAX_BLOCK`, else 0. It raises an error in nginx and on `memory:`, and fails with
----  UNIMPLEMENTED on ClickHouse Keeper (experimental). The thread resumes the session on its own connection, with the
----  client's TLS, SASL and credentials, so state handlers see "disconnected" and "connected" afterwards. The stall
----  warning appears only if the call outlasts `max_block`, or the thread could not keep the session
+---  UNIMPLEMENTED on ClickHouse Keeper (experimental). State handlers see "disconnected" and "connected" afterwards.
+---  The stall warning appears only if the call outlasts `max_block`, or the thread could not keep the session
 ---@field grace zklua.Grace|nil  the default for functions that run under a hold. Default: `ZKLUA_GRACE`, else 0
 ---@field auth { [1]: string, [2]: string }[]|nil  credentials as scheme and ID pairs:
 ---  `{ { "digest", "user:password" } }`
@@ -619,9 +619,8 @@ function zk.run(argv, options) end
 
 -- Utilities ------------------------------------------------------------------------------------
 
---- Returns the metrics of all clients in this program. They cover latency by operation, pending requests, lost
---- connections and sessions, watch events, and the wait and hold times of locks, permits and leadership. Counting
---- starts with the program and adds no measurable cost to a request.
+--- Returns the metrics of all clients since the program started. They cover latency by operation, pending requests,
+--- lost connections and sessions, watch events, and the wait and hold times of locks, permits and leadership.
 ---
 --- Lock metrics are labelled with `kind` and `path`. After 30 distinct paths, further ones are summed as
 --- `path="other"`.
@@ -765,8 +764,7 @@ function zk.path.problem(path, sequential) end
 
 -- Nodes ----------------------------------------------------------------------------------------
 
---- A ZooKeeper session and its operations, as returned by `zk.connect`. Every method that contacts the server accepts a
---- `timeout` option and can fail with the common errors listed under "Conventions".
+--- A ZooKeeper session and its operations, as returned by `zk.connect`.
 ---@class zklua.Client
 local Client = {}
 
@@ -814,14 +812,13 @@ local Client = {}
 
 --- Options of every write.
 ---
---- With `repeatable`, a write is applied exactly once even if the connection is lost. After a lost reply, the client
---- checks the outcome until the call's timeout and returns the results that the reply would have had. The outcome
---- remains unknown only if the call is interrupted (TIMEOUT, CANCELLED, LOST, CLOSED), no server was reachable in time
---- (CONNECTIONLOSS) or the session ended first (SESSIONEXPIRED). The message then says that it may have been applied.
+--- With `repeatable`, a write is applied exactly once even if the connection is lost, and returns its usual results.
+--- The outcome remains unknown only if the call is interrupted (TIMEOUT, CANCELLED, LOST, CLOSED), no server was
+--- reachable in time (CONNECTIONLOSS) or the session ended first (SESSIONEXPIRED). The message then says that it may
+--- have been applied.
 ---
---- `repeatable` sends no extra requests unless a reply is lost. Each write adds about 65 bytes to the transaction log,
---- and each in-flight write uses one small ephemeral node, which the next write reuses. These nodes are named
---- `/zookeeper/zklua-...` and are outside any chroot. If an ACL forbids them, the call fails with NOAUTH.
+--- It costs no extra request, and about 65 bytes of transaction log. The client creates ephemeral nodes named
+--- `/zookeeper/zklua-...`, outside any chroot; if an ACL forbids them, the call fails with NOAUTH.
 ---
 --- If another client changes the node before the lost reply is recovered, the result differs in two cases:
 ---
@@ -845,11 +842,9 @@ local Client = {}
 ---@field parents_acl zklua.AclArgument|true|nil  with `parents`: the ACL of new parents, which must allow this client
 ---  to create children; `true`: the same as `acl`. Default: the client's ACL, which is "open" unless `connect` set one
 
---- Creates a node (znode). For a sequential node, use the returned path from then on. If the path of a sequential node
---- ends in "/", its name is the sequence number alone.
----
---- After connection loss or cancellation the node may have been created, and the name of a sequential node is then
---- unknown. Use `repeatable` to recover from connection loss.
+--- Creates a node. For a sequential node, use the returned path from then on. If the path of a sequential node ends
+--- in "/", its name is the sequence number alone. After connection loss or cancellation that name is unknown; use
+--- `repeatable` to recover from connection loss.
 ---
 --- ```lua
 --- assert(c:create("/app/config", "v1", { parents = true }))
@@ -981,20 +976,17 @@ function Client:children(path, options) end
 --- Updates a node atomically with compare-and-set: reads the data, calls `fn`, and writes the result if the node has
 --- not changed. On BADVERSION it starts again.
 ---
---- If the connection is lost during the write, the call fails with CONNECTIONLOSS and the write may have been applied.
---- `fn` is not called again, because the change could then be applied twice. With `repeatable` it is applied exactly
---- once.
+--- After CONNECTIONLOSS the write may have been applied, and `fn` is not called again. With `repeatable` it is
+--- applied exactly once.
 ---
---- Under contention, clients take turns: one that has just written the node pauses at its next conflict, for the time
---- of 100 writes and at most 0.25 s. A turn takes about three writes, so calls take longer than that when there are
---- more busy writers than fit into 0.25 s. While a client writes without a break, a client with more than twice its
---- round trip can lose every time, and so can kazoo, Curator and zklua 0.4. At the deadline the call fails with
---- TIMEOUT; the message names contention, and says whether the write may have been applied.
+--- Under contention, clients take turns: one that has just written the node pauses for at most 0.25 s at its next
+--- conflict. Calls take longer than that if there are many busy writers. While a client writes without a break, a
+--- client with more than twice its round trip can lose every time, and so can kazoo, Curator and zklua 0.4. At the
+--- deadline the call fails with TIMEOUT; the message names contention, and says whether the write may have been
+--- applied.
 ---
---- ZooKeeper compares only the version, and a node that is deleted and created again starts at version 0. `update`
---- detects that if it happens while `fn` waits or while the client is disconnected. It cannot if it happens in the
---- round trip between the read and the write, and the new node has the same version: the write then succeeds, and the
---- client logs a warning.
+--- If the node is deleted and created again with the same version, within the round trip between the read and the
+--- write, the write succeeds and the client logs a warning.
 ---
 --- ```lua
 --- assert(c:create("/hosts", "web-1"))
@@ -1072,7 +1064,7 @@ function Client:get_acl(path, options) end
 function Client:set_acl(path, acl, options) end
 
 --- Waits until the connected server has all writes that the ensemble had committed at the time of the call. A zklua
---- leader first confirms its quorum, in one round trip that concurrent calls share. An Apache leader does not.
+--- leader first confirms that it still has a quorum; an Apache leader does not.
 ---
 --- ```lua
 --- assert(c:sync())
@@ -1105,12 +1097,9 @@ function Client:sync(path, options) end
 --- Returns whether the servers' version has a feature. Most programs need not ask: the client replaces a missing
 --- operation where it can, and otherwise fails with UNIMPLEMENTED and names the version that the call needs.
 ---
---- The client detects the version while it first connects. A current server gets one small request for that, together
---- with the handshake or after authentication. An older server closes the connection up to three times, before any of
---- your requests is sent. Clients of the same servers that the program opens within 10 minutes reuse the result.
----
---- If a server later rejects an operation, as after a downgrade, the connection is lost once for each version step, and
---- the client uses the fallback from then on. To make use of an upgrade, restart the program.
+--- The client detects the version while it first connects; an older server then closes the connection up to three
+--- times. A downgrade of the servers costs one lost connection for each version step. New clients reuse the detected
+--- version for 10 minutes; to make use of an upgrade, restart the program.
 ---
 --- ```lua
 --- print(c:supports("containers")) --> true
@@ -1249,8 +1238,8 @@ function Transaction:check(path, options) end
 ---@field path string|nil  for "create": path of the new node
 ---@field stat zklua.Stat|nil  the node's stat: for "set", and for "create" if the server provides it
 
---- Sends the transaction. If an operation fails, none is applied, and the call returns that operation's error code and
---- index. After connection loss the outcome is unknown; see `repeatable`.
+--- Sends the transaction. If an operation fails, none is applied, and the call returns that operation's error code
+--- and index.
 ---
 --- ```lua
 --- local _, _, code, index = c:transaction():create("/a"):delete("/missing"):commit()
@@ -1430,10 +1419,10 @@ function Client:close(timeout) end
 --- event after each reconnection; read the node again then if you need its current state. `c:live` and `c:cache` do
 --- that for you.
 ---
---- Before ZooKeeper 3.6 and on ClickHouse Keeper (experimental), the client sets one-shot watches on every watched
---- node, and sets each again when it fires. Changes in between are reported late, without a zxid and not always in
---- order; if there were several, a "gap" event follows. If the node at `path` is deleted, created and deleted again
---- within that time, only the first deletion is reported.
+--- Before ZooKeeper 3.6 and on ClickHouse Keeper (experimental), the stream is built from one-shot watches. Changes
+--- in quick succession are then reported late, without a zxid and not always in order; if there were several, a "gap"
+--- event follows. If the node at `path` is deleted, created and deleted again that quickly, only the first deletion
+--- is reported.
 ---
 --- ```lua
 --- local stream = assert(c:watch("/app", { recursive = true }))
@@ -1573,9 +1562,9 @@ function Live:close() end
 --- unreadable, or the server refuses a read or the watch (THROTTLEDOP, QUOTAEXCEEDED), the cache keeps its contents, is
 --- `stale`, sets `error` and logs it.
 ---
---- Failed reads are retried every 2 s, 200 nodes at a time; a node above `reply_max` when it changes, and every 30 s.
---- An ACL change fires no watch, so every 5 s each client compares about 20 nodes of its caches and live values with
---- the server, in turn. `election:changes`, `zklua watch` and `zklua wait` check their node every 5 s.
+--- Failed reads are retried every 2 s; a node above `reply_max` when it changes, and every 30 s. An ACL change is
+--- noticed late: each client checks about 20 nodes of its caches and live values every 5 s. `election:changes`,
+--- `zklua watch` and `zklua wait` check their node every 5 s.
 ---
 --- A cache or live value is also `stale` while the client is disconnected, when the session's lease has run out, and
 --- when input has been unread or a change unapplied for more than 1 s, as in a program that blocks the event loop.
@@ -1779,7 +1768,7 @@ function Cache:close() end
 --- assert(held:release())
 --- ```
 ---
---- Errors: NONODE, and the common errors.
+--- Errors: NONODE.
 ---@param path string  the path to inspect
 ---@param options zklua.CallOptions|nil  time limit of the call
 ---@return zklua.Finding[]|nil things  the findings; empty if there are none. If an ACL hides nodes that belong to no
@@ -1866,16 +1855,12 @@ zk.layouts = {} ---@type zklua.Layout[]
 --- tokens, or use the fenced writes below. `valid()` alone is only advisory, because clocks drift and processes can
 --- pause.
 ---
---- ZooKeeper can check a node only by its name and version. That is exact for a lock node with a UUID in its name. With
---- a `prefix` dialect, names repeat after the lock's path was deleted and created again. A fenced write and a release
---- then read the node first, which costs one request. They mistake another holder's node for their own only if the
---- path is deleted and that node is created between the two requests. `c:election` describes the static mode.
+--- Fenced writes and releases are exact, except with a `prefix` dialect. There they cost one more read, and can
+--- mistake another holder's node for their own if the lock's path is deleted and created again within that round
+--- trip. `c:election` describes the static mode.
 ---
---- A recipe creates its missing path as a container, which the server deletes with its data once it has no children.
---- The client logs one warning for each such node that it writes data to, by any call. It knows the last paths, up to
---- 1,000, that its own locks, elections and protected nodes have created. It can only suspect a container of another
---- client: a fenced write warns if the lock's own path has had earlier contenders and has never had data. A write from
---- a process that does not hold the lock, such as `zklua set`, causes no warning.
+--- Do not store data in a recipe's path unless it has `container = false`; see `zklua.ContainerOptions`. The client
+--- warns if it knows or suspects that it writes to such a container, but it cannot always tell, as in `zklua set`.
 ---@class zklua.Held
 ---@field token number  fencing token, which increases with each new holder
 ---@field token_text string  the fencing token as hexadecimal text, "0x..."
@@ -1890,9 +1875,6 @@ local Held = {}
 --- false during a disconnection and true again afterwards. Once `lost` is set, it stays false. A deletion of the lock's
 --- node during a disconnection or a blocking call (see `max_block`) is not seen until the client is connected and has
 --- received the watch event.
----
---- Other replies do not extend that time, because a partitioned server still answers reads, and a partitioned Apache
---- leader still accepts reconnections.
 ---
 --- ```lua
 --- local held = assert(c:lock("/reports"):acquire())
@@ -2038,8 +2020,8 @@ function Held:release() end
 --- | its node is deleted, as by `deleteall` | the waiter rejoins at the end of the wait queue |
 --- | cancellation or timeout | the waiter leaves the wait queue |
 ---
---- A waiter notices that its node was deleted when its predecessor is deleted. It pauses before it rejoins, so that a
---- recursive delete can finish: 0.5 s, doubled each time up to 4 s, and at most half of the time that it has left.
+--- A waiter notices that its node was deleted when its predecessor is deleted, and rejoins after 0.5 to 4 s, or half
+--- of its remaining time if that is less.
 ---
 --- If a child of `path` ends in a sequence number and matches neither `dialect` nor `sees`, it may be another program's
 --- contender, so locks and elections fail with FOREIGN. A persistent child is ignored if its name is all digits, if it
@@ -2086,7 +2068,7 @@ local Lock = {}
 --- print(ok, result) --> true written
 --- ```
 ---
---- Errors: BUSY (the message names the holder and when it arrived), LOST, CANCELLED, FOREIGN, and the common errors.
+--- Errors: BUSY (the message names the holder and when it arrived), LOST, FOREIGN.
 ---@param options zklua.AcquireOptions|number|nil  time limit for acquiring the lock; may be omitted
 ---@param fn fun(held: zklua.Held): ...  runs while the lock is held
 ---@return true|nil ok  true on success
@@ -2102,7 +2084,7 @@ function Lock:with(options, fn) end
 --- held:release()
 --- ```
 ---
---- Errors: BUSY (`wait` has passed; the message names the holder), CANCELLED, FOREIGN, and the common errors.
+--- Errors: BUSY (`wait` has passed; the message names the holder), FOREIGN.
 ---@param options zklua.AcquireOptions|number|nil  time limit, as options or in seconds
 ---@return zklua.Held|nil held  the held lock
 ---@return string|nil message  error message
@@ -2120,7 +2102,7 @@ function Lock:acquire(options) end
 --- end
 --- ```
 ---
---- Errors: BUSY (with false), FOREIGN, and the common errors.
+--- Errors: BUSY (with false), FOREIGN.
 ---@param options zklua.LockTryOptions|nil  time limit of the call
 ---@return zklua.Held|false|nil held  the held lock, or `false, message, "BUSY"` with a message that names the holder
 ---@return string|nil message  error message
@@ -2164,7 +2146,7 @@ function Lock:contenders(options) end
 --- end
 --- ```
 ---
---- Errors: NOAUTH, FOREIGN, and the common errors.
+--- Errors: NOAUTH, FOREIGN.
 ---@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
@@ -2220,7 +2202,7 @@ local WriteHeld = {}
 --- end))
 --- ```
 ---
---- Errors: LOST, and the common errors.
+--- Errors: LOST.
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
@@ -2249,21 +2231,18 @@ function WriteHeld:downgrade() end
 --- Guarantees and failure handling are those of `c:lock`. A request for several permits gets all of them or waits, and
 --- later requests wait behind it. Reducing the number of permits does not take any from their holders.
 ---
---- Every request passes through one wait queue. While enough permits are free, `try` and a `wait` of less than 1 second
---- let the requests ahead finish, even if that takes longer than `wait`. So of N simultaneous requests for P free
---- permits, the smaller number succeeds. Such a request fails with BUSY without further delay if too few permits are
---- free, or if the first waiter needs more than are free. It also fails once the queue has not moved for about 1
---- second, as when the first client is paused, and at the `timeout` of `try` or else of the client.
+--- Of N simultaneous requests for P free permits, the smaller number succeeds, even with `try` or a `wait` below 1 s.
+--- Such a request can therefore take longer than `wait`. It fails with BUSY at once if too few permits are free for
+--- it or for the first waiter. It also fails if the requests ahead stall for about 1 s, and at the `timeout` of `try`
+--- or else of the client.
 ---
---- A persistent child that is not named like a permit does not count as one; Curator and kazoo do count it.
---- If the server refuses to show a child's stat to this client, the child counts as a permit, since it may be one.
---- In kazoo's dialect, so does each contender of a lock on the same path, as it does for kazoo.
+--- A persistent child that is not named like a permit does not count as one; Curator and kazoo do count it. A child
+--- whose stat this client may not read counts. In kazoo's dialect, so does each contender of a lock on the same path.
 ---
 --- The nodes are compatible with Curator's InterProcessSemaphoreV2, including a number of permits kept in a
 --- SharedCount, or with kazoo's Semaphore. Acquiring fails with FOREIGN if the path is in use by a semaphore in the
 --- other dialect. In kazoo's dialect it also does if `permits` is greater than the number that kazoo has stored in
---- `path`. After FOREIGN, Curator's empty folders are deleted whatever `container` is, since kazoo counts them as
---- permits.
+--- `path`. After FOREIGN, Curator's empty folders are deleted whatever `container` is.
 ---@param path string  root node of the semaphore
 ---@param options zklua.SemaphoreOptions|nil  number of permits, holder ID and dialect
 ---@return zklua.Semaphore semaphore  the semaphore
@@ -2301,7 +2280,7 @@ function Semaphore:with(options, fn) end
 --- ```
 ---
 --- Errors: BUSY (`wait` has passed; the message names one holder), BADDATA (the data of `path` is not a number),
---- CANCELLED, FOREIGN, and the common errors.
+--- FOREIGN.
 ---@param options zklua.PermitOptions|number|nil  number of permits and time limit
 ---@return zklua.Held|nil held  the held permits
 ---@return string|nil message  error message
@@ -2374,7 +2353,7 @@ function Multilock:with(options, fn) end
 --- held:release()
 --- ```
 ---
---- Errors: BUSY (`wait` has passed; the message names a holder), CANCELLED, FOREIGN, and the common errors.
+--- Errors: BUSY (`wait` has passed; the message names a holder), FOREIGN.
 ---@param options zklua.AcquireOptions|number|nil  time limit, as options or in seconds
 ---@return zklua.HeldTogether|nil held  the held locks
 ---@return string|nil message  error message
@@ -2383,7 +2362,7 @@ function Multilock:acquire(options) end
 
 --- Acquires the locks only if all of them are free.
 ---
---- Errors: BUSY (with false), FOREIGN, and the common errors.
+--- Errors: BUSY (with false), FOREIGN.
 ---@param options zklua.LockTryOptions|nil  time limit of the call
 ---@return zklua.HeldTogether|false|nil held  the held locks, or `false, message, "BUSY"`
 ---@return string|nil message  error message
@@ -2415,19 +2394,14 @@ function Multilock:try(options) end
 --- Returns a leader election, in which one of many candidates is the leader and another takes over when it fails
 --- (failover). Guarantees and failure handling are those of `c:lock`. A leadership term is a `zklua.Held`.
 ---
---- In dynamic mode, a candidate's node is named like `_c_UUID-election-lock-0000000007` and holds its ID. Curator and
---- kazoo ignore the `election-` part. A change of leader wakes one candidate, and in static mode all of them. In both
---- modes, a leader whose node is deleted becomes a candidate again after 1 s, so that a standby takes over.
+--- In dynamic mode, a candidate's node is named like `_c_UUID-election-lock-0000000007` and holds its ID. A change of
+--- leader wakes one candidate, and in static mode all of them. In both modes, a leader whose node is deleted becomes
+--- a candidate again after 1 s, so that a standby takes over.
 ---
 --- In static mode, the leader has the node `path` and a guard node beside it. If either is deleted, the term is lost,
---- and the old leader can neither write nor delete its successor's node. A fenced write costs one more read. A new
---- leader lists the parent of `path` and writes its node once. ZooKeeper leaves a gap between each read and the write
---- that follows it, in which the node can be deleted and created again with the version that was read:
----
---- * For a leader, that version is 1 or more. The gap matters only if another library creates the node and writes it,
----   if the client's ACL forbids writing the node, or if the successor cannot list the parent or delete from it.
---- * For a candidate that has created the node but does not lead yet, it is 0. The candidate can then overwrite the
----   data of the new node, or delete it. A current zklua recovers from both before its term starts.
+--- and the old leader can neither write nor delete its successor's node. This requires that all candidates are zklua
+--- 0.5 or later, and may write the node, list its parent and delete from it; otherwise a node that is replaced within
+--- one round trip can be mistaken for the old one. A fenced write costs one more read.
 ---
 --- ```lua
 --- local election = c:election("/scheduler", { id = "web-1" })
@@ -2456,7 +2430,7 @@ local Election = {}
 --- end))
 --- ```
 ---
---- Errors: CANCELLED, CLOSED, FOREIGN, and the common errors.
+--- Errors: FOREIGN.
 ---@param fn fun(term: zklua.Held): ...  runs while this candidate is the leader
 ---@param options { grace: zklua.Grace|nil }|nil  time to step down; may also precede `fn`
 ---@return true|nil ok  true on success
@@ -2471,7 +2445,7 @@ function Election:campaign(fn, options) end
 --- term:release()
 --- ```
 ---
---- Errors: BUSY (`wait` has passed; the message names the leader), CANCELLED, FOREIGN, and the common errors.
+--- Errors: BUSY (`wait` has passed; the message names the leader), FOREIGN.
 ---@param options zklua.AcquireOptions|number|nil  time limit, as options or in seconds
 ---@return zklua.Held|nil term  the leadership term
 ---@return string|nil message  error message
@@ -2480,12 +2454,10 @@ function Election:latch(options) end
 
 --- Returns the current leader, as known to the connected server. It creates nothing and needs only read permission.
 ---
---- The first candidate may still step back for a preferred one, so it is reported only after it has confirmed its term.
---- It does that by setting its node's ACL again, unless an operator has changed that ACL: then it is reported at once.
---- The call waits up to 0.5 s for the confirmation, and then returns false if a preferred candidate waits.
---- Candidates of other libraries and of zklua up to 0.4 do not confirm, nor do those with a custom prefix or with an
---- ACL that gives the admin permission to neither `world` nor `auth`. They are reported if no preferred candidate
---- waits, or if they stay first for those 0.5 s.
+--- A first candidate that may still step back for a preferred one is not reported: the call waits up to 0.5 s, and
+--- then returns false if a preferred candidate waits. Some candidates are reported after those 0.5 s anyway: those of
+--- other libraries and of zklua up to 0.4, and those with a custom prefix or with an ACL that gives the admin
+--- permission to neither `world` nor `auth`. One whose ACL an operator has changed is reported at once.
 ---
 --- If `fallback` is set and no server responds within the client's or the call's timeout, the call succeeds and reports
 --- the fallback. That is a local rule, not an election. The fallback program may not be running, and it has no term,
@@ -2572,8 +2544,8 @@ function Election:resign() end
 --- * Candidates that use other libraries also step back, but are not notified while they lead.
 ---
 --- An appointment applies to one term, after which the usual order resumes. Only a current candidate can be appointed.
---- Repeating the call, or appointing the current leader, is harmless. It requires dynamic mode, and is not supported in
---- the "curator-latch" dialect, because a LeaderLatch would miss its turn.
+--- Repeating the call, or appointing the current leader, is harmless. It requires dynamic mode, and is not supported
+--- in the "curator-latch" dialect.
 ---
 --- ```lua
 --- local election = c:election("/master")
@@ -2584,7 +2556,7 @@ function Election:resign() end
 --- end
 --- ```
 ---
---- Errors: NONODE (no candidate has this ID), and the common errors.
+--- Errors: NONODE (no candidate has this ID).
 ---@param id string  ID of the candidate
 ---@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
 ---@return true|nil ok  true on success
@@ -2624,9 +2596,9 @@ function Election:appoint(id, options) end
 
 --- Returns a distributed queue for any number of producers and consumers. Items are delivered by priority, then in
 --- order of creation. Takes of several clients that overlap in time can return, and complete, in any order. Idle
---- consumers take turns, of up to 16 items in a large fleet, and send no requests while the queue does not change.
---- Consumers that are stopped, blocked or killed delay an item that they have not claimed by at most 2 s, plus
---- a few round trips. If the others have all started later items by then, it waits for the first of them.
+--- consumers take turns, of up to 16 items, and send no requests while the queue does not change. A consumer that is
+--- stopped, blocked or killed delays an item that it has not claimed by about 2 s at most, provided that another
+--- consumer is free.
 ---
 --- ```lua
 --- local jobs = c:queue("/jobs")
@@ -2642,24 +2614,15 @@ function Election:appoint(id, options) end
 ---   the client finds out whether it has the item. If the session ends before it can, `take` fails with SESSIONEXPIRED,
 ---   and the message gives the path of the item that may be lost.
 ---
---- All handles of a path on one client share their reading of the queue, and their takes are served in order of
---- arrival. Up to 32 items are claimed in one transaction, and these have the same `token`. Besides its claims,
---- the client has up to two ephemeral nodes in `PATH-claims` while it waits or works, and for a second afterwards.
---- One whose name begins with `~` is its position among the consumers, and grants nothing.
+--- Takes on one client are served in order of arrival, whichever handle they use. Up to 32 items that are taken
+--- together have the same `token`. Consumers keep ephemeral nodes in `PATH-claims`.
 ---
---- A queue that is deleted numbers its next items from 0 again. A late acknowledgement, or a late take with
---- `lease = false`, does not touch the new item of the same name: the first consumer of a queue raises the data versions
---- of `PATH` and `PATH-claims`, keeping their data, and each delete checks both. That consumer also deletes up to 1,000
---- claims of the earlier queue, whose consumers then get LOST. The item is also read just before it is deleted. ZooKeeper
---- cannot delete by `czxid`, so in these cases that read is the only check, and an item that is replaced between the
---- read and the delete is deleted:
----
---- * The item was created again under its old name by hand, or below an exhausted sequence counter.
---- * No consumer has permission to write `PATH` and `PATH-claims`, or a program writes their data itself.
----
---- Likewise, if an operator deletes a claim while its release is in flight, that release can delete the next consumer's
---- claim. That consumer gets LOST, and the item is delivered again. A node that an operator deletes below `PATH-ids`
---- can end the next item's id early in the same way.
+--- If the queue is deleted and created again, up to 1,000 old claims end with LOST. A late acknowledgement, or a late
+--- take with `lease = false`, does not delete a new item of the same name. For that, one consumer needs permission to
+--- write `PATH` and `PATH-claims`, and no program may write their data. Otherwise an item that is replaced within one
+--- round trip can be deleted by mistake. So can one whose name is reused that quickly by hand, or below an exhausted
+--- sequence counter. Deleting claims or ids by hand can make the next consumer get LOST, or end the next item's id
+--- early.
 ---@param path string  parent node of the items
 ---@param options zklua.QueueOptions|nil  delivery guarantee, size limit and dialect
 ---@return zklua.Queue queue  a handle for the queue
@@ -2673,8 +2636,7 @@ local Queue = {}
 ---@class zklua.PutOptions: zklua.WriteOptions
 ---@field priority integer|nil  0 to 999, lowest first; default 100. A client that is taking items sees another client's
 ---  more urgent item within 0.1 s, or 0.1 s for each 1,000 items in a longer queue
----@field delay number|nil  seconds before the item can be taken, measured on the server's clock; default: no delay.
----  Reading that clock costs one small extra write, at most every ten seconds
+---@field delay number|nil  seconds before the item can be taken, measured on the server's clock; default: no delay
 ---@field id string|nil  for `put` only: 1 to 200 bytes; nothing is added while the queue has an item with this id
 
 --- Adds an item. After CONNECTIONLOSS the item may have been added, so a retry can duplicate it. With `repeatable` it
@@ -2691,10 +2653,10 @@ local Queue = {}
 --- An `id` counts while its item is ready, delayed or leased, also after a delayed retry. It ends when any client
 --- removes the item or dead-letters it, and a requeued dead letter has none. Producers and consumers need permission to
 --- read, create and delete below `PATH-ids` and `PATH-ids/new`. If another library or release removes the item, the
---- id's nodes stay until a later `put` deletes them, also with `container`. A copy of the queue made by `zklua load` or
---- `restore` has neither ids nor counts of attempts, because both refer to the item's `czxid`.
+--- id's nodes stay until a later `put` deletes them, also with `container`. A copy of the queue made by `zklua load`
+--- or `restore` has neither ids nor counts of attempts.
 ---
---- Errors: FULL, NODEEXISTS (the `id` is in use), and the common errors.
+--- Errors: FULL, NODEEXISTS (the `id` is in use).
 ---@param data string  the item's data
 ---@param options zklua.PutOptions|nil  priority, delay and id
 ---@return string|nil path  path of the item's node
@@ -2728,7 +2690,7 @@ function Queue:put_all(list, options) end
 --- ```
 ---
 --- Errors: EMPTY (no item arrived in time), CLOSED (this handle was closed), FOREIGN (a child may be an item in another
---- `dialect`), and the common errors.
+--- `dialect`).
 ---@param options zklua.AcquireOptions|number|nil  time limit, as options or in seconds
 ---@return zklua.Item|nil item  the item
 ---@return string|nil message  error message
@@ -2761,8 +2723,7 @@ function Queue:items(options) end
 --- items do not count. A node of a Curator queue counts as one item, even if it is a batch or cannot be parsed. A queue
 --- that does not exist has size 0. The call lists the whole queue, and the result may be outdated immediately.
 ---
---- `#queue` is the same as `queue:size()`, but raises an error if the call fails. On a LuaJIT built without Lua 5.2
---- compatibility it is always 0, so portable programs call `size`.
+--- `#queue` is the same, but raises an error if the call fails, and is always 0 on some LuaJIT builds.
 ---
 --- ```lua
 --- local mail = c:queue("/mail")
@@ -2772,7 +2733,7 @@ function Queue:items(options) end
 --- print(assert(mail:size()), (mail:size({ state = "ready" }))) --> 3 1
 --- ```
 ---
---- Errors: FOREIGN (a child may be an item in another `dialect`), NOAUTH, and the common errors.
+--- Errors: FOREIGN (a child may be an item in another `dialect`), NOAUTH.
 ---@param options zklua.SizeOptions|nil  which items to count, and time limit
 ---@return integer|nil size  number of items
 ---@return string|nil message  error message
@@ -2785,8 +2746,8 @@ function Queue:size(options) end
 ---@field path string  path of the item's node
 
 --- Returns the next item without taking it and without waiting for one. It is the first item, by priority and then by
---- age, that is due and not leased. Another consumer can take it at any time. A client that has already taken items may
---- take a different one next, because it checks for urgent and requeued items only at intervals.
+--- age, that is due and not leased. Another consumer can take it at any time, and a client that has already taken
+--- items may take a different one next.
 ---
 --- ```lua
 --- local mail = c:queue("/mail")
@@ -2795,7 +2756,7 @@ function Queue:size(options) end
 --- print(assert(mail:peek()).data, (mail:size())) --> password reset 2
 --- ```
 ---
---- Errors: EMPTY (no item is ready), FOREIGN, NOAUTH, and the common errors.
+--- Errors: EMPTY (no item is ready), FOREIGN, NOAUTH.
 ---@param options zklua.CallOptions|nil  time limit
 ---@return zklua.PeekedItem|nil item  the item's data and path
 ---@return string|nil message  error message
@@ -2837,16 +2798,14 @@ function Queue:peek(options) end
 --- executable exits with status 1, even if a later attempt succeeded. Returning nil and a message does not cause that.
 ---
 --- With `tries` or `backoff`, an attempt is counted when it starts, across all consumers, and `item.tries` is its
---- number. It counts if `fn` releases the item itself, also with a delay. It counts if the consumer is killed or loses its
---- session, because the item may be the cause. It does not count if the consumer is cancelled, if it fails during a
---- `drain`, or if the session survives a lapse (see `zklua.Grace`). With `lease = false` an item
---- is never retried: a failed item is dead-lettered, and an item that may have been lost (see `take`) is logged.
+--- number. It counts if `fn` releases the item itself, also with a delay, and if the consumer is killed or loses its
+--- session. It does not count if the consumer is cancelled, if it fails during a `drain`, or if the session survives
+--- a lapse (see `zklua.Grace`). With `lease = false` an item is never retried: a failed item is dead-lettered, and an
+--- item that may have been lost (see `take`) is logged.
 ---
---- An item whose counted attempt has ended in a crash or a session expiry runs alone next time: the client first
---- finishes its other items of this queue, and starts none meanwhile. If they need more than a second, it first leaves
---- the item to other consumers for 30 to 60 s, or until it is idle. So an item that crashes its worker costs each neighbour
---- one attempt. If that was the neighbour's last, it is dead-lettered too. An attempt that has run for `isolate` seconds
---- may have hung, so it holds no item back any longer.
+--- An item whose counted attempt has ended in a crash or a session expiry runs alone among its client's items of this
+--- queue next time, for up to `isolate` seconds. A busy client may first leave it to others for 30 to 60 s. So an
+--- item that crashes its worker costs each neighbour one attempt, and dead-letters a neighbour that was on its last.
 ---
 --- After `queue:close()`, `each` returns `true` once the items in progress are complete. If it is cancelled, it
 --- requeues them, even if `fn` returns normally after an interrupted wait. Call `item:done()` to mark such an item
@@ -2887,7 +2846,7 @@ function Queue:each(fn, options) end
 function Queue:failed(options) end
 
 --- A dead-lettered item. Call either `release` or `done` on it, once. Both can fail with LOST (another client has
---- already handled the item) and the common errors.
+--- already handled the item).
 ---@class zklua.FailedItem
 ---@field data string  the item's data
 ---@field reason string  why the item was dead-lettered
@@ -2915,20 +2874,20 @@ function Queue:close() end
 
 --- An item taken from a queue. Finish it once, with `done`, `release` or `fail`; after that, `done` and `fail` fail
 --- with LOST. With `lease = false` nothing is held, and the item has only these three methods, `retry`, `data` and
---- `path`. The item is lost when the session ends, or when its claim in `PATH-claims` is deleted, which
---- the client starts to watch within 0.4 s. In `queue:each`, or with `grace`, it is also lost when the session's lease lapses; see `zklua.Grace`.
+--- `path`. The item is lost when the session ends, or when its claim in `PATH-claims` is deleted, which can take
+--- 0.4 s to notice. In `queue:each`, or with `grace`, it is also lost when the session's lease lapses; see
+--- `zklua.Grace`.
 ---@class zklua.Item: zklua.Held
 ---@field data string  the item's data
 ---@field path string  path of the item's node
 ---@field tries integer  number of attempts counted so far; see `queue:each`
 local Item = {}
 
---- Acknowledges the item and deletes it from the queue; it also succeeds if another client has deleted the item. The
---- outcome is checked after connection loss, so `true` is certain. After LOST, the item may have been deleted by this
---- call at the last moment, or may go to another consumer. If that LOST came from an enclosing hold, the item is
---- released when that hold's function returns.
+--- Acknowledges the item and deletes it from the queue; it also succeeds if another client has deleted the item.
+--- `true` is certain, also after connection loss. After LOST, the item may have been deleted, or may go to another
+--- consumer. If that LOST came from an enclosing hold, the item is released when that hold's function returns.
 ---
---- Errors: LOST (the item is no longer held), and the common errors.
+--- Errors: LOST (the item is no longer held).
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
@@ -2938,9 +2897,9 @@ function Item:done() end
 ---@class zklua.ReleaseOptions
 ---@field delay number|nil  seconds before the item can be taken again; default: no delay
 
---- Requeues the item: by default immediately, in its original position. A consumer sees it again when it next lists the queue, so
---- later items may be delivered first. With `lease = false` it goes to the end of the queue instead, and after
---- CONNECTIONLOSS it may have been requeued. Releasing an item that is already finished or lost is harmless.
+--- Requeues the item: by default immediately, in its original position, although later items may be delivered first.
+--- With `lease = false` it goes to the end of the queue instead, and after CONNECTIONLOSS it may have been requeued.
+--- Releasing an item that is already finished or lost is harmless.
 ---
 --- With a `delay`, the item gets a new path, behind the waiting items of its priority. It keeps its
 --- data, ACL, `tries` and `id`. That is impossible in kazoo's dialects, for a Curator item with a priority or an id,
@@ -3024,7 +2983,7 @@ local Barrier = {}
 
 --- Enters the barrier and waits until all parties have entered.
 ---
---- Errors: TIMEOUT, CANCELLED, and the common errors.
+--- Errors: TIMEOUT (`wait` has passed).
 ---@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
@@ -3080,8 +3039,6 @@ function Client:gate(path) end
 local Gate = {}
 
 --- Closes the gate. Also succeeds if it is already closed.
----
---- Errors: the common errors.
 ---@param options zklua.CallOptions|nil  time limit of the call
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
@@ -3090,7 +3047,7 @@ function Gate:close(options) end
 
 --- Opens the gate, whichever client closed it. Also succeeds if it is already open.
 ---
---- Errors: NOTEMPTY (the node has children, so it is not a gate), and the common errors.
+--- Errors: NOTEMPTY (the node has children, so it is not a gate).
 ---@param options zklua.CallOptions|nil  time limit of the call
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
@@ -3099,7 +3056,7 @@ function Gate:open(options) end
 
 --- Waits until the gate is open.
 ---
---- Errors: TIMEOUT (the message says who closed the gate and when), CANCELLED, and the common errors.
+--- Errors: TIMEOUT (the message says who closed the gate and when).
 ---@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
@@ -3139,7 +3096,7 @@ local Countdown = {}
 
 --- Adds a report. Each name counts once, so the call is safe to retry after any error.
 ---
---- Errors: NODEEXISTS (something else created the node that counts the report), and the common errors.
+--- Errors: NODEEXISTS (something else created the node that counts the report).
 ---@param name string|nil  name of the reporter or of the finished work; default: a name unique to this object
 ---@param options zklua.CallOptions|nil  time limit of the call
 ---@return true|nil ok  true on success
@@ -3149,7 +3106,7 @@ function Countdown:report(name, options) end
 
 --- Waits until there are `count` reports.
 ---
---- Errors: TIMEOUT, CANCELLED, and the common errors.
+--- Errors: TIMEOUT (`wait` has passed).
 ---@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
@@ -3184,7 +3141,7 @@ function Countdown:reports(options) end
 --- assert(member:close())
 --- ```
 ---
---- Errors: NODEEXISTS (another session still owns the node after `wait`), and the common errors.
+--- Errors: NODEEXISTS (another session still owns the node after `wait`).
 ---@param path string  path of the node
 ---@param data string  the node's data
 ---@param options zklua.MemberOptions|number|nil  how long to wait for the name, and which sessions to replace; applies
@@ -3212,7 +3169,7 @@ local Member = {}
 --- assert(member:set("ready"))
 --- ```
 ---
---- Errors: CLOSED (the member was closed), and the common errors.
+--- Errors: CLOSED (the member was closed).
 ---@param data string  the new data
 ---@param options zklua.CallOptions|nil  time limit of the call
 ---@return true|nil ok  true on success
@@ -3224,9 +3181,8 @@ function Member:set(data, options) end
 --- earlier sessions. If the client is disconnected, or the server does not respond within 0.5 seconds, the call returns
 --- true and the deletion continues in the background.
 ---
---- Another session's node with the same name is left alone. ZooKeeper cannot make a write depend on a node's owner, so
---- `close` and `set` read the owner first. They can only affect another node if it replaces this one within that round
---- trip, and has the same version.
+--- `close` and `set` leave another session's node of the same name alone, unless it replaces this one during the
+--- call's round trip and has the same version.
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
@@ -3271,7 +3227,7 @@ local MemberGroup = {}
 
 --- Joins the group until the returned member is closed.
 ---
---- Errors: NODEEXISTS (another member has this name), and the common errors.
+--- Errors: NODEEXISTS (another member has this name).
 ---@param name string  the member's name, unique in the group
 ---@param data string|nil  data that other clients can read; default ""
 ---@param options zklua.WaitOptions|number|nil  how long to wait if the name is taken, as for `c:member`; default: do
@@ -3282,8 +3238,6 @@ local MemberGroup = {}
 function MemberGroup:join(name, data, options) end
 
 --- Lists the current members.
----
---- Errors: the common errors.
 ---@param options zklua.CallOptions|nil  time limit of the call
 ---@return zklua.GroupMember[]|nil members  the members, sorted by name
 ---@return string|nil message  error message
@@ -3312,7 +3266,7 @@ function MemberGroup:changes() end
 --- print(assert(group:wait(1, { wait = 30 }))[1].name) --> web-1
 --- ```
 ---
---- Errors: TIMEOUT (the message gives the current number of members), CANCELLED, and the common errors.
+--- Errors: TIMEOUT (the message gives the current number of members).
 ---@param count integer  minimum number of members
 ---@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
 ---@return zklua.GroupMember[]|nil members  the members, sorted by name
@@ -3449,7 +3403,7 @@ local Discovery = {}
 --- assert(registration:close()) -- deregisters the instance
 --- ```
 ---
---- Errors: NODEEXISTS (another instance has this `id`), and the common errors.
+--- Errors: NODEEXISTS (another instance has this `id`).
 ---@param service string  name of the service
 ---@param instance zklua.InstanceFields  address, port and other details
 ---@param options zklua.WaitOptions|number|nil  how long to wait if the `id` is taken, as for `c:member`; default: do
@@ -3511,7 +3465,7 @@ function Discovery:instances(service, options) end
 --- of 1,000 equal instances vary by about 12%. The mapping is not that of nginx's `hash` directive.
 ---
 --- Errors: EMPTY (the service has no matching instance), NOAUTH (while the service's own node is unreadable;
---- `instances` fails too), and the common errors.
+--- `instances` fails too).
 ---@param service string  name of the service
 ---@param options zklua.PickOptions|nil  load balancing strategy and filter
 ---@return zklua.Instance|nil instance  the chosen instance
@@ -3713,9 +3667,8 @@ function Settings:each(fn) end
 --- processed last can be delivered again.
 ---
 --- If the journal is deleted and created again, its numbers start again at 0, and named readers start at its first
---- entry. A program that calls `read` must reset its own position. ZooKeeper cannot make a deletion depend on a node's
---- age, so a writer with `keep` checks the age first. It can only delete new entries if the journal is replaced and
---- refilled within that round trip.
+--- entry. A program that calls `read` must reset its own position. A writer with `keep` can delete new entries only
+--- if the journal is replaced and refilled within one round trip.
 ---@param path string  root node of the journal
 ---@param options zklua.JournalOptions|nil  retention
 ---@return zklua.Journal journal  the journal
@@ -3807,11 +3760,10 @@ function Journal:readers(options) end
 ---
 --- Guarantees: only one caller computes at a time. If it dies, raises an error or returns nil, a waiting caller takes
 --- over. All callers get the same result while the node exists; for a new result, use another path or delete the node.
---- Any existing node counts as a result, even one that is only the parent of other nodes. `fn` can run more than once,
---- because a session can end just before the result is stored.
+--- Any existing node counts as a result, even one that is only the parent of other nodes. `fn` runs again if its
+--- session ends before the result is stored.
 ---
---- Errors: BUSY (the wait timed out; the message names the client that is computing), the error that `fn` returned, and
---- the common errors.
+--- Errors: BUSY (the wait timed out; the message names the client that is computing), the error that `fn` returned.
 ---@param path string  the node that stores the result
 ---@param options zklua.ShareOptions|number|nil  how long to wait for another caller; may be omitted
 ---@param fn fun(held: zklua.Held): string|nil, string|nil, string|nil  returns the result as a string. If it raises an
@@ -3862,7 +3814,7 @@ local Counter = {}
 
 --- Reads the counter from the connected server.
 ---
---- Errors: BADDATA, and the common errors.
+--- Errors: BADDATA.
 ---@param options zklua.CounterGetOptions|nil  `fresh` and the time limit
 ---@return number|nil value  the current value
 ---@return string|nil message  error message
@@ -3877,7 +3829,7 @@ function Counter:get(options) end
 --- print((stock:add(-3))) --> 7
 --- ```
 ---
---- Errors: BADDATA, LIMIT, and the common errors.
+--- Errors: BADDATA, LIMIT.
 ---@param by number|nil  amount to add, negative to subtract; default 1. Fractions require the "text" encoding
 ---@param options zklua.CallOptions|nil  time limit of the call
 ---@return number|nil value  the new value
@@ -3942,7 +3894,7 @@ local Ids = {}
 
 --- Returns the next ID.
 ---
---- Errors: TIMEOUT, those of `counter:reserve`, and the common errors.
+--- Errors: those of `counter:reserve`.
 ---@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
 ---@return number|nil id  a unique number
 ---@return string|nil message  error message
@@ -4043,11 +3995,12 @@ function Partition:close() end
 --- ```
 ---
 --- Tasks are the children of `PATH/Tasks`. Any node created there is a task, and deleting the node stops the task.
---- lua/zklua/recipes/tasks.lua describes the guarantees, nodes and costs in detail.
 ---
---- A node that replaces a task under the same name is a new task, and the old task's handler is cancelled. ZooKeeper
---- cannot make a deletion depend on a node's identity, so a worker checks that before it records a result. It can only
---- complete the new task by mistake if the node is replaced within that round trip.
+--- A task runs on one worker at a time, at least once, and ends with a result or as a dead letter. A paused handler
+--- may not notice in time that it has lost its task, so use the fenced writes of `task.held`.
+---
+--- A node that replaces a task under the same name is a new task, and the old task's handler is cancelled. The old
+--- result completes the new task only if the node is replaced within the round trip that records it.
 ---@param path string  root node of the pool
 ---@param options zklua.TasksOptions|nil  whether the folders stay when they are empty
 ---@return zklua.Tasks tasks  a handle for the pool
@@ -4062,8 +4015,6 @@ local Tasks = {}
 --- ```lua
 --- print((c:tasks("/app"):submit("encode", "video.mp4"))) --> encode-0000000000
 --- ```
----
---- Errors: the common errors.
 ---@param kind string  selects the handler that runs the task
 ---@param data string|nil  input for the handler; default ""
 ---@param options zklua.WriteOptions|nil  time limit and `repeatable`
@@ -4076,7 +4027,7 @@ function Tasks:submit(kind, data, options) end
 --- task that has the name when it starts; if none has, it returns the result that was last recorded under the name.
 ---
 --- Errors: EXHAUSTED (the task failed too often; the message says why), NONODE (the task was removed, or its result is
---- no longer retained), TIMEOUT (the task did not finish in time), BADDATA, and the common errors.
+--- no longer retained), TIMEOUT (the task did not finish in time), BADDATA.
 ---@param name string  the name that `submit` returned
 ---@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
 ---@return string|nil result  the task's result
@@ -4100,7 +4051,7 @@ function Tasks:remove(name, options) end
 
 --- Resubmits a dead-lettered task, as if it were new.
 ---
---- Errors: NONODE (no dead-lettered task has this name), and the common errors.
+--- Errors: NONODE (no dead-lettered task has this name).
 ---@param name string  name of the task
 ---@param options zklua.CallOptions|nil  time limit of the call
 ---@return true|nil ok  true on success
@@ -4176,8 +4127,8 @@ function Tasks:list(options) end
 ---   outage, it is stopped like a child of `zk.run` with a `grace` of 6 s, or half of the session timeout if that is
 ---   less. A longer `grace` stops it sooner; a shorter one or `false` has no effect on it.
 ---
---- A failed task is retried after `pause` seconds, and dead-lettered after `tries` attempts. An attempt also counts if
---- its worker is killed, because the task may be the cause.
+--- A failed task is retried after `pause` seconds, and dead-lettered after `tries` attempts. An attempt also counts
+--- if its worker is killed.
 ---
 --- When a task is removed or must move to another worker, the waits of its function fail with CANCELLED, or its command
 --- is sent SIGTERM. The task is released when the handler has finished. Such an attempt does not count, and the task is
@@ -4200,7 +4151,7 @@ function Tasks:list(options) end
 --- assert(worker:wait())
 --- ```
 ---
---- Errors: CANCELLED, CLOSED, SESSIONEXPIRED (if the session is not renewed), and the common errors.
+--- Errors: SESSIONEXPIRED (if the session is not renewed).
 ---@param options zklua.WorkOptions  handlers, concurrency and retries
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
@@ -4224,7 +4175,7 @@ local TaskInHand = {}
 
 --- Records the task's progress. `tasks:list` shows it, and a worker that takes over the task can resume from it.
 ---
---- Errors: LOST (the task has moved to another worker or was removed), and the common errors.
+--- Errors: LOST (the task has moved to another worker or was removed).
 ---@param text string  the progress, in any format
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
@@ -4239,10 +4190,10 @@ function TaskInHand:report(text) end
 ---  default true
 
 --- Creates a protected ephemeral sequential node, the basis of locks and elections. Its name is `_c_UUID-`, the last
---- component of `path`, and the sequence number, as with Curator's `withProtection()`. After a lost reply the client
---- finds the node by its UUID, so a successful call has created one node. After a failed call, a node that may exist is
---- deleted in the background. Missing parents are created. The manual's page "Write your own recipe"
---- (docs/developing/write-your-own-recipe.md) builds a recipe from this call.
+--- component of `path`, and the sequence number, as with Curator's `withProtection()`. A successful call has created
+--- one node, even if a reply was lost. After a failed call, a node that may exist is deleted in the background.
+--- Missing parents are created. The manual's page "Write your own recipe" (docs/developing/write-your-own-recipe.md)
+--- builds a recipe from this call.
 ---
 --- ```lua
 --- local node = assert(c:create_protected("/locks/a/lock-"))
@@ -4253,7 +4204,7 @@ function TaskInHand:report(text) end
 --- The node belongs to one session and is not created again on the next. In nginx it is deleted when the request that
 --- created it ends.
 ---
---- Errors: NOAUTH, LIMIT (the parent's sequence counter has reached 2147483647), and the common errors.
+--- Errors: NOAUTH, LIMIT (the parent's sequence counter has reached 2147483647).
 ---@param path string  the parent and a name prefix, such as "/locks/a/lock-"
 ---@param data string|nil  the node's data; default: the client's `id`. May be omitted before `options`
 ---@param options zklua.ProtectedOptions|nil  time limit and kind of parents
@@ -4271,8 +4222,7 @@ function Client:create_protected(path, data, options) end
 local ProtectedNode = {}
 
 --- Lists the siblings that have a lower sequence number than this node, lowest first. Every sibling whose name ends in
---- a sequence number counts, whichever program created it. The server numbers new nodes upwards, so the list of
---- sequential nodes can only shrink.
+--- a sequence number counts, whichever program created it. The list of sequential nodes can only shrink.
 ---
 --- ```lua
 --- local first = assert(c:create_protected("/rw/write-"))
@@ -4281,7 +4231,7 @@ local ProtectedNode = {}
 --- print(#before, before[1] == first.name) --> 1 true
 --- ```
 ---
---- Errors: LOST (this node was deleted), NOAUTH, and the common errors.
+--- Errors: LOST (this node was deleted), NOAUTH.
 ---@param options zklua.CallOptions|nil  time limit
 ---@return string[]|nil names  names of the predecessors; empty if this node is first
 ---@return string|nil message  error message
@@ -4299,8 +4249,7 @@ function ProtectedNode:predecessors(options) end
 --- print((second:wait_for(first.name))) --> true
 --- ```
 ---
---- Errors: TIMEOUT (the predecessor still exists), LOST (this program has deleted its own node), NOAUTH, and the common
---- errors.
+--- Errors: TIMEOUT (the predecessor still exists), LOST (this program has deleted its own node), NOAUTH.
 ---@param name string  a name from `node:predecessors`; a name without a lower sequence number raises an error
 ---@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
 ---@return true|nil gone  true if the predecessor does not exist
