@@ -12,7 +12,7 @@ This page describes every command of the `zklua` executable, with its arguments,
 
 From a shell, `zklua COMMAND ARGUMENTS` runs one command and exits. In the console, type the same command without
 `zklua`. Commands print results to standard output and all other messages to standard error. `zklua help COMMAND`
-prints the same text as this page. A node (znode) is named by its path. If you know zkCli, see
+prints the same text as this page. A node is named by its path. If you know zkCli, see
 [the equivalent commands](../getting-started/from-zkcli.md).
 
 ]]

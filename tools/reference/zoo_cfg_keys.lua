@@ -61,7 +61,7 @@ M.APPLIED = {
       "zklua only. Answer pings out of order, so that clients stay connected while a write waits for the disk. "
       .. "[Some clients](compatibility.md#early-ping-replies) can then return another request's data." },
     { "jute.maxbuffer",
-      "Maximum request size in bytes, from 1024 to 32 MiB. It also limits the size of a node (znode). Apache ZooKeeper "
+      "Maximum request size in bytes, from 1024 to 32 MiB. It also limits the size of a node. Apache ZooKeeper "
       .. "ignores it in this file: [give all members the same value](../operating/ensemble.md#the-same-request-size-on-"
       .. "all-members)." },
     { "jute.maxbuffer.extrasize", "Bytes by which a transaction may exceed `jute.maxbuffer`: at least 1024, at most "
