@@ -7,6 +7,13 @@
 --- * A leader node is created at version 0, also by zklua 0.4 and other libraries, but no term has that version.
 --- * A successor deletes the old guards, and only then raises the version and starts its term.
 ---
+--- Each write follows a read. In between, the node can be deleted and created again with the version that was read:
+---
+--- * For a leader, that version is 1 or more. So the gap matters only if another library creates and writes the node,
+---   if the ACL forbids writing it, or if the successor cannot list the parent or delete from it.
+--- * For a candidate that does not lead yet, it is 0. The candidate can then overwrite or delete the new node, whose
+---   owner recovers from both before its term starts.
+---
 --- A `node` here is the zklua.Ephemeral of the guard, with the leader node's path in `reusable`.
 local by_caller = require "zklua.base.by_caller"
 local ephemeral = require "zklua.contender.ephemeral"

@@ -97,6 +97,8 @@ local function count_older(self, numbers, count, time, limit)
 end
 
 -- Takes away what is too old at `now`. Where it fails, or another is at it, the next call goes on.
+--- A delete cannot depend on a node's age, so each batch is checked first. That leaves one round trip in which a
+--- journal that is replaced and refilled would lose new entries.
 local function trim(self, now, limit)
   local client, keep = self._client, self._keep * 1000
   self._due = now + keep * SLACK
