@@ -79,6 +79,7 @@ describe("in a command #once", function()
     { "show --at never --json [--as text] /a", "--as has no effect with --json" },
     { "cp [-A] @/none/a @/none/b", "--no-acl has no effect: it applies only if FROM or TO is on a server" },
     { "top -o none -n 1 [-d 5]", "--delay has no effect with --times 1" },
+    { "top -o none [-d 0]", "--delay below 1 s has no effect" },
     { "doctor --data /none [zk1:2181]", "the argument WHERE has no effect with --data" },
     { "doctor /none [--skip disc]", '--skip "disc" has no effect' },
     { "removewatches -c [-d] /a", "--data has no effect with --children" },
@@ -184,6 +185,12 @@ describe("the executable #once", function()
       assert.same({ 0, 0, expected.stdout, "" }, { result.code, expected.code, result.stdout, expected.stderr })
     end)
   end
+
+  it("warns of a pause of `every` that is below the minimum", function()
+    local result = run("every -n 2 0 pwd")
+    assert.equal("/\n/\n", result.stdout)
+    assert_one_warning("TIME below 0.1 s has no effect", result.stderr)
+  end)
 
   it("warns of a second -s, and uses it", function()
     local result = program.run({ ZKLUA, "-s", "memory:", "-server", address, "create", "/second" })

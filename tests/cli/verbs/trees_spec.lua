@@ -105,7 +105,7 @@ describe("verbs for trees", function()
   it("repeat others, and go on after a failure", function()
     make({ { "/a", "1" } })
     local began = zk.now()
-    check({ { "every -n 3 0 get /a", "1\n1\n1\n" } })
+    check({ { "every -n 3 100ms get /a", "1\n1\n1\n" } })
     assert.is_true(zk.now() - began >= 0.2) -- nobody floods a server
     assert.equal("NONODE", select(3, desk:run("every --times=2 1ms get /none")))
     assert.truthy(desk.said:find("NONODE"))

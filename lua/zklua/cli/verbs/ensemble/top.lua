@@ -120,6 +120,9 @@ The exit status is that of `status`, or 1 if sessions may be missing: a server d
 in full, or no server answered `dump`.]],
 
   run = function(sh, args)
+    if args.delay and args.delay < 1 and args.times ~= 1 then
+      sh:warn("top: a --delay below 1 s has no effect; using that minimum")
+    end
     local column, problem = clients_table.find(args.sort or "requests")
     if not column then
       return nil, problem, "USAGE"

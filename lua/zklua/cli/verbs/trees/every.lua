@@ -26,6 +26,8 @@ If a run fails, the error is printed and the runs continue.]],
     local seconds, problem = duration.read(args.time)
     if not seconds then
       return nil, problem, "USAGE"
+    elseif seconds < PAUSE_MIN then
+      sh:warn(("every: a TIME below %g s has no effect; using that minimum"):format(PAUSE_MIN))
     end
     local line = within.line(args)
     local runs, last = 0, nil
