@@ -273,7 +273,7 @@ local function function_links(found, from, file)
       links[#links + 1] = ("[%s](%s)"):format(one.name, address(from, file, one.name .. one.parameters))
     end
   end
-  return table.concat(links, " ")
+  return table.concat(links, ", ")
 end
 
 -- Groups the declarations of zklua.lua by section. Each chapter of its opening comment is a section too.
