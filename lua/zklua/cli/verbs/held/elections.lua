@@ -1,21 +1,29 @@
+local appointment = require "zklua.cli.verbs.held.appointment"
 local removal = require "zklua.cli.verbs.held.removal"
 local show = require "zklua.cli.verbs.held.show"
+
+local list = show.run("elections")
 
 return {
   summary = "list leader elections: the leader, since when, and the standbys",
   arguments = show.ARGUMENTS,
-  options = { show.LONG, show.WATCH, removal.OPTION },
-  writes = removal.is_wanted,
+  options = { show.LONG, show.WATCH, removal.OPTION, appointment.OPTION },
+  writes = function(args)
+    return args.appoint ~= nil or removal.is_wanted(args)
+  end,
   details = [[
-elections                    list all elections
 elections -l /scheduler      include sessions, addresses, fencing tokens and nodes
 
-Lists the elections of `elect` and `c:election`, of Curator's LeaderLatch, and of Kafka, Patroni, HBase, Solr and
-others. The candidates of kazoo, of Curator's LeaderSelector and of zklua before 0.4 look like contenders of a lock:
-`locks` lists such an election unless a current zklua candidate takes part in it.
+Lists the elections of zklua, Curator's LeaderLatch, Kafka, Patroni, HBase, Solr and others. Those of kazoo, Curator's
+LeaderSelector and zklua before 0.4 are listed by `locks`, unless a current zklua candidate takes part.
+
+--appoint returns at once. The old leader's COMMAND gets SIGTERM, and ID leads when it has exited. Static
+elections and LeaderLatch do not support this.
 
 ]] .. removal.DETAILS,
 
-  run = show.run("elections"),
+  run = function(sh, args)
+    return (args.appoint and appointment.run or list)(sh, args)
+  end,
   text = show.text,
 }

@@ -18,10 +18,9 @@ M.OPTION = { "-b --break", "forcibly remove the current holder, after confirmati
 
 --- For `help`.
 M.DETAILS = [[
---break PATH deletes the holder's node, so that the next waiter takes over. The removed holder may still be
-running and using the protected resource, so stop it first. zklua programs notice the loss, and the commands
-run by `lock` and `elect` are killed, but possibly after the next holder has started. Curator and kazoo
-programs do not notice, and keep working.]]
+--break PATH deletes the holder's node, so that the next waiter takes over. Stop the holder first: `lock` and
+`elect` kill their command, but possibly after the next has started. Other zklua programs notice the loss;
+Curator and kazoo programs keep working.]]
 
 --- Of `writes`.
 function M.is_wanted(args)
@@ -79,6 +78,8 @@ function M.run(sh, args)
   if #args.path ~= 1 then
     return nil, "--break requires exactly one PATH: a lock, an election, or a holder's node", "USAGE"
   end
+  sh:warn(args.watch and "--watch has no effect with --break" or nil)
+  sh:warn(args.long and "--long has no effect with --break" or nil)
   local client, message, code = sh:client()
   local chosen
   if client then

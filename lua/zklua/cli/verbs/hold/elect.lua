@@ -1,49 +1,76 @@
 local container = require "zklua.cli.verbs.hold.container"
 local dialect = require "zklua.cli.verbs.hold.dialect"
 local hold = require "zklua.cli.verbs.hold.run"
+local roster = require "zklua.contender.roster"
 local started_file = require "zklua.cli.verbs.hold.started_file"
 
 local HANGUP = 1 -- a service that lives on after it has only read its files again
+local ID_MAX = 200 -- bytes
+local PRIORITY_MAX = 999
+
+--- Returns what is wrong with --id or --priority, or nil.
+---@param args table
+---@return string|nil
+local function problem_of(args)
+  local id, priority = args.id, args.priority
+  if id and (#id == 0 or #id > ID_MAX) then
+    return ("invalid --id: expected 1 to %d bytes, got %d"):format(ID_MAX, #id)
+  elseif id and roster.unsigned(id) ~= id then -- the candidate would be listed under another id, or step down at once
+    return ("invalid --id %q: its ending is reserved for the election's own use"):format(id)
+  elseif priority and (priority < 0 or priority > PRIORITY_MAX) then
+    return ("invalid --priority %.0f: expected 0 to %d"):format(priority, PRIORITY_MAX)
+  elseif priority and type(args.dialect) == "table" then
+    return "--priority cannot be used with --dialect prefix=TEXT: such node names have no field for it"
+  end
+end
+
+local campaign = hold.apart(function(sh, args, client, command)
+  local path, id = sh:path(args.path), args.id or hold.id(client, command)
+  local election = client:election(path,
+    { id = id, priority = args.priority, dialect = args.dialect, container = args.container })
+  while true do
+    local term, message, why = election:latch()
+    if not term then
+      return nil, message, why
+    end
+    local result, problem, status = hold.run(client, command, args.command, { held = term, kind = "election",
+      path = path, leaves = true, started_file = args.started_file, env = { ZKLUA_HOLDER = id } })
+    term:release()
+    if not (result and result.lost) or result.stopped and command.asked() ~= HANGUP then
+      return hold.finish(sh, command, result, problem, status)
+    end
+  end
+end)
 
 return {
   summary = "run a command on the elected leader of several hosts, with failover",
   writes = true,
   arguments = { { "PATH", "the election's path; it need not exist" } },
   command = "COMMAND",
-  options = container.options("dialect", { started_file.OPTION, dialect.option("elect") }),
+  options = container.options("dialect", {
+    { "--id ID", "this candidate's unique name, for `elections` (default: HOST/PID)" },
+    { "--priority N", "0 to 999; the lowest wins the next election, but never preempts the leader (default: 100)" },
+    started_file.OPTION, dialect.option("elect"),
+  }),
   details = [[
 elect /scheduler -- ./scheduler.sh
 
-Start this on every host. Leader election chooses one host to run COMMAND, and the others stand by.
-If the leader's host dies or loses its connection to ZooKeeper, the next candidate takes over. A
-leader whose COMMAND was terminated for that reason becomes a candidate again.
+Start this on every host. The leader runs COMMAND, and the others stand by. If the leader dies or
+loses ZooKeeper, or `elections --appoint` names another, its COMMAND is terminated and a standby
+takes over. The old leader becomes a candidate again.
 
-If COMMAND exits on its own, zklua leaves the election and exits too. To rejoin, have systemd
-restart it with Restart=always.
-
-To hand over leadership, call `c:election(PATH):appoint(ID)` in the console or in a program. The old
-leader's COMMAND gets SIGTERM, and that host becomes a candidate again.
+If COMMAND exits on its own, zklua exits too. To rejoin, use systemd's Restart=always.
 
 COMMAND is supervised as with `lock` (see `help lock`).
 
 ]] .. hold.status_help(),
   status = hold.status,
 
-  run = dialect.checked("elect", container.checked("elect", hold.apart(function(sh, args, client, command)
-    local path = sh:path(args.path)
-    local election = client:election(path,
-      { id = hold.id(client, command), dialect = args.dialect, container = args.container })
-    while true do
-      local term, message, why = election:latch()
-      if not term then
-        return nil, message, why
-      end
-      local result, problem, status = hold.run(client, command, args.command,
-        { held = term, kind = "election", path = path, leaves = true, started_file = args.started_file })
-      term:release()
-      if not (result and result.lost) or result.stopped and command.asked() ~= HANGUP then
-        return hold.finish(sh, command, result, problem, status)
-      end
+  run = dialect.checked("elect", container.checked("elect", function(sh, args)
+    local problem = problem_of(args)
+    if problem then
+      return nil, "elect: " .. problem, "USAGE"
     end
-  end))),
+    return campaign(sh, args)
+  end)),
 }

@@ -11,6 +11,7 @@ local servers = require "zklua.session.servers"
 local programs = require "zklua.cli.shell.programs"
 local started_file = require "zklua.cli.verbs.hold.started_file"
 local uv = require "luv"
+local value_options = require "zklua.cli.shell.value_options"
 
 local M = {}
 
@@ -105,10 +106,11 @@ local function elsewhere(sh, args)
   end
   local line = { "-s", table.concat(client.connection.endpoints, ",") .. (options.chroot or ""),
     "-timeout", ("%d"):format(options.session_timeout * 1000), "--request-max", tostring(options.request_max) }
-  local is_command = false
-  for _, word in ipairs(sh.words) do
+  local is_command, takes_value = false, value_options(sh.verb.options)
+  for i, word in ipairs(sh.words) do
     is_command = is_command or word == "--"
-    line[#line + 1] = not is_command and word == args.path and sh:path(word) or word
+    local is_path = i > 1 and not is_command and word == args.path and not takes_value[sh.words[i - 1]]
+    line[#line + 1] = is_path and sh:path(word) or word
   end
   local logins, status = {}, nil
   for i, credential in ipairs(client.connection.credentials) do

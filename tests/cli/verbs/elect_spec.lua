@@ -1,0 +1,235 @@
+-- Ids, priorities and appointments of elections, from the command line.
+local apache = require "support.apache"
+local desks = require "support.shell"
+local json = require "zklua.cli.display.json"
+local program = require "support.program"
+local rules = require "zklua.cli.page.rules"
+local terminal = require "support.terminal"
+local verbs = require "zklua.cli.verbs"
+local zk = require "zklua"
+
+describe("elect and elections --appoint, as processes #once", function()
+  local server, address, log, running
+
+  -- Stopping takes a while, so that a successor that started too early would show in the log.
+  local SERVICE = [[trap 'sleep 0.2; echo "stop $ZKLUA_HOLDER" >> "$0"; exit 0' TERM
+    echo "start $ZKLUA_HOLDER" >> "$0"; echo leading; while :; do sleep 0.02; done]]
+
+  setup(function()
+    server = program.start({ program.zklua(), "server", "--memory", "--listen", "127.0.0.1:0" })
+    address = server:says("serving at (127%.0%.0%.1:%d+)", "stderr")
+  end)
+
+  teardown(function()
+    server:kill("sigterm")
+    server:finish()
+  end)
+
+  before_each(function()
+    log, running = os.tmpname(), {}
+  end)
+
+  after_each(function()
+    for _, child in ipairs(running) do
+      child:kill("sigkill")
+      child:finish()
+    end
+    os.remove(log)
+  end)
+
+  local function run(...)
+    return program.run({ program.zklua(), "--server", address, ... })
+  end
+
+  local function await_listing(path, pattern)
+    local found
+    assert(apache.wait_for(60, function()
+      found = run("elections", path).stdout:match(pattern)
+      return found
+    end), pattern)
+    return found
+  end
+
+  local function candidate(path, ...)
+    local line = { program.zklua(), "--server=" .. address, "elect", path, ... }
+    for _, word in ipairs({ "--", "sh", "-c", SERVICE, log }) do
+      line[#line + 1] = word
+    end
+    running[#running + 1] = program.start(line)
+    return running[#running]
+  end
+
+  local function logged()
+    local file = assert(io.open(log))
+    local text = file:read("*a")
+    file:close()
+    return (text:gsub("\n", ", "))
+  end
+
+  it("hands over without overlap; a preferred candidate wins the next election, but preempts nobody", function()
+    local a = candidate("/db", "--id", "a", "--priority", "10")
+    a:says("leading")
+    local b = candidate("/db", "--id", "b")
+    await_listing("/db", "1 waiting: b")
+    candidate("/db", "--id", "c")
+    await_listing("/db", "2 waiting")
+    assert.equal("appointed b; it leads /db when a has stepped down\n",
+      run("elections", "--appoint", "b", "/db").stdout)
+    b:says("leading")
+    await_listing("/db", "^/db +b .* 2 waiting: c[^,]*, a")
+    assert.equal("start a, stop a, start b, ", logged())
+    b:kill("sigterm")
+    a:says("leading.*leading")
+    assert.equal("start a, stop a, start b, stop b, start a, ", logged())
+  end)
+
+  it("appoints by the default id", function()
+    candidate("/default", "--id", "a"):says("leading")
+    local standby = candidate("/default")
+    local id = await_listing("/default", "1 waiting: (%S+)")
+    assert.equal(0, run("elections", "/default", "--appoint", id).code)
+    standby:says("leading")
+    assert.matches("^start a, stop a, start [^/]+/" .. standby.pid .. ", $", logged())
+  end)
+
+  it("keeps an id that equals a relative path in the console", function()
+    local result = program.run({ program.zklua(), "-s", address },
+      { stdin = "elect --id web web -- printenv ZKLUA_HOLDER\n" })
+    assert.equal("web\n", result.stdout, result.stderr)
+  end)
+
+  it("completes an action in the console", function()
+    local console = terminal.start({ program.zklua(), "--server", address }, { env = { XDG_STATE_HOME = log } })
+    console:shows(">")
+    console:type("queue ta\t/zookeeper/c\t")
+    console:shows("queue take /zookeeper/config")
+    console:hang_up()
+  end)
+end)
+
+describe("elect", function()
+  for options, wanted in pairs({
+    ["--id ''"] = "expected 1 to 200 bytes, got 0",
+    ["--id " .. ("x"):rep(201)] = "expected 1 to 200 bytes, got 201",
+    ["--id a__REVOKE__"] = "its ending is reserved",
+    ["--priority -1"] = "invalid --priority -1: expected 0 to 999",
+    ["--priority 1000"] = "invalid --priority 1000: expected 0 to 999",
+    ["--priority high"] = "expected an integer",
+    ["--priority 1 --dialect prefix=n"] = "--priority cannot be used with --dialect prefix",
+  }) do
+    it("rejects " .. options:sub(1, 40), function()
+      local _, message, code = desks.new():run("elect /e " .. options .. " -- true")
+      assert.equal("USAGE", code)
+      assert.matches(wanted, message, 1, true)
+    end)
+  end
+end)
+
+describe("elections --appoint", function()
+  local desk, elections, tasks
+
+  -- Returns the term of the first id; the others stand by.
+  local function stand(options, ...)
+    local term
+    for i, id in ipairs({ ... }) do
+      local election = desk.client:election("/e", { id = id, dialect = options.dialect, mode = options.mode })
+      elections[i] = election
+      term = term or assert(election:latch())
+      tasks[#tasks + 1] = i > 1 and zk.spawn(election.latch, election) or nil
+      while not options.mode and #election:candidates() < i do
+        zk.sleep(0.001)
+      end
+    end
+    return term
+  end
+
+  local function refused(line, code, text)
+    local _, message, actual = desk:run(line)
+    assert.equal(code, actual, message)
+    assert.matches(text, message, 1, true)
+  end
+
+  before_each(function()
+    desk, elections, tasks = desks.new(), {}, {}
+  end)
+
+  after_each(function()
+    for _, election in ipairs(elections) do
+      election:resign()
+    end
+    desk.client:close()
+  end)
+
+  for _, dialect in ipairs({ "curator", "kazoo", "apache", { prefix = "n_" }, { prefix = "node" }, { prefix = "" } }) do
+    it("finds the dialect " .. (dialect.prefix or dialect), function()
+      local term = stand({ dialect = dialect }, "a", "b", "c")
+      assert(desk:run("elections --appoint c /e"))
+      assert(term.asked:wait(30))
+      refused("elections --appoint a /e", "BUSY", "a is stepping down")
+      term:release()
+      assert(tasks[2]:wait(30))
+      assert.equal("c", elections[1]:leader().id)
+    end)
+  end
+
+  it("takes a long id as it is listed", function()
+    local term = stand({}, "a", ("h"):rep(63) .. "/4711")
+    assert(desk:run(("elections --appoint %s /e"):format(desk:run("elections /e"):match("waiting: (%S+)"))))
+    assert(term.asked:wait(30))
+  end)
+
+  it("prints JSON", function()
+    stand({}, "a", "b")
+    local record = json.decode(assert(desk:run("elections --json --appoint b /e")))
+    assert.same({ "/e", "b", "a" }, { record.path, record.appointed.id, record.previous.id })
+  end)
+
+  it("writes nothing for the leader, a dry run, --readonly or a mistake", function()
+    stand({}, "a", "b", "twin", "twin")
+    assert(desk.client:lock("/l"):acquire())
+    assert.equal("a is already the leader of /e\n", desk:run("elections --appoint a /e"))
+    assert.equal("", desk:run("elections --dry-run --appoint b /e"))
+    assert.equal("would hand /e over from a to b\n", desk.said)
+    refused("elections --appoint x /e", "NONODE", '"x" is not a candidate in election /e; the candidates are:\n  a ')
+    refused("elections --appoint twin /e", "USAGE", '"twin" is ambiguous')
+    refused("elections --appoint b /missing", "NONODE", "no election at /missing")
+    refused("elections --appoint b /", "NONODE", "no election at /;")
+    refused("elections --appoint b /l", "NONODE", "no election at /l, only a lock")
+    refused("elections --appoint b /e*", "NONODE", "takes no wildcards")
+    refused("elections --appoint b", "USAGE", "exactly one PATH")
+    refused("elections --appoint '' /e", "USAGE", "not an empty string")
+    refused("elections --appoint b --break /e", "USAGE", "cannot be used with --break")
+    desk.shell.readonly = true
+    refused("elections --appoint b /e", "READONLY", "--readonly")
+    for _, one in ipairs(elections[1]:candidates()) do
+      assert.equal(0, desk.client:exists(one.path).version)
+    end
+  end)
+
+  it("rejects a LeaderLatch", function()
+    stand({ dialect = "curator-latch" }, "a", "b")
+    refused("elections --appoint b /e", "USAGE", "a LeaderLatch would miss its turn")
+  end)
+
+  it("rejects a static election", function()
+    stand({ mode = "static" }, "a")
+    refused("elections --appoint a /e", "USAGE", "a static election")
+  end)
+
+  it("rejects the election of another program", function()
+    assert(desk.client:create("/controller", '{"version":1,"brokerid":3,"timestamp":"1"}', { ephemeral = true }))
+    refused("elections --appoint 3 /controller", "USAGE", "it belongs to kafka")
+  end)
+
+  it("needs a web UI that may write", function()
+    local verb, args = verbs.find("elections"), { path = { "/e" }, appoint = "b" }
+    assert.equal("READONLY", select(2, rules.new({}, {})("elections", verb, args)))
+    assert.is_nil(rules.new({ write = true }, {})("elections", verb, args))
+  end)
+
+  it("warns that --break ignores --watch", function()
+    stand({}, "a")
+    assert(desk:run("elections --break --watch --dry-run /e"))
+    assert.matches("warning: --watch has no effect with --break", desk.said, 1, true)
+  end)
+end)
