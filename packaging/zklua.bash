@@ -1,4 +1,4 @@
-# Bash completion for zklua: commands, their options, and node paths from the server. It calls
+# Bash completion for zklua: options, commands, their actions, and node paths from the server. It calls
 # `zklua complete`, so it also completes the server names and custom commands in rc.lua.
 #
 # Installed as /usr/share/bash-completion/completions/zklua; or: source zklua.bash
@@ -19,28 +19,28 @@ _zklua_words() {
     [[ $piece == [:=] ]] && kept=${words[-1]}
 }
 
+# Prints a word without the quotes around it.
+_zklua_unquoted() {
+    case $1 in
+        \'*\' | \"*\") printf %s "${1:1:-1}" ;;
+        *) printf %s "$1" ;;
+    esac
+}
+
 _zklua() {
-    local words kept i=1 options=() reply
+    local words kept i line=() auth=() reply
     _zklua_words
     local cur=${words[-1]} last=$((${#words[@]} - 1))
-    # Options of zklua itself come before the verb; those that say which servers are passed on.
-    while ((i < last)); do
-        case ${words[i]} in
-            -s | -server | -timeout | --auth)
-                ((i + 1 < last)) || return
-                options+=("${words[i]}" "${words[i + 1]}")
-                i=$((i + 2))
-                ;;
-            -*) i=$((i + 1)) ;;
-            *) break ;;
-        esac
+    # Credentials are passed on as options, because zklua hides only those from `ps`.
+    for ((i = 1; i <= last; i++)); do
+        line+=("${words[i]}")
+        [[ ${words[i]} == --auth ]] && ((i < last)) || continue
+        i=$((i + 1))
+        ((i < last)) && auth+=(--auth "$(_zklua_unquoted "${words[i]}")")
+        line+=(hidden)
     done
-    if ((i == last)) && [[ $cur == */* || $cur == *.lua ]]; then
-        compopt -o default # a script
-        return
-    fi
     COMPREPLY=()
-    if ! reply=$(zklua "${options[@]}" complete "${words[*]:i}" 2>/dev/null); then
+    if ! reply=$(zklua "${auth[@]}" complete -- "${line[*]}" 2>/dev/null); then
         compopt -o default # no node belongs there, but perhaps a file
     elif [[ -n $reply ]]; then
         mapfile -t COMPREPLY <<<"$reply"

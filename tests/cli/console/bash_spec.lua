@@ -1,4 +1,5 @@
 local program = require("support.program")
+local terminal = require("support.terminal")
 
 describe("the completion for bash #once", function()
   local server, port
@@ -30,6 +31,22 @@ describe("the completion for bash #once", function()
     { "zklua cp /a", "/app/" },
     { "zklua cp @dum", "files" },
     { "zklua load /", "files" },
+    { "zklua serve", "server" },
+    { "zklua -r serv", "services" },
+    { "zklua server --hi", "--history --history-size" },
+    { "zklua server --data ", "files" },
+    { "zklua --re", "--request-max --readonly" },
+    { "zklua -timeout ", "files" },
+    { "zklua --request-max 8M --auth digest:a:b -timeout 9000 -n getAc", "getAcl" },
+    { "zklua --json --server '127.0.0.1:PORT/app' get /m", "/my\\ node/" },
+    { "zklua --server=127.0.0.1:PORT/hosts ls /1", "/10.0.0.1:80 /10.0.0.1:81" },
+    { "zklua -e f ge", "files" },
+    { "zklua ./jo", "files" },
+    { "zklua run ", "files" },
+    { "zklua queue ", "discard failed put retry take" },
+    { "zklua --readonly queue --tries 3 t", "take" },
+    { "zklua queue take /a -- ./wo", "files" },
+    { "zklua elect --dialect c", "curator curator-latch" },
   }) do
     it("knows what follows " .. case[1], function()
       local line = case[1]:gsub("PORT", port)
@@ -38,7 +55,9 @@ describe("the completion for bash #once", function()
         result = program.run({ "bash", "-c", [[
           compopt() { test "$2" != default || COMPREPLY+=(files); }
           source packaging/zklua.bash
-          COMP_LINE=$1 COMP_POINT=${#1} COMP_WORDS=(${1//:/ : }) COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
+          COMP_LINE=$1 COMP_POINT=${#1} COMP_WORDS=(${1//:/ : })
+          test "${1: -1}" != " " || COMP_WORDS+=("")
+          COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
           _zklua
           echo "${COMPREPLY[*]}"]], "bash", line }, { env = {
           PATH = program.build() .. ":" .. os.getenv("PATH"), ZKLUA_SERVER = "127.0.0.1:" .. port,
@@ -48,4 +67,15 @@ describe("the completion for bash #once", function()
       assert.equal(case[2] .. "\n", result.stdout, result.stderr)
     end)
   end
+
+  it("works at the prompt of an interactive bash", function()
+    local bash = terminal.start({ "bash", "--norc", "-i" }, { columns = 200, env = {
+      PATH = program.build() .. ":" .. os.getenv("PATH"), HISTFILE = "/dev/null", ZKLUA_SERVER = "memory:",
+    } })
+    finally(function() bash:hang_up() end)
+    bash:type("source packaging/zklua.bash; PS1=ready:\r")
+    bash:shows("\nready:")
+    bash:type(("zklua --se\t127.0.0.1:%s ever\t1 queue ta\t--dialect=ap\t"):format(port))
+    bash:shows("zklua %-%-server 127%.0%.0%.1:%d+ every 1 queue take %-%-dialect=apache")
+  end)
 end)

@@ -19,6 +19,11 @@ local GOOD = {
   { line = { "--", "a.lua", "--help" }, action = "script", file = "a.lua", args = { "--help" } },
   { line = { "-s", "h:1", "a.lua" }, action = "script", servers = "h:1" },
   { line = { "-server", "h:1/x", "a.lua" }, action = "script", servers = "h:1/x" },
+  { line = { "--server", "h:1/x", "a.lua" }, action = "script", servers = "h:1/x" },
+  { line = { "-s", "h:1", "--server=local:/a=b", "ls" }, action = "verb", servers = "local:/a=b" },
+  { line = { "-s", "h:1", "complete", "--", "--json --server 'h:2' ls /" }, action = "verb", servers = "h:2" },
+  { line = { "-s", "h:1", "complete", "--", "-s h:2" }, action = "verb", servers = "h:1" },
+  { line = { "complete", "get -s /a /" }, action = "verb", servers = false },
   { line = { "-s", "h:1", "-s", "h:2", "a.lua" }, action = "script", servers = "h:2" },
   { line = { "-timeout", "1500", "a.lua" }, action = "script", session_timeout = 1.5 },
   { line = { "-r", "a.lua" }, action = "script", readonly = true },
@@ -43,6 +48,8 @@ local BAD = {
   { line = { "-s" }, message = "-s requires a value" },
   { line = { "-s", "" }, message = "-s requires a value: host:port" },
   { line = { "-server" }, message = "-server requires a value" },
+  { line = { "--server" }, message = "--server requires a value" },
+  { line = { "--server=", "ls" }, message = "--server requires a value: host:port" },
   { line = { "-e" }, message = "-e requires a value" },
   { line = { "-timeout" }, message = "-timeout requires a value" },
   { line = { "-timeout", "0", "a.lua" }, message = "milliseconds, not '0'" },
@@ -101,7 +108,7 @@ describe("the command line", function()
   end)
 
   it("names every option in its help", function()
-    for _, option in ipairs({ "-s", "-server", "-e", "-timeout", "-r", "--help", "--version" }) do
+    for _, option in ipairs({ "-s", "--server", "-server", "-e", "-timeout", "-r", "--help", "--version" }) do
       assert.truthy(command_line.HELP:find(option, 1, true), option)
     end
   end)

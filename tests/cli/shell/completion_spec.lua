@@ -1,8 +1,61 @@
+local command_line = require "zklua.cli.runner.command_line"
 local completion = require "zklua.cli.shell.completion"
 local desks = require "support.shell"
+local program = require "support.program"
+local program_options = require "zklua.cli.shell.program_options"
+local shell_verbs = require "zklua.cli.shell.verb"
+local sorted_keys = require "zklua.base.sorted_keys"
 local verbs = require "zklua.cli.verbs"
 
+-- The options that a help text describes, sorted.
+local function described(help)
+  local names = {}
+  for name in help:gmatch("\n  (%-[%w-]+)") do
+    names[name] = true
+  end
+  return sorted_keys(names)
+end
+
 describe("completion", function()
+  it("knows the global options of the help, and which of them take a value", function()
+    local first = {}
+    for _, option in ipairs(program_options.GLOBAL) do
+      local names, value = shell_verbs.names_of(option)
+      first[names[1]] = true
+      for _, name in ipairs(names) do
+        assert.equal(value and name .. " requires a value", (select(2, command_line.read({ name }))))
+      end
+    end
+    assert.same(described(command_line.HELP), sorted_keys(first))
+  end)
+
+  it("knows the options in the help of the server #once", function()
+    assert.same(described(program.run({ program.zklua(), "server", "--help" }).stdout), program_options.SERVER)
+  end)
+
+  it("offers only option values that the help describes", function()
+    local count = 0
+    for _, name in ipairs(completion.verb_names(verbs.groups())) do
+      for _, option in ipairs(verbs.find(name).options or {}) do
+        for _, choice in ipairs(option.choices or {}) do
+          count = count + 1
+          assert.matches(choice, option[2], 1, true)
+        end
+      end
+    end
+    assert.is_true(count > 0)
+  end)
+
+  it("offers the servers of rc.lua, and in the console neither global options nor `server`", function()
+    local sh = desks.new({ settings = { servers = { prod = "zk1:2181" } } }).shell
+    local function choose(line, is_shell)
+      return (completion.find(sh, verbs.groups(), line, is_shell):choose(sh.screen))
+    end
+    assert.same({ "prod ", "--server=prod " }, { choose("-s p", true), choose("--server=p", true) })
+    assert.equal("services ", choose("serv"))
+    assert.is_nil(choose("--se"))
+  end)
+
   it("goes on in the line of a verb that another one runs", function()
     local desk = desks.new()
     assert(desk.client:create("/shop"))

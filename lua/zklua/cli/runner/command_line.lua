@@ -1,5 +1,7 @@
 --- Reads the command line of the zklua executable. It decides nothing about the world: what it
 --- returns is a plan, or a sentence about what is wrong with the line.
+local program_options = require "zklua.cli.shell.program_options"
+
 local command_line = {}
 
 local unpack = table.unpack or unpack
@@ -17,7 +19,7 @@ or a Lua program, which loads the library with `require "zklua"`. SCRIPT is a fi
 '/' or ends in '.lua', or '-' for standard input; `run` accepts any file name.
 
   -s SERVERS    the servers for commands and zk.connect(): host:port,host:port/chroot,
-                tls:host:port for TLS, or local:DIR; -server is an alias
+                tls:host:port for TLS, or local:DIR; --server and -server are aliases
   -e CODE       run CODE, with the library in `zk`; may be repeated
   -timeout MS   the session timeout to request, in milliseconds
   -r            allow connecting to a read-only server
@@ -90,7 +92,7 @@ VALUED["-s"] = function(plan, value)
   plan.servers = value
   return true
 end
-VALUED["-server"] = VALUED["-s"]
+VALUED["-server"], VALUED["--server"] = VALUED["-s"], VALUED["-s"]
 
 VALUED["-timeout"] = function(plan, value)
   local timeout_ms = value:match("^%d+$") and tonumber(value)
@@ -130,9 +132,8 @@ local PLAIN = {
   ["--version"] = function(plan) plan.action = "version" end,
 }
 
-local function is_script(word)
-  return word == "-" or word:find("/", 1, true) ~= nil or word:find("%.lua$") ~= nil
-end
+-- The options that may also be written as NAME=VALUE. Not --auth: src/main/title.c hides only a separate value.
+local JOINED = { ["--server"] = true, ["--request-max"] = true }
 
 -- Has the option words[i] take the word behind it: true, or nil and what is wrong.
 local function read_value(plan, words, i)
@@ -195,8 +196,8 @@ local function read_options(plan, words)
         return nil, message
       end
       i = i + 1
-    elseif word:find("^%-%-request%-max=") then
-      local ok, message = read_request_max(plan, words, i)
+    elseif JOINED[word:match("^[^=]*")] then
+      local ok, message = read_value(plan, { word:match("^([^=]*)=(.*)$") }, 1)
       if not ok then
         return nil, message
       end
@@ -209,6 +210,17 @@ local function read_options(plan, words)
     i = i + 1
   end
   return i
+end
+
+-- Makes `complete LINE` look up paths on the servers that LINE names. The command itself must not choose servers,
+-- because the web UI runs it too.
+local function use_servers_of_line(plan)
+  for i = 2, #plan.words do
+    local typed, options = require("zklua.cli.shell.words").texts(plan.words[i], "shell"), {}
+    typed[#typed] = nil -- it may be incomplete
+    read_options(options, typed)
+    plan.servers, plan.readonly = options.servers or plan.servers, options.readonly or plan.readonly
+  end
 end
 
 -- As the stand-alone lua does it: arg[0] is the program, arg[-1] the word before it.
@@ -284,8 +296,12 @@ function command_line.read(words)
     end
   elseif word == "server" then
     return nil, "options are not allowed before server: use zklua server [OPTIONS]"
-  elseif not is_script(word) then
-    return read_verb(plan, words, first)
+  elseif not program_options.is_script(word) then
+    plan, message = read_verb(plan, words, first)
+    if plan and word == "complete" then
+      use_servers_of_line(plan)
+    end
+    return plan, message
   end
   plan.action = "script"
   plan.file = words[first]

@@ -7,7 +7,7 @@ local uv = require "luv"
 local M = {}
 
 -- Options whose value is code, or is checked where it is used.
-local CHECKED_ELSEWHERE = { ["-e"] = true, ["--auth"] = true, ["-s"] = true, ["-server"] = true }
+local CHECKED_ELSEWHERE = { ["-e"] = true, ["--auth"] = true, ["-s"] = true, ["-server"] = true, ["--server"] = true }
 
 --- Warns about the options before a command, or about all words if they were not understood.
 ---@param words string[]
@@ -15,7 +15,7 @@ local CHECKED_ELSEWHERE = { ["-e"] = true, ["--auth"] = true, ["-s"] = true, ["-
 ---@param warn fun(text: string|nil)
 function M.options(words, plan, warn)
   for i = 1, plan and (plan.own_words or 0) or #words do
-    if not CHECKED_ELSEWHERE[words[i - 1]] then
+    if not CHECKED_ELSEWHERE[words[i - 1]] and not (plan and words[i]:find("^%-%-server=")) then
       warn(invisible.warning("argument " .. i, words[i], plan and ""))
     end
   end

@@ -2,11 +2,16 @@
 --- the console and for the completion of a shell.
 local columns = require "zklua.cli.display.columns"
 local paths = require "zklua.base.path"
+local program_options = require "zklua.cli.shell.program_options"
+local sorted_keys = require "zklua.base.sorted_keys"
 local utf8 = require "zklua.cli.display.utf8"
+local value_options = require "zklua.cli.shell.value_options"
 local verbs = require "zklua.cli.shell.verb"
 local visible = require "zklua.cli.display.visible"
 local when = require "zklua.cli.display.when"
 local words = require "zklua.cli.shell.words"
+
+local unpack = table.unpack or unpack
 
 local M = {}
 
@@ -127,13 +132,7 @@ end
 ---@param list string[]  what is there, without the verb
 ---@return table|nil, integer|nil, boolean|nil
 function M.next_argument(verb, list)
-  local takes_value = {}
-  for _, option in ipairs(verb.options or {}) do
-    local names, value = verbs.names_of(option)
-    for _, name in ipairs(names) do
-      takes_value[name] = value
-    end
-  end
+  local takes_value = value_options(verb.options)
   local at, i = 1, 1
   while i <= #list do
     if takes_value[list[i]] then
@@ -209,23 +208,128 @@ local function is_node(argument, text)
   return name:find("^PATH") or (name == "FROM" or name == "TO") and text:find("^/")
 end
 
--- Where in the line that of another verb begins, which this one runs: `every 2 ls /a`; nil: not yet, or never.
+-- At which word the line of another verb begins, which this one runs: `every 2 ls /a`; nil: not yet, or never.
 local function other_line(verb, list)
   local texts = {}
   for i = 2, #list do
     local argument = M.next_argument(verb, texts)
     if argument and argument[1] == "SUBCOMMAND" and not list[i].text:find("^%-") then
-      return list[i].from
+      return i
     end
     texts[i - 1] = list[i].text
   end
+end
+
+--- Completes the word `last` to one of `names`; nil if there are no names, so that a shell completes files.
+---@param last zklua.Word
+---@param names string[]|nil
+---@return zklua.shell.Found|nil
+local function one_of(last, names)
+  return names and names[1] and M.found(last.from, last.text, beginning_with(last.text, names), quote) or nil
+end
+
+--- If the last word is the value of one of `options`, also as NAME=VALUE, returns true and its completions.
+---@param sh zklua.Shell
+---@param options table[]|nil
+---@param list zklua.Word[]
+---@return boolean, zklua.shell.Found|nil
+local function find_value(sh, options, list)
+  local by_name, last = value_options(options), list[#list]
+  local option, head = list[2] and by_name[list[#list - 1].text], ""
+  if not option then
+    head = last.text:match("^%-%-[^=]+=") or ""
+    option = by_name[head:sub(1, -2)]
+  end
+  if not option then
+    return false
+  end
+  local names, is_servers = {}, option[1]:find("^%-s .*SERVERS$") and sh.settings
+  for i, choice in ipairs(is_servers and sorted_keys(sh.settings.servers) or option.choices or {}) do
+    names[i] = head .. choice
+  end
+  return true, one_of(last, names)
+end
+
+--- Completes the last word of a command.
+---@param sh zklua.Shell
+---@param groups table[]
+---@param list zklua.Word[]  from the command's name on
+---@return zklua.shell.Found|nil
+local function find_in_command(sh, groups, list)
+  local last = list[#list]
+  if #list == 1 then
+    return M.found(last.from, last.text, beginning_with(last.text, M.verb_names(groups)))
+  end
+  local verb = sh.find(list[1].text)
+  local other = verb and verb.runs_others and other_line(verb, list)
+  if other then
+    return find_in_command(sh, groups, { unpack(list, other) })
+  elseif not verb then
+    return nil
+  end
+  local texts = {}
+  for i = 2, #list - 1 do
+    texts[i - 1] = list[i].text
+    if verb.command and words.SEPARATORS[list[i].text] then
+      return nil -- the rest is another program's
+    end
+  end
+  local is_value, found = find_value(sh, verb.options, list)
+  if is_value then
+    return found
+  elseif last.text:find("^%-") then
+    return M.found(last.from, last.text, beginning_with(last.text, options_of(verb)))
+  end
+  local argument, place = M.next_argument(verb, texts)
+  if argument and is_node(argument, last.text) then
+    return M.found(last.from, last.text, M.nodes(sh, last.text), sh.zkcli and quote_for_zkcli or quote)
+  end
+  return one_of(last, argument and verb.complete and verb.complete(sh, place))
+end
+
+--- Completes the last argument of the executable: a global option, an option of `server`, or a part of a command.
+---@param sh zklua.Shell
+---@param groups table[]
+---@param list zklua.Word[]
+---@return zklua.shell.Found|nil
+local function find_in_program(sh, groups, list)
+  local last, takes_value = list[#list], value_options(program_options.GLOBAL)
+  local first, has_code = 1, false
+  while first < #list and list[first].text:find("^%-.") do
+    has_code = has_code or list[first].text == "-e"
+    first = first + (takes_value[list[first].text] and 2 or 1)
+  end
+  if first > #list or first == #list and last.text:find("^%-") then
+    local is_value, found = find_value(sh, program_options.GLOBAL, list)
+    if is_value then
+      return found
+    end
+    local names = {}
+    for _, option in ipairs(program_options.GLOBAL) do
+      for _, name in ipairs((verbs.names_of(option))) do
+        names[#names + 1] = name
+      end
+    end
+    return one_of(last, names)
+  elseif has_code or program_options.is_script(list[first].text) then
+    return nil
+  elseif first == #list then
+    local names = M.verb_names(groups)
+    names[#names + 1] = "run"
+    names[#names + 1] = first == 1 and "server" or nil -- it takes no global options
+    table.sort(names)
+    return one_of(last, names)
+  elseif list[first].text == "server" then
+    return one_of(last, last.text:find("^%-") and program_options.SERVER or nil)
+  end
+  return find_in_command(sh, groups, { unpack(list, first) })
 end
 
 --- What could follow `before`, the part of a line of words that is before the cursor.
 ---@param sh zklua.Shell
 ---@param groups table[]  as zklua.cli.verbs has them
 ---@param before string
----@param is_shell boolean|nil  the line is typed in a shell, not in the console
+---@param is_shell boolean|nil  the line is typed in a shell, not in the console: all arguments of the executable
 ---@return zklua.shell.Found|nil
 function M.find(sh, groups, before, is_shell)
   local list, in_comment = words.split(before, is_shell and "shell" or sh.is_0_3 and "0.3" or nil)
@@ -233,36 +337,9 @@ function M.find(sh, groups, before, is_shell)
   if in_comment then
     return nil
   elseif not last or last.to < #before then
-    last = { text = "", from = #before + 1 }
-    list[#list + 1] = last
+    list[#list + 1] = { text = "", from = #before + 1 }
   end
-  if #list == 1 then
-    return M.found(last.from, last.text, beginning_with(last.text, M.verb_names(groups)))
-  end
-  local verb = sh.find(list[1].text)
-  local from = verb and verb.runs_others and other_line(verb, list)
-  if from then
-    local found = M.find(sh, groups, before:sub(from), is_shell)
-    if found then
-      found.from = found.from + from - 1
-    end
-    return found
-  elseif not verb then
-    return nil
-  elseif last.text:find("^%-") then
-    return M.found(last.from, last.text, beginning_with(last.text, options_of(verb)))
-  end
-  local texts = {}
-  for i = 2, #list - 1 do
-    texts[i - 1] = list[i].text
-  end
-  local argument, place = M.next_argument(verb, texts)
-  if argument and is_node(argument, last.text) then
-    return M.found(last.from, last.text, M.nodes(sh, last.text), sh.zkcli and quote_for_zkcli or quote)
-  elseif argument and verb.complete then
-    return M.found(last.from, last.text, beginning_with(last.text, verb.complete(sh, place)), quote)
-  end
-  return nil
+  return (is_shell and find_in_program or find_in_command)(sh, groups, list)
 end
 
 return M

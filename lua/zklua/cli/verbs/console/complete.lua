@@ -3,7 +3,7 @@ local completion = require "zklua.cli.shell.completion"
 --- What a shell's completion asks: packaging/zklua.bash.
 return {
   summary = "print the completions of a partial command line, for shell completion",
-  arguments = { { "LINE", "the command line up to the cursor" } },
+  arguments = { { "LINE", "the arguments up to the cursor; put -- before a LINE that starts with an option" } },
   options = { { "--console", "split LINE as the console does, not as a shell does" } },
 
   run = function(sh, args)
