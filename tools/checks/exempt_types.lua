@@ -8,6 +8,8 @@
 ---@field client fun(self: zklua.Shell): zklua.Client|nil, string|nil, string|nil
 ---@field args table  of the running command
 ---@field confirm fun(self: zklua.Shell, action: string): true|nil, string|nil, string|nil
+---@field only_says fun(self: zklua.Shell, what: string, is_empty: boolean|nil): boolean
+---@field path fun(self: zklua.Shell, word: string): string
 ---@field note fun(self: zklua.Shell, text: string, is_problem: boolean|nil)
 ---@field warn fun(self: zklua.Shell, text: string|nil)
 ---@field emit fun(self: zklua.Shell, record: table, text: string|nil)

@@ -387,8 +387,8 @@ end
 ---@return string
 function M.page()
   local timeout = source.find("lua/zklua/scheduler/waiting.lua", "{ session_timeout = (%d+)")
-  local parts = { HEAD, "## Options of zklua\n\nThese options go before the command or script. `-server` is an "
-    .. "alias of `-s`, and `-h` of `--help`.\n" }
+  local parts = { HEAD, "## Options of zklua\n\nThese options go before the command or script. `--server` and "
+    .. "`-server` are aliases of `-s`, and `-h` of `--help`.\n" }
   add_options(parts, command_line.HELP, {
     ["-s"] = "`ZKLUA_SERVER`, else `rc.lua`, else `local:`",
     ["-timeout"] = ("`%d`"):format(1000 * tonumber(timeout)),

@@ -85,6 +85,7 @@ describe("in a command #once", function()
     { "removewatches -c [-d] /a", "--data has no effect with --children" },
     { "removewatches -p [-a] /a", "--any has no effect with --persistent" },
     { "page --write [--dry-run]", "--dry-run has no effect with --write" },
+    { "page [-s a:1] --server b:1", "--servers is given more than once" },
     { "redo [--yes] 1", "--yes has no effect" },
     { "locks --break [-w] /a", "locks: --watch has no effect with --break" },
     { "elections --break [-l] /a", "elections: --long has no effect with --break" },

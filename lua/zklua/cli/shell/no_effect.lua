@@ -47,7 +47,8 @@ local function given_of(verb, args, defaults)
   for _, options in ipairs({ verb.options or {}, verb.common or {} }) do
     for _, option in ipairs(options) do
       local names = verbs.names_of(option)
-      add(names[#names], verbs.field_of(names[#names]), option, is_among(defaults, names))
+      local long = names[1]:find("^%-%-") and names[1] or names[2] or names[1] -- the first, as for argparse
+      add(long, verbs.field_of(long), option, is_among(defaults, names))
     end
   end
   for _, argument in ipairs(verb.arguments or {}) do

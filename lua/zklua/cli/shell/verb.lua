@@ -6,7 +6,8 @@
 ---   arguments  { { "PATH+", "nodes to print" }, ... }: one; `?` one or none; `+` some; `*` any number.
 ---              A name tells what it is: PATH... are nodes, and completed as such
 ---   options    { { "-s --stat", "also the stat" }, { "-v --version N", "..." }, ... }. With
----              `repeatable = true` an option can be given several times, and its field of `args` is a list
+---              `repeatable = true` an option can be given several times, and its field of `args` is a list.
+---              `choices` lists the values that completion offers for it
 ---   common     optional: those of M.COMMON that may have no effect, as { { "--dry-run", only = ... }, ... }
 ---   details    more about it, with examples, for `help VERB`
 ---   writes     true: it changes what is on the servers, and --readonly refuses it; or function(args)
@@ -227,7 +228,7 @@ end
 
 -- Options of the program that people put behind a verb, which has none of that name, and how they are written.
 local IN_FRONT = {
-  ["-s"] = "-s SERVERS", ["-server"] = "-s SERVERS", ["--server"] = "-s SERVERS", ["--auth"] = "--auth ID",
+  ["-s"] = "-s SERVERS", ["-server"] = "-s SERVERS", ["--server"] = "--server SERVERS", ["--auth"] = "--auth ID",
   ["--readonly"] = "--readonly", ["--compat"] = "--compat", ["--request-max"] = "--request-max SIZE",
 }
 

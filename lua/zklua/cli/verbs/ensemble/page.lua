@@ -18,7 +18,7 @@ end
 return {
   summary = "open the web UI: locks, servers, sessions, nodes and their history",
   options = {
-    { "-s --servers SERVERS", "the servers to connect to; the same as -s before the command" },
+    { "-s --servers --server SERVERS", "the servers to connect to; the same as -s before the command" },
     { "-w --write", "allow changing nodes (default: read-only)" },
     { "-p --port N", "the port to listen on, on the loopback address (default: any free port)" },
     { "-n --no-browser", "print the URL without opening a browser" },

@@ -99,7 +99,8 @@ return {
   options = {
     { "-n --times N", "exit after N refreshes; use 1 in a pipe" },
     { "-d --delay N", "seconds between refreshes (default: 3)", overridden_by = { "--times 1" } },
-    { "-o --sort COLUMN", "sort by watches, ephemerals, latency, since, address, session or who (default: requests)" },
+    { "-o --sort COLUMN", "sort by watches, ephemerals, latency, since, address, session or who (default: requests)",
+      choices = { "requests", "watches", "ephemerals", "latency", "since", "address", "session", "who" } },
   },
   details = [[
 top                              refresh until you press q

@@ -11,7 +11,8 @@ local DIALECTS = { curator = true, kazoo = true, apache = true }
 
 local M = {}
 
-M.OPTION = { "--appoint ID", "hand the leadership of PATH over to the candidate ID" }
+M.OPTION = { "--appoint ID", "hand the leadership of PATH over to the candidate ID",
+  overridden_by = { "--break", "--watch", "--long" }, strict = true }
 
 --- Returns the dialect of an election; or nil and the reason why it has no appointments.
 ---@param election zklua.Finding
@@ -122,8 +123,6 @@ function M.run(sh, args)
     return nil, "--appoint requires exactly one PATH: elections --appoint ID PATH", "USAGE"
   elseif args.appoint == "" then
     return nil, "--appoint requires the id of a candidate, not an empty string", "USAGE"
-  elseif args["break"] or args.watch or args.long then
-    return nil, "--appoint cannot be used with --break, --watch or --long", "USAGE"
   end
   local path = sh:path(args.path[1])
   local client, message, code = sh:client()

@@ -78,8 +78,6 @@ function M.run(sh, args)
   if #args.path ~= 1 then
     return nil, "--break requires exactly one PATH: a lock, an election, or a holder's node", "USAGE"
   end
-  sh:warn(args.watch and "--watch has no effect with --break" or nil)
-  sh:warn(args.long and "--long has no effect with --break" or nil)
   local client, message, code = sh:client()
   local chosen
   if client then

@@ -26,7 +26,12 @@ end
 ---@param command "lock"|"semaphore"|"elect"|"queue"|"register"
 ---@return string[]
 function M.option(command)
-  return { "--dialect NAME", "the node layout, for sharing with other libraries: " .. choices_of(command) }
+  local names = {}
+  for _, choice in ipairs(CHOICES[command]) do
+    names[#names + 1] = choice ~= PREFIX and choice or nil
+  end
+  return { "--dialect NAME", "the node layout, for sharing with other libraries: " .. choices_of(command),
+    choices = names }
 end
 
 --- Returns the recipe's `dialect` option for the value of --dialect.

@@ -48,8 +48,9 @@ return {
   arguments = { { "PATH", "the election's path; it need not exist" } },
   command = "COMMAND",
   options = container.options("dialect", {
-    { "--id ID", "this candidate's unique name, for `elections` (default: HOST/PID)" },
-    { "--priority N", "0 to 999; the lowest wins the next election, but never preempts the leader (default: 100)" },
+    { "--id ID", "this candidate's unique name, for `elections` (default: HOST/PID)", strict = true },
+    { "--priority N", "0 to 999; the lowest wins the next election, but never preempts the leader (default: 100)",
+      strict = true },
     started_file.OPTION, dialect.option("elect"),
   }),
   details = [[

@@ -44,7 +44,7 @@ return {
     { "-b --base64", "print the data as base64", overridden_by = { "--json" } },
     { "-x --hex", "print the data as a hex dump", overridden_by = { "--json", "--base64" } },
     { "--as VIEW", "display as text, json or bytes (default: detected on a terminal, bytes in a file or pipe)",
-      overridden_by = { "--json", "--base64", "--hex" } },
+      choices = { "text", "json", "bytes" }, overridden_by = { "--json", "--base64", "--hex" } },
   },
   details = [[
 show /app/config --at "yesterday 10:42"

@@ -27,7 +27,8 @@ return {
   summary = "set a persistent watch and print its events",
   arguments = { { "PATH", "the node; it need not exist" } },
   options = {
-    { "-m --mode MODE", "PERSISTENT_RECURSIVE (default) watches the whole subtree; PERSISTENT only the node" },
+    { "-m --mode MODE", "PERSISTENT_RECURSIVE (default) watches the whole subtree; PERSISTENT only the node",
+      choices = { "PERSISTENT", "PERSISTENT_RECURSIVE" } },
   },
   details = [[
 Run from a shell, the command prints events until you press Ctrl-C. In the console, events are

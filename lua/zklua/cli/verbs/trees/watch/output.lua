@@ -8,8 +8,6 @@ local home = require "zklua.cli.shell.home"
 local retry = require "zklua.contender.retry"
 local targets = require "zklua.cli.verbs.trees.watch.target"
 
-local unpack = table.unpack or unpack
-
 local RETRY_FIRST, RETRY_MAX = 1, 60 -- seconds until a failed write or COMMAND is retried; the delay doubles
 local READ_RETRY = 1 -- seconds between attempts at the first read
 local UNREADABLE = { NOAUTH = true, TOOLARGE = true }
@@ -167,11 +165,6 @@ function M.run(sh, args)
     return nil, problem, "USAGE"
   elseif not args.command then
     return without_command(sh, args, target)
-  end
-  -- The console passes these words to a new process, and makes each that equals PATH absolute. FILE may equal it.
-  sh.words = { "watch", "--output=" .. target.name, args.path, "--", unpack(args.command) }
-  if sh.json then
-    table.insert(sh.words, 2, "--json")
   end
   return with_command(sh, args, target)
 end
