@@ -17,6 +17,8 @@ local M = {}
 
 -- What is found by its tasks as well, which are there without a worker.
 local MORE = { { kind = "tasks", holders = "/Tasks", read = true } }
+-- The jobs of `once`. This row is used only in a search for them, so that it adds no path to other searches.
+local JOBS = { { kind = "once", holders = "/runs", names = { "run-#" }, read = true } }
 
 -- What each form of a place is called here, and the path to inspect for a node that is there, or nil. See zklua.Layout.
 local ROOTS = {}
@@ -97,7 +99,7 @@ end
 ---@param kinds table<string, boolean>  as zklua.Finding has them
 function M.new(client, kinds)
   local rules = {}
-  for _, list in ipairs({ client.runtime.layouts, MORE, programs, layouts.known }) do
+  for _, list in ipairs({ kinds.once and JOBS or {}, client.runtime.layouts, MORE, programs, layouts.known }) do
     for _, layout in ipairs(list) do
       rules[#rules + 1] = not (layout.finder and client.runtime.is_0_3) and rule_of(layout) or nil
     end

@@ -1,0 +1,62 @@
+--- The jobs of `once`, for `once --list` and the web UI. It only reads.
+---
+--- `search.find(client, path, jobs.KINDS, true)` returns the paths at or below `path` that may be jobs, and
+--- `jobs.summary` reads one of them.
+local paths = require "zklua.base.path"
+local records = require "zklua.recipes.once.records"
+
+local STATES = { running = true, ok = true, failed = true }
+local UNKNOWN = { tries = math.huge, every = math.huge } -- only a release before 0.6 has run the job
+
+local M = {}
+
+--- The kinds for `search.find` and `places.new`. `c:inspect` does not report this kind.
+M.KINDS = { once = true }
+
+---@class zklua.held.Job
+---@field path string
+---@field last { id: string, start: number, seconds: number|nil, state: string, reason: string|nil }  the last run
+---@field running boolean  the last run is in progress
+---@field failed boolean  the last run has failed
+---@field exhausted boolean  no attempt is left in this period, by this host's clock; false if `tries` is unknown
+---@field failed_attempts integer  since the last success, and in this period if that is known
+---@field last_success number|nil  the start of the last successful run, in seconds since 1970
+---@field tries integer|nil  nil: unknown, because only a release before 0.6 has run the job
+---@field every number|nil  the period in seconds; nil: unknown, or the job runs only once
+
+--- Returns the summary of the job at `path`, or false if there is none. `id` and `reason` are untrusted bytes.
+---@param client zklua.Client
+---@param path string
+---@return zklua.held.Job|false|nil job, string|nil message, string|nil code
+function M.summary(client, path)
+  local runs, message, code = client:once(path):runs()
+  if not runs then
+    return nil, message, code
+  end
+  local is_job = false -- another program's nodes may have the same names
+  for _, run in ipairs(runs) do
+    is_job = is_job or STATES[run.state] and (run.id ~= "" or run.state ~= "failed" or run.reason ~= nil)
+  end
+  if not is_job then
+    return false
+  end
+  local settings
+  settings, message, code = records.read_settings(client, paths.child(path, "runs"))
+  if settings == nil then
+    return nil, message, code
+  end
+  local last = runs[#runs]
+  local period = records.period(runs, settings or UNKNOWN, math.max(os.time(), last.start))
+  local is_running = last.state == "running"
+  return {
+    path = path,
+    last = { id = last.id, start = last.start, seconds = last.seconds, state = last.state, reason = last.reason },
+    running = is_running, failed = not is_running and last.state ~= "ok",
+    exhausted = not is_running and period.is_exhausted, failed_attempts = #period.failures,
+    last_success = period.success and period.success.start,
+    tries = settings and settings.tries or nil,
+    every = settings and settings.every < math.huge and settings.every or nil,
+  }
+end
+
+return M
