@@ -318,17 +318,16 @@ function Held:_lose_because(reason)
   {
     name = "done-again", trial = "once",
     what = "a waiter repeats a job that was already done in this period",
-    { file = "lua/zklua/recipes/once.lua",
-      from = "  if last and at - last.start < self._every then", to = "  if last and at < last.start then" },
+    { file = "lua/zklua/recipes/once/records.lua",
+      from = "at - success.start < settings.every", to = "at < success.start" },
   },
   {
     name = "dead-not-counted", trial = "once", from = 211,
     what = "a run whose machine crashed does not count as a failure",
     { file = "lua/zklua/recipes/once.lua",
       from = '      run.state = "failed"\n', to = '      run.state = "dead"\n' },
-    { file = "lua/zklua/recipes/once.lua",
-      from = "elseif at - run.start < self._every",
-      to = 'elseif run.state == "failed" and at - run.start < self._every and run.seconds ~= nil' },
+    { file = "lua/zklua/recipes/once/records.lua",
+      from = 'elseif run.state ~= "running" and', to = 'elseif run.state == "failed" and' },
   },
   {
     name = "replaces-unseen", trial = "settings",

@@ -4,17 +4,19 @@
 --- one has succeeded in this period. So the others wait while one runs, and see then that it is done;
 --- or take over, when it has failed.
 ---
---- A run is a node `PATH/runs/run-SEQ`, made before it begins and written when it ends. All times are
---- the server's: that of a contender is the ctime of its node in the line, so that clocks of machines do
---- not matter, nor how long it stood there. Its data is "STATE ID\nREASON"; the state is `running`, `ok`
---- or `failed`. One that is running although we have the lock was killed, or cut off.
+--- once/records.lua has the nodes. All times are the server's: that of a contender is the ctime of its first node in
+--- the line, so that clocks of machines do not matter, nor how long it stood there. A run that is `running` although we
+--- have the lock was killed, or cut off.
+---
+--- A caller waits for its backoff without the lock, and then joins the line again. So it blocks neither a forced run
+--- nor, if it dies, the other callers. A forced run is recorded like any other.
 ---
 --- Guarantees: one runs at a time, as a lock has it; after one that has succeeded, none begins within the
---- period; of those that fail, no more than `tries`. Does not guarantee that a run which has done its
---- work is noted: if the session ends at that moment, another runs again.
+--- period; of those that fail, no more than `tries`. `force` lifts the last two. Does not guarantee that a run which
+--- has done its work is noted: if the session ends at that moment, another runs again.
 --- A run that a lapse of the lease has stopped does not count as an attempt.
---- Errors: EXHAUSTED (`tries` have failed), BUSY (`wait` is over while another runs), LOST (the lock went
---- while it ran, or before its success was noted), and a call's.
+--- Errors: EXHAUSTED (`tries` have failed), BUSY (`wait` is over while another runs, or before the backoff), TIMEOUT
+--- (the run has exceeded `timeout`), LOST (the lock went while it ran, or before its success was noted), and a call's.
 --- Cancelled while waiting: nothing was done. While it runs: a run that has failed, whatever fn says, for
 --- it may not have looked. When it has ended: done, and noted.
 local bookkeeping = require "zklua.contender.bookkeeping"
@@ -28,16 +30,17 @@ local outage = require "zklua.contender.outage"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local reasons = require "zklua.base.reasons"
+local records = require "zklua.recipes.once.records"
 local retry = require "zklua.contender.retry"
 local running = require "zklua.contender.running"
 local seat = require "zklua.contender.seat"
-local stored = require "zklua.base.stored"
 local wrong = require "zklua.base.wrong"
 
 local unpack = table.unpack or unpack
-local OPTIONS = { every = "seconds", tries = "count", id = "string", container = "boolean", grace = "grace" }
+local OPTIONS = { every = "seconds", tries = "count", id = "string", container = "boolean", grace = "grace",
+  backoff = "seconds", max_backoff = "seconds", timeout = "seconds", force = "boolean" }
 local TRIES = 3
-local KEPT = 20 -- runs that are remembered, beside the last one that has succeeded
+local BACKOFF_MAX = 3600 -- seconds, as in a queue
 local LAST = 5 -- seconds to note how a run has ended, for who was cancelled
 local PATIENCE = 0.5 -- seconds that a caller waits for a clean-up, which then continues in the background
 local GONE = "killed, or cut off from the server" -- why one has failed that still runs, as it seems
@@ -47,63 +50,118 @@ Once.__index = Once
 
 -- What is noted --------------------------------------------------------------
 
-local function parse(path, data, stat)
-  local state, id, reason = stored.text(data):match("^(%l+)%f[%s%z] ?([^\r\n]*)\r?\n?(.*)$")
-  return {
-    path = path, state = state or "failed", id = id or "", reason = reason ~= "" and reason or nil,
-    start = stat.ctime / 1000, seconds = state ~= "running" and (stat.mtime - stat.ctime) / 1000 or nil,
-  }
-end
-
--- All runs, the oldest first; or nil, message, code.
 local function read_runs(self, options)
-  local born = {}
-  local runs, message, code = self._client:read_children(self._runs, nil, options, function(path, data, stat)
-    local run = parse(path, data, stat)
-    born[run] = stat.czxid
-    return run
-  end)
-  table.sort(runs or {}, function(a, b) -- whatever numbers others have given theirs
-    return born[a] < born[b]
-  end)
-  return runs, message, code
+  return records.read(self._client, self._runs, options)
 end
 
-local function text_of(state, id, reason)
-  return ("%s %s%s"):format(state, id, reason and "\n" .. reason or "")
-end
+---@class zklua.once.Call  the state of one call of `run`
+---@field at number|nil  when it first joined the line, on the server's clock
+---@field waited_for string|nil  the path of the failed run whose backoff it has waited for
+---@field delay number|nil  set by `look`: seconds to wait before it looks again
+---@field has_started boolean|nil
 
--- Whether to run now: true; false and who has; or nil, message, code. `at` is when we came.
-local function look(self, held, at)
+-- Returns the runs, after it has recorded those of dead holders as failed.
+---@param held zklua.Held
+---@return zklua.OnceRun[]|nil runs, string|nil message, string|nil code
+local function close_runs(self, held)
   local runs, message, code = read_runs(self)
-  if not runs then
-    return nil, message, code
-  end
-  local tries, last, keep = 0, nil, #runs - KEPT + 1
-  for _, run in ipairs(runs) do
+  for _, run in ipairs(runs or {}) do
     if run.state == "running" then
       run.state = "failed"
       run.reason = GONE
-      held:set(run.path, text_of("failed", run.id, GONE), { repeatable = by_caller })
-    end
-    if run.state == "ok" then
-      last, tries = run, 0
-    elseif at - run.start < self._every and run.reason ~= reasons.LAPSED then
-      tries = tries + 1
+      local stat = held:set(run.path, records.text("failed", run.id, GONE), { repeatable = by_caller })
+      run.seconds = stat and stat.mtime / 1000 - run.start
     end
   end
-  for i = 1, keep do
-    if runs[i] ~= last then
-      held:delete(runs[i].path, { missing_ok = true, repeatable = by_caller })
+  return runs, message, code
+end
+
+-- Returns `tries` and `every`. A forced run is often typed without them, and must then keep those of the others.
+---@return zklua.once.Settings|nil settings, string|nil message, string|nil code
+local function settings_of(self)
+  local known, message, code
+  if self._force then
+    known, message, code = records.read_settings(self._client, self._runs)
+    if known == nil and code ~= "NOAUTH" then
+      return nil, message, code
     end
   end
-  if last and at - last.start < self._every then
-    return false, ("%s was already run by %s"):format(self._path, readable.words(last.id))
-  elseif tries >= self._tries then
-    local latest = runs[#runs]
-    return nil, ("EXHAUSTED: %s has failed %d time%s in this period; the last attempt was by %s: %s"):format(self._path,
-      tries, tries == 1 and "" or "s", readable.words(latest.id),
-      readable.words((latest.reason or "?"):match("[^\n]*"))), "EXHAUSTED"
+  known = known or { tries = TRIES, every = math.huge }
+  return { tries = self._tries or known.tries, every = self._every or known.every }
+end
+
+-- Stores the settings for listings, and returns the server's time. The job does not depend on this write, which an ACL
+-- may forbid.
+---@param held zklua.Held
+---@param settings zklua.once.Settings
+---@return number|nil now
+local function store_settings(self, held, settings)
+  if self._force and not (self._tries or self._every) then
+    return nil
+  end
+  local stat = held:set(self._runs, records.settings_text(settings), { repeatable = by_caller })
+  return stat and stat.mtime / 1000
+end
+
+-- Returns the seconds of the backoff that remain at the time `now`.
+---@param period zklua.once.Period
+---@param now number
+---@return number
+local function remaining_backoff(self, period, now)
+  local failure = period.last_failure
+  local doublings = math.min(math.max(#period.failures - 1, 0), 100)
+  local delay = math.min(self._backoff * 2 ^ doublings, self._max_backoff or math.max(BACKOFF_MAX, self._backoff))
+  return delay - math.max(now - failure.start - (failure.seconds or math.huge), 0)
+end
+
+---@param period zklua.once.Period
+---@param latest zklua.OnceRun
+---@return nil, string message, string code
+local function exhausted(self, period, latest)
+  local tries = #period.failures
+  return nil, ("EXHAUSTED: %s has failed %d time%s in this period; the last attempt was by %s: %s"):format(self._path,
+    tries, tries == 1 and "" or "s", readable.words(latest.id),
+    readable.words((latest.reason or "?"):match("[^\n]*"))), "EXHAUSTED"
+end
+
+-- Whether to run now: true; false and who has; or nil, message, code. `joined` is when we last joined the line.
+---@param held zklua.Held
+---@param call zklua.once.Call
+---@param joined number
+local function look(self, held, call, joined)
+  call.at = call.at or joined
+  local runs, message, code = close_runs(self, held)
+  local settings
+  if runs then
+    settings, message, code = settings_of(self)
+  end
+  if not settings then
+    return nil, message, code
+  end
+  local period = records.period(runs, settings, call.at)
+  for _, run in ipairs(records.obsolete(runs, period, settings.tries)) do
+    held:delete(run.path, { missing_ok = true, repeatable = by_caller })
+  end
+  if period.is_done and not self._force then
+    return false, ("%s was already run by %s"):format(self._path, readable.words(period.success.id))
+  elseif not runs[1] then
+    local ok, why, reason = self._client:ensure(self._runs)
+    if not ok then
+      return nil, why, reason
+    end
+  end
+  local now = store_settings(self, held, settings) or joined
+  local failure = period.last_failure
+  if self._force then
+    return true
+  elseif period.is_exhausted then
+    return exhausted(self, period, runs[#runs])
+  elseif self._backoff and failure and failure.path ~= call.waited_for then -- one wait, even if a clock is set back
+    local delay = remaining_backoff(self, period, now)
+    if delay > 0 then
+      call.delay, call.waited_for = delay, failure.path
+      return nil, ("BUSY: %s has failed, and its next attempt is due in %.1f s"):format(self._path, delay), "BUSY"
+    end
   end
   return true
 end
@@ -114,7 +172,7 @@ end
 local function note(self, held, record, state, reason)
   local done, message, code
   repeat
-    done, message, code = held:set(record, text_of(state, self._id, reason), { repeatable = true })
+    done, message, code = held:set(record, records.text(state, self._id, reason), { repeatable = true })
     local again = not done and (retry.PASSING[code] or code == "TIMEOUT" or code == "NOTCONNECTED")
     if again then
       again = retry.pause(self._client)
@@ -141,14 +199,10 @@ local function withdraw(self, held)
 end
 
 local function begin(self, held)
-  local ok, message, code = self._client:ensure(self._runs)
-  if not ok then
-    return nil, message, code
-  end
   containers.kept(self._client, self._path)
-  local path
+  local path, message, code
   repeat
-    path, message, code = held:create(self._runs .. "/run-", text_of("running", self._id),
+    path, message, code = held:create(self._runs .. "/run-", records.text("running", self._id),
       { sequential = true, repeatable = true })
     local again = code == "NODEEXISTS"
     if again then
@@ -165,13 +219,28 @@ local function pack(...)
   return { n = select("#", ...), ... }
 end
 
+-- Calls `fn(held)` within the time limit, and returns its results.
+---@param held zklua.Held
+---@param fn fun(held: zklua.Held): ...
+---@return any ...
+local function call_in_time(self, held, fn)
+  if not self._timeout then
+    return fn(held)
+  end
+  local results = pack(self._client.runtime:timeout(self._timeout, fn, held))
+  if not results[1] then
+    return nil, ("TIMEOUT: the run exceeded its time limit of %g s"):format(self._timeout), "TIMEOUT"
+  end
+  return unpack(results, 2, results.n)
+end
+
 -- With the lock: as `run`, but for who has raised.
-local function attempt(self, held, fn)
+local function attempt(self, held, call, fn)
   local stat, message, code = self._client:exists(held._node.path)
   if not stat then
     return nil, message, stat == false and "LOST" or code
   end
-  local due, why, reason = look(self, held, stat.ctime / 1000)
+  local due, why, reason = look(self, held, call, stat.ctime / 1000)
   if not due then
     return due, why, reason
   end
@@ -180,7 +249,8 @@ local function attempt(self, held, fn)
   if not record then
     return nil, why, reason
   end
-  local results = pack(pcall(fn, held))
+  call.has_started = true
+  local results = pack(pcall(call_in_time, self, held, fn))
   local failure = not results[1] and tostring(results[2])
     or results[2] == nil and results[3] ~= nil and tostring(results[3]) or nil
   local task = self._client.runtime:current()
@@ -217,24 +287,26 @@ function Once:run(options, fn)
   local grace, wait = graces.split(options)
   grace = graces.of_function(self._client, grace, self._grace)
   local deadline = self._client:deadline(wait)
+  local runtime, call = self._client.runtime, {}
   while true do
     local held, message, code = self._lock:acquire({ deadline = deadline })
     if not held then
       return nil, message, code
     end
-    local started = false
+    call.delay = nil
     local results = running.run(held, grace, function()
-      return attempt(self, held, function()
-        started = true
-        return fn(held)
-      end)
+      return attempt(self, held, call, fn)
     end)
-    if started or results[4] ~= "LOST" or not held._node.session.alive then
+    if call.delay and runtime:now() + call.delay <= deadline then
+      local ok, why, reason = runtime:sleep(call.delay)
+      if not ok then
+        return nil, why, reason
+      end
+    elseif call.has_started or results[4] ~= "LOST" or not held._node.session.alive then
       return unpack(results, 2, results.n)
+    else -- The lock was lost before the job began, so it is a waiter again.
+      runtime:sleep(math.min(seat.REJOIN, (deadline - runtime:now()) / 2))
     end
-    -- The lock was lost before the job began, so it is a waiter again.
-    local runtime = self._client.runtime
-    runtime:sleep(math.min(seat.REJOIN, (deadline - runtime:now()) / 2))
   end
 end
 
@@ -249,12 +321,35 @@ function Once:runs(options)
   if not line then
     return nil, message, code
   end
+  local abandoned = {}
   for _, run in ipairs(runs) do
-    if run.state == "running" and not (line[1] and line[1].id == run.id) then
+    abandoned[run.path] = run.state == "running" and not (line[1] and line[1].id == run.id) or nil
+  end
+  if next(abandoned) then -- or it has ended between the two reads
+    runs, message, code = read_runs(self, call)
+  end
+  for _, run in ipairs(runs or {}) do
+    if run.state == "running" and abandoned[run.path] then
       run.state, run.reason = "failed", GONE
     end
   end
+  if not runs then
+    return nil, message, code
+  end
   return runs
+end
+
+--- For listings: the state of the job at the time `at`, by its stored settings, and those. A job without any, which
+--- only a release before 0.6 has run, is never reported as exhausted.
+---@param runs zklua.OnceRun[]
+---@param at number
+---@return zklua.once.Period|nil period, zklua.once.Settings|false|string|nil settings_or_message, string|nil code
+function Once:_period(runs, at)
+  local settings, message, code = records.read_settings(self._client, self._runs)
+  if settings == nil then
+    return nil, message, code
+  end
+  return records.period(runs, settings or { tries = math.huge, every = math.huge }, at), settings
 end
 
 function Once:__tostring()
@@ -265,6 +360,22 @@ colon(Once, "once")
 
 local M = {}
 
+---@param options table
+local function check_options(options)
+  for _, name in ipairs({ "backoff", "timeout" }) do
+    if options[name] and options[name] <= 0 then
+      wrong(name .. " must be greater than 0")
+    end
+  end
+  if options.tries == 0 then
+    wrong("tries must be at least 1")
+  elseif options.max_backoff and not options.backoff then
+    wrong("max_backoff requires backoff")
+  elseif options.max_backoff and options.max_backoff < options.backoff then
+    wrong(("max_backoff must be at least backoff (%g), not %g"):format(options.backoff, options.max_backoff))
+  end
+end
+
 --- With `fn`, runs it as `run` does.
 function M.new(client, path, options, fn)
   if type(options) == "function" and fn == nil then
@@ -272,13 +383,16 @@ function M.new(client, path, options, fn)
   end
   paths.check(path, "path")
   options = check.options(options, OPTIONS)
-  if options.tries == 0 then
-    wrong("tries must be at least 1")
+  check_options(options)
+  if options.tries and options.tries > records.TRIES_MAX then
+    client.connection:log("warning", ("once %s: tries = %.0f sets no limit, because at most %d failed attempts are "
+      .. "counted"):format(path, options.tries, records.TRIES_MAX))
   end
   local id = options.id or client.id
   local self = setmetatable({
     _client = client, _path = path, _runs = paths.child(path, "runs"), _id = id,
-    _every = options.every or math.huge, _tries = options.tries or TRIES,
+    _every = options.every, _tries = options.tries, _force = options.force, _timeout = options.timeout,
+    _backoff = options.backoff, _max_backoff = options.max_backoff,
     _grace = graces.checked(client, options.grace),
     _lock = client:lock(paths.child(path, "lock"), { id = id, container = options.container }),
   }, Once)

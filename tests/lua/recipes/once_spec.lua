@@ -114,4 +114,109 @@ describe("once", function()
     assert.is_true(#runs <= 22, #runs)
     assert.equal("ok", runs[1].state)
   end)
+
+  local function fail()
+    return nil, "no paper", "PRINTER"
+  end
+
+  for _, tries in ipairs({ 20, 23 }) do
+    it(("stays exhausted after %d tries, and after a forced run has failed too"):format(tries), function()
+      local c = us:client()
+      local once = c:once("/job", { tries = tries })
+      for _ = 1, tries do
+        assert.equal("PRINTER", select(3, once:run(fail)))
+      end
+      for _ = 1, 3 do
+        assert.equal("EXHAUSTED", select(3, once:run(fail)))
+        assert.equal("PRINTER", select(3, c:once("/job", { force = true }, fail)))
+      end
+      assert.equal(tries + 1, #assert(once:runs()))
+    end)
+  end
+
+  it("delays each attempt of any client by the backoff, which doubles up to max_backoff", function()
+    local options = { tries = 4, backoff = 0.1, max_backoff = 0.25 }
+    assert(zk.group(function(group)
+      for _ = 1, 5 do
+        local c = us:client()
+        group:spawn(c.once, c, "/job", options, fail)
+      end
+    end))
+    local runs = assert(us:client():once("/job"):runs())
+    assert.equal(4, #runs)
+    for i, least in ipairs({ 0.1, 0.2, 0.25 }) do
+      local gap = runs[i + 1].start - runs[i].start - runs[i].seconds
+      assert.is_true(gap >= least - 0.002, gap)
+    end
+  end)
+
+  it("returns BUSY with the remaining backoff if it may not wait that long", function()
+    local c = us:client()
+    for _, case in ipairs({ { 1000 }, { 2000 }, { 3600 }, { 5000, 5000 } }) do
+      assert.is_nil((c:once("/job", { force = true }, fail)))
+      local _, message, code = c:once("/job", { tries = 9, backoff = 1000, max_backoff = case[2] }):run(60, error)
+      local due = tonumber(message:match("^BUSY: /job has failed, and its next attempt is due in (%S+) s$"))
+      assert.is_true(code == "BUSY" and due <= case[1] and due > case[1] - 100, message)
+    end
+  end)
+
+  it("does not hold the lock during the backoff, which a cancellation ends", function()
+    local c = us:client()
+    assert.is_nil((c:once("/job", fail)))
+    local waiter = zk.spawn(c.once, c, "/job", { tries = 7, backoff = 3000 }, error)
+    while assert(c:get("/job/runs")) ~= "tries=7" do
+      assert(zk.sleep(0.01))
+    end
+    assert.is_true((us:client():once("/job", { force = true }):run(25, function() end)))
+    waiter:cancel("CANCELLED: enough")
+    assert.same({ nil, "CANCELLED: enough", "CANCELLED" }, { waiter:wait(25) })
+  end)
+
+  it("records a run that exceeds its time limit as failed, however the function ends", function()
+    local once = us:client():once("/job", { timeout = 0.05 })
+    local message = "TIMEOUT: the run exceeded its time limit of 0.05 s"
+    for i, fn in ipairs({
+      function() zk.sleep(60) end,
+      function() error((select(2, zk.sleep(60)))) end,
+      function() return zk.run({ "sleep", "60" }) end,
+    }) do
+      assert.same({ nil, message, "TIMEOUT" }, { once:run(fn) })
+      assert.equal(message, assert(once:runs())[i].reason)
+    end
+    assert.equal("EXHAUSTED", select(3, once:run(error)))
+    assert.same({ true, 1, 2 }, { us:client():once("/other", { timeout = 60 }, function() return 1, 2 end) })
+  end)
+
+  it("runs a forced job that is exhausted or done, and the others see that run", function()
+    local c = us:client({ id = "ann" })
+    local usual, forced = c:once("/job", { every = 3600, tries = 1 }), c:once("/job", { force = true, id = "bob" })
+    assert.is_nil((usual:run(fail)))
+    assert.equal("EXHAUSTED", select(3, usual:run(error)))
+    assert.same({ true, 1 }, { forced:run(function()
+      assert.equal("BUSY", select(3, us:client():once("/job", { force = true }):run(0, error)))
+      return 1
+    end) })
+    assert.equal("PRINTER", select(3, forced:run(fail)))
+    assert.same({ false, "/job was already run by bob" }, { usual:run(error) })
+    assert.equal("tries=1 every=3600", (c:get("/job/runs")))
+  end)
+
+  it("runs although an ACL forbids storing its settings", function()
+    local c = us:client()
+    assert(c:ensure("/job"))
+    assert(c:create("/job/runs", "", { acl = { { scheme = "world", id = "anyone", perms = "cdr" } } }))
+    assert.is_nil((c:once("/job", fail)))
+    assert.is_true((c:once("/job", { backoff = 0.05 }, function() end)))
+  end)
+
+  it("rejects invalid times", function()
+    for message, options in pairs({
+      ["backoff must be greater than 0"] = { backoff = 0 },
+      ["timeout must be greater than 0"] = { timeout = -1 },
+      ["max_backoff requires backoff"] = { max_backoff = 1 },
+      ["max_backoff must be at least backoff (2), not 1"] = { backoff = 2, max_backoff = 1 },
+    }) do
+      assert.has_error(function() us:client():once("/job", options) end, message)
+    end
+  end)
 end)

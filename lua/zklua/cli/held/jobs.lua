@@ -2,11 +2,8 @@
 ---
 --- `search.find(client, path, jobs.KINDS, true)` returns the paths at or below `path` that may be jobs, and
 --- `jobs.summary` reads one of them.
-local paths = require "zklua.base.path"
-local records = require "zklua.recipes.once.records"
 
 local STATES = { running = true, ok = true, failed = true }
-local UNKNOWN = { tries = math.huge, every = math.huge } -- only a release before 0.6 has run the job
 
 local M = {}
 
@@ -29,7 +26,8 @@ M.KINDS = { once = true }
 ---@param path string
 ---@return zklua.held.Job|false|nil job, string|nil message, string|nil code
 function M.summary(client, path)
-  local runs, message, code = client:once(path):runs()
+  local once = client:once(path)
+  local runs, message, code = once:runs()
   if not runs then
     return nil, message, code
   end
@@ -40,13 +38,11 @@ function M.summary(client, path)
   if not is_job then
     return false
   end
-  local settings
-  settings, message, code = records.read_settings(client, paths.child(path, "runs"))
-  if settings == nil then
-    return nil, message, code
-  end
   local last = runs[#runs]
-  local period = records.period(runs, settings or UNKNOWN, math.max(os.time(), last.start))
+  local period, settings, reason = once:_period(runs, math.max(os.time(), last.start))
+  if not period then
+    return nil, settings, reason
+  end
   local is_running = last.state == "running"
   return {
     path = path,

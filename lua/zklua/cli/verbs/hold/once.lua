@@ -1,22 +1,30 @@
+local check_options = require "zklua.cli.verbs.hold.once.options"
 local container = require "zklua.cli.verbs.hold.container"
 local duration = require "zklua.cli.display.duration"
 local hold = require "zklua.cli.verbs.hold.run"
+local listings = require "zklua.cli.verbs.hold.once.listings"
 local started_file = require "zklua.cli.verbs.hold.started_file"
 
-local function show(sh, args)
-  local client, message, code = hold.client(sh)
-  if not client then
-    return nil, message, code
+local TIMED_OUT = 124 -- the exit status of timeout(1)
+local KILL, KILL_AFTER = 9, 5 -- seconds from SIGTERM to SIGKILL, as in zk.run
+
+-- Runs the command. At the recipe's time limit, hold.run sends SIGTERM; this adds the SIGKILL.
+---@param client zklua.Client
+---@param command table  see hold.apart
+---@param args table
+---@param options zklua.hold.Options
+---@return zklua.hold.Result|nil, string|nil message, integer|nil status
+local function run_command(client, command, args, options)
+  local killer
+  options.on_start = args.timeout and function()
+    killer = client.runtime:daemon(function()
+      return client.runtime:sleep(args.timeout + KILL_AFTER) and command.signal(KILL)
+    end)
   end
-  local runs, why, reason = client:once(sh:path(args.path)):runs()
-  if not runs then
-    return nil, why, reason
+  options.on_exit = args.timeout and function()
+    killer:cancel()
   end
-  for _, run in ipairs(runs) do
-    sh:emit({ host = run.id:match("^[^/]*"), id = run.id, start = run.start, seconds = run.seconds,
-      state = run.state, reason = run.reason })
-  end
-  return true
+  return hold.run(client, command, args.command, options)
 end
 
 local run = hold.apart(function(sh, args, client, command)
@@ -30,15 +38,18 @@ local run = hold.apart(function(sh, args, client, command)
   local path, last = sh:path(args.path), nil
   local done, message, code = client:once(path,
     { every = every, tries = args.tries, id = hold.id(client, command), container = args.container,
+      backoff = args.backoff, max_backoff = args.max_backoff, timeout = args.timeout, force = args.force,
       grace = false }, function(held) -- the supervisor has its own margins
-      local result, trouble, status = hold.run(client, command, args.command,
+      local result, trouble, status = run_command(client, command, args,
         { held = held, kind = "once", path = path, started_file = args.started_file })
       last = { result, trouble, status }
       if not hold.is_done(result) then
         return nil, trouble or hold.describe(result)
       end
     end)
-  if last and (done or not hold.is_done(last[1])) then
+  if last and code == "TIMEOUT" and last[1] and last[1].stopped then
+    return hold.finish(sh, command, nil, ("%s; the command of %s was stopped"):format(message, path), TIMED_OUT)
+  elseif last and (done or not hold.is_done(last[1])) then
     return hold.finish_work(sh, command, last[1], last[2], last[3])
   elseif last then
     return hold.not_noted(message, code)
@@ -51,54 +62,57 @@ end)
 return {
   summary = "run a command on only one of several hosts, once per period",
   writes = function(args)
-    return not args.status
+    return not (args.status or args.list)
   end,
-  arguments = { { "PATH", "the job's path; it need not exist" } },
+  arguments = { { "PATH?", "the job's path; it need not exist. Optional only with --list" } },
   command = "COMMAND?",
   options = container.options("containers", {
     { "-e --every TIME", "the period, such as 20h or 45m (default: run only once, ever)" },
     { "-t --tries N", "the number of failed attempts allowed per period (default: 3)" },
+    { "--backoff TIME", "wait TIME after a failed attempt, doubled for each further failure" },
+    { "--max-backoff TIME", "the longest such delay (default: 1h, or --backoff if longer)" },
+    { "--timeout TIME", "fail a run after TIME: SIGTERM, and SIGKILL 5 s later" },
+    { "--force", "run even if the job is done, exhausted or in its backoff" },
     { "-s --status", "list the recent runs: host, start time, duration and result" },
+    { "--list", "list the jobs at or below PATH, each with its last run" },
     started_file.OPTION,
   }),
   details = [[
-Put the same line in the crontab of ten hosts, and only one of them runs the job:
+With this line in the crontab of ten hosts, only one runs the job:
 
 0 3 * * * ZKLUA_SERVER=zk1:2181,zk2:2181 zklua once /jobs/report --every 20h -- ./report.sh
 
-The period starts when the last successful run started, by the server's clock. Because host clocks
-differ, make it shorter than the interval between invocations: 20h for a daily job.
+The period starts when the last successful run started, forced or not, by the server's clock. Make it
+shorter than the cron interval. A host that finds the job done exits silently with status 0.
 
-A run succeeds if COMMAND exits on its own with status 0. If it fails or is terminated, or its host
-dies, the next host takes over. A host that finds the job already done exits silently with status 0.
-After --tries failed attempts, no host runs the job until the period is over: `once` prints the
-reason and exits with status 76.
+Each invocation makes at most one attempt. If COMMAND fails or is terminated, or its host dies, the
+next host takes over.
 
 once --status /jobs/report
+once --list
 
-The record of the runs is persistent, so PATH is not deleted, even with --container.
+The runs are persistent nodes, so PATH is not deleted, even with --container.
 
-COMMAND is supervised as with `lock` (see `help lock`). Status 0 always means that the job is done:
-if COMMAND is terminated by a signal to zklua and still exits with 0, zklua exits by that signal. If
-COMMAND succeeds but that cannot be recorded, the status is 1, 69 or 70, and the job will run again.
+COMMAND is supervised as in `help lock`. Status 0 always means that the job is done: if COMMAND exits
+with 0 after a signal to zklua, zklua exits by that signal. If a success cannot be recorded, the status
+is 1, 69 or 70, and the job will run again.
 
-]] .. hold.status_help("76 if all attempts of this period have failed"),
+]] .. hold.status_help("76 if all attempts of this period have failed;\n124 if COMMAND exceeded --timeout"),
   status = hold.status,
 
   run = container.checked("once", function(sh, args)
-    if args.status and args.started_file then
-      return nil, "once: --started-file cannot be used with --status, which runs no command", "USAGE"
+    local problem = check_options(sh, args)
+    if problem then
+      return nil, "once: " .. problem, "USAGE"
+    elseif args.list then
+      return listings.list(sh, args)
     elseif args.status then
-      return show(sh, args)
-    elseif not (args.command and args.command[1]) then
-      return nil, "once: missing command; put it after --", "USAGE"
+      return listings.status(sh, args)
     end
     return run(sh, args)
   end),
 
   text = function(record)
-    local ended = record.reason or record.state == "ok" and "exit status 0" or record.state
-    return ("%s  %s  %8s  %s"):format(record.id, os.date("!%Y-%m-%dT%H:%M:%SZ", math.floor(record.start)),
-      record.seconds and duration.write(record.seconds) or "-", ended)
+    return ("%s  %s  %8s  %s"):format(record.id, listings.describe(record))
   end,
 }

@@ -1,0 +1,122 @@
+-- `zklua once`: the backoff, the time limit, --force and the listings. Its supervision is in hold_spec.lua.
+local json = require("zklua.cli.display.json")
+local program = require("support.program")
+local uv = require("luv")
+local zkserver = require("support.zkserver")
+
+describe("zklua once #once", function()
+  local server, path
+
+  setup(function()
+    server = zkserver.shared()
+  end)
+
+  before_each(function()
+    path = zkserver.fresh_path("once")
+  end)
+
+  -- Runs a shell line in which `z` is zklua and $P a new path.
+  local function run(line)
+    return program.start({ "sh", "-c", 'z() { "$Z" "$@"; }; ' .. line },
+      { env = { Z = program.zklua(), P = path, ZKLUA_SERVER = server.connect_string } }):finish()
+  end
+
+  local function expect(line, code, stdout, stderr)
+    local result = run(line)
+    assert.same({ code, stdout, stderr },
+      { result.code, result.stdout, (result.stderr:gsub(path:gsub("%p", "%%%0"), "P")) }, line)
+  end
+
+  local function records(line)
+    local list = {}
+    for text in run(line).stdout:gmatch("[^\n]+") do
+      list[#list + 1] = json.decode(text)
+    end
+    return list
+  end
+
+  it("waits for the backoff after another host's failure, and then runs", function()
+    expect("z once $P -- false; z once $P --backoff 500ms -- echo again", 0, "again\n", "")
+    local runs = records("z once --status --json $P")
+    assert.is_true(runs[2].start - runs[1].start - runs[1].seconds >= 0.498)
+  end)
+
+  it("is not blocked by a host that was killed during its backoff", function()
+    expect([[z once $P -- false
+      "$Z" once $P --tries 7 --backoff 1h -- echo never &
+      until [ "$(z get $P/runs)" = tries=7 ] && [ -z "$(z ls $P/lock 2>/dev/null)" ]; do sleep 0.05; done
+      kill -9 $!
+      z once $P --backoff 1ms -- echo again]], 0, "again\n", "")
+  end)
+
+  it("stops a run and its children at --timeout, and counts it as failed even with status 0", function()
+    local result = run([[z once $P -t 1 --timeout 2 -- sh -c 'trap "exit 0" TERM; sleep 600 & echo $!; wait']])
+    local reason = "TIMEOUT: the run exceeded its time limit of 2 s"
+    assert.same({ 124, ("zklua: %s; the command of %s was stopped\n"):format(reason, path) },
+      { result.code, result.stderr })
+    assert.is_nil((uv.kill(assert(tonumber(result.stdout)), 0)))
+    local job = records("z once --list --json $P")[1]
+    assert.same({ true, reason }, { job.exhausted, job.last.reason })
+    expect("z once $P --force --timeout 1h -- sh -c 'exit 3'", 3, "", "")
+  end)
+
+  it("kills a run that ignores the SIGTERM of --timeout #slow", function()
+    assert.equal(124, run([[z once $P --timeout 0.5 -- sh -c 'trap "" TERM; sleep 600']]).code)
+  end)
+
+  it("runs an exhausted or done job with --force", function()
+    expect("z once $P -t 1 -- false; z once $P -t 1 -- echo never 2>/dev/null", 76, "", "")
+    expect("z once $P -t 1 --backoff 1h --force -- echo 1; z once $P --force -- echo 2; z once $P -t 1 -- echo never",
+      0, "1\n2\n", "")
+  end)
+
+  it("lists jobs with their last run, and marks the failed and exhausted ones", function()
+    expect([[z once $P/a -e 1h -- true; z once $P/b/c -e 1h -- false; z once $P/d -e 1h -t 1 -- false
+      z once $P/e -e 1ms -t 1 -- false; sleep 1
+      z create -p $P/old/runs/run-0000000000 'failed ann/1' >/dev/null 2>&1
+      z create -p $P/other/runs/run-0000000000 '{"build": 1}' >/dev/null 2>&1]], 0, "", "")
+    local result = run("z once $P/f -- $Z --readonly once --list $P")
+    assert.same({ 0, "" }, { result.code, result.stderr })
+    assert.equal([[
+/a ok ID exit status 0
+/b/c FAILED ID exit status 1 (1 of 3 attempts failed)
+/d EXHAUSTED ID exit status 1 (1 of 1 attempts failed)
+/e FAILED ID exit status 1
+/f running ID running
+/old FAILED ID failed
+]], (result.stdout:gsub(path:gsub("%p", "%%%0"), ""):gsub(" +", " "):gsub("%S+/%d+ %S+Z %S+", "ID")))
+    local job = records("z once --list --json $P/d")[1]
+    assert.same({ path = path .. "/d", running = false, failed = true, exhausted = true, failed_attempts = 1, tries = 1,
+      every = 3600, last = { id = job.last.id, start = job.last.start, seconds = job.last.seconds, state = "failed",
+        reason = "exit status 1" } }, job)
+  end)
+
+  it("reports on standard error that a path has no job", function()
+    expect("z once --status $P", 0, "", "zklua: no job has run at P; use `once --list` to find jobs\n")
+    expect("z once --list $P", 0, "", "zklua: no jobs found at P, which does not exist\n")
+    expect("z create -p $P >/dev/null 2>&1; z once --list $P", 0, "", "zklua: no jobs found at or below P\n")
+  end)
+
+  it("warns about the released options that --status ignores", function()
+    local warnings = ""
+    for _, name in ipairs({ "--every", "--tries", "--no-container", "COMMAND" }) do
+      warnings = warnings .. ("zklua: warning: once: %s is ignored with --status, which runs no command\n"):format(name)
+    end
+    expect("z once $P -- true; z once -s $P -e 1h -t 2 --no-container -- echo never >/dev/null", 0, "", warnings)
+  end)
+
+  it("rejects meaningless options", function()
+    for line, message in pairs({
+      ["-- true"] = "missing argument 'PATH'",
+      ["--list --status $P"] = "use --list or --status, not both",
+      ["--list -e 1h"] = "--every cannot be used with --list, which runs no command",
+      ["--list -- true"] = "COMMAND cannot be used with --list, which runs no command",
+      ["--status --force $P"] = "--force cannot be used with --status, which runs no command",
+      ["$P --timeout 0 -- true"] = "--timeout must be greater than 0",
+      ["$P --max-backoff 1 -- true"] = "--max-backoff requires --backoff",
+      ["$P --backoff 2 --max-backoff 1 -- true"] = "--max-backoff (1 s) must be at least --backoff (2 s)",
+    }) do
+      expect("z once " .. line, 64, "", "zklua: once: " .. message .. "\n")
+    end
+  end)
+end)
