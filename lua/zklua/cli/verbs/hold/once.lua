@@ -64,34 +64,33 @@ return {
   writes = function(args)
     return not (args.status or args.list)
   end,
-  arguments = { { "PATH?", "the job's path; it need not exist. Optional only with --list" } },
+  arguments = { { "PATH?", "the job's path; optional with --list" } },
   command = "COMMAND?",
   options = container.options("containers", {
     { "-e --every TIME", "the period, such as 20h or 45m (default: run only once, ever)" },
-    { "-t --tries N", "the number of failed attempts allowed per period (default: 3)" },
+    { "-t --tries N", "failed attempts allowed per period (default: 3)" },
     { "--backoff TIME", "wait TIME after a failed attempt, doubled for each further failure" },
     { "--max-backoff TIME", "the longest such delay (default: 1h, or --backoff if longer)" },
     { "--timeout TIME", "fail a run after TIME: SIGTERM, and SIGKILL 5 s later" },
     { "--force", "run even if the job is done, exhausted or in its backoff" },
-    { "-s --status", "list the recent runs: host, start time, duration and result" },
-    { "--list", "list the jobs at or below PATH, each with its last run" },
+    { "-s --status", "list the job's recent runs" },
+    { "--list", "list the jobs at or below PATH" },
     started_file.OPTION,
   }),
   details = [[
-With this line in the crontab of ten hosts, only one runs the job:
+Of all hosts with this crontab line, one runs the job:
 
 0 3 * * * ZKLUA_SERVER=zk1:2181,zk2:2181 zklua once /jobs/report --every 20h -- ./report.sh
 
 The period starts when the last successful run started, forced or not, by the server's clock. Make it
 shorter than the cron interval. A host that finds the job done exits silently with status 0.
 
-Each invocation makes at most one attempt. If COMMAND fails or is terminated, or its host dies, the
-next host takes over.
+Each invocation makes at most one attempt. If COMMAND fails or its host dies, the next host takes over.
 
 once --status /jobs/report
 once --list
 
-The runs are persistent nodes, so PATH is not deleted, even with --container.
+PATH is never deleted, even with --container.
 
 COMMAND is supervised as in `help lock`. Status 0 always means that the job is done: if COMMAND exits
 with 0 after a signal to zklua, zklua exits by that signal. If a success cannot be recorded, the status
