@@ -46,7 +46,7 @@ end
 ---@return zklua.OnceRun[]|nil runs, string|nil message, string|nil code
 function M.read(client, folder, options)
   local born = {}
-  local runs, message, code = client:read_children(folder, nil, options, function(path, data, stat)
+  local runs, message, code = client:read_children(folder, nil, options or {}, function(path, data, stat)
     local run = parse(path, data, stat)
     born[run] = stat.czxid
     return run
@@ -81,7 +81,7 @@ end
 function M.read_settings(client, folder)
   local data, message, code = client:get(folder)
   if not data and code ~= "NONODE" then
-    return nil, message, code
+    return nil, message --[[@as string]], code
   end
   local tries = stored.number((data or ""):match("%f[%w]tries=(%d+)") or "")
   local every = stored.number((data or ""):match("%f[%w]every=(%S+)") or "")

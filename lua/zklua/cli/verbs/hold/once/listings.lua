@@ -77,7 +77,7 @@ local function emit_jobs(sh, client, list, denied)
   local found, rows = {}, {}
   for _, result in ipairs(results) do
     found[#found + 1] = result[1]
-    rows[#rows + 1] = result[1] and row_of(result[1], sh.screen)
+    rows[#rows + 1] = result[1] and row_of(result[1] --[[@as zklua.held.Job]], sh.screen)
   end
   local next_line = columns.table(rows):gmatch("[^\n]+")
   for _, job in ipairs(found) do
