@@ -3279,7 +3279,14 @@ function MemberGroup:wait(count, options) end
 --- Options of `c:once`.
 ---@class zklua.OnceOptions
 ---@field every number|nil  length of the period, in seconds; default: the job runs only once ever
----@field tries integer|nil  number of runs that may fail in one period; default 3
+---@field tries integer|nil  number of runs that may fail in one period; default 3. Above 1,000 there is no limit
+---@field backoff number|nil  seconds to wait after any client's failed run, on the server's clock. The delay doubles
+---  with each attempt; default: no delay
+---@field max_backoff number|nil  the longest such delay; default 3600, or `backoff` if that is longer
+---@field timeout number|nil  seconds until a run's waits and `zk.run` are stopped, as by `zk.timeout`, and it fails;
+---  default: no limit
+---@field force boolean|nil  run even if the job is done, exhausted or in its backoff. The run takes the lock and counts
+---  like any other, so its success starts a new period
 ---@field id string|nil  identifies who ran the job to other clients; default: the client's `id`
 ---@field container boolean|nil  create `path/lock` and its missing parents as containers; default
 ---  true. The records of runs are always persistent
@@ -3318,9 +3325,9 @@ local Once = {}
 --- print((backup:run(function() end))) --> false
 --- ```
 ---
---- Errors: EXHAUSTED (too many runs have failed, and none starts until the period ends), BUSY (`wait` has passed and
---- another run is in progress), LOST (the lock was lost during the run), the error that `fn` returned, and the common
---- errors.
+--- Errors: EXHAUSTED (too many runs have failed, and none starts until the period ends), BUSY (`wait` ends before
+--- another run or the backoff does), TIMEOUT (the run exceeded the job's `timeout`), LOST (the lock was lost during the
+--- run), the error that `fn` returned, and the common errors.
 ---@param options zklua.AcquireOptions|number|nil  how long to wait for another run; may be omitted
 ---@param fn fun(held: zklua.Held): ...  the job
 ---@return boolean|nil done  true if this call ran the job; false if it was already done
@@ -3338,7 +3345,7 @@ function Once:run(options, fn) end
 ---@field reason string|nil  why the run failed
 ---@field path string  path of the node that records the run
 
---- Returns the history of the job: about the last twenty runs, and the last successful one.
+--- Returns the history of the job: about the last twenty runs, the period's failed attempts, and the last success.
 ---
 --- ```lua
 --- local backup = c:once("/jobs/backup", { id = "web-1" })

@@ -13,6 +13,11 @@
 ---@field note fun(self: zklua.Shell, text: string, is_problem: boolean|nil)
 ---@field warn fun(self: zklua.Shell, text: string|nil)
 ---@field emit fun(self: zklua.Shell, record: table, text: string|nil)
+---@field path fun(self: zklua.Shell, word: string): string
+---@field each fun(self: zklua.Shell, words: string[], visit: function): true|nil, string|nil, string|nil
+
+---@class zklua.trees.Denied
+---@field message fun(self: zklua.trees.Denied): string|nil
 
 ---@class zklua.display.Screen
 ---@field paint fun(self: zklua.display.Screen, meaning: string, text: string): string

@@ -19,7 +19,7 @@ local SAMPLES = {
   check = tostring, file = "settings", author = "me", note = "why", by = "least", metadata = { zone = "a" }, keep = 60,
   permits = 1, count = 1, follow_config = true, state = "ready",
   encoding = "int32", block = 10, failover_delay = 2, max_block = 0, grace = 1,
-  backoff = 1, max_backoff = 2, drain = 1, isolate = 1, priority = 7, delay = 0.01, fallback = "web-1",
+  backoff = 1, max_backoff = 2, drain = 1, isolate = 1, priority = 7, delay = 0.01, fallback = "web-1", force = true,
   replaces = { "0x1" }, weight = 2, settle = 0, handlers = { x = print }, results = 2, policy = print, balance = false,
 }
 local SAMPLES_OF = {
@@ -29,7 +29,7 @@ local SAMPLES_OF = {
 }
 local REQUIRED = { CreateOptions = { parents = true }, SetOptions = { create = true },
   UpdateOptions = { create = true }, BarrierOptions = { parties = 1 }, CountdownOptions = { count = 1 },
-  EachOptions = { backoff = 1 }, WorkOptions = { handlers = { x = print } } }
+  EachOptions = { backoff = 1 }, OnceOptions = { backoff = 1 }, WorkOptions = { handlers = { x = print } } }
 
 -- Options that name something else in this place, or are not in this version.
 local SKIPPED = {

@@ -70,7 +70,7 @@ return {
   BADDATA = { "The node contains data that this recipe does not write.",
     "Inspect it with `get`; another program may be using the path." },
   EXHAUSTED = { "The job has failed the maximum number of times in this period.",
-    "Run `once --status PATH` to see why, and `deleteall PATH` to reset it." },
+    "Run `once --status PATH` to see why, and `once --force PATH -- COMMAND` after the repair." },
   TOOLARGE = { "The reply to a read of several nodes, or of a cache or live value, exceeds the client's limit.",
     "Raise `reply_max` of `zk.connect` (default 64 MiB; the equivalent of a Java client's jute.maxbuffer), or make "
       .. "the node or its list of children smaller." },
