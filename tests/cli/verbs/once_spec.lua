@@ -99,19 +99,21 @@ describe("zklua once #once", function()
 
   it("warns about the released options that --status ignores", function()
     local warnings = ""
-    for _, name in ipairs({ "--every", "--tries", "--no-container", "COMMAND" }) do
-      warnings = warnings .. ("zklua: warning: once: %s is ignored with --status, which runs no command\n"):format(name)
+    for _, name in ipairs({ "--every", "--tries", "--no-container" }) do
+      warnings = warnings .. ("zklua: warning: once: %s has no effect with --status\n"):format(name)
     end
+    warnings = warnings .. "zklua: warning: once: the text after -- has no effect: it applies only without --status "
+      .. "and --list\n"
     expect("z once $P -- true; z once -s $P -e 1h -t 2 --no-container -- echo never >/dev/null", 0, "", warnings)
   end)
 
   it("rejects meaningless options", function()
     for line, message in pairs({
       ["-- true"] = "missing argument 'PATH'",
-      ["--list --status $P"] = "use --list or --status, not both",
-      ["--list -e 1h"] = "--every cannot be used with --list, which runs no command",
-      ["--list -- true"] = "COMMAND cannot be used with --list, which runs no command",
-      ["--status --force $P"] = "--force cannot be used with --status, which runs no command",
+      ["--list --status $P"] = "--list cannot be used with --status",
+      ["--list -e 1h"] = "--every cannot be used with --list",
+      ["--list -- true"] = "the text after -- applies only without --status and --list",
+      ["--status --force $P"] = "--force cannot be used with --status",
       ["$P --timeout 0 -- true"] = "--timeout must be greater than 0",
       ["$P --max-backoff 1 -- true"] = "--max-backoff requires --backoff",
       ["$P --backoff 2 --max-backoff 1 -- true"] = "--max-backoff (1 s) must be at least --backoff (2 s)",

@@ -10,10 +10,14 @@ local DEFAULTS = {
 --- Appends both options to a command's `options`, and returns that list.
 ---@param default "containers"|"persistent"|"dialect"  what the recipe creates without them, for the help
 ---@param options string[][]
+---@param overridden_by string[]|nil  the options with which they have no effect
 ---@return string[][]
-function M.options(default, options)
-  options[#options + 1] = { "--container", "create parents that are deleted when empty" .. DEFAULTS[default][1] }
-  options[#options + 1] = { "--no-container", "create persistent parents" .. DEFAULTS[default][2] }
+function M.options(default, options, overridden_by)
+  local marks = DEFAULTS[default]
+  options[#options + 1] = { "--container", "create parents that are deleted when empty" .. marks[1],
+    overridden_by = overridden_by }
+  options[#options + 1] = { "--no-container", "create persistent parents" .. marks[2],
+    overridden_by = overridden_by }
   return options
 end
 

@@ -7,6 +7,7 @@ local started_file = require "zklua.cli.verbs.hold.started_file"
 
 local TIMED_OUT = 124 -- the exit status of timeout(1)
 local KILL, KILL_AFTER = 9, 5 -- seconds from SIGTERM to SIGKILL, as in zk.run
+local LISTINGS = { "--status", "--list" } -- they run no command
 
 -- Runs the command. At the recipe's time limit, hold.run sends SIGTERM; this adds the SIGKILL.
 ---@param client zklua.Client
@@ -66,17 +67,26 @@ return {
   end,
   arguments = { { "PATH?", "the job's path; optional with --list" } },
   command = "COMMAND?",
+  command_only = { "without --status and --list", function(args)
+    return not (args.status or args.list)
+  end },
+  strict = function(args)
+    return args.list
+  end,
   options = container.options("containers", {
-    { "-e --every TIME", "the period, such as 20h or 45m (default: run only once, ever)" },
-    { "-t --tries N", "failed attempts allowed per period (default: 3)" },
-    { "--backoff TIME", "wait TIME after a failed attempt, doubled for each further failure" },
-    { "--max-backoff TIME", "the longest such delay (default: 1h, or --backoff if longer)" },
-    { "--timeout TIME", "fail a run after TIME: SIGTERM, and SIGKILL 5 s later" },
-    { "--force", "run even if the job is done, exhausted or in its backoff" },
+    { "-e --every TIME", "the period, such as 20h or 45m (default: run only once, ever)", overridden_by = LISTINGS },
+    { "-t --tries N", "failed attempts allowed per period (default: 3)", overridden_by = LISTINGS },
+    { "--backoff TIME", "wait TIME after a failed attempt, doubled for each further failure",
+      overridden_by = LISTINGS, strict = true },
+    { "--max-backoff TIME", "the longest such delay (default: 1h, or --backoff if longer)",
+      overridden_by = LISTINGS, strict = true, requires = "--backoff" },
+    { "--timeout TIME", "fail a run after TIME: SIGTERM, and SIGKILL 5 s later",
+      overridden_by = LISTINGS, strict = true },
+    { "--force", "run even if the job is done, exhausted or in its backoff", overridden_by = LISTINGS, strict = true },
     { "-s --status", "list the job's recent runs" },
-    { "--list", "list the jobs at or below PATH" },
-    started_file.OPTION,
-  }),
+    { "--list", "list the jobs at or below PATH", overridden_by = { "--status" } },
+    { started_file.OPTION[1], started_file.OPTION[2], overridden_by = LISTINGS, strict = true },
+  }, LISTINGS),
   details = [[
 Of all hosts with this crontab line, one runs the job:
 
@@ -100,7 +110,7 @@ is 1, 69 or 70, and the job will run again.
   status = hold.status,
 
   run = container.checked("once", function(sh, args)
-    local problem = check_options(sh, args)
+    local problem = check_options(args)
     if problem then
       return nil, "once: " .. problem, "USAGE"
     elseif args.list then
