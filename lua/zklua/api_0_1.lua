@@ -8,6 +8,7 @@ local added_argument = require "zklua.base.added_argument"
 local check = require "zklua.base.check"
 local core = require "zklua.core"
 local errors = require "zklua.base.errors"
+local ignored = require "zklua.base.ignored"
 local reasons = require "zklua.base.reasons"
 local tasks = require "zklua.task.task"
 local wrong = require "zklua.base.wrong"
@@ -188,6 +189,10 @@ function Proxy.__index(proxy, key)
     elseif count > 1 and select(count, ...) == false then -- `false` stands for no options
       return method(self, unpack({ ... }, 1, count - 1))
     elseif self._overrides[key] then
+      local taken = ignored.parameters(self._overrides[key]) - 2
+      if count > taken then -- an override would drop them before the target could report them
+        ignored.surplus(self._target, tostring(self):match("^%a*") .. ":" .. key, math.max(taken, 0), ...)
+      end
       return returned(self, self._overrides[key](self, self._target, ...))
     elseif self._overrides == Server and ... then -- takes a client
       return value(self._target, unwrap((...)), select(2, ...))
@@ -391,6 +396,7 @@ end
 ---@param options any
 ---@return any ...
 function Client.multilock(_, client, locks, options)
+  ignored.in_list(client, "c:multilock", locks)
   local targets = type(locks) == "table" and {}
   for i, lock in ipairs(targets and locks or {}) do
     targets[i] = unwrap(lock)
@@ -448,10 +454,13 @@ function Member.set(_, member, data, options)
   return ok, message, code
 end
 
----@param ... any
+---@param transaction table
+---@param path any
+---@param data any
+---@param options any
 ---@return table self
-function Transaction:create(...)
-  create(self, ...)
+function Transaction:create(transaction, path, data, options)
+  create(self, transaction, path, data, options)
   return self
 end
 
@@ -481,6 +490,9 @@ end
 ---@param options any
 ---@return any ...
 function Held.valid(_, held, options)
+  if ignored.is_options(options) then
+    ignored.options(held, "held:valid", options, { strict = "any" })
+  end
   return held:valid(type(options) == "table" and { strict = not not options.strict } or options)
 end
 
@@ -519,7 +531,7 @@ end
 ---@param options any
 ---@return any ...
 function Lock:try(lock, options)
-  return acquired(self, lock, "try", added_argument.options(lock._client, "lock:try", options, TRY))
+  return acquired(self, lock, "try", added_argument.options(lock._client, "lock:try", options, TRY, 1))
 end
 
 -- Returns `fn` as a function that takes a target and passes its proxy on.
@@ -621,8 +633,8 @@ for _, name in ipairs({ "put", "put_all" }) do
   end
 end
 
-function Queue.items(proxy, queue)
-  local next_item = queue:items()
+function Queue.items(proxy, queue, options)
+  local next_item = queue:items(options)
   return function()
     local item = next_item()
     return wrap(proxy._family, Held, item)

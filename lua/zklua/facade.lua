@@ -4,6 +4,7 @@ local acl = require "zklua.client.acl"
 local api = require "zklua.base.api"
 local core = require "zklua.core"
 local errors = require "zklua.base.errors"
+local ignored = require "zklua.base.ignored"
 local null = require "zklua.client.null"
 local path = require "zklua.base.path"
 local wrong = require "zklua.base.wrong"
@@ -18,12 +19,21 @@ local function acl_before_0_4(runtime)
   end
   function old.digest(user, password, perms, algorithm)
     if not pcall(acl.digest, "user", "password", nil, algorithm) then
-      runtime:log("warning", "zk.acl.digest ignores its fourth argument, which is not a digest algorithm; remove it")
+      ignored.option(runtime, "zk.acl.digest", "algorithm", "because it is not a digest algorithm; remove it")
       algorithm = nil
     end
     return acl.digest(user, password, perms, algorithm)
   end
   return setmetatable(old, getmetatable(acl))
+end
+
+-- Returns a copy of `zk.acl` or `zk.path` whose functions warn about surplus arguments.
+local function checked_module(runtime, prefix, module)
+  local copy = {}
+  for name, value in pairs(module) do
+    copy[name] = type(value) == "function" and ignored.checked(runtime, prefix .. name, value) or value
+  end
+  return setmetatable(copy, getmetatable(module))
 end
 
 --- The module as a program sees it.
@@ -38,7 +48,7 @@ function M.new(runtime, release)
   runtime.api, runtime.is_0_3 = release, release == "0.3"
   local zk = {
     _VERSION = core._VERSION,
-    acl = api.before(runtime, "0.4") and acl_before_0_4(runtime) or acl,
+    acl = checked_module(runtime, "zk.acl.", api.before(runtime, "0.4") and acl_before_0_4(runtime) or acl),
     code = errors.codes,
     code_of = errors.code_of,
     coroutine = runtime.scheduler.coroutine,
@@ -46,7 +56,7 @@ function M.new(runtime, release)
     hostname = core.hostname,
     layouts = runtime.layouts,
     null = null,
-    path = path,
+    path = checked_module(runtime, "zk.path.", path),
     runtime = runtime,
   }
 
@@ -120,17 +130,24 @@ function M.new(runtime, release)
     return runtime:catch_up(runtime:pause())
   end
 
+  local counts = {} -- of parameters, before they are hidden behind `...`
+  for name, fn in pairs(zk) do
+    counts[name] = type(fn) == "function" and ignored.parameters(fn) or nil
+  end
+  counts.code_of = math.huge -- it may be given all results of a failed call
+
   if release == "0.1" then
     require("zklua.api_0_1").adapt(zk, runtime)
   end
 
   for name, fn in pairs(zk) do
     if type(fn) == "function" and fn ~= core[name] then -- C names the line itself
-      zk[name] = function(first, ...)
-        if first == zk then
+      local checked = ignored.checked(runtime, "zk." .. name, fn, counts[name])
+      zk[name] = function(...)
+        if ... == zk then
           wrong(("%s is a function: call it with a dot, as in zk.%s()"):format(name, name))
         end
-        return fn(first, ...)
+        return checked(...)
       end
     end
   end

@@ -69,6 +69,7 @@ function M.new(options)
     local_servers = {}, -- endpoint -> what reaches this user's server
     administrators = {}, -- endpoint -> who asks that very server what it tells its superuser alone; false: he is none
     tls_contexts = {}, -- options -> what connections with the same ones share
+    warned = { keys = {}, count = 0 }, -- see base/ignored.lua
     told_of_max_block = false, -- see session/keepalive.lua
     kept = nil, -- see session/catch_up.lua; nil: no session has had a keepalive thread
     on_local = options.on_local,

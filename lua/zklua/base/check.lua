@@ -32,6 +32,18 @@ local KINDS = {
   end },
 }
 
+--- Whether `check.value` accepts a value.
+---@param value any
+---@param kind string
+---@return boolean
+function check.accepts(value, kind)
+  local known = KINDS[kind]
+  if known then
+    return known[2](value)
+  end
+  return kind:find(type(value), 1, true) ~= nil
+end
+
 --- Raises for a value that is not of this kind: one of the above, or "string", "string|table" ...
 function check.value(value, kind, name)
   if type(value) == kind then

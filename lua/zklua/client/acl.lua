@@ -4,8 +4,8 @@
 --- (set the acl). Wherever the library takes an acl it takes one of the names "open", "creator",
 --- "read", one entry, or a list of entries.
 local acl_encoding = require "zklua.client.acl_encoding"
-local added_argument = require "zklua.base.added_argument"
 local core = require "zklua.core"
+local ignored = require "zklua.base.ignored"
 local wrong = require "zklua.base.wrong"
 
 local acl = {}
@@ -35,7 +35,7 @@ end
 function acl.digest(user, password, perms, algorithm)
   if type(user) ~= "string" or type(password) ~= "string" then
     wrong("user and password must be strings")
-  elseif added_argument.is_options(algorithm) then
+  elseif ignored.is_options(algorithm) then
     wrong("algorithm must be a string")
   elseif type(algorithm) ~= "string" then -- as the second result of `perms:gsub(...)`, which 0.3 accepted
     algorithm = nil

@@ -5,6 +5,7 @@
 local colon = require "zklua.base.colon"
 local deadlines = require "zklua.task.deadline"
 local handlers = require "zklua.base.handlers"
+local ignored = require "zklua.base.ignored"
 local mirrors = require "zklua.client.mirror"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
@@ -175,7 +176,10 @@ local function for_listing(handle)
 end
 
 --- Data and stat from memory; nil for an absent node.
-function Cache:get(path)
+function Cache:get(path, surplus)
+  if surplus then -- checked here, which costs less than colon.lua
+    ignored.argument(self, "cache:get", 2, surplus, path)
+  end
   local cache, node = path and self._state, nil -- none: called with a dot
   if cache then
     cache.refresh()
@@ -189,7 +193,10 @@ function Cache:get(path)
 end
 
 --- Sorted names from memory; nil for an absent node. The table is the cache's own.
-function Cache:children(path)
+function Cache:children(path, surplus)
+  if surplus then
+    ignored.argument(self, "cache:children", 2, surplus, path)
+  end
   local cache = path and for_listing(self) -- none: called with a dot
   local node = cache and cache.nodes[path]
   if not node then
@@ -283,6 +290,7 @@ function Cache:changes()
   return stream, nil, nil, stream
 end
 
+colon(Changes, "changes")
 colon(Cache, "cache", { "age", "changes", "close", "list", "pairs", "ready", "skipped" })
 
 -- Listeners hear of the end behind the last change.

@@ -7,6 +7,7 @@ local connect_string = require "zklua.session.connect_string"
 local core = require "zklua.core"
 local deadlines = require "zklua.task.deadline"
 local graces = require "zklua.client.grace"
+local ignored = require "zklua.base.ignored"
 local keepalive = require "zklua.session.keepalive"
 local nodes = require "zklua.client.nodes"
 local check = require "zklua.base.check"
@@ -201,11 +202,26 @@ function Client.options(runtime, servers, options)
   return options, unnamed
 end
 
+-- Warns about the arguments of zk.connect that another one overrides.
+local function report_ignored(client, servers, options)
+  if type(servers) == "table" and not servers[1] then
+    servers, options = nil, options or servers
+  end
+  options = options or {}
+  ignored.in_list(client, "zk.connect", servers)
+  if servers and options.servers and options.servers ~= servers then
+    ignored.option(client, "zk.connect", "servers", "because the servers are already given")
+  end
+  tls.report_ignored(client, "zk.connect", options.tls)
+end
+
 --- zk.connect([servers,] [options]) of a runtime.
 function Client.connect(runtime, ...)
   local options, unnamed = Client.options(runtime, ...)
   runtime:waiter("connect")
   local connection = connections.new(runtime, options)
+  local client = Client.new(connection, nil, options.id)
+  report_ignored(client, ...)
   if options.wait ~= false then
     local connected, message, code = connection:wait_connected(connection.timeout)
     if not connected then
@@ -215,7 +231,7 @@ function Client.connect(runtime, ...)
   if unnamed and runtime.on_local then
     runtime.on_local(connect_string.directory(options.endpoints[1]))
   end
-  return Client.new(connection, nil, options.id)
+  return client
 end
 
 -- Views ----------------------------------------------------------------------
@@ -367,13 +383,18 @@ end
 
 for _, name in ipairs(RECIPES) do
   local module = "zklua.recipes." .. name
-  Client[name] = function(self, path, ...)
-    return require(module).new(self, path, ...)
+  Client[name] = function(self, ...)
+    local new = require(module).new
+    if select("#", ...) > 2 then -- each has a path and options
+      ignored.surplus(self, "c:" .. name, ignored.parameters(new) - 1, ...)
+    end
+    return new(self, ...)
   end
 end
 
--- Those that are called without a path, which would be missed.
-colon(Client, "c", { "add_auth", "close", "config", "metrics", "on", "read_many", "reconfig", "root",
-  "session", "state", "supports", "sync", "transaction", "whoami" })
+-- The recipes, `get`, `exists`, `set` and `create` check their own arguments.
+colon(Client, "c", { "add_auth", "at", "cache", "children", "close", "config", "count", "delete", "ensure",
+  "ephemerals", "get_acl", "live", "metrics", "on", "read_many", "reconfig", "resolve", "root", "session", "set_acl",
+  "state", "supports", "sync", "transaction", "unwatch", "update", "watch", "whoami" })
 
 return Client

@@ -5,6 +5,7 @@
 --- reading twice harms nobody; writes only as repeatable.lua does it.
 local acl_rejection = require "zklua.client.acl_rejection"
 local acls = require "zklua.client.acl"
+local ignored = require "zklua.base.ignored"
 local null = require "zklua.client.null"
 local check = require "zklua.base.check"
 local core = require "zklua.core"
@@ -139,10 +140,12 @@ local function read(op, method)
     return complete(self, path, task, full, deadline, fail_fast, watcher, options and options.fresh)
   end
 
-  return function(self, path, options)
+  return function(self, path, options, surplus)
     local connection = self.connection
     if not connection then
       return with_options(self, path, options) -- raises: called without a colon
+    elseif surplus then -- checked here, which costs less than colon.lua
+      ignored.argument(self, "c:" .. op, 3, surplus, options)
     end
     local runtime = connection.runtime
     local task, time = begin_call(runtime.tasks, path)
@@ -252,6 +255,10 @@ local PARENTS_TRIES = 8 -- a parent that is made and vanishes again that often i
 -- Client:siblings waits for the third result. They show the new node, for a server answers one session
 -- in order.
 local function create(self, path, data, options, siblings)
+  if siblings and type(siblings) ~= "string" then -- the program's
+    ignored.argument(self, "c:create", 4, siblings, options)
+    siblings = nil
+  end
   if type(data) == "table" and data ~= null and options == nil then
     data, options = nil, data
   end
@@ -323,7 +330,10 @@ end
 
 local SET_TRIES = 8 -- a node that comes and goes between set and create that often is fought over
 
-local function set(self, path, data, options)
+local function set(self, path, data, options, surplus)
+  if surplus then
+    ignored.argument(self, "c:set", 4, surplus, options)
+  end
   local connection = self.connection
   local full = full_path(self, path)
   if type(data) ~= "string" and data ~= null then
@@ -435,8 +445,8 @@ end
 M.ask = ask
 
 local function exists(plain)
-  return function(self, path, options)
-    local stat, message, code = plain(self, path, options)
+  return function(self, path, options, surplus)
+    local stat, message, code = plain(self, path, options, surplus)
     if stat then
       return stat
     elseif code == "NONODE" then

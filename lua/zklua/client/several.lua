@@ -1,8 +1,10 @@
 --- Operations that are more than one request, or about more than one node: whole paths, and many nodes at once.
 --- update.lua has read-modify-write.
+local added_argument = require "zklua.base.added_argument"
 local by_caller = require "zklua.base.by_caller"
 local errors = require "zklua.base.errors"
 local fallbacks = require "zklua.client.fallbacks"
+local ignored = require "zklua.base.ignored"
 local nodes = require "zklua.client.nodes"
 local check = require "zklua.base.check"
 local paths = require "zklua.base.path"
@@ -22,6 +24,7 @@ local CLOSE = 5 -- seconds that the session for creating a chroot may take to cl
 
 local M = {}
 
+local CALL, READ = check.kinds({}), { "string", "string" }
 local ENSURE = check.kinds({ acl = "any", container = "boolean" })
 
 -- Whole paths ----------------------------------------------------------------
@@ -107,6 +110,9 @@ local function check_reads(self, list)
       wrong(('list[%d] must be { "get", path } or { "children", path }'):format(i))
     end
     paths.check(item[2], ("path of list[%d]"):format(i))
+    if next(item, (next(item, (next(item))))) then -- it has a third field
+      ignored.options(self, "c:read_many", item, READ)
+    end
     operations[i] = { item[1], full_path(self, item[2]) }
   end
   return operations
@@ -127,7 +133,9 @@ function M.attach(Client)
 
   function Client:read_many(list, options)
     local operations = check_reads(self, list)
+    ignored.in_list(self, "c:read_many", list)
     if not operations[1] then
+      added_argument.options(self, "c:read_many", options, CALL)
       return {}
     end
     local call = self:limits(options)

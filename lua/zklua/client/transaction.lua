@@ -1,4 +1,5 @@
 --- The builder of a multi: operations that happen all or not at all.
+local added_argument = require "zklua.base.added_argument"
 local colon = require "zklua.base.colon"
 local errors = require "zklua.base.errors"
 local fallbacks = require "zklua.client.fallbacks"
@@ -165,6 +166,7 @@ function Transaction:commit(options)
   self.committed = true
   local operations = self.operations
   if not operations[1] then
+    added_argument.options(self.client, "transaction:commit", options, COMMIT, 1)
     return {}
   end
   local client = self.client

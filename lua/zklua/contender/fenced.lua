@@ -1,5 +1,6 @@
 --- The fenced writes of a hold: one transaction checks the holder's node and writes. held.lua adds these methods.
 local check = require "zklua.base.check"
+local colon = require "zklua.base.colon"
 local containers = require "zklua.contender.containers"
 local errors = require "zklua.base.errors"
 local nodes = require "zklua.client.nodes"
@@ -195,5 +196,7 @@ function Held:delete(path, options)
   end
   return nil, message, code
 end
+
+colon(Guarded, "transaction", { "commit" })
 
 return Held

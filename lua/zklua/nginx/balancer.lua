@@ -6,6 +6,7 @@
 local addresses = require "zklua.nginx.addresses"
 local check = require "zklua.base.check"
 local discovery = require "zklua.recipes.discovery"
+local ignored = require "zklua.base.ignored"
 local lives = require "zklua.scheduler.ngx_life"
 local readable = require "zklua.base.readable"
 local requests = require "zklua.recipes.discovery.request"
@@ -126,8 +127,11 @@ end
 ---@param service string
 ---@param options resty.zklua.BalanceOptions|nil
 ---@return zklua.Instance|nil
-function M.balance(self, service, options)
+function M.balance(self, service, options, surplus)
   check_call(self, "balance", "balancer")
+  if surplus then
+    ignored.argument(self, "discovery:balance", 3, surplus, options)
+  end
   local request, tries = check_request(options)
   local nginx, context = require "ngx.balancer", ngx.ctx
   local failure = nginx.get_last_failure()
@@ -183,8 +187,11 @@ end
 --- The method `report` of a registry. It reads nginx's variables, because an internal redirect clears ngx.ctx. Only
 --- ngx.ctx, however, tells two services with one address apart.
 ---@param self table
-function M.report(self)
+function M.report(self, surplus)
   check_call(self, "report", "log")
+  if surplus then
+    ignored.argument(self, "discovery:report", 1, surplus)
+  end
   local var, state, is_http = ngx.var, ngx.ctx[lives.number()], ngx.config.subsystem == "http"
   local statuses = last_attempts(is_http and var.upstream_status or var.status)
   local header_times = last_attempts(is_http and var.upstream_header_time or nil)

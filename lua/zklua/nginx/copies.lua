@@ -6,6 +6,7 @@
 local cached = require "zklua.client.cached"
 local core = require "zklua.core"
 local first_loads = require "zklua.nginx.first_load"
+local ignored = require "zklua.base.ignored"
 local live = require "zklua.client.live"
 local mirrors = require "zklua.client.mirror"
 local new_copy = require("zklua.nginx.copy").new
@@ -152,16 +153,16 @@ end
 
 -- Handles --------------------------------------------------------------------
 
-local function stay_open()
-  return true -- it is there for all requests
-end
 
 local function keep(self, kind, path, handle)
   if self.count == HANDLES_MAX then
     self.caches, self.replicas, self.values, self.count = {}, {}, {}, 0
   end
   self[kind][path], self.count = handle, self.count + 1
-  rawset(handle, "close", stay_open)
+  rawset(handle, "close", function(_, ...)
+    ignored.surplus(self, kind == "values" and "live:close" or "cache:close", 0, ...)
+    return true -- it is there for all requests
+  end)
   return handle
 end
 
@@ -169,14 +170,14 @@ end
 local function guard(first, path, handle, names)
   for _, name in ipairs(names) do
     local method = handle[name]
-    rawset(handle, name, function(this, argument)
+    rawset(handle, name, function(this, argument, surplus)
       if not first.is_over and this == handle then
         local ok, message, code = first:await(path)
         if not ok then
           return nil, message, code
         end
       end
-      return method(this, argument)
+      return method(this, argument, surplus)
     end)
   end
 end
@@ -192,13 +193,19 @@ end
 -- The methods that never wait for the copy. `as_is` is a handle of the copy as it is.
 local function add_reads(self, copy, handle, as_is)
   local state, shelf, get, children = copy.state, self.shelf, as_is.get, as_is.children
-  rawset(handle, "get", function(_, path)
+  rawset(handle, "get", function(_, path, surplus)
+    if surplus then
+      ignored.argument(self, "cache:get", 2, surplus, path)
+    end
     if not path or catch_up(self, copy) then
       return get(as_is, path)
     end
     return shelf:node(shelves.outside(state.path, paths.check(path, "path")))
   end)
-  rawset(handle, "children", function(_, path)
+  rawset(handle, "children", function(_, path, surplus)
+    if surplus then
+      ignored.argument(self, "cache:children", 2, surplus, path)
+    end
     if not path or demand(self, copy) then
       return children(as_is, path)
     end
@@ -209,6 +216,7 @@ end
 
 local function add_ready(self, copy, handle, as_is)
   rawset(handle, "ready", function(this, ...)
+    ignored.surplus(self, "cache:ready", 1, ...)
     local ok, message, code = nil, nil, "NOTCONNECTED"
     if this ~= handle then
       return as_is.ready(this, ...) -- raises
@@ -256,8 +264,8 @@ local function new_cache(self, kind, path)
     return key == "stale" and find(key) or state
   end)
   rawset(as_is, "_state", state)
-  rawset(handle, "age", function(this)
-    return as_is.age(this == handle and as_is or this)
+  rawset(handle, "age", function(this, surplus)
+    return as_is.age(this == handle and as_is or this, surplus)
   end)
   if kind == "caches" then
     add_reads(self, copy, handle, as_is)
@@ -278,7 +286,7 @@ local function add_waits(first, value, handle)
     end
     return ok, message, code
   end
-  rawset(handle, "wait", function(this, predicate, timeout)
+  rawset(handle, "wait", function(this, predicate, timeout, surplus)
     if not first.is_over and this == handle and type(predicate) == "function" then
       local deadline = value.runtime:deadline(timeout)
       local ok, message, code = await(deadline)
@@ -287,16 +295,16 @@ local function add_waits(first, value, handle)
       end
       timeout = deadline and deadline - value.runtime:now()
     end
-    return wait(this, predicate, timeout)
+    return wait(this, predicate, timeout, surplus)
   end)
-  rawset(handle, "each", function(this, fn)
+  rawset(handle, "each", function(this, fn, surplus)
     if not first.is_over and this == handle and type(fn) == "function" then
       local ok, message, code = await()
       if not ok then
         return nil, message, code
       end
     end
-    return each(this, fn)
+    return each(this, fn, surplus)
   end)
 end
 

@@ -1,6 +1,9 @@
 --- A worker's service registries for one ensemble. They read the caches instead of a session.
+local added_argument = require "zklua.base.added_argument"
 local balancer = require "zklua.nginx.balancer"
+local check = require "zklua.base.check"
 local discovery = require "zklua.recipes.discovery"
+local ignored = require "zklua.base.ignored"
 local instances = require "zklua.nginx.instances"
 local parents = require "zklua.contender.parents"
 local readable = require "zklua.base.readable"
@@ -9,6 +12,8 @@ local sorted_keys = require "zklua.base.sorted_keys"
 --- Discoveries that are kept for who asks for the same path again, and services that each of them keeps. Both names
 --- may come from requests.
 local KEPT_MAX = 1000
+
+local CALL = check.kinds({})
 
 local M = {}
 
@@ -21,7 +26,8 @@ local function client_from_memory(self, container)
     discovery_host = self.instances,
     count = 0, -- of services that its discovery keeps
     limits = function(_, options)
-      return { deadline = runtime:deadline(options and options.timeout or self.options.timeout) }
+      options = options or {}
+      return { deadline = options.deadline or runtime:deadline(options.timeout or self.options.timeout) }
     end,
     connection = { log = function(_, _, message)
       ngx.log(ngx.WARN, "zklua: ", message)
@@ -37,7 +43,10 @@ local function client_from_memory(self, container)
       client.count = client.count + 1
       return self.copies:replica(path)
     end,
-    names_below = function(_, path)
+    names_below = function(client, path, options)
+      if options then
+        added_argument.options(client, "discovery:services", options, CALL, 1)
+      end
       local names, message, code = self:cache(path):children("/")
       if code then
         return nil, message, code
@@ -78,6 +87,8 @@ function M.get(self, path, options)
       self.discoveries, self.discovery_count = {}, 0
     end
     self.discoveries[key], self.discovery_count = registry, self.discovery_count + 1
+  elseif type(options) == "table" then -- the first call has raised an error for them
+    ignored.options(self.runtime, "zk.discovery", options, discovery.OPTIONS)
   end
   return registry
 end

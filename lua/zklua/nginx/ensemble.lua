@@ -9,6 +9,7 @@ local connections = require "zklua.session.connection"
 local copies = require "zklua.nginx.copies"
 local core = require "zklua.core"
 local discoveries = require "zklua.nginx.discoveries"
+local ignored = require "zklua.base.ignored"
 local kept = require "zklua.nginx.kept"
 local paths = require "zklua.base.path"
 local readers = require "zklua.nginx.reader"
@@ -16,6 +17,7 @@ local restore = require "zklua.nginx.restore"
 local shelves = require "zklua.nginx.shelf"
 local sorted_keys = require "zklua.base.sorted_keys"
 local timers = require "zklua.scheduler.ngx_timers"
+local tls = require "zklua.session.tls"
 local wrong = require "zklua.base.wrong"
 
 local TURN = 0.15 -- seconds between looks at who reads, and at what somebody waits for
@@ -44,11 +46,14 @@ local Waiting = { __tostring = function(client)
 end }
 
 -- What is left of older sessions has nothing to clean up here.
+Waiting.connects_on_use = true -- so base/ignored.lua does not ask for its connection
+
 function Waiting.is_closed(client)
   return not client.ensemble.last or client.ensemble.last.closed
 end
 
-function Waiting.close()
+function Waiting.close(client, ...)
+  ignored.surplus(type(client) == "table" and client.runtime, "c:close", 1, ...)
   return true
 end
 
@@ -217,6 +222,7 @@ function Ensemble:start(given)
   check.options(own, OPTIONS)
   local roots, members = check_roots(own.cache), check_members(own.member or {})
   options = Client.options(self.runtime, options)
+  tls.report_ignored(self.runtime, "zk.start", given.tls)
   if own.cache_file and not roots[1] then
     wrong("cache_file has nothing to keep: add the subtrees with start{ cache = { ... } }")
   elseif own.strict and not roots[1] then

@@ -2,6 +2,7 @@
 local check = require "zklua.base.check"
 local ensembles = require "zklua.nginx.ensemble"
 local facade = require "zklua.facade"
+local ignored = require "zklua.base.ignored"
 local runtimes = require "zklua.runtime"
 local sorted_keys = require "zklua.base.sorted_keys"
 local step_down = require "zklua.nginx.step_down"
@@ -100,14 +101,18 @@ function M.new()
     function module.discovery(path, options)
       return ensemble:discovery(path, options)
     end
+    for _, key in ipairs({ "client", "cache", "live", "discovery" }) do
+      module[key] = ignored.checked(runtime, "zk." .. key, module[key])
+    end
     return module
   end
 
-  function zk.start(options)
+  function zk.start(options, ...)
     check.value(options, "table", "options")
     if options == zk then
       wrong("start is a function: call it with a dot, as in zk.start{ ... }")
     end
+    ignored.surplus(runtime, "zk.start", 1, options, ...)
     local name = options.name or "default"
     if ngx.get_phase() ~= "init_worker" then
       wrong("start must be called in init_worker_by_lua_block, once per worker")
@@ -132,6 +137,9 @@ function M.new()
     return attach({}, name)
   end
 
+  for _, key in ipairs({ "prometheus", "ensemble" }) do
+    zk[key] = ignored.checked(runtime, "zk." .. key, zk[key])
+  end
   return attach(zk, "default")
 end
 

@@ -182,7 +182,7 @@ function Node:hold(options)
   if is_deleted(self) then
     wrong(("hold: protected node %s was already deleted; create a new one"):format(self._node.path))
   end
-  return hold(self, added_argument.options(self._client, "node:hold", options, { grace = "any" }))
+  return hold(self, added_argument.options(self._client, "node:hold", options, { grace = "any" }, 1))
 end
 
 ---@return true|nil ok, string|nil message, string|nil code

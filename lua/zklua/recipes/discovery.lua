@@ -13,6 +13,7 @@ local check = require "zklua.base.check"
 local choices = require "zklua.recipes.discovery.choice"
 local colon = require "zklua.base.colon"
 local dialects = require "zklua.layouts.services"
+local ignored = require "zklua.base.ignored"
 local in_order = require "zklua.base.in_order"
 local metadata = require "zklua.layouts.metadata"
 local parents = require "zklua.contender.parents"
@@ -33,7 +34,7 @@ local FIELDS = { address = "string", port = "count", id = "string", payload = "s
 local Discovery = {}
 Discovery.__index = Discovery
 
-local M = {}
+local M = { OPTIONS = OPTIONS }
 
 ---@param options zklua.DiscoveryOptions|nil
 function M.new(client, path, options)
@@ -60,6 +61,12 @@ function Discovery:register(service, instance, options)
   local folder = self._layout.folders[instance.consumer and "consumers" or "providers"]
   if not folder then
     wrong('registering a consumer requires dialect = "dubbo"')
+  end
+  if instance.id and self._layout == dialects.dubbo then
+    ignored.option(self, "discovery:register", "id", 'in the dialect "dubbo", where the URL is the id')
+  end
+  if instance.scheme and (instance.consumer or self._layout ~= dialects.dubbo) then
+    ignored.option(self, "discovery:register", "scheme", 'except for a provider in the dialect "dubbo"')
   end
   local name, data = self._layout.write(service, instance)
   if not name then
@@ -125,7 +132,7 @@ local function follow(self, service)
   local followed = self._followed[service]
   if not followed or not followed.revision and followed.cache._state.ended then
     local cache = self._client:cache(path_of(self, service))
-    followed = { cache = cache, tracker = trackers.new(cache), view = choices.view(self._host) }
+    followed = { cache = cache, tracker = trackers.new(cache), view = choices.view(self._host, self._client) }
     self._followed[service] = followed
   end
   return followed
@@ -227,7 +234,8 @@ local function survey(self, cache, changed, views, last)
   end
   local services, same = {}, last ~= nil
   for _, name in ipairs(cache:children("/") or {}) do
-    views[name] = views[name] or { providers = choices.view(self._host), consumers = choices.view() }
+    views[name] = views[name]
+      or { providers = choices.view(self._host, self._client), consumers = choices.view(nil, self._client) }
     services[name] = {}
     for role, view in pairs(views[name]) do
       if not changed or by_service[name] then

@@ -20,6 +20,7 @@ local api = require "zklua.base.api"
 local changes = require "zklua.recipes.election.leaders"
 local colon = require "zklua.base.colon"
 local graces = require "zklua.client.grace"
+local ignored = require "zklua.base.ignored"
 local in_order = require "zklua.base.in_order"
 local check = require "zklua.base.check"
 local outage = require "zklua.contender.outage"
@@ -54,6 +55,12 @@ local function new(client, path, options)
     or wrong(("mode must be \"dynamic\" or \"static\", not %q"):format(mode))
   if options.priority and mode == "static" then
     wrong('priority requires mode = "dynamic": in a static election the first candidate becomes the leader')
+  end
+  if options.dialect and mode == "static" then
+    ignored.option(client, "c:election", "dialect", 'with mode = "static", whose node has a fixed name')
+  end
+  if options.id and options.data and options.id ~= options.data then
+    ignored.option(client, "c:election", "id", "because data replaces it")
   end
   return setmetatable({
     _client = client,
@@ -108,7 +115,7 @@ function Election:campaign(fn, options)
   end
   check.value(fn, "function", "fn")
   local client = self._client
-  options = added_argument.options(client, "election:campaign", options, { grace = "any" })
+  options = added_argument.options(client, "election:campaign", options, { grace = "any" }, 2, fn)
   local grace = graces.of_function(client, options.grace, self._grace)
   return client.runtime:scope(function(scope)
     note(self, self._races, scope)

@@ -12,11 +12,14 @@ local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local counters = require "zklua.recipes.counter"
 local flags = require "zklua.task.flag"
+local ignored = require "zklua.base.ignored"
 local mutex = require "zklua.task.mutex"
 local writer = require "zklua.recipes.counter.writer"
 local wrong = require "zklua.base.wrong"
 
 local BLOCK = 1000
+
+local WAIT = { wait = "seconds", timeout = "seconds", deadline = "seconds" }
 
 local Ids = {}
 Ids.__index = Ids
@@ -85,6 +88,9 @@ end
 ---@return number|nil id, string|nil message, string|nil code
 function Ids:next(options)
   if self._next <= self._last then
+    if type(options) == "table" then
+      ignored.options(self, "ids:next", options, WAIT)
+    end
     return take(self)
   end
   local deadline, began = self._client:deadline(options), self._client.runtime:now()

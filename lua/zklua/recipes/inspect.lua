@@ -8,6 +8,7 @@
 --- Errors: NONODE, NOAUTH, and a call's; what does not parse is told beside the rest. Costs some five requests,
 --- and one for each READ_AT_ONCE nodes that are read: whatever is there, no more than the limits below.
 local core = require "zklua.core"
+local ignored = require "zklua.base.ignored"
 local layouts = require "zklua.layouts.layouts"
 local looks = require "zklua.recipes.inspect.look"
 local offices = require "zklua.recipes.inspect.offices"
@@ -157,6 +158,10 @@ end
 ---@param ephemerals table<string, any>|nil  internal: the paths of ephemeral nodes that a search has seen
 ---@return zklua.Finding[]|nil, string|nil message, string|nil code
 function M.new(client, path, options, ephemerals)
+  if type(ephemerals) ~= "table" or not tostring(next(ephemerals) or "/"):find("^/") then -- none, or the program's
+    ignored.argument(client, "c:inspect", 3, ephemerals, options)
+    ephemerals = nil
+  end
   paths.check(path, "path")
   local look, message, code = looks.new(client, path, client:limits(options), ephemerals)
   if not look then

@@ -248,7 +248,7 @@ end
 function Journal:each(name, fn, options)
   check.value(name, "string", "the first argument, reader,")
   check.value(fn, "function", "fn")
-  options = added_argument.options(self._client, "journal:each", options, { grace = "any" })
+  options = added_argument.options(self._client, "journal:each", options, { grace = "any" }, 3, fn)
   return readers.each(self, paths.named(self._readers, name, "reader"), fn,
     graces.of_function(self._client, options.grace, self._grace))
 end

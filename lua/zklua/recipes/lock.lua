@@ -35,7 +35,7 @@ local M = {}
 
 ---@param options zklua.LockOptions|nil
 ---@param kind "read"|"write"|nil  of a rwlock
-function M.new(client, path, options, kind)
+function M.of_kind(client, path, options, kind)
   paths.check(path, "path")
   options = check.options(options, OPTIONS)
   client = parents.client_for(client, options.container, options.dialect)
@@ -46,6 +46,14 @@ function M.new(client, path, options, kind)
     _reentrant = options.reentrant,
     _grace = graces.checked(client, options.grace),
   }, Lock)
+end
+
+--- `c:lock`.
+---@param client zklua.Client
+---@param path string
+---@param options zklua.LockOptions|nil
+function M.new(client, path, options)
+  return M.of_kind(client, path, options)
 end
 
 -- What the running task holds on a session, by path; what is over stays for the collector.

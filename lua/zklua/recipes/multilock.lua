@@ -11,6 +11,7 @@ local added_argument = require "zklua.base.added_argument"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local graces = require "zklua.client.grace"
+local ignored = require "zklua.base.ignored"
 local plain_hold = require "zklua.contender.plain_hold"
 local retry = require "zklua.contender.retry"
 local running = require "zklua.contender.running"
@@ -54,9 +55,14 @@ end
 function M.new(client, locks, options)
   check.value(locks, "table", "locks")
   local used = added_argument.options(client, "c:multilock", options, { container = "boolean", grace = "any" })
-  local sorted, names = {}, {}
+  ignored.in_list(client, "c:multilock", locks)
+  local sorted, names, has_path = {}, {}, false
   for i, lock in ipairs(locks) do
     sorted[i] = lock_of(client, lock, i, used)
+    has_path = has_path or type(lock) == "string"
+  end
+  if used.container ~= nil and not has_path then
+    ignored.option(client, "c:multilock", "container", "because no lock is given as a path; set it on each lock")
   end
   table.sort(sorted, function(a, b)
     return a._line.path < b._line.path

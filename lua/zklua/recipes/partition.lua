@@ -13,6 +13,7 @@ local added_argument = require "zklua.base.added_argument"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local graces = require "zklua.client.grace"
+local ignored = require "zklua.base.ignored"
 local outage = require "zklua.contender.outage"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
@@ -76,6 +77,7 @@ local function new(client, path, items, options)
   paths.check(path, "path")
   options = check.options(options, OPTIONS)
   client = parents.client_for(client, options.container)
+  ignored.in_list(client, "c:partition", items)
   local weight = options.weight or 1
   if not (weight > 0 and weight < math.huge) then
     wrong("weight must be greater than 0")
@@ -92,7 +94,7 @@ end
 ---@return true|nil, string|nil message, string|nil code
 function Partition:each(fn, options)
   check.value(fn, "function", "fn")
-  options = added_argument.options(self._client, "partition:each", options, { grace = "any" })
+  options = added_argument.options(self._client, "partition:each", options, { grace = "any" }, 2, fn)
   return self._shares:run(function(item, held)
     local has_returned = outage.call(held, function()
       fn(item, held)

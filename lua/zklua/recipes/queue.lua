@@ -29,6 +29,7 @@ local exhausted = require "zklua.contender.exhausted"
 local flags = require "zklua.task.flag"
 local graces = require "zklua.client.grace"
 local ids = require "zklua.recipes.queue.ids"
+local ignored = require "zklua.base.ignored"
 local items = require "zklua.recipes.queue.items"
 local plain_hold = require "zklua.contender.plain_hold"
 local readable = require "zklua.base.readable"
@@ -171,6 +172,7 @@ function Queue:put_all(list, options)
   for i, data in ipairs(list) do
     check.value(data, "string", ("list[%d]"):format(i))
   end
+  ignored.in_list(self, "queue:put_all", list)
   return add(self, list, options, PUT)
 end
 
@@ -224,7 +226,7 @@ end
 
 --- `for item in queue:items() do`; ends when this handle is closed or the task cancelled.
 function Queue:items(options)
-  options = added_argument.options(self._client, "queue:items", options, { grace = "any" })
+  options = added_argument.options(self._client, "queue:items", options, { grace = "any" }, 1)
   options.wait = math.huge
   return function()
     local item, message, code = self:take(options)
@@ -256,6 +258,10 @@ function Queue:each(fn, options)
     wrong("drain must not be negative")
   elseif options.isolate and options.isolate < 0 then
     wrong("isolate must not be negative")
+  elseif options.isolate and not self._lease then
+    wrong("isolate requires leases: with lease = false, the item of a worker that crashes is not taken again")
+  elseif options.pause and options.pause > 0 and not self._lease then
+    ignored.option(self, "queue:each", "pause", "with lease = false, where a failed item is dead-lettered immediately")
   end
   check_grace_applies(self._lease, options)
   local runtime, settings = self._client.runtime, {}

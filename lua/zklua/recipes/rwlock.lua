@@ -22,8 +22,8 @@ local M = {}
 
 ---@param options zklua.LockOptions|nil
 function M.new(client, path, options)
-  local self = setmetatable({ _read = locks.new(client, path, options, "read"),
-    _write = locks.new(client, path, options, "write") }, RWLock)
+  local self = setmetatable({ _read = locks.of_kind(client, path, options, "read"),
+    _write = locks.of_kind(client, path, options, "write") }, RWLock)
   local writers = self._write._line
   writers.held_options, writers.readers = { meta = write_meta }, self._read._line
   return self

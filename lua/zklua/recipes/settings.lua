@@ -216,7 +216,7 @@ function Settings:roll_back(version, options)
   for name, value in pairs(options or {}) do
     wanted[name] = value
   end
-  wanted.deadline = limit.deadline
+  wanted.deadline, wanted.timeout = limit.deadline, nil
   return self:publish(old.data, wanted)
 end
 

@@ -29,6 +29,7 @@ local core = require "zklua.core"
 local errand = require "zklua.recipes.tasks.errand"
 local exhausted = require "zklua.contender.exhausted"
 local graces = require "zklua.client.grace"
+local ignored = require "zklua.base.ignored"
 local ledger = require "zklua.recipes.tasks.ledger"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
@@ -231,6 +232,9 @@ end
 function Tasks:work(options)
   options = check.options(options, WORK)
   local client, handlers = self._client, options.handlers or wrong("handlers must be a table of functions")
+  for _, handler in pairs(handlers) do
+    ignored.in_list(client, "tasks:work", handler)
+  end
   local weight, keep = options.weight or 1, options.results or KEEP
   if not (weight > 0 and weight < math.huge) or options.tries == 0 or options.tasks == 0 then
     wrong(options.tries == 0 and "tries must be at least 1" or options.tasks == 0 and "tasks must be at least 1"

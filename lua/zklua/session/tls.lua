@@ -4,6 +4,7 @@
 --- file which is missing now may be there for the next attempt.
 local check = require "zklua.base.check"
 local core = require "zklua.core"
+local ignored = require "zklua.base.ignored"
 local reasons = require "zklua.base.reasons"
 local sorted_keys = require "zklua.base.sorted_keys"
 local wrong = require "zklua.base.wrong"
@@ -41,6 +42,23 @@ function M.options(options)
     wrong("tls.key requires tls.cert, the certificate for that key")
   end
   return options
+end
+
+--- Warns about settings in the option `tls` that have no effect.
+---@param owner table  as for ignored.option
+---@param call string
+---@param options table|boolean|nil
+function M.report_ignored(owner, call, options)
+  if type(options) ~= "table" then
+    return
+  elseif options.ca and options.verify == false then
+    ignored.option(owner, call, "tls.ca", "with verify = false, which accepts any certificate")
+  elseif options.ca_password and not options.ca then
+    ignored.option(owner, call, "tls.ca_password", "without tls.ca")
+  end
+  if options.password and not (options.cert or options.ca) then
+    ignored.option(owner, call, "tls.password", "without tls.cert or tls.ca")
+  end
 end
 
 --- Reads the files into a context that is not shared. Returns it, or nil and a message.

@@ -4,6 +4,8 @@
 ---
 --- `docs/developing/fault-injection.md` shows it at work, and lua/library/sim.lua declares its API.
 local check = require "zklua.base.check"
+local colon = require "zklua.base.colon"
+local ignored = require "zklua.base.ignored"
 local paths = require "zklua.base.path"
 local processes = require "zklua.sim.process"
 local trials = require "zklua.sim.trial"
@@ -90,6 +92,13 @@ local function start(trial, name, options)
   trial.processes[#trial.processes + 1] = process
 end
 
+-- Takes the place of a runtime for warnings about the caller's arguments, since that of a simulated process is silent.
+local function new_log()
+  return { warned = { keys = {}, count = 0 }, log = function(_, _, message)
+    io.stderr:write("zklua: ", message, "\n")
+  end }
+end
+
 local function run_seed(options, seed, lines)
   local faults = options.faults
   local trial = trials.new({
@@ -114,7 +123,7 @@ local function run_seed(options, seed, lines)
     end
     return true
   end)
-  local run = setmetatable({ seed = seed, trial = trial, ok = ok }, Run)
+  local run = setmetatable({ seed = seed, trial = trial, ok = ok, _runtime = new_log() }, Run)
   return ok, not ok and ("seed %d: %s"):format(seed, tostring(message)) or nil, run
 end
 
@@ -123,8 +132,13 @@ end
 --- is the last run; one that failed has the story.
 ---@param options zklua.sim.Options
 ---@return boolean|nil ok, string|nil message, zklua.sim.Run run
-function M.run(options)
+function M.run(options, ...)
   check_options(options)
+  local log = new_log()
+  ignored.surplus(log, "sim.run", 1, options, ...)
+  if options.arguments and options.main then
+    ignored.option(log, "sim.run", "arguments", "with main; they are for file")
+  end
   local first = options.seed or 1
   local ok, message, run
   for seed = first, first + (options.seeds or 1) - 1 do
@@ -158,5 +172,7 @@ end
 function Run:seconds()
   return self.trial.world.time
 end
+
+colon(Run, "run")
 
 return M

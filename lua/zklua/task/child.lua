@@ -11,6 +11,7 @@
 ---   ended, or when the signalled processes are gone.
 local deadlines = require "zklua.task.deadline"
 local check = require "zklua.base.check"
+local ignored = require "zklua.base.ignored"
 local readable = require "zklua.base.readable"
 local tasks = require "zklua.task.task"
 local wrong = require "zklua.base.wrong"
@@ -140,6 +141,10 @@ end
 local function run(runtime, argv, options, shares_grace)
   options = options or {}
   check_arguments(argv, options)
+  ignored.in_list(runtime, "zk.run", argv)
+  if options.limit and options.stdout == "inherit" and options.stderr ~= "capture" then
+    ignored.option(runtime, "zk.run", "limit", "because no output is captured")
+  end
   local task = runtime:waiter("run")
   while (runtime.burst or 0) > BURST_MAX and not task:interrupted() do
     runtime.delayed_starts = (runtime.delayed_starts or 0) + 1

@@ -4,6 +4,7 @@
 --- remembered, once. `set` never runs the waiter at once and never fails, so a callback may call
 --- it anywhere.
 local check = require "zklua.base.check"
+local ignored = require "zklua.base.ignored"
 
 local Event = {}
 Event.__index = Event
@@ -16,7 +17,10 @@ function M.new(runtime)
   }, Event)
 end
 
-function Event:set()
+function Event:set(surplus)
+  if surplus then -- checked here, which costs less than colon.lua
+    ignored.argument(self, "event:set", 1, surplus)
+  end
   local queue = self.queue
   while self.head < self.tail do
     local task = queue[self.head]
@@ -109,13 +113,19 @@ end
 --- Waits at most `timeout` seconds (nil: for ever). True when set, false when time ran out;
 --- nil, message, CODE when the task was cancelled.
 ---@param timeout number|nil
-function Event:wait(timeout)
+function Event:wait(timeout, surplus)
+  if surplus then
+    ignored.argument(self, "event:wait", 2, surplus, timeout)
+  end
   return (self.runtime.kept and wait_and_catch_up or wait_until)(self, self.runtime:deadline(timeout))
 end
 
 --- The same with a point in time on the runtime's clock.
 ---@param deadline number|nil
-function Event:wait_until(deadline)
+function Event:wait_until(deadline, surplus)
+  if surplus then
+    ignored.argument(self, "event:wait_until", 2, surplus, deadline)
+  end
   if deadline ~= nil then
     check.value(deadline, "seconds", "deadline")
   end

@@ -18,6 +18,7 @@
 local colon = require "zklua.base.colon"
 local deadlines = require "zklua.task.deadline"
 local handlers = require "zklua.base.handlers"
+local ignored = require "zklua.base.ignored"
 local in_order = require "zklua.base.in_order"
 local wrong = require "zklua.base.wrong"
 
@@ -314,6 +315,9 @@ end
 --- Makes every current and later wait of the task return nil, message, "CANCELLED", except in
 --- shielded clean-up. A task that never waits runs on.
 function Task:cancel(message, code)
+  if type(message) ~= "string" then -- the library passes a reason
+    ignored.argument(self, "task:cancel", 1, message)
+  end
   code = code or "CANCELLED"
   message = message or ("%s: the task %s was cancelled"):format(code, self:label())
   Scope.cancel(self, message, code)

@@ -2,6 +2,7 @@
 --- can be done to it by a call. Its sessions expire only when they are told to.
 local Client = require "zklua.client.client"
 local check = require "zklua.base.check"
+local colon = require "zklua.base.colon"
 local wrong = require "zklua.base.wrong"
 
 local Server = {}
@@ -146,5 +147,7 @@ function Server:close()
   self._memory = nil
   return true
 end
+
+colon(Server, "server")
 
 return M

@@ -70,6 +70,22 @@ describe("resty.zklua #once", function()
       (server:get("/get")))
   end)
 
+  it("warns about arguments that have no effect", function()
+    start({ locations = { get = [[
+      local bogus, cache, live = { bogus = 1 }, zk.cache("/flags", { default = 1 }), zk.live("/flags/a")
+      cache:ready(5, bogus) cache:get("/a", bogus) cache:children("/", bogus) cache:list(bogus) cache:age(bogus)
+      cache:close(bogus) live:wait(nil, 0, bogus) live:close(bogus)
+      zk.discovery("/flags") zk.discovery("/flags", bogus):services(bogus)
+      zk.client():election("/e", { mode = "static", dialect = "kazoo" })
+      ngx.say((cache:get("/a")))
+    ]] } })
+    assert.equal("1", server:get("/get"):sub(1, 1))
+    for call in ("zk.cache cache:ready cache:get cache:children cache:list cache:age cache:close live:wait live:close "
+      .. "zk.discovery discovery:services c:election"):gmatch("%S+") do
+      server:logs(call .. " ignores")
+    end
+  end)
+
   it("refuses a cache where no worker is", function()
     start({ http = [[ init_by_lua_block {
       package.loaded.problem = select(2, pcall(require("resty.zklua").cache, "/flags"))

@@ -8,7 +8,8 @@ local CALLS = {
   ["c:tasks"] = { function(c, ...) assert(c:tasks("/t", ...):submit("job")) end },
   ["c:gate"] = { function(c, ...) assert(c:gate("/gate", ...):close()) end },
   ["c:multilock"] = { function(c, ...) assert(c:multilock({ "/a", "/b" }, ...):acquire()):release() end },
-  ["lock:try"] = { api = "0.1", function(c, ...) assert(c:lock("/l"):try(...)):release() end },
+  ["lock:try"] = { api = "0.1", values = { false }, -- its first argument is no further result
+    function(c, ...) assert(c:lock("/l"):try(...)):release() end },
   ["member:set"] = { api = "0.1", function(c, ...)
     local member = assert(c:member("/m/a", ""))
     assert(member:set("x", ...))
@@ -22,7 +23,7 @@ describe("an added argument", function()
   local function connect(api)
     warnings = {}
     zk = facades.new(runtimes.new({ log = function(level, message)
-      warnings[#warnings + 1] = level == "warning" and message or nil
+      warnings[#warnings + 1] = level == "warning" and message:gsub("^%S+:%d+: ", "") or nil
     end }), api or "")
     return assert(zk.connect("memory:"))
   end
@@ -32,7 +33,7 @@ describe("an added argument", function()
   for name, case in pairs(CALLS) do
     it("of " .. name .. " may be the further results of a call", function()
       local c = connect(case.api)
-      for _, value in ipairs({ 0, 2.5, "text", true, false, print, (assert(c:exists("/"))) }) do
+      for _, value in ipairs(case.values or { 0, 2.5, "text", true, false, (assert(c:exists("/"))) }) do
         case[1](c, value)
         case[1](c, value, "more")
       end

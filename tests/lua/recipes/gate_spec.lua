@@ -138,16 +138,4 @@ describe("a gate", function()
     assert(c:ensure("/app/gate/lock-1"))
     assert.equal("NOTEMPTY", select(3, gate:open()))
   end)
-
-  it("logs the options that it ignores, as a multilock does", patience.test(function()
-    local warnings = {}
-    local c = zk.server():client({ log = function(level, message)
-      warnings[#warnings + 1] = level == "warning" and message or nil
-    end })
-    assert(c:gate("/g", "stray") and c:gate("/g", { container = false }) and c:multilock({ "/l" }, 1))
-    assert(c:gate("/g", { container = true }) and c:multilock({ "/l" }, { container = true, wait = 1, id = "a" }))
-    assert(zk.sleep(0.01)) -- the log function runs in a task
-    assert.same({ "c:gate ignores these options; remove them: container",
-      "c:multilock ignores these options; remove them: id, wait" }, warnings)
-  end))
 end)

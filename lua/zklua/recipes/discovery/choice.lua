@@ -99,18 +99,20 @@ function Instance:fail()
   return finish_use(getmetatable(self), true)
 end
 
-colon(Instance, "instance")
+colon(Instance, "instance", nil, function(instance)
+  return getmetatable(instance).view.client
+end)
 
 local function by_name(a, b)
   return a.name < b.name
 end
 
 ---@param host zklua.discovery.Host|nil
-function M.view(host)
+function M.view(host, client)
   local names = {} -- instance -> the name of its node; a program may modify the instance itself
   return setmetatable({ known = {}, names = names, enabled = sorted_set.new(by_name), failed = {},
     all = sorted_set.new(function(a, b) return names[a] < names[b] end),
-    host = host, pools = {}, pool_count = 0, version = 0, failure_count = 0,
+    host = host, client = client, pools = {}, pool_count = 0, version = 0, failure_count = 0,
     counting = setmetatable({}, { __mode = "k" }), -- the pools that pick the least used
     chance = tonumber(core.random_hex(3), 16) + 1 }, View)
 end

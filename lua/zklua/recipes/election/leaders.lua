@@ -5,6 +5,7 @@
 --- waited out, and a new session reads again: the client tells all watches when it begins. Ends
 --- with nil when it is closed, when the client is, or when the task is cancelled. A read that is refused
 --- fails the first call; later it is logged and tried again.
+local colon = require "zklua.base.colon"
 local recheck = require "zklua.client.recheck"
 local retry = require "zklua.contender.retry"
 local stream_class = require "zklua.base.stream_class"
@@ -115,5 +116,7 @@ Changes.__tostring = function(self)
   return ("changes of %s %s%s"):format(self._seats.what, self._seats.path,
     self._closed and ", closed" or "")
 end
+
+colon(Changes, "changes")
 
 return M

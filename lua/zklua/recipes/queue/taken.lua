@@ -33,10 +33,7 @@ end
 ---@param options any
 ---@return number|nil
 function M.delay_of(item, options)
-  if type(options) == "number" then
-    item._client.connection:log("warning", "item:release or item:retry ignores a number; use { delay = SECONDS }")
-  end
-  local delay = added_argument.options(item._client, "item:release or item:retry", options, { delay = "seconds" }).delay
+  local delay = added_argument.options(item, "item:release or item:retry", options, { delay = "seconds" }, 1).delay
   return delay and delay > 0 and delay or nil
 end
 

@@ -1,0 +1,191 @@
+--- Warns about arguments and options that have no effect. They cannot be errors, because a release accepted them.
+---
+--- A warning names the program's line, and is logged once for it. Lua passes all results of a call in the last
+--- position, as in `item:fail(text:gsub(...))`, so a value that may be such a result is not reported.
+---
+--- `owner` is any public object, or a runtime. The warning goes to the log of its client, if it has one.
+local caller = require "zklua.base.caller"
+local check = require "zklua.base.check"
+
+local WARNINGS_MAX = 1000 -- different ones for each runtime
+local NAMES_MAX, NAME_MAX = 8, 40 -- options in one warning, and bytes of each
+
+-- The fields that lead from a public object towards its client or runtime.
+local LINKS = { "_client", "_runtime", "_state", "_queue", "_cache", "_read", "_held", "_inner", "client" }
+
+local ignored = {}
+
+-- Returns the runtime of `owner`, and its connection if it has one. Returns nil for a value of the program's.
+local function find_log(owner)
+  if type(owner) ~= "table" then
+    return nil
+  end
+  for _, link in ipairs(LINKS) do
+    if owner[link] then
+      return find_log(owner[link])
+    end
+  end
+  return owner.runtime or owner, not owner.connects_on_use and owner.connection
+end
+
+--- Logs a warning, unless the runtime has logged one with the same key.
+---@param owner table
+---@param key string
+---@param message string
+function ignored.warn_once(owner, key, message)
+  local runtime, connection = find_log(owner)
+  local warned = runtime and runtime.warned
+  if not warned or warned.keys[key] or warned.count > WARNINGS_MAX then
+    return
+  end
+  warned.keys[key], warned.count = true, warned.count + 1
+  local log = connection or runtime
+  log:log("warning", warned.count <= WARNINGS_MAX and message
+    or ("%d warnings about arguments and options were logged; further ones are not"):format(WARNINGS_MAX))
+end
+
+-- Logs "PLACE: CALL ignores WHAT". Only `call` and `kind` count as the key, since `what` may differ at each call.
+local function warn(owner, call, kind, what)
+  local _, place = caller()
+  local start = ("%s%s ignores "):format(place and place .. ": " or "", call)
+  ignored.warn_once(owner, start .. kind, start .. what)
+end
+
+--- Reports an option that has no effect in this call.
+---@param owner table
+---@param call string  such as "c:election"
+---@param name string
+---@param why string  completes "CALL ignores the option NAME"
+function ignored.option(owner, call, name, why)
+  warn(owner, call, name, ("the option %s %s"):format(name, why))
+end
+
+local function list_names(names)
+  table.sort(names)
+  local shown = {}
+  for i = 1, math.min(#names, NAMES_MAX) do
+    shown[i] = names[i]:sub(1, NAME_MAX):gsub("%c", "?")
+  end
+  return table.concat(shown, ", ") .. (#names > NAMES_MAX and ", ..." or "")
+end
+
+--- Whether `value` can be meant as options: a table, but not a stat.
+---@param value any
+---@return boolean
+function ignored.is_options(value)
+  return type(value) == "table" and rawget(value, "czxid") == nil
+end
+
+--- Reports the keys of `options` that are not in `kinds`, and the values of another kind.
+---@param owner table
+---@param call string
+---@param options table
+---@param kinds table<string, string|boolean>  as for check.options; a boolean is the only value of its option
+function ignored.options(owner, call, options, kinds)
+  local names
+  for name, given in pairs(options) do
+    local kind = kinds[name]
+    if type(kind) ~= "string" and given ~= kind then
+      names = names or {}
+      names[#names + 1] = tostring(name)
+    elseif type(kind) == "string" and not check.accepts(given, kind) then
+      warn(owner, call, name, ("the invalid option %s: expected %s, got %s"):format(name, kind, type(given)))
+    end
+  end
+  if names then
+    warn(owner, call, "options", "these options; remove them: " .. list_names(names))
+  end
+end
+
+--- Reports options that were written inside a list, as in `zk.run{ "ls", timeout = 5 }`.
+---@param owner table
+---@param call string
+---@param list any
+function ignored.in_list(owner, call, list)
+  if type(list) ~= "table" or getmetatable(list) then
+    return
+  end
+  local names
+  for key in pairs(list) do
+    if type(key) == "string" and key ~= "n" then -- `n` is that of table.pack
+      names = names or {}
+      names[#names + 1] = key
+    end
+  end
+  if names then
+    warn(owner, call, "keys", "these keys inside its list: " .. list_names(names))
+  end
+end
+
+-- Whether a table has named fields, and is not an object or record of the library.
+local function has_options(value)
+  local meta = getmetatable(value)
+  if type(meta) == "table" and meta.__tostring then
+    return false
+  end
+  for key in pairs(value) do
+    if type(key) == "string" then
+      return true
+    end
+  end
+  return false
+end
+
+--- Reports a value that the function does not use, unless it may be a further result of the call that gave `previous`:
+--- a stat, the message of `assert(x, message)`, the count of `gsub`, the position of a JSON decoder.
+---@param owner table
+---@param call string
+---@param position integer  among the arguments, without `self`
+---@param value any
+---@param previous any  the argument before it
+function ignored.argument(owner, call, position, value, previous)
+  local kind = type(value)
+  if ignored.is_options(value) and has_options(value) then
+    ignored.options(owner, call, value, {})
+  elseif value and (position == 1 and (kind ~= "table" or next(value) ~= nil) or kind == "function"
+    or (kind == "number" or value == true) and (previous == nil or type(previous) == "function"
+      or type(previous) == "table" and not getmetatable(previous))) then
+    warn(owner, call, tostring(position), ("argument %d, a %s; remove it"):format(position, kind))
+  end
+end
+
+--- Reports the arguments after the first `count`.
+---@param owner table
+---@param call string
+---@param count integer  of parameters
+---@param ... any  all arguments, without `self`
+function ignored.surplus(owner, call, count, ...)
+  for position = count + 1, select("#", ...) do
+    ignored.argument(owner, call, position, (select(position, ...)), position > 1 and select(position - 1, ...))
+  end
+end
+
+--- Returns the number of parameters of `fn`, or math.huge if it takes any number.
+---@param fn function
+---@return number
+function ignored.parameters(fn)
+  local info = debug.getinfo(fn, "u")
+  return info.isvararg and math.huge or info.nparams
+end
+
+--- Returns `fn`, a function without `self`, as one that reports surplus arguments.
+---@param owner table
+---@param call string
+---@param fn function
+---@param count number|nil  default: the parameters of `fn`
+---@return function
+function ignored.checked(owner, call, fn, count)
+  count = count or ignored.parameters(fn)
+  if count == math.huge then
+    return fn
+  end
+  return function(...)
+    -- A function without parameters may be a callback, as in `text:gsub("NOW", zk.now)`.
+    if select("#", ...) > count and (count > 0 or type((...)) ~= "string") then
+      ignored.surplus(owner, call, count, ...)
+    end
+    return fn(...)
+  end
+end
+
+return ignored
