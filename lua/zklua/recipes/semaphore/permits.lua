@@ -20,6 +20,7 @@ local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local roster = require "zklua.contender.roster"
+local sizes = require "zklua.recipes.semaphore.sizes"
 local survey = require "zklua.recipes.semaphore.survey"
 local together = require "zklua.contender.together"
 local turn = require "zklua.recipes.semaphore.turn"
@@ -98,13 +99,14 @@ end
 --- if they could keep it waiting.
 ---@param deadline number
 ---@param watch table|nil  an event that is set when the result may have changed
----@return { free: integer, stored: table|nil, has_folder: boolean|nil }|nil, string|nil message, string|nil code
+---@return { number: integer, free: integer, stored: table|nil, has_folder: boolean|nil }|nil
+---@return string|nil message, string|nil code
 function Permits:supply(deadline, watch)
   local number, stored, code = self:number(deadline, watch)
   if not number then
     return nil, stored, code
   end
-  local supply = { free = number, stored = stored }
+  local supply = { number = number, free = number, stored = stored }
   local listing, message
   listing, message, code = self.client:listing(self._held.path, { deadline = deadline, watch = watch })
   if code == "NONODE" then
@@ -113,6 +115,7 @@ function Permits:supply(deadline, watch)
     return nil, message, code
   end
   supply.free, supply.has_folder = number - listing:count(), survey.has_folder(listing)
+  sizes.compare(self, number, listing, deadline)
   local others = {}
   if supply.free < self.count then
     others, message, code = survey.not_permits(self._held, listing, deadline)
@@ -123,6 +126,10 @@ function Permits:supply(deadline, watch)
   end
   for _ in pairs(others) do
     supply.free = supply.free + 1
+  end
+  -- A stored number may have been lowered. The first waiter, if it is Curator's, creates its permit before its turn.
+  if self._number and supply.free < (self.is_first and 0 or -1) then
+    sizes.warn(self, number, ("%d are held"):format(number - supply.free))
   end
   return supply
 end
@@ -141,6 +148,8 @@ function Permits:_check_number(deadline)
   elseif stored and stored < self._number then
     return nil, ("FOREIGN: %s stores %d as the number of permits, and this client was given %d; use the same number "
       .. "in all clients"):format(self.path, stored, self._number), "FOREIGN"
+  elseif stored and stored > self._number then
+    sizes.warn(self, self._number, ("the node stores %d"):format(stored))
   end
   return true
 end
@@ -188,11 +197,11 @@ end
 
 -- Has the permits in place of the place in line. nil: again, or a failure with message and code.
 ---@param stored { data: string, stat: zklua.Stat }|nil  the node that has the number
-function Place:_have(deadline, stored)
+function Place:_have(deadline, number, stored)
   local client, permits, place = self._client, self._permits, self._place.node
   local parent = permits._held.path
-  self._expected = self._expected
-    or ephemeral.expect(client, parent, (dialects.new_name(permits._line.words, "lock")))
+  self._expected = self._expected or ephemeral.expect(client, parent,
+    sizes.mark((dialects.new_name(permits._line.words, "lock")), number, stored ~= nil))
   local transaction, id = client:transaction():delete(place.path), self._expected.id
   local path = paths.child(parent, id .. permits._suffix)
   for _ = 1, permits.count do
@@ -256,7 +265,7 @@ function Place:_step(event, deadline, answered)
     if not ok then
       return nil, message, code
     end
-    return self:_have(answered, supply.stored)
+    return self:_have(answered, supply.number, supply.stored)
   elseif not event then
     return false
   end
@@ -273,7 +282,7 @@ function Place:wait(deadline, stay, answered)
   local client, permits = self._client, self._permits
   answered = answered or deadline
   local ours, message, code = turn.wait(permits, self._place, stay and deadline or nil, answered)
-  self.was_blocked = self._place.was_blocked
+  self.was_blocked, permits.is_first = self._place.was_blocked, ours
   if ours then
     local event = stay and client.runtime:event() or nil
     ours, message, code = retry.persist(client, self._place.node.session, "waiting for " .. permits.path,
