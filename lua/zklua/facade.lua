@@ -142,12 +142,16 @@ function M.new(runtime, release)
 
   for name, fn in pairs(zk) do
     if type(fn) == "function" and fn ~= core[name] then -- C names the line itself
-      local checked = ignored.checked(runtime, "zk." .. name, fn, counts[name])
+      local count = counts[name]
+      local checked = ignored.checked(runtime, "zk." .. name, fn, count)
       zk[name] = function(...)
-        if ... == zk then
+        local a, b, c = ...
+        if a == zk then
           wrong(("%s is a function: call it with a dot, as in zk.%s()"):format(name, name))
+        elseif a and count < 1 or b and count < 2 or c then
+          return checked(...)
         end
-        return checked(...)
+        return fn(...)
       end
     end
   end

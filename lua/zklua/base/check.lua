@@ -66,6 +66,9 @@ function check.kinds(kinds)
   return kinds
 end
 
+--- The options of a call that waits for other clients.
+check.WAIT = { wait = "seconds", timeout = "seconds", deadline = "seconds" }
+
 -- A mistyped name is seen at once beside the right one.
 local function names_of(kinds)
   local names = sorted_keys(kinds)

@@ -31,7 +31,6 @@ require("zklua.client.several").attach(Client)
 require("zklua.client.ensemble").attach(Client)
 
 local FOREVER = deadlines.FOREVER
-local WAIT = { wait = "seconds", timeout = "seconds", deadline = "seconds" }
 
 local CONNECT = {
   servers = "any", session_timeout = "seconds", timeout = "seconds", readonly = "boolean",
@@ -287,7 +286,7 @@ function Client:deadline(options)
   elseif type(options) == "number" then
     options = { wait = options }
   end
-  check.options(options, WAIT)
+  check.options(options, check.WAIT)
   if options.wait or options.timeout or options.deadline then
     patience = FOREVER
   end

@@ -153,7 +153,6 @@ end
 
 -- Handles --------------------------------------------------------------------
 
-
 local function keep(self, kind, path, handle)
   if self.count == HANDLES_MAX then
     self.caches, self.replicas, self.values, self.count = {}, {}, {}, 0

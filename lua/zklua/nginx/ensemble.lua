@@ -45,9 +45,9 @@ local Waiting = { __tostring = function(client)
   return ("client of %s, not used yet"):format(client.ensemble.name)
 end }
 
--- What is left of older sessions has nothing to clean up here.
 Waiting.connects_on_use = true -- so base/ignored.lua does not ask for its connection
 
+-- What is left of older sessions has nothing to clean up here.
 function Waiting.is_closed(client)
   return not client.ensemble.last or client.ensemble.last.closed
 end

@@ -19,8 +19,6 @@ local wrong = require "zklua.base.wrong"
 
 local BLOCK = 1000
 
-local WAIT = { wait = "seconds", timeout = "seconds", deadline = "seconds" }
-
 local Ids = {}
 Ids.__index = Ids
 
@@ -89,7 +87,7 @@ end
 function Ids:next(options)
   if self._next <= self._last then
     if type(options) == "table" then
-      ignored.options(self, "ids:next", options, WAIT)
+      ignored.options(self, "ids:next", options, check.WAIT)
     end
     return take(self)
   end
