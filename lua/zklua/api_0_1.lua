@@ -633,6 +633,10 @@ for _, name in ipairs({ "put", "put_all" }) do
   end
 end
 
+---@param proxy zklua.Proxy
+---@param queue zklua.Queue
+---@param options any
+---@return function
 function Queue.items(proxy, queue, options)
   local next_item = queue:items(options)
   return function()

@@ -33,13 +33,13 @@ end
 ---@param key string
 ---@param message string
 function ignored.warn_once(owner, key, message)
-  local runtime, connection = find_log(owner)
+  local runtime, connection = find_log(owner) ---@type zklua.Runtime|nil, any
   local warned = runtime and runtime.warned
   if not warned or warned.keys[key] or warned.count > WARNINGS_MAX then
     return
   end
   warned.keys[key], warned.count = true, warned.count + 1
-  local log = connection or runtime
+  local log = assert(connection or runtime)
   log:log("warning", warned.count <= WARNINGS_MAX and message
     or ("%d warnings about arguments and options were logged; further ones are not"):format(WARNINGS_MAX))
 end

@@ -126,6 +126,7 @@ end
 ---@param self table
 ---@param service string
 ---@param options resty.zklua.BalanceOptions|nil
+---@param surplus any  only reported
 ---@return zklua.Instance|nil
 function M.balance(self, service, options, surplus)
   check_call(self, "balance", "balancer")
@@ -187,6 +188,7 @@ end
 --- The method `report` of a registry. It reads nginx's variables, because an internal redirect clears ngx.ctx. Only
 --- ngx.ctx, however, tells two services with one address apart.
 ---@param self table
+---@param surplus any  only reported
 function M.report(self, surplus)
   check_call(self, "report", "log")
   if surplus then

@@ -115,7 +115,7 @@ function Permits:supply(deadline, watch)
     return nil, message, code
   end
   supply.free, supply.has_folder = number - listing:count(), survey.has_folder(listing)
-  sizes.compare(self, number, listing, deadline)
+  sizes.compare(self, number, stored ~= nil, listing, deadline)
   local others = {}
   if supply.free < self.count then
     others, message, code = survey.not_permits(self._held, listing, deadline)

@@ -39,18 +39,20 @@ end
 --- Warns if a holder has another number. One that has read it from the node is not to blame for a later change there.
 ---@param permits zklua.Permits
 ---@param number integer
+---@param is_stored boolean  as for `mark`
 ---@param listing zklua.core.Listing  of the permits that are held
 ---@param deadline number
-function sizes.compare(permits, number, listing, deadline)
+function sizes.compare(permits, number, is_stored, listing, deadline)
   local has_stored = false
   for _, name in ipairs((listing:lowest(EXAMINED, { containing = TAG, lacking = tagged(number) }))) do
     local digits, source = name:gsub("%-lease%-", ""):match(TAG .. "(%x%x%x%x%x)([01])" .. ("%d"):rep(10) .. "$")
     if source == GIVEN then
-      return sizes.warn(permits, number, ("a holder's is %d"):format(tonumber(digits, 16)))
+      sizes.warn(permits, number, ("a holder's is %d"):format(tonumber(digits, 16)))
+      return
     end
     has_stored = has_stored or source == STORED
   end
-  local data = has_stored and permits._number and permits.client:get(permits.path, { deadline = deadline })
+  local data = has_stored and not is_stored and permits.client:get(permits.path, { deadline = deadline })
   local stored = data and layouts.number(data)
   if stored and stored ~= number then
     sizes.warn(permits, number, ("a holder uses the %d that the node stores"):format(stored))
