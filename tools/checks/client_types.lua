@@ -67,6 +67,7 @@ function Client:read_children(parent, names, options, describe) end
 
 --- runtime.lua
 ---@class zklua.Runtime
+---@field warned { keys: table<string, true>, count: integer }
 ---@field cancel_tasks fun(self: zklua.Runtime, message: string): zklua.Task[]
 ---@field scheduler zklua.Scheduler
 ---@field servers string|nil
