@@ -25,8 +25,8 @@
 ---   groups, elections and service discovery return a stream of states from `changes()`.
 --- * **Invalid arguments** and other programming errors raise an error at the caller's line. Examples are a wrong type,
 ---   a malformed path, an unknown option, waiting where the Lua host cannot wait, and using a client after closing it.
----   Tasks other than the one that closed the client get CLOSED instead. `c:group`, `c:tasks`, `c:gate` and
----   `c:multilock` only log a warning for invalid options, and ignore a stat or a non-table value in their place.
+---   Tasks other than the one that closed the client get CLOSED instead. An argument or option that an earlier release
+---   accepted without effect logs a warning, once for each line. A further result of a call, such as a stat, does not.
 --- * **Time.** Durations are in seconds and may be fractional. Timestamps (`since`, `time`, `start`) are seconds since
 ---   1970 on the server's clock: format them with `os.date("%T", math.floor(since))`. Only a stat uses milliseconds, as
 ---   ZooKeeper does.
@@ -2229,7 +2229,8 @@ function WriteHeld:downgrade() end
 --- ```
 ---
 --- Guarantees and failure handling are those of `c:lock`. A request for several permits gets all of them or waits, and
---- later requests wait behind it. Reducing the number of permits does not take any from their holders.
+--- later requests wait behind it. Reducing the number of permits does not take any from their holders. A client
+--- logs a warning if a holder of 0.6 or later, or kazoo, uses another number, or if more than `permits` are held.
 ---
 --- Of N simultaneous requests for P free permits, the smaller number succeeds, even with `try` or a `wait` below 1 s.
 --- Such a request can therefore take longer than `wait`. It fails with BUSY at once if too few permits are free for

@@ -1,5 +1,6 @@
 --- Items of a queue that were put aside, `PATH-failed/NAME` with a child `reason`, for a person to
 --- look at and to give back.
+local colon = require "zklua.base.colon"
 local exhausted = require "zklua.contender.exhausted"
 local items = require "zklua.recipes.queue.items"
 local retry = require "zklua.contender.retry"
@@ -113,5 +114,7 @@ end
 function FailedItem:__tostring()
   return ("failed item %s: %s"):format(self._path, readable.words(tostring(self.reason)))
 end
+
+colon(FailedItem, "failed_item")
 
 return aside
