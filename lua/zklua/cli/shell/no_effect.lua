@@ -35,6 +35,9 @@ local function is_among(words, names)
 end
 
 -- Returns what the command line has, in the order of the declarations.
+---@param verb table
+---@param args table
+---@param defaults string[]
 ---@return zklua.shell.Given[]
 local function given_of(verb, args, defaults)
   local list = {}
@@ -61,6 +64,8 @@ end
 
 -- Returns why something given has no effect: as the end of a warning, and as the end of an error message.
 ---@param given zklua.shell.Given
+---@param args table
+---@param sh zklua.Shell
 ---@return string|nil warning, string|nil problem
 local function reason_of(given, args, sh)
   local declared = given.declared

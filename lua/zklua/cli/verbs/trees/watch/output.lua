@@ -116,7 +116,7 @@ end
 ---@param target zklua.watch.Target
 ---@return true|nil, string|nil message, string|nil code
 local function keep_file(sh, args, client, command, target)
-  local runtime = sh.runtime
+  local runtime = client.runtime
   local self = setmetatable({
     sh = sh, client = client, path = sh:path(args.path), target = target, changed = runtime:event(),
     needs_initial_run = args.initial,
