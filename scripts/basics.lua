@@ -1,4 +1,4 @@
--- ZooKeeper's data model: a tree of small nodes (znodes) that all clients share.
+-- ZooKeeper's data model: a tree of small nodes that all clients share.
 --
 -- Run `tools/run scripts/basics.lua` in two terminals. Each prints the other's changes to /demo/basics as
 -- they happen. Change a node yourself from a third terminal:
