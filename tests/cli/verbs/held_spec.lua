@@ -104,6 +104,62 @@ describe("verbs for what is held", function()
     assert.equal("/work tasks\n waiting crawl-0000000000\n", run("tasks -l"))
   end)
 
+  -- "/jobs 2 1 0 0" for each record: ready, running, delayed and dead.
+  local function counts(line)
+    local found = {}
+    desk:run(line)
+    for text in desk.out:gmatch("[^\n]+") do
+      local one = json.decode(text)
+      found[#found + 1] = ("%s %d %d %d %d"):format(one.path, one.ready, one.running, one.delayed, one.dead)
+    end
+    return table.concat(found, ", ")
+  end
+
+  for _, dialect in ipairs({ "apache", "curator", "kazoo", "kazoo-locking", { prefix = "item-" } }) do
+    it("count the items of a queue by state, in the dialect " .. (dialect.prefix or dialect), function()
+      local queue, delayed = client:queue("/jobs", { dialect = dialect }), 0
+      for i = 1, 150 do
+        assert(queue:put("x", { priority = i % 3 * 200 + 7 }))
+      end
+      assert(assert(queue:take()):fail("bad"))
+      assert(queue:take())
+      if not tostring(dialect):find("^kazoo") then
+        assert(queue:put_all({ "a", "b" }, { delay = 86400 }))
+        delayed = 2
+      end
+      local expected = ("/jobs 148 1 %d 1"):format(delayed)
+      assert.equal(expected, counts("queues --json /jobs"))
+      assert.equal(expected, counts("queues --json"):match("^[^,]*"))
+    end)
+  end
+
+  it("count an item in backoff as delayed, and list a queue that has only dead letters in JSON", function()
+    local queue = client:queue("/jobs")
+    assert(queue:put("x"))
+    assert(assert(queue:take()):retry({ delay = 3600 }))
+    assert.equal("/jobs 0 0 1 0", counts("queues --json"))
+    queue = client:queue("/mail")
+    assert(queue:put("x"))
+    assert(assert(queue:take()):fail("bad"))
+    assert(client:queue("/mail/inner"):put("x"))
+    assert.equal("/mail 0 0 0 1, /mail/inner 1 0 0 0", counts("queues --json /mail"))
+    assert(client:delete("/mail", { recursive = true }))
+    assert.equal("/mail 0 0 0 1", counts("queues --json /mail"))
+    assert.equal("/jobs 0 0 1 0, /mail 0 0 0 1, /mail-failed 0 0 0 0", counts("queues --json"))
+    assert.matches("^/jobs 1 item [^\n]*\n/mail%-failed 1 item [^\n]*\n$", run("queues"))
+  end)
+
+  it("count a queue that is too large to inspect #once", function()
+    local queue, batch = client:queue("/jobs"), {}
+    for i = 1, 1000 do
+      batch[i] = ""
+    end
+    for i = 1, 101 do
+      assert(queue:put_all(batch, { delay = i == 1 and 86400 or nil }))
+    end
+    assert.equal("/jobs 100000 0 1000 0", counts("queues --json /jobs"))
+  end)
+
   it("go on with -w until they are ended", function()
     assert(connect("ann"):lock("/x"):acquire())
     local task = zk.spawn(function() return desk.shell:run({ "locks", "-w" }) end)

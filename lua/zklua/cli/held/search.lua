@@ -4,6 +4,7 @@ local connect_string = require "zklua.session.connect_string"
 local denials = require "zklua.cli.trees.denied"
 local ephemerals = require "zklua.cli.held.ephemerals"
 local places = require "zklua.cli.held.places"
+local sorted_keys = require "zklua.base.sorted_keys"
 local walks = require "zklua.cli.trees.walk"
 local when = require "zklua.cli.display.when"
 local words = require "zklua.cli.admin.words"
@@ -28,7 +29,7 @@ local STOPPED = "LIMIT: the result is incomplete: only the first %s nodes were s
 ---@field advice string|nil   why `dump` could not be used
 
 -- Adds the nodes below a path, or only the nearest, as Walk:visit does.
-local function walk(search, client, path, found, is_near)
+local function walk(search, client, path, found, owner, is_near)
   local function choose(parent, names)
     names = found:choose(parent, names)
     return is_near and #names > FEW and { unpack(names, 1, FEW) } or names
@@ -38,6 +39,7 @@ local function walk(search, client, path, found, is_near)
     if node.depth > 0 then -- the first node would lead to its parent, which is outside the search
       search.ephemerals[node.path] = node.ephemeral_owner
       found:add(node.path, node.ephemeral_owner ~= nil)
+      search.paths[#search.paths + 1] = owner and owner(node) or nil
     end
   end)
 end
@@ -59,24 +61,31 @@ end
 ---@param path string
 ---@param kinds table<string, boolean>
 ---@param is_quiet boolean|nil  such things can be there without an ephemeral node
+---@param owner (fun(node: zklua.trees.Node): string|nil)|nil  returns a further path for a node of the walk
 ---@return zklua.held.Search|nil, string|nil message, string|nil code
-function M.find(client, path, kinds, is_quiet)
+function M.find(client, path, kinds, is_quiet, owner)
   local found = places.new(client, kinds)
   local nodes, refusal, why = ephemerals.below(client, path)
-  local search = { ephemerals = nodes or {}, denied = denials.new(),
+  local search = { ephemerals = nodes or {}, denied = denials.new(), paths = {},
     advice = not nodes and M.advice(client, refusal, why) or nil }
   found:add_all(search.ephemerals)
   if not nodes or is_quiet then
-    local ok, stopped, code = walk(search, client, path, found)
+    local ok, stopped, code = walk(search, client, path, found, owner)
     if ok and stopped then -- one large tree must not hide all that come behind it
       search.stopped = STOPPED:format(when.count(NODES_MAX), stopped)
-      ok, stopped, code = walk(search, client, path, found, true)
+      ok, stopped, code = walk(search, client, path, found, owner, true)
     end
     if not ok then
       return nil, stopped, code
     end
   end
-  search.paths = found:take()
+  local all = {}
+  for _, list in ipairs({ search.paths, found:take() }) do
+    for _, one in ipairs(list) do
+      all[one] = true
+    end
+  end
+  search.paths = sorted_keys(all)
   return search
 end
 

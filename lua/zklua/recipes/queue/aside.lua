@@ -28,19 +28,28 @@ function aside.rename(item)
   item._aside = item._aside .. "-" .. uuid(true)
 end
 
--- The path of a new item of the same priority, which the server completes. Behind its name there may be
--- a unique part, see `aside.rename`.
-local function way_back(place, name)
+--- Returns a dead letter's name without the unique part that `aside.rename` may have appended.
+---@param name string
+---@return string
+function aside.item_name(name)
   local id = "%-" .. ("%x"):rep(8) .. ("%-" .. ("%x"):rep(4)):rep(3) .. "%-" .. ("%x"):rep(12) .. "$"
-  return paths.child(place.items, items.split(place.layout, (name:gsub(id, ""))) or items.name(place.layout))
+  return (name:gsub(id, ""))
+end
+
+-- The path of a new item of the same priority, which the server completes.
+local function way_back(place, name)
+  return paths.child(place.items, items.split(place.layout, aside.item_name(name)) or items.name(place.layout))
 end
 
 --- What was put aside of a queue, in order; {} when nothing ever was.
 ---@param place zklua.QueuePlace
+---@param names string[]|nil  read only these children; those that are missing are left out
 ---@return zklua.FailedItem[]|nil, string|nil message, string|nil code
-function aside.list(client, place, deadline)
-  local path, limit, reasons = place.failed, { deadline = deadline }, {}
-  local names, message, code = client:names_below(path, limit)
+function aside.list(client, place, deadline, names)
+  local path, limit, reasons, message, code = place.failed, { deadline = deadline }, {}, nil, nil
+  if not names then
+    names, message, code = client:names_below(path, limit)
+  end
   if not names then
     return nil, message, code
   end

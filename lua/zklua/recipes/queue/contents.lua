@@ -45,6 +45,43 @@ function contents.size(place, state, deadline)
   return ({ ready = ready, leased = leased, delayed = found.total - leased - ready })[state] or found.total
 end
 
+--- Counts the items by state, from their names alone. Unlike `size`, it never writes: the caller supplies the time.
+---@param place zklua.QueuePlace
+---@param now number  milliseconds since 1970
+---@param deadline number
+---@return { ready: integer, leased: integer, delayed: integer, next_due: number? }|nil, string|nil, string|nil
+function contents.count(place, now, deadline)
+  local lists, message, code = reading.list(place, { deadline = deadline })
+  local listing = lists and lists.items.listing
+  if not (lists and listing) then
+    return lists and { ready = 0, leased = 0, delayed = 0 }, message, code
+  end
+  local stems, has_times = listing:item_stems()
+  local irregular, due, _, next_due = listing:first_items(has_times and ALL or 0, items.rank(place.layout, stems), now)
+  local regular = listing:count() - #irregular
+  local ready = has_times and #due or regular
+  local counts = { ready = ready, leased = 0, delayed = regular - ready, next_due = next_due }
+  local function add(item, amount)
+    local state = item.due and item.due > now and "delayed" or "ready"
+    counts[state] = counts[state] + amount
+    return state
+  end
+  for _, name in ipairs(irregular) do
+    local item = items.read(place.layout, name)
+    if item and add(item, 1) == "delayed" then
+      counts.next_due = math.min(counts.next_due or math.huge, item.due)
+    end
+  end
+  for _, name in ipairs(reading.claims(lists.claims)) do
+    local item = items.read(place.layout, name)
+    if item and listing:contains(name) then
+      add(item, -1)
+      counts.leased = counts.leased + 1
+    end
+  end
+  return counts
+end
+
 -- Returns what `take` would get from the first `count` of `found`; false if that depends on later items. `take` skips
 -- a node that cannot be parsed, and requeues the items of a batch behind the others of their priority.
 ---@param place zklua.QueuePlace

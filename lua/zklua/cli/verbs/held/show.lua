@@ -63,7 +63,7 @@ end
 
 -- Emits all that is below a path: true, or nil, message, CODE.
 local function show_below(self, path)
-  local found, message, code = search.find(self.client, path, self.kinds, self.is_quiet)
+  local found, message, code = search.find(self.client, path, self.kinds, self.is_quiet, self.owner)
   if not found then
     return nil, message, code
   end
@@ -136,11 +136,11 @@ local function say_nothing(self, path, things)
 end
 
 -- What is at each of the paths that were given, or else below it.
-local function show(sh, name, look)
+local function show(sh, name, look, owner)
   local list = sh.args.path
   return sh:each(list[1] and list or { "." }, function(client, path)
     local self = { sh = sh, client = client, name = name, kinds = kinds.OF[name], is_quiet = kinds.QUIET[name],
-      look = look, addresses = nil, count = 0, denied = denials.new(), limit = nil, advice = nil }
+      look = look, owner = owner, addresses = nil, count = 0, denied = denials.new(), limit = nil, advice = nil }
     local things, ok, message, code
     if list[1] and path ~= "/" then
       things, message, code = look(client, path)
@@ -153,7 +153,9 @@ local function show(sh, name, look)
       local mine = kinds.choose(things, self.kinds, { [path] = false })
       if is_at(mine, path) then
         emit(self, mine)
-        return conclude(self)
+        if not things.search_below then
+          return conclude(self)
+        end
       elseif name == "locks" and not api.before(client.runtime, "0.5") then
         emit(self, named_elections(sh, path, things))
       end
@@ -171,17 +173,18 @@ end
 --- `run` of a verb.
 ---@param name string
 ---@param look function|nil  what look.lua does, for a verb that knows more
-function M.run(name, look)
+---@param owner function|nil  see search.find
+function M.run(name, look, owner)
   look = look or look_at
   return function(sh, args)
     if removal.is_wanted(args) then
       return removal.run(sh, args)
     elseif args.watch then
       return view.run(sh, function(here)
-        return show(here, name, look)
+        return show(here, name, look, owner)
       end)
     end
-    return show(sh, name, look)
+    return show(sh, name, look, owner)
   end
 end
 

@@ -1,0 +1,255 @@
+--- Adds the counts of ready, running, delayed and dead items to the queues that `c:inspect` finds, and finds those that
+--- it cannot: a queue with only dead letters, with a custom prefix, or with too many items.
+---
+--- It lists names and reads no item. Due times are compared with this host's clock, because reading the server's
+--- clock is a write.
+local aside = require "zklua.recipes.queue.aside"
+local contents = require "zklua.recipes.queue.contents"
+local core = require "zklua.core"
+local items = require "zklua.recipes.queue.items"
+local paths = require "zklua.base.path"
+local uv = require "luv"
+
+local LISTED_MAX = 1000000 -- children; the names of more may exceed the limit of a reply
+local SAMPLE = 20 -- children that show what a parent holds
+local DIALECTS = { "apache", "curator", "kazoo" }
+local IS_DIALECT = { apache = true, curator = true, kazoo = true }
+local INACCESSIBLE = { NONODE = true, NOAUTH = true }
+
+local M = {}
+
+---@return number  milliseconds since 1970
+local function now()
+  local seconds, microseconds = uv.gettimeofday()
+  return seconds * 1000 + microseconds / 1000
+end
+
+-- Returns the dialect in which an item or a dead letter has this name; nil if the name has no sequence number.
+---@param name string
+---@return zklua.QueueDialect|nil
+local function dialect_of(name)
+  name = aside.item_name(name)
+  for _, dialect in ipairs(DIALECTS) do
+    if items.read(items.place("", dialect).layout, name) then
+      return dialect
+    end
+  end
+  local stem = core.split_sequence(name)
+  local prefix = stem and stem:gsub("^|%x+|", "")
+  return prefix and { prefix = prefix:match("^(.+)%-0%d%d$") or prefix:match("^(.+)[1-9]%d%d$") or prefix }
+end
+
+-- kazoo's two queues name their items alike; only the locking one has the child `entries`.
+---@return zklua.QueuePlace|nil, string|nil message, string|nil code
+local function place_in(client, path, dialect)
+  if dialect == "kazoo" then
+    local stat, message, code = client:exists(items.place(path, "kazoo-locking").items)
+    if stat == nil then
+      return nil, message, code
+    end
+    dialect = stat and "kazoo-locking" or dialect
+  end
+  local place = items.place(path, dialect)
+  place.client, place.on_added = client, function() end
+  return place
+end
+
+--- Returns the nodes of the queue at `path`, in the dialect of the item or dead letter `name`.
+---@param client zklua.Client
+---@param path string
+---@param name string
+---@return zklua.QueuePlace|nil, string|nil message, string|nil code
+function M.place(client, path, name)
+  return place_in(client, path, dialect_of(name))
+end
+
+-- Returns the children with the lowest numbers, then those without one, and the parent's stat; false if it is missing.
+---@return string[]|false|nil names, any stat_or_message, string|nil code
+local function sample(client, path)
+  local stat, message, code = client:exists(path)
+  if not stat or stat.children_count == 0 or stat.children_count > LISTED_MAX then
+    return stat and {}, stat or message, code
+  end
+  local listing
+  listing, message, code = client:listing(path, { deadline = client:deadline() })
+  if not listing then
+    return nil, message, code
+  end
+  local names = listing:lowest(SAMPLE)
+  for position = 1, #names < SAMPLE and math.min(listing:count(), 2 * SAMPLE) or 0 do
+    local name = listing:name(position)
+    names[#names + 1] = #names < SAMPLE and not core.split_sequence(name) and name or nil
+  end
+  return names, stat
+end
+
+---@class zklua.held.DeadLetters
+---@field names string[]  of the first ones
+---@field count integer
+---@field version string|nil  changes whenever one is added or removed; nil if there are none
+
+--- Finds the dead letters of the queue at `path`. The name PATH-failed does not identify them, because any queue may
+--- have that name; only a dead letter has a child `reason`.
+---@param client zklua.Client
+---@param path string
+---@return zklua.held.DeadLetters|nil, string|nil message, string|nil code
+function M.dead_letters(client, path)
+  local parent, dead = path .. "-failed", { names = {}, count = 0 }
+  local names, stat, code = sample(client, parent)
+  if not names then
+    return (names == false or code == "NONODE") and dead or nil, stat, code
+  end
+  local reads = {}
+  for i, name in ipairs(names) do
+    reads[i] = { "children", paths.child(parent, name) }
+  end
+  local results, message
+  results, message, code = client:read_parts(reads, { deadline = client:deadline() })
+  if not results then
+    return nil, message, code
+  end
+  for i, result in ipairs(results) do
+    local is_letter = result.code == "NOAUTH" or result.children and result.children[1] == "reason"
+    dead.names[#dead.names + 1] = is_letter and names[i] or nil
+  end
+  if dead.names[1] or stat.children_count > LISTED_MAX then
+    dead.count = math.max(#dead.names, stat.children_count - #names + #dead.names)
+    dead.version = core.format_zxid(stat.pzxid)
+  end
+  return dead
+end
+
+--- For a search: returns the path of the queue that a node beside it suggests, or nil.
+---@param node zklua.trees.Node
+---@return string|nil
+function M.owner(node)
+  local path = node.children_count > 0 and node.path:match("^(.*[^/])%-failed$")
+    or node.path:match("^(.*[^/])%-claims$")
+  return path and not paths.problem(path) and path or nil
+end
+
+-- Returns the dialect of a queue that `c:inspect` has not recognised; false if there is none at `path`.
+---@return zklua.QueueDialect|false|nil, string|nil message, string|nil code
+local function infer(client, path, dead, is_crowd)
+  if dead.names[1] then
+    return dialect_of(dead.names[1]) or "apache"
+  end
+  local claims, message, code = client:exists(path .. "-claims")
+  if not (claims or is_crowd) then
+    return claims, message, code
+  end
+  local names = sample(client, path) -- a failure only leaves the node unrecognised
+  local dialect = names and names[1] and dialect_of(names[1])
+  return (claims or IS_DIALECT[dialect]) and dialect or false
+end
+
+-- Sets the counts of a finding, and returns the next due time, or false.
+---@return number|false|nil, string|nil message, string|nil code
+local function count(client, thing, dialect)
+  if not dialect then -- another program's layout, which has no delays
+    thing.ready, thing.running, thing.delayed = #thing.waiting + thing.unread, #thing.holders, 0
+    return false
+  elseif thing.unread > LISTED_MAX then
+    return false
+  end
+  local place, message, code = place_in(client, thing.path, dialect)
+  local counts
+  if place then
+    counts, message, code = contents.count(place, now(), client:deadline())
+  end
+  if not counts then
+    return nil, message, code
+  end
+  thing.ready, thing.running, thing.delayed = counts.ready, counts.leased, counts.delayed
+  return counts.next_due or false
+end
+
+-- If a finding is the list of another queue's dead letters, marks it; its items count for that queue only.
+---@return zklua.held.DeadLetters|false|nil, string|nil message, string|nil code
+local function mark_dead_letters(client, thing)
+  local queue = thing.path:match("^(.*[^/])%-failed$")
+  if not queue or paths.problem(queue) then
+    return false
+  end
+  local dead, message, code = M.dead_letters(client, queue)
+  if dead and dead.count > 0 then
+    thing.dead_letters_of, thing.ready, thing.running, thing.delayed, thing.dead = queue, 0, 0, 0, 0
+    return dead
+  end
+  return dead and false, message, code
+end
+
+--- Completes the result of look.lua, which are the last three arguments. A count that an ACL hides is left out.
+--- The list gets the fields `next_due`, `dead_version`, and `search_below` if the queue at `path` was only inferred.
+---@param client zklua.Client
+---@param path string
+---@param things table[]|nil
+---@return zklua.Finding[]|nil, string|nil message, string|nil code
+function M.complete(client, path, things, message, code)
+  if path == "/" or not things and code ~= "NONODE" then
+    return things, message, code
+  end
+  local dead, why, reason = M.dead_letters(client, path)
+  if not dead and not INACCESSIBLE[reason] then
+    return nil, why, reason
+  end
+  local all, dialects, crowd = things or {}, {}, nil
+  for _, thing in ipairs(all) do
+    if thing.kind == "queue" then
+      dialects[thing] = IS_DIALECT[thing.by] and thing.by or false
+    end
+    crowd = thing.kind == "unknown" and thing or crowd
+  end
+  if not next(dialects) then
+    local dialect
+    dialect, why, reason = infer(client, path, dead or { names = {} }, crowd ~= nil)
+    if dialect == nil and not INACCESSIBLE[reason] then
+      return nil, why, reason
+    elseif not dialect then
+      return things, message, code
+    elseif not crowd then
+      all[#all + 1] = { kind = "queue", path = path, by = IS_DIALECT[dialect] and dialect or nil, holders = {},
+        waiting = {}, unread = 0 }
+      all.search_below = things ~= nil
+    end
+    dialects[crowd or all[#all]] = dialect
+  end
+  local dead_count = dead and dead.count
+  all.dead_version = dead and dead.version
+  for _, thing in ipairs(all) do
+    if dialects[thing] ~= nil then
+      local letters, due
+      letters, why, reason = mark_dead_letters(client, thing)
+      if letters == false then
+        due, why, reason = count(client, thing, dialects[thing])
+        thing.dead, dead_count = dead_count, dead and 0 -- of two dialects at one path, the first has them
+      end
+      if not letters and due == nil and not INACCESSIBLE[reason] then
+        return nil, why, reason
+      end
+      all.dead_version = letters and letters.version or all.dead_version
+      all.next_due = due and math.min(due, all.next_due or due) or all.next_due
+    end
+  end
+  return all
+end
+
+--- Whether an item that was delayed when `complete` returned these findings is due now.
+---@param things table
+---@return boolean
+function M.has_come_due(things)
+  return things.next_due ~= nil and things.next_due <= now()
+end
+
+--- Gives each waiting item with a due time the fields `due`, in seconds since 1970, and `delayed`.
+---@param thing zklua.Finding
+function M.mark_delayed(thing)
+  local layout = IS_DIALECT[thing.by] and items.place("", thing.by).layout
+  for _, one in ipairs(layout and thing.waiting or {} --[[@as table[] ]]) do
+    local due = (items.read(layout, paths.name(one.path)) or {}).due
+    rawset(one, "due", due and due / 1000)
+    rawset(one, "delayed", due and due > now() or nil)
+  end
+end
+
+return M
