@@ -108,6 +108,26 @@ describe("the verbs of a page #once", function()
     assert.same({ "zookeeper" }, visitor:run({ "ll" })[1].children)
   end)
 
+  it("are only the reading forms of queue and once, however these are spelled", function()
+    for _, words in ipairs({
+      { "queue", "failed", "/q" }, { "queue", "--dialect", "kazoo", "failed", "/q" }, { "once", "/job", "-s" },
+      { "once", "--status", "/job" }, { "every", "-n", "1", "1s", "queue", "failed", "/q" },
+    }) do
+      local _, lines = visitor:run(words)
+      assert.equal(0, lines[#lines].status, table.concat(words, " "))
+    end
+    for _, words in ipairs({
+      { "queue", "take", "/failed" }, { "queue", "put", "/q", "failed" }, { "queue", "--id", "failed", "take", "/q" },
+      { "queue", "discard", "--all", "/q" }, { "queue", "failed", "/q", "--", "touch", folder .. "/made" },
+      { "once", "/job" }, { "once", "/job", "--", "touch", "--status" },
+      { "once", "--status", "/job", "--", "touch", folder .. "/made" },
+      { "once", "--status", "--started-file", folder .. "/made", "/job" },
+    }) do
+      refused(words)
+    end
+    assert.is_nil(uv.fs_stat(folder .. "/made"))
+  end)
+
   it("stay with the page's servers", function()
     refused({ "cp", "/zookeeper", "local:" .. folder .. "/x/copy" })
     refused({ "diff", "/", "127.0.0.1:2181/" })

@@ -24,8 +24,14 @@ M.ALLOWED = set_of [[
   status top expire config version help complete
 ]]
 
+-- Commands that are allowed only in the forms that read, and so neither wait nor run a program.
+local READING_FORMS = { queue = "`queue failed`", once = "`once --status` and `once --list`" }
+for name in pairs(READING_FORMS) do
+  M.ALLOWED[name] = true
+end
+
 M.TERMINAL = set_of [[
-  lock semaphore elect once member register queue
+  lock semaphore elect member register
   dump load edit doctor preflight
   addauth addWatch removewatches reconfig
   connect close redo printwatches quit page
@@ -81,6 +87,8 @@ function M.new(page, own)
   return function(name, verb, args)
     if own[name] then
       return ("%s is defined in rc.lua, and the web UI does not run Lua; run it in a terminal"):format(name), "USAGE"
+    elseif READING_FORMS[name] and (args.command or verbs.writes(verb, args)) then
+      return ("the web UI runs only %s; run other forms of %s in a terminal"):format(READING_FORMS[name], name), "USAGE"
     elseif not M.ALLOWED[name] or args.command then
       return ("%s is not available in the web UI, which accesses only its own servers and their nodes; run it in a "
         .. "terminal"):format(name), "USAGE"
