@@ -13,9 +13,11 @@ export function fold(cells, more) {
 
   function show() {
     if (!below.hidden) {
-      const at = [...place.querySelectorAll("a, button")].indexOf(document.activeElement);
+      const focused = document.activeElement, at = [...place.querySelectorAll("a, button")].indexOf(focused);
       fill(place, more());
-      if (at >= 0) {
+      if (place.contains(focused)) {
+        focused.focus({ preventScroll: true });
+      } else if (at >= 0) {
         place.querySelectorAll("a, button")[at]?.focus(); // who goes there by keys goes on from there
       }
     }

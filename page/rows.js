@@ -6,7 +6,8 @@ const GONE = 20; // seconds that a row stays after its thing has gone
 
 /**
  * Keeps the children of `parent` as one { element, update(item), gone() } for each item, which make(item) gives; `gone` is
- * optional. Returns show(items): each item has a `key`, or key(item) tells it.
+ * optional. Returns show(items): each item has a `key`, or key(item) tells it. With show(items, compare), rows move
+ * into that order.
  */
 export function rows(parent, make, key) {
   const known = new Map(); // key -> row
@@ -46,10 +47,22 @@ export function rows(parent, make, key) {
     row.update(item);
   }
 
-  return function (items) {
+  function arrange(elements) { // a row that is moved loses the focus, so only misplaced ones are
+    elements.reduceRight((next, element) => {
+      if (next && element.nextSibling !== next) {
+        next.before(element);
+      }
+      return element;
+    }, null);
+  }
+
+  return function (items, compare) {
     const here = new Set(items.map(key));
     items.forEach((item) => come(key(item), item));
     known.forEach((row, name) => here.has(name) || part(name, row));
+    if (compare) {
+      arrange([...items].sort(compare).map((item) => known.get(key(item)).element));
+    }
     is_first = false;
   };
 }

@@ -31,6 +31,15 @@ export async function get(address, options) {
   return (await ask(address, options)).json();
 }
 
+function posting(body, signal) {
+  return { method: "POST", signal, headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
+}
+
+/** Sends JSON to an address below api/, and returns the JSON of the response. */
+export function post(address, body) {
+  return get(address, posting(body));
+}
+
 async function* lines(body) {
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
@@ -54,10 +63,7 @@ async function* lines(body) {
  */
 export async function run(words, { onrecord, onnote, onprogress, onend, signal, ...options } = {}) {
   const records = [];
-  const answer = await ask("run", {
-    method: "POST", signal, headers: { "Content-Type": "application/json" },
-    body: JSON.stringify({ words, as: "records", ...options }),
-  });
+  const answer = await ask("run", posting({ words, as: "records", ...options }, signal));
   try {
     for await (const line of lines(answer.body)) {
       if (line.end) {

@@ -6,13 +6,14 @@ import { filter, follow } from "../filter.js";
 import { fold } from "../fold.js";
 import { rows } from "../rows.js";
 import { many, path } from "../values.js";
+import { details } from "./held/details.js";
 import { PARTS, told } from "./held/kinds.js";
-import { everybody } from "./held/people.js";
 
 /** A thing's line, and below it all who are there when somebody folds it out. */
 function line(part, page) {
   const name = h("th", { scope: "row" }), who = h("td"), time = h("td", { class: "time" }), rest = h("td", { class: "number" });
-  const { element, button, show } = fold([name, who, time, rest], () => everybody(thing, told(thing).roles || part.roles, page));
+  const more = details(page);
+  const { element, button, show } = fold([name, who, time, rest], () => more(thing, part.roles));
   let thing, before;
 
   return {
@@ -43,28 +44,36 @@ function line(part, page) {
       fill(time);
       fill(rest);
       element.classList.remove("wanted", "bad");
+      if (thing.kind === "queue") { // its last dead letter may have been handled elsewhere
+        thing = { ...thing, holders: [], waiting: [], dead_version: undefined };
+        show();
+      }
     },
   };
+}
+
+function failed_first(a, b) {
+  return b.exhausted - a.exhausted || b.failed - a.failed;
 }
 
 /** A part of the view: a heading and a table, which is made when there is something for it. */
 function part_of(root, part, page) {
   const id = `part-${part.title.toLowerCase()}`;
   const number = h("small"), title = h("h2", { id }, part.title, " ", number);
-  const heads = [title, part.heads[0], part.title === "Queues" ? "oldest" : "age", part.heads[1]];
-  const table = h("table", { class: "stack", "aria-labelledby": id }, h("thead", null, h("tr", null,
+  const heads = [title, part.heads[0], part.time || "age", part.heads[1]];
+  const table = h("table", { class: `stack ${id}`, "aria-labelledby": id }, h("thead", null, h("tr", null,
     heads.map((name, i) => h("th", { scope: "col", class: ["what", "who", "time", "number"][i] }, name)))));
   root.append(h("section", null, table));
   const show = rows(table, () => line(part, page), (thing) => `${thing.kind} ${thing.path}`);
   return function (things) {
     fill(number, things.length || "");
-    show(things);
+    show(things, part.title === "Jobs" ? failed_first : null);
   };
 }
 
 function nothing(page) {
   return h("div", { class: "empty" }, h("h2", null, "No recipes in use"),
-    h("p", null, "This view lists the locks, elections, queues, tasks, services and members of zklua, Curator, kazoo, "
+    h("p", null, "This view lists the locks, elections, queues, jobs, tasks, services and members of zklua, Curator, kazoo, "
       + "Kafka and other clients, with their holders and waiters. To try it, hold a lock for a minute:"),
     command(page, "lock", "/locks/nightly", "--", "sleep", "60"));
 }

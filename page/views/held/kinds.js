@@ -1,12 +1,16 @@
 // What a line says about a thing, for each kind that `c:inspect` tells; and in which part of the view it stands.
+import { h } from "../../dom.js";
 import { count, many, path } from "../../values.js";
 import { labels } from "./people.js";
 
-/** Title, kinds, and what to call who has such a thing and who waits for it. */
+const REASON_MAX = 80; // characters in a row of the table
+
+/** Title, kinds, and what to call who has such a thing and who waits for it; `time` is not always "age". */
 export const PARTS = [
   { title: "Locks", kinds: ["lock", "rwlock", "semaphore"], heads: ["holder", "waiters"], roles: ["holder", "waiter"] },
   { title: "Elections", kinds: ["election"], heads: ["leader", "candidates"], roles: ["leader", "candidate"] },
-  { title: "Queues", kinds: ["queue"], heads: ["consumers", "items"], roles: ["consumer", "item"] },
+  { title: "Queues", kinds: ["queue"], heads: ["consumers", "items"], time: "oldest ready" },
+  { title: "Jobs", kinds: ["once"], heads: ["last run", "state"], time: "started" },
   { title: "Tasks", kinds: ["tasks"], heads: ["workers", "tasks"], roles: ["worker", "waiter"] },
   { title: "Services", kinds: ["service"], heads: ["instances", "count"], roles: ["instance", "consumer"] },
   { title: "Members", kinds: ["group", "member", "partition", "barrier", "detail"], heads: ["members", "count"],
@@ -26,14 +30,39 @@ function line(thing) {
     rest: waiting > 0 ? `${count(waiting)} waiting` : "", is_wanted: waiting > 0 };
 }
 
+/** The four counts of a queue. One that is unknown, as for an ACL, is a dash. */
+function counts(thing) {
+  return h("span", { class: "counts" }, ["ready", "running", "delayed", "dead"].map((state) =>
+    [h("span", { class: thing[state] ? state : "zero" }, `${count(thing[state])} ${state}`), " "]));
+}
+
 function queue(thing) {
-  const items = thing.waiting.length + thing.unread;
   if (thing.dead_letters_of) {
     return { tag: "dead-letter queue", who: ["failed items of ", path(thing.dead_letters_of)], since: oldest(thing.waiting),
-      rest: many(items, "item", "items"), is_bad: true, roles: ["consumer", "dead letter"] };
+      rest: many(thing.waiting.length + thing.unread, "item", "items"), is_bad: true };
   }
-  return { who: thing.holders[0] && labels(thing, thing.holders), since: oldest(thing.waiting),
-    rest: many(items, "item", "items"), is_wanted: items > 0 && !thing.holders[0] };
+  const ready = thing.waiting.filter((one) => !one.delayed).map((one) => ({ since: one.due ?? one.since }));
+  return { who: thing.holders[0] && labels(thing, thing.holders, Math.max(thing.running || 0, thing.holders.length)),
+    since: oldest(ready), rest: counts(thing), is_wanted: thing.ready > 0 && !thing.holders[0], roles: ["consumer", "item"] };
+}
+
+/** "exhausted", "failed", "running" or "ok". */
+function job_state(job) {
+  return ["exhausted", "failed", "running"].find((state) => job[state]) || "ok";
+}
+
+/** The start of a reason; the details have more. */
+function brief(text) {
+  const characters = [...text];
+  return characters.length > REASON_MAX ? `${characters.slice(0, REASON_MAX).join("")}…` : text;
+}
+
+function once(job) {
+  const attempts = job.failed_attempts > 0 && (job.tries ? `${job.failed_attempts} of ${job.tries} attempts failed`
+    : many(job.failed_attempts, "failed attempt", "failed attempts"));
+  return { who: [job.last.id, job.last.reason && [": ", h("span", { class: "problem" }, brief(job.last.reason))]],
+    since: job.last.start, is_bad: job.failed || job.exhausted,
+    rest: [job_state(job), attempts && h("small", { class: "attempts" }, " ", attempts)] };
 }
 
 function tasks(thing) {
@@ -49,11 +78,11 @@ function members(thing) {
   return { who: thing.holders[0] && labels(thing, thing.holders, here), since: oldest(thing.holders), rest: count(here) };
 }
 
-const LINES = { lock: line, rwlock: line, semaphore: line, election: line, queue, tasks };
+const LINES = { lock: line, rwlock: line, semaphore: line, election: line, queue, tasks, once };
 
 /**
  * { who, since, rest, is_wanted, is_bad }: cells, and whether somebody wants what another has, or a person has to look.
- * A special form of its kind also has `tag`, its name, and `roles` in place of those in PARTS.
+ * A special form of its kind also has `tag`, its name. `roles` replaces those in PARTS.
  */
 export function told(thing) {
   return (LINES[thing.kind] || members)(thing);

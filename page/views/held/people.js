@@ -2,7 +2,7 @@
 import { bar } from "../../bar.js";
 import { action } from "../../confirm.js";
 import { h } from "../../dom.js";
-import { since } from "../../times.js";
+import { exact, since } from "../../times.js";
 import { count, path, place } from "../../values.js";
 
 // Where a node says nothing of who made it, its name is only a number.
@@ -64,7 +64,8 @@ export function everybody(thing, roles, page) {
   return [h("table", { class: "stack", "aria-label": `participants of ${thing.path}` }, h("thead", null, h("tr", null,
     heads, h("td"))),
     h("tbody", null, thing.holders.map((one) => row(thing, one, roles[0], bar, page)),
-      thing.waiting.map((one, i) => row(thing, one, `${i + 1}. ${roles[1]}`, since)))),
+      thing.waiting.map((one, i) => row(thing, one,
+        one.delayed ? `delayed until ${exact(one.due)}` : `${i + 1}. ${roles[1]}`, since)))),
   thing.by && h("p", { class: "note" }, `Node layout: ${thing.by}.`),
   thing.tasks?.length > 0 && tasks(thing.tasks), thing.unread > 0 && h("p", null, `and ${count(thing.unread)} more`)];
 }

@@ -4,8 +4,8 @@ import { fill, h } from "../../dom.js";
 import { live } from "../../server.js";
 import { exact, since } from "../../times.js";
 import { count, place } from "../../values.js";
+import { details } from "../held/details.js";
 import { told } from "../held/kinds.js";
-import { everybody } from "../held/people.js";
 import { create } from "./create.js";
 import { data_part } from "./data.js";
 import { edit } from "./edit.js";
@@ -39,11 +39,11 @@ function facts(stat) {
 }
 
 /** "lock", who has it, and all who are there: what programs use the node for. */
-function use(thing, page) {
+function use(thing, more) {
   const says = told(thing);
   return h("section", null, h("h3", null, says.tag || thing.kind, thing.by && h("small", null, ` ${thing.by}`)),
-    h("p", null, says.who || "no holder", says.rest && [", ", says.rest]),
-    h("div", { class: "wide" }, everybody(thing, says.roles || ["holder", "waiter"], page)));
+    h("p", null, says.who || (thing.kind === "queue" ? "none in progress" : "no holder"), says.rest && [", ", says.rest]),
+    h("div", { class: "wide" }, more(thing, ["holder", "waiter"])));
 }
 
 /**
@@ -54,6 +54,7 @@ export function node(root, path, page) {
   const data = data_part(path), uses = h("div", { class: "uses" }), acl = h("table"), stat = h("table"), work = h("div");
   const said = h("p", { class: "note", role: "status" });
   const actions = page.write ? { edit: ["Edit", edit], create: ["New child", create], remove: ["Delete", remove] } : {};
+  const more = details(page);
   let look, before = "", editor;
 
   function act(name) {
@@ -89,7 +90,7 @@ export function node(root, path, page) {
     const rest = JSON.stringify([now.acl, now.inspect, now.stat]);
     if (rest !== before) {
       before = rest;
-      fill(uses, now.inspect.filter((thing) => thing.kind !== "unknown").map((thing) => use(thing, page)));
+      fill(uses, now.inspect.filter((thing) => thing.kind !== "unknown").map((thing) => use(thing, more)));
       fill(acl, h("tbody", null, now.acl.map(rights)));
       fill(stat, facts(now.stat));
     }

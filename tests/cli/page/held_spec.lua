@@ -47,14 +47,24 @@ describe("what is held", function()
     end)
   end
 
-  it("marks a dead-letter queue, but not a queue that only has such a name", function()
+  it("shows dead letters with their queue, but not the items of a queue that only has such a name", function()
     local jobs = desk.client:queue("/jobs")
     assert(jobs:put("x"))
     assert(assert(jobs:take()):fail("no such user"))
     assert(desk.client:queue("/logins-failed"):put("x"))
-    local data = shows("queue /jobs-failed <qn-0000000000\nqueue /logins-failed <qn-0000000000")
-    assert.equal("/jobs", data.things[1].dead_letters_of)
-    assert.is_nil(data.things[2].dead_letters_of)
+    local data = shows("queue /jobs <\nqueue /logins-failed <qn-0000000000")
+    assert.same({ 0, 1 }, { data.things[1].ready, data.things[1].dead })
+    assert.same({ 1, 0 }, { data.things[2].ready, data.things[2].dead })
+    data = desk:look("node", { path = "/jobs-failed" })
+    assert.equal("/jobs", data.inspect[1].dead_letters_of)
+  end)
+
+  it("counts a delayed item as ready when it is due, although nothing was written", function()
+    assert(desk.client:create("/jobs", ""))
+    assert(desk.client:create(("/jobs/|%011X|qn-"):format((os.time() + 2) * 1000), "", { sequential = true }))
+    assert(desk.client:queue("/jobs"):put("x", { delay = 86400 }))
+    local queue = desk:look("held", {}, function(data) return (data.things[1] or {}).ready == 1 end).things[1]
+    assert.same({ 1, nil, true }, { queue.delayed, queue.waiting[1].delayed, queue.waiting[2].delayed })
   end)
 
   it("is told of every kind, and followed", function()

@@ -1,6 +1,7 @@
 --- What lies below the secret: files for the browser, and `api/...` for what they ask.
 local address = require "zklua.cli.page.address"
 local children = require "zklua.cli.page.children"
+local dead_letters = require "zklua.cli.page.dead_letters"
 local facts = require "zklua.cli.page.facts"
 local guard = require "zklua.cli.page.guard"
 local health = require "zklua.cli.page.health"
@@ -10,7 +11,10 @@ local runs = require "zklua.cli.page.run"
 
 local M = {}
 
-local STATUS = { USAGE = 400, NONODE = 404, NOAUTH = 403 } -- of an answer that is an error; else 503
+local STATUS = { USAGE = 400, NONODE = 404, NOAUTH = 403, READONLY = 403, CONFIRM = 409, LOST = 409 } -- else 503
+
+local POSTED = { run = true, dead_letter = true }
+local WRONG_METHOD = "method not allowed: use POST for ./api/run and ./api/dead_letter, and GET for everything else"
 
 -- what has an answer also while no server has one
 local SESSIONLESS = { page = true, live = true, series = true, health = true }
@@ -51,6 +55,14 @@ function M.new(http, page, secret)
     answer_with(answer, lists:answer(query))
   end
 
+  function api.dead_letters(query, answer)
+    answer_with(answer, dead_letters.list(page, query))
+  end
+
+  function api.dead_letter(_, answer, body)
+    answer_with(answer, dead_letters.handle(page, body))
+  end
+
   function api.series(_, answer)
     answer:json(page.series:answer())
   end
@@ -75,12 +87,11 @@ function M.new(http, page, secret)
   end
 
   local function answer_api(request, answer, name)
-    if (request.method == "POST") ~= (name == "run") then
-      return answer:fail(405, "method not allowed: use POST for ./api/run and GET for everything else", "USAGE")
+    if (request.method == "POST") ~= (POSTED[name] or false) then
+      return answer:fail(405, WRONG_METHOD, "USAGE")
+    elseif POSTED[name] and not (request.headers["content-type"] or ""):find("^application/json") then
+      return answer:fail(415, "invalid Content-Type: expected application/json", "USAGE")
     elseif name == "run" then
-      if not (request.headers["content-type"] or ""):find("^application/json") then
-        return answer:fail(415, "invalid Content-Type: expected application/json", "USAGE")
-      end
       return runs.answer(page, request.body, answer)
     end
     local query = address.query(request.query)
@@ -94,7 +105,7 @@ function M.new(http, page, secret)
         return answer_with(answer, nil, message, code)
       end
     end
-    api[name](query, answer)
+    api[name](query, answer, request.body)
   end
 
   -- Names of files are those that page/ has: letters, digits, and slashes between.
@@ -124,7 +135,7 @@ function M.new(http, page, secret)
       return answer:send(302, "", { Location = "/" .. secret .. "/" })
     elseif request.method ~= "GET" and request.method ~= "POST" then
       answer.keep_alive = false -- to HEAD an answer would have no body
-      return answer:fail(405, "method not allowed: use POST for ./api/run and GET for everything else", "USAGE")
+      return answer:fail(405, WRONG_METHOD, "USAGE")
     end
     local name = path:match("^/api/(.*)$")
     if name then

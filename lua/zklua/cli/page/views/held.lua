@@ -5,7 +5,7 @@
 --- queues need nobody's session. So what an open page costs goes by what happens, and not by how much there is.
 ---
 --- Each answer of a server names the last transaction that it knows. As long as that is the same, so are all nodes, and
---- nothing is looked at again: what nobody writes to costs one request for each look.
+--- nothing is looked at again, until a delayed item is due: what nobody writes to costs one request for each look.
 local addresses = require "zklua.cli.held.addresses"
 local denials = require "zklua.cli.trees.denied"
 local ephemerals = require "zklua.cli.held.ephemerals"
@@ -13,6 +13,7 @@ local everybody = require "zklua.cli.held.everybody"
 local inspect = require "zklua.cli.held.inspect"
 local kinds = require "zklua.cli.held.kinds"
 local places = require "zklua.cli.held.places"
+local queues = require "zklua.cli.held.queues"
 local recipes_at = require "zklua.cli.page.recipes_at"
 local search = require "zklua.cli.held.search"
 local sorted_keys = require "zklua.base.sorted_keys"
@@ -35,6 +36,7 @@ local AGAIN_IN = { NOAUTH = math.huge, LIMIT = REST } -- seconds until `dump` is
 local CROWD = 100000 -- children; c:inspect tells of no more, and their names would take the process a second
 local SHARE = 50 -- what has cost a second is not done again for so many
 
+local KINDS = setmetatable({ once = true }, { __index = kinds.ALL })
 local NOTHING = { things = {} } -- of a place where nobody is any more
 
 local Held = {}
@@ -126,7 +128,7 @@ function Held:begin_walk(client)
       self:forget(path)
     end
   end
-  local found = places.new(client, kinds.ALL)
+  local found = places.new(client, KINDS)
   self.walked_ephemerals = {}
   self.found, self.seen, self.walked, self.denied = found, 0, self.state, denials.new()
   self.walk = walks.new(client, self.path, { crowd = CROWD, any_order = true, closed = self.denied.add,
@@ -148,6 +150,7 @@ function Held:go_on_walking(client)
     if node.children_count > CROWD then
       self:add({ node.path }, true)
     end
+    self:add({ node.depth > 0 and queues.owner(node) or nil }, true)
     self.walked_ephemerals[node.path] = node.ephemeral_owner
     self.found:add(node.path, node.ephemeral_owner ~= nil)
   end, WALK)
@@ -189,7 +192,7 @@ function Held:due_places()
     local place = self.places[path]
     if place.changed and place.ready <= now then
       list[#list + 1] = path
-    elseif place.due <= now and place.seen ~= self.state then
+    elseif place.due <= now and (place.seen ~= self.state or queues.has_come_due(place.things)) then
       others[#others + 1] = path
     end
   end
@@ -218,6 +221,7 @@ end
 -- What was found at a place, and when it has its next turn.
 function Held:note(path, things, is_closed, took)
   local place, now = self.places[path], self.runtime:now()
+  place.is_denied = is_closed
   is_closed = is_closed and self:has_somebody(path)
   for _, node in ipairs(things.unreadable or {}) do
     is_closed = is_closed or self.nodes[node] ~= nil
@@ -301,8 +305,9 @@ function M.look(page, query, kept)
     if place.is_closed then
       self.notes.closed = ("NOAUTH: no permission to read %s, which has ephemeral nodes"):format(path)
     end
-    for _, thing in ipairs(kinds.choose(place.things, kinds.ALL, told)) do
-      things[#things + 1] = thing
+    for _, thing in ipairs(kinds.choose(place.things, KINDS, told)) do
+      local queue = self.places[thing.dead_letters_of] -- which shows its dead letters itself
+      things[#things + 1] = (not queue or queue.is_denied) and thing or nil
     end
   end
   self:locate(things)

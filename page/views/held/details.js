@@ -1,0 +1,33 @@
+// The details of a finding, for the Recipes view and the tree.
+import { h } from "../../dom.js";
+import { duration, exact } from "../../times.js";
+import { dead_letters } from "./dead_letters.js";
+import { told } from "./kinds.js";
+import { everybody } from "./people.js";
+
+function job(thing) {
+  const { id, start, seconds, reason } = thing.last;
+  const facts = [["Last run", `${exact(start)} by ${id}${seconds == null ? "" : `, took ${duration(seconds)}`}`],
+    ["Reason", reason && h("pre", { class: "data", tabindex: 0 }, reason)],
+    ["Last success", thing.last_success ? exact(thing.last_success) : "none recorded"],
+    ["Period", thing.every && duration(thing.every)]];
+  return h("dl", null, facts.map(([name, value]) => value && [h("dt", null, name), h("dd", null, value)]));
+}
+
+/**
+ * Returns a function that renders the details of the finding at one path, each time it changes.
+ * @param {object} page
+ * @returns {(thing: object, roles: string[]) => any}
+ */
+export function details(page) {
+  let letters;
+  return function (thing, roles) {
+    if (thing.kind === "once") {
+      return job(thing);
+    }
+    const is_queue = thing.kind === "queue";
+    const has_table = !is_queue || !thing.dead_letters_of && thing.holders.length + thing.waiting.length > 0;
+    return [is_queue && (letters ??= dead_letters(page))(thing),
+      has_table && [is_queue && h("h3", null, "Items"), everybody(thing, told(thing).roles || roles, page)]];
+  };
+}
