@@ -6,8 +6,13 @@ import { since } from "../../times.js";
 import { count, path, size } from "../../values.js";
 
 /**
+ * @typedef {{ text: string, size: number, shown: number }} Excerpt  `text` is the first `shown` bytes, escaped
+ * @typedef {{ name: string, path: string, created: string, since: number, data: Excerpt, reason: Excerpt }} Letter
+ */
+
+/**
  * @param {string} title
- * @param {{ text: string, size: number, shown: number }} value  `text` is the first `shown` bytes, escaped
+ * @param {Excerpt} value
  */
 function field(title, value) {
   return [h("dt", null, title), h("dd", null,
@@ -18,18 +23,26 @@ function field(title, value) {
 /**
  * Returns a function from a finding to the element that lists its dead letters. It is the same element each time, so
  * that the result of a button stays while the queue changes.
- * @param {object} page
- * @returns {(thing: object) => HTMLElement|false}
+ * @param {{ write: boolean }} page
+ * @returns {(thing: { path: string, dead_letters_of?: string, dead_version?: string }) => HTMLElement|false}
  */
 export function dead_letters(page) {
   const status = h("p", { role: "status", tabindex: -1 }), list = h("div");
   const element = h("div", { class: "letters" }, h("h3", null, "Dead letters"), status, list);
-  let queue, version, requests = 0;
+  let queue = "", requests = 0;
+  /** @type {string|null|undefined} of the list that was requested; null after an error */
+  let version;
 
+  /** @param {any} error */
   function report(error) {
     fill(status, h("span", { class: "problem" }, prose(error.message)));
   }
 
+  /**
+   * @param {Letter} letter
+   * @param {string} action
+   * @param {string} done  the first word of the message after a success
+   */
   async function act(letter, action, done) {
     const yes = action === "retry" || await confirm(page, `discard the dead letter ${letter.path}`);
     if (yes) {
@@ -42,11 +55,17 @@ export function dead_letters(page) {
     }
   }
 
+  /**
+   * @param {Letter} letter
+   * @param {string} title
+   * @param {string} done
+   */
   function button(letter, title, done) {
     return h("button", { "aria-label": `${title} ${letter.name}`,
-      onclick: (event) => event.detail > 1 || act(letter, title.toLowerCase(), done) }, title);
+      onclick: (/** @type {MouseEvent} */ event) => event.detail > 1 || act(letter, title.toLowerCase(), done) }, title);
   }
 
+  /** @param {Letter} letter */
   function card(letter) {
     return h("article", null,
       h("div", { class: "line" }, path(letter.path), h("small", null, "failed ", since(letter.since), " ago"),

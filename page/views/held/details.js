@@ -5,6 +5,7 @@ import { dead_letters } from "./dead_letters.js";
 import { told } from "./kinds.js";
 import { everybody } from "./people.js";
 
+/** @param {Record<string, any>} thing */
 function job(thing) {
   const { id, start, seconds, reason } = thing.last;
   const facts = [["Last run", `${exact(start)} by ${id}${seconds == null ? "" : `, took ${duration(seconds)}`}`],
@@ -16,10 +17,11 @@ function job(thing) {
 
 /**
  * Returns a function that renders the details of the finding at one path, each time it changes.
- * @param {object} page
- * @returns {(thing: object, roles: string[]) => any}
+ * @param {{ write: boolean }} page
+ * @returns {(thing: any, roles: string[]) => any}
  */
 export function details(page) {
+  /** @type {ReturnType<typeof dead_letters>|undefined} */
   let letters;
   return function (thing, roles) {
     if (thing.kind === "once") {

@@ -40,6 +40,9 @@ local function dialect_of(name)
 end
 
 -- kazoo's two queues name their items alike; only the locking one has the child `entries`.
+---@param client zklua.Client
+---@param path string
+---@param dialect zklua.QueueDialect|nil
 ---@return zklua.QueuePlace|nil, string|nil message, string|nil code
 local function place_in(client, path, dialect)
   if dialect == "kazoo" then
@@ -64,6 +67,8 @@ function M.place(client, path, name)
 end
 
 -- Returns the children with the lowest numbers, then those without one, and the parent's stat; false if it is missing.
+---@param client zklua.Client
+---@param path string
 ---@return string[]|false|nil names, any stat_or_message, string|nil code
 local function sample(client, path)
   local stat, message, code = client:exists(path)
@@ -129,6 +134,10 @@ function M.owner(node)
 end
 
 -- Returns the dialect of a queue that `c:inspect` has not recognised; false if there is none at `path`.
+---@param client zklua.Client
+---@param path string
+---@param dead { names: string[] }
+---@param is_crowd boolean
 ---@return zklua.QueueDialect|false|nil, string|nil message, string|nil code
 local function infer(client, path, dead, is_crowd)
   if dead.names[1] then
@@ -144,6 +153,9 @@ local function infer(client, path, dead, is_crowd)
 end
 
 -- Sets the counts of a finding, and returns the next due time, or false.
+---@param client zklua.Client
+---@param thing table
+---@param dialect zklua.QueueDialect|false|nil
 ---@return number|false|nil, string|nil message, string|nil code
 local function count(client, thing, dialect)
   if not dialect then -- another program's layout, which has no delays
@@ -165,6 +177,8 @@ local function count(client, thing, dialect)
 end
 
 -- If a finding is the list of another queue's dead letters, marks it; its items count for that queue only.
+---@param client zklua.Client
+---@param thing table
 ---@return zklua.held.DeadLetters|false|nil, string|nil message, string|nil code
 local function mark_dead_letters(client, thing)
   local queue = thing.path:match("^(.*[^/])%-failed$")
@@ -183,8 +197,10 @@ end
 --- The list gets the fields `next_due`, `dead_version`, and `search_below` if the queue at `path` was only inferred.
 ---@param client zklua.Client
 ---@param path string
----@param things table[]|nil
----@return zklua.Finding[]|nil, string|nil message, string|nil code
+---@param things table|nil
+---@param message string|nil
+---@param code string|nil
+---@return table|nil, string|nil message, string|nil code
 function M.complete(client, path, things, message, code)
   if path == "/" or not things and code ~= "NONODE" then
     return things, message, code

@@ -29,6 +29,9 @@ local function queue_problem(queue)
 end
 
 -- Returns one dead letter; false if it is missing or unreadable.
+---@param client zklua.Client
+---@param queue string
+---@param name string
 ---@return any letter, string|nil message, string|nil code
 local function read(client, queue, name)
   local place, message, code = queues.place(client, queue, name)
@@ -82,7 +85,7 @@ end
 ---@param body string
 ---@return table|nil, string|nil message, string|nil code
 function M.handle(page, body)
-  local order = json.decode(body)
+  local order = json.decode(body) --[[@as table]]
   local problem = order_problem(order)
   if problem then
     return nil, problem, "USAGE"

@@ -21,6 +21,7 @@ local M = {}
 ---@field servers string     the same with their chroot, as -s takes them
 ---@field name string        what they are called
 ---@field colour string|nil
+---@field production string|nil  their name, if they are marked as production
 ---@field changed table      functions that want to know when servers answer no more, or again
 ---@field series table       how the servers were in the last hour
 ---@field latest zklua.admin.Look|nil  the latest sample of the servers, from the series or the Servers view

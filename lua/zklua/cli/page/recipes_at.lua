@@ -19,6 +19,9 @@ local function excerpt(text, most)
 end
 
 -- Appends the job at `path`, if there is one that may be read.
+---@param client zklua.Client
+---@param path string
+---@param things table
 ---@return zklua.Finding[]|nil, string|nil, string|nil
 local function add_job(client, path, things)
   ---@type any, string|nil, string|nil
@@ -29,6 +32,7 @@ local function add_job(client, path, things)
     job, message, code = jobs.summary(client, path)
   end
   if job then
+    ---@cast job table
     job.kind, job.holders, job.waiting, job.unread = "once", {}, {}, 0
     job.last.id = excerpt(job.last.id, ID_MAX)
     job.last.reason = job.last.reason and excerpt(job.last.reason, REASON_MAX)
@@ -49,7 +53,7 @@ return function(client, path, ephemerals)
   if not things then
     return nil, message, code
   end
-  for _, thing in ipairs(things --[[@as table[] ]]) do
+  for _, thing in ipairs(things) do
     if thing.kind == "queue" or thing.ready then -- or too large for c:inspect
       thing.kind, thing.dead_version = "queue", things.dead_version
       queues.mark_delayed(thing)
