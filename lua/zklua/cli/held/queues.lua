@@ -75,14 +75,13 @@ local function sample(client, path)
   if not stat or stat.children_count == 0 or stat.children_count > LISTED_MAX then
     return stat and {}, stat or message, code
   end
-  local listing
-  listing, message, code = client:listing(path, { deadline = client:deadline() })
+  local listing, why, reason = client:listing(path, { deadline = client:deadline() })
   if not listing then
-    return nil, message, code
+    return nil, why, reason
   end
   local names = listing:lowest(SAMPLE)
   for position = 1, #names < SAMPLE and math.min(listing:count(), 2 * SAMPLE) or 0 do
-    local name = listing:name(position)
+    local name = listing:name(position) --[[@as string]]
     names[#names + 1] = #names < SAMPLE and not core.split_sequence(name) and name or nil
   end
   return names, stat
