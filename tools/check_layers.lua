@@ -84,7 +84,8 @@ local LUA_LAYERS = {
   ["cli.admin"] = { "core", "base", "task", "session", "client", "layouts", "contender", "cli.display", "outside" },
   ["cli.shell"] = { "core", "base", "task", "session", "client", "cli.display", "cli.trees", "cli.admin", "outside" },
   ["cli.held"] = {
-    "core", "base", "task", "session", "client", "layouts", "contender", "cli.display", "cli.trees", "cli.admin",
+    "core", "base", "task", "session", "client", "layouts", "contender", "recipes", "cli.display", "cli.trees",
+    "cli.admin", "outside",
   },
   ["cli.page"] = {
     "core", "base", "task", "session", "client", "layouts", "contender", "recipes", "cli.display", "cli.trees",

@@ -118,6 +118,18 @@ describe("zklua queue #once", function()
     end)
   end)
 
+  it("reads only the dead letter that it retries", function()
+    for _, data in ipairs({ "a", ("x"):rep(500000) }) do
+      assert(queue:put(data))
+      assert(assert(queue:take()):fail("broken"))
+    end
+    local small = assert(zk.connect(zkserver.shared().connect_string, { reply_max = 100000 }))
+    finally(function() small:close() end)
+    local desk = require("support.shell").new({ connect = { servers = zkserver.shared().connect_string } }, small)
+    assert(desk:run(("queue retry %s/q qn-0000000000"):format(c.connection.options.chroot)))
+    assert.equal("a", assert(queue:peek()).data)
+  end)
+
   it("adds an item with an --id only while none exists", function()
     local path = run(0, "put --id x/y /q a")
     assert.equal(path, (run(75, "put --id x/y /q b")))

@@ -1,5 +1,7 @@
 --- The actions `queue failed`, `queue retry` and `queue discard`.
+local aside = require "zklua.recipes.queue.aside"
 local paths = require "zklua.base.path"
+local sorted_keys = require "zklua.base.sorted_keys"
 
 local METHODS = { retry = "release", discard = "done" }
 
@@ -24,12 +26,31 @@ local function select_named(list, names)
   return selected
 end
 
+-- Reads only the dead letters that these names or paths can mean.
+---@param queue table
+---@param names string[]
+---@return zklua.FailedItem[]|nil, string|nil message, string|nil code
+local function read_named(queue, names)
+  local children = {}
+  for _, name in ipairs(names) do
+    local child = name:match("[^/]*$")
+    children[child] = child ~= "" and not paths.problem("/" .. child) or nil
+  end
+  local place = queue._place --[[@as zklua.QueuePlace]]
+  return aside.list(place.client, place, place.client:deadline(), sorted_keys(children))
+end
+
 ---@param sh zklua.Shell
 ---@param queue zklua.Queue
 ---@param args table  `names` is nil for all dead letters
 ---@return true|nil, string|nil message, string|nil code
 return function(sh, queue, args)
-  local list, message, code = queue:failed()
+  local list, message, code
+  if args.names and not args.all then
+    list, message, code = read_named(queue, args.names)
+  else
+    list, message, code = queue:failed()
+  end
   if not list then
     return nil, message, code
   elseif args.names then
