@@ -136,7 +136,7 @@ local FILES = {
   { "cli/verbs", "doctor expire line", "core apache" },
   { "cli/verbs", "compat outage zkcli_parsing", "apache" },
   { "cli/verbs", "error_details nodes", "core sanitize" },
-  { "cli/verbs", "hold hold_processes live register", "core system" },
+  { "cli/verbs", "hold hold_processes live register watch_output", "core system" },
   { "cli/verbs", "hold_storm", "core search" },
   { "cli/verbs", "history", "core system apache" },
   { "cli/verbs", "past", "core system apache sanitize", "utilities" },
