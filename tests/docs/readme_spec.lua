@@ -92,9 +92,11 @@ describe("the README #slow #once", function()
       local rows = 0
       for figures in check.read_file(page):gmatch("\n|[^|\n]+(| [%d,.]+ | [%d,.]+ | %a[^|\n]+ | [%d.]+ |)") do
         assert.matches(figures, summary, 1, true)
+        local own, other, ratio = figures:gsub(",", ""):match("^| (%S+) | (%S+) | .* | (%S+) |$")
+        assert.equal(tonumber(("%.2g"):format(own / other)), tonumber(ratio), figures)
         rows = rows + 1
       end
-      assert.equal(6, rows)
+      assert.equal(7, rows)
     end)
   end
 

@@ -13,7 +13,6 @@
 ---@field note fun(self: zklua.Shell, text: string, is_problem: boolean|nil)
 ---@field warn fun(self: zklua.Shell, text: string|nil)
 ---@field emit fun(self: zklua.Shell, record: table, text: string|nil)
----@field path fun(self: zklua.Shell, word: string): string
 ---@field each fun(self: zklua.Shell, words: string[], visit: function): true|nil, string|nil, string|nil
 
 ---@class zklua.trees.Denied

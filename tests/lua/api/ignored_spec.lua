@@ -159,7 +159,7 @@ describe("what has no effect", function()
   for expected, call in pairs({
     ["held:release ignores argument 1, a number"] = function() return c:lock("/l"):acquire():release(5) end,
     ["item:done ignores argument 1, a string"] = function() return item(c):done("result") end,
-    ["item:retry ignores argument 1, a number"] = function() return item(c):retry(5) end,
+    ["item:retry ignores the option delay as a bare number"] = function() return item(c):retry(5) end,
     ["c:exists ignores argument 3, a function"] = function() return c:exists("/", nil, nothing) end,
     ["c:create ignores argument 4, a number"] = function() return c:create("/a", "", {}, 5) end,
     ["queue:items ignores argument 1, a number"] = function() return c:queue("/q"):items(5) end,

@@ -27,13 +27,13 @@ for _, dialect in ipairs({ "curator", "kazoo" }) do
 
     it("is reported once if a holder has a smaller one", function()
       assert(try(2) and try(5) and try(5))
-      assert_warned("5, but a holder's is 2")
+      assert_warned("5, but another holder uses 2")
     end)
 
     it("is reported to a client that gets no permit", function()
       assert(try(300))
       assert.is_false((try(1)))
-      assert_warned("1, but a holder's is 300")
+      assert_warned("1, but another holder uses 300")
     end)
 
     it("is reported if more permits are held, by programs that do not show theirs", function()
@@ -56,7 +56,7 @@ for _, dialect in ipairs({ "curator", "kazoo" }) do
 
     it("is reported if a holder ignores the one in the node", function()
       assert(c:create("/s", "4") and try(4) and c:set("/s", "3") and try(nil))
-      assert_warned("3, but a holder's is 4")
+      assert_warned("3, but another holder uses 4")
     end)
 
     it("is not reported after all holders have moved to another", function()

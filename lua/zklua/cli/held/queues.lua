@@ -136,14 +136,14 @@ end
 ---@param client zklua.Client
 ---@param path string
 ---@param dead { names: string[] }
----@param is_crowd boolean
+---@param is_too_large boolean
 ---@return zklua.QueueDialect|false|nil, string|nil message, string|nil code
-local function infer(client, path, dead, is_crowd)
+local function infer(client, path, dead, is_too_large)
   if dead.names[1] then
     return dialect_of(dead.names[1]) or "apache"
   end
   local claims, message, code = client:exists(path .. "-claims")
-  if not (claims or is_crowd) then
+  if not (claims or is_too_large) then
     return claims, message, code
   end
   local names = sample(client, path) -- a failure only leaves the node unrecognised
@@ -208,26 +208,26 @@ function M.complete(client, path, things, message, code)
   if not dead and not INACCESSIBLE[reason] then
     return nil, why, reason
   end
-  local all, dialects, crowd = things or {}, {}, nil
+  local all, dialects, too_large = things or {}, {}, nil
   for _, thing in ipairs(all) do
     if thing.kind == "queue" then
       dialects[thing] = IS_DIALECT[thing.by] and thing.by or false
     end
-    crowd = thing.kind == "unknown" and thing or crowd
+    too_large = thing.kind == "unknown" and thing or too_large
   end
   if not next(dialects) then
     local dialect
-    dialect, why, reason = infer(client, path, dead or { names = {} }, crowd ~= nil)
+    dialect, why, reason = infer(client, path, dead or { names = {} }, too_large ~= nil)
     if dialect == nil and not INACCESSIBLE[reason] then
       return nil, why, reason
     elseif not dialect then
       return things, message, code
-    elseif not crowd then
+    elseif not too_large then
       all[#all + 1] = { kind = "queue", path = path, by = IS_DIALECT[dialect] and dialect or nil, holders = {},
         waiting = {}, unread = 0 }
       all.search_below = things ~= nil
     end
-    dialects[crowd or all[#all]] = dialect
+    dialects[too_large or all[#all]] = dialect
   end
   local dead_count = dead and dead.count
   all.dead_version = dead and dead.version

@@ -68,16 +68,16 @@ function M.list(page, query)
   return { letters = letters, total = dead.count }
 end
 
----@param order any
+---@param request any
 ---@return string|nil
-local function order_problem(order)
-  if type(order) ~= "table" or not METHODS[order.action] then
+local function request_problem(request)
+  if type(request) ~= "table" or not METHODS[request.action] then
     return 'invalid request body: expected a JSON object whose `action` is "retry" or "discard"'
-  elseif type(order.name) ~= "string" or not order.name:find("^[^/]+$") or paths.problem("/" .. order.name)
-    or type(order.created) ~= "string" then
+  elseif type(request.name) ~= "string" or not request.name:find("^[^/]+$") or paths.problem("/" .. request.name)
+    or type(request.created) ~= "string" then
     return "invalid `name` or `created`: expected those of a listed dead letter"
   end
-  return queue_problem(order.queue)
+  return queue_problem(request.queue)
 end
 
 --- `body` is JSON: { action, queue, name, created, yes }. To discard, `yes` is true, or the name of production servers.
@@ -85,25 +85,25 @@ end
 ---@param body string
 ---@return table|nil, string|nil message, string|nil code
 function M.handle(page, body)
-  local order = json.decode(body) --[[@as table]]
-  local problem = order_problem(order)
+  local request = json.decode(body) --[[@as table]]
+  local problem = request_problem(request)
   if problem then
     return nil, problem, "USAGE"
   elseif not page.write then
     return nil, "the web UI is read-only; restart it with `zklua page --write`", "READONLY"
-  elseif order.action == "discard" and order.yes ~= (page.production or true) then
+  elseif request.action == "discard" and request.yes ~= (page.production or true) then
     return nil, "confirmation required to discard a dead letter", "CONFIRM"
   end
-  local letter, message, code = read(page.client, order.queue, order.name)
-  if letter and core.format_zxid(letter._stat.czxid) == order.created then
-    message, code = select(2, letter[METHODS[order.action]](letter))
+  local letter, message, code = read(page.client, request.queue, request.name)
+  if letter and core.format_zxid(letter._stat.czxid) == request.created then
+    message, code = select(2, letter[METHODS[request.action]](letter))
   elseif letter ~= nil then
     code = "LOST"
   end
   if code == "LOST" then
-    message = ("%s was already retried or discarded by another client; nothing was changed"):format(order.name)
+    message = ("%s was already retried or discarded by another client; nothing was changed"):format(request.name)
   end
-  return not code and { name = order.name } or nil, message, code
+  return not code and { name = request.name } or nil, message, code
 end
 
 return M

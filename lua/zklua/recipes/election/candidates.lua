@@ -22,7 +22,7 @@ local wrong = require "zklua.base.wrong"
 
 local PRIORITY_MAX = 999
 
-local M = {}
+local M = { PRIORITY_MAX = PRIORITY_MAX }
 
 -- Whether somebody of a smaller priority stands behind the one at the front. Who is older than it, and behind it all
 -- the same, has a number that is not the server's: to step back for him would be for ever.

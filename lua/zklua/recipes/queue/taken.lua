@@ -5,6 +5,7 @@ local check = require "zklua.base.check"
 local clock = require "zklua.recipes.queue.clock"
 local colon = require "zklua.base.colon"
 local exhausted = require "zklua.contender.exhausted"
+local ignored = require "zklua.base.ignored"
 local items = require "zklua.recipes.queue.items"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
@@ -33,6 +34,10 @@ end
 ---@param options any
 ---@return number|nil
 function M.delay_of(item, options)
+  if type(options) == "number" then
+    ignored.option(item, "item:release or item:retry", "delay", "as a bare number; use { delay = SECONDS }")
+    return nil
+  end
   local delay = added_argument.options(item, "item:release or item:retry", options, { delay = "seconds" }, 1).delay
   return delay and delay > 0 and delay or nil
 end

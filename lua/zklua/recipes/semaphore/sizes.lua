@@ -47,7 +47,7 @@ function sizes.compare(permits, number, is_stored, listing, deadline)
   for _, name in ipairs((listing:lowest(EXAMINED, { containing = TAG, lacking = tagged(number) }))) do
     local digits, source = name:gsub("%-lease%-", ""):match(TAG .. "(%x%x%x%x%x)([01])" .. ("%d"):rep(10) .. "$")
     if source == GIVEN then
-      sizes.warn(permits, number, ("a holder's is %d"):format(tonumber(digits, 16)))
+      sizes.warn(permits, number, ("another holder uses %d"):format(tonumber(digits, 16)))
       return
     end
     has_stored = has_stored or source == STORED
@@ -55,7 +55,7 @@ function sizes.compare(permits, number, is_stored, listing, deadline)
   local data = has_stored and not is_stored and permits.client:get(permits.path, { deadline = deadline })
   local stored = data and layouts.number(data)
   if stored and stored ~= number then
-    sizes.warn(permits, number, ("a holder uses the %d that the node stores"):format(stored))
+    sizes.warn(permits, number, ("another holder uses %d, which the node stores"):format(stored))
   end
 end
 

@@ -1,3 +1,4 @@
+local candidates = require "zklua.recipes.election.candidates"
 local container = require "zklua.cli.verbs.hold.container"
 local dialect = require "zklua.cli.verbs.hold.dialect"
 local hold = require "zklua.cli.verbs.hold.run"
@@ -6,7 +7,7 @@ local started_file = require "zklua.cli.verbs.hold.started_file"
 
 local HANGUP = 1 -- a service that lives on after it has only read its files again
 local ID_MAX = 200 -- bytes
-local PRIORITY_MAX = 999
+local PRIORITY_MAX = candidates.PRIORITY_MAX
 
 --- Returns what is wrong with --id or --priority, or nil.
 ---@param args table

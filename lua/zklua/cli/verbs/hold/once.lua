@@ -95,7 +95,8 @@ Of all hosts with this crontab line, one runs the job:
 The period starts when the last successful run started, forced or not, by the server's clock. Make it
 shorter than the cron interval. A host that finds the job done exits silently with status 0.
 
-Each invocation makes at most one attempt. If COMMAND fails or its host dies, the next host takes over.
+Each invocation makes at most one attempt. If COMMAND fails or is terminated, even with status 0, or its
+host dies, the next host takes over.
 
 once --status /jobs/report
 once --list

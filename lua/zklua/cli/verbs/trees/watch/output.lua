@@ -82,7 +82,7 @@ end
 ---@return true|nil, string|nil message, string|nil code
 function Output:update(run_command)
   local target = self.target
-  -- A run that an earlier process has left waits briefly too, because the node may have newer data.
+  -- Delay a run that is still pending from before a restart, because the node may have newer data.
   local delay = target.is_pending and RETRY_FIRST or nil
   while true do
     local has_changed, message, code = self.changed:wait(delay)
