@@ -26,7 +26,7 @@
 --- * **Invalid arguments** and other programming errors raise an error at the caller's line. Examples are a wrong type,
 ---   a malformed path, an unknown option, waiting where the Lua host cannot wait, and using a client after closing it.
 ---   Tasks other than the one that closed the client get CLOSED instead. An argument or option that an earlier release
----   accepted without effect logs a warning, once for each line. A further result of a call, such as a stat, does not.
+---   accepted without effect logs a warning, once for each line. An extra return value, such as a stat, does not.
 --- * **Time.** Durations are in seconds and may be fractional. Timestamps (`since`, `time`, `start`) are seconds since
 ---   1970 on the server's clock: format them with `os.date("%T", math.floor(since))`. Only a stat uses milliseconds, as
 ---   ZooKeeper does.
@@ -2616,7 +2616,8 @@ function Election:appoint(id, options) end
 ---   and the message gives the path of the item that may be lost.
 ---
 --- Takes on one client are served in order of arrival, whichever handle they use. Up to 32 items that are taken
---- together have the same `token`. Consumers keep ephemeral nodes in `PATH-claims`.
+--- together have the same `token`. Besides its claims, a consuming client has up to two ephemeral nodes in
+--- `PATH-claims`.
 ---
 --- If the queue is deleted and created again, up to 1,000 old claims end with LOST. A late acknowledgement, or a late
 --- take with `lease = false`, does not delete a new item of the same name. For that, one consumer needs permission to
@@ -3328,7 +3329,7 @@ local Once = {}
 ---
 --- Errors: EXHAUSTED (too many runs have failed, and none starts until the period ends), BUSY (`wait` ends before
 --- another run or the backoff does), TIMEOUT (the run exceeded the job's `timeout`), LOST (the lock was lost during the
---- run), the error that `fn` returned, and the common errors.
+--- run), and the error that `fn` returned.
 ---@param options zklua.AcquireOptions|number|nil  how long to wait for another run; may be omitted
 ---@param fn fun(held: zklua.Held): ...  the job
 ---@return boolean|nil done  true if this call ran the job; false if it was already done
