@@ -3285,10 +3285,10 @@ function MemberGroup:wait(count, options) end
 ---@field backoff number|nil  seconds to wait after any client's failed run, on the server's clock. The delay doubles
 ---  with each attempt; default: no delay
 ---@field max_backoff number|nil  the longest such delay; default 3600, or `backoff` if that is longer
----@field timeout number|nil  seconds until a run's waits and `zk.run` are stopped, as by `zk.timeout`, and it fails;
----  default: no limit
----@field force boolean|nil  run even if the job is done, exhausted or in its backoff. The run takes the lock and counts
----  like any other, so its success starts a new period
+---@field timeout number|nil  seconds until a run's waits and `zk.run` are stopped, as by `zk.timeout`, and it fails.
+---  Tasks that it started with `zk.spawn` continue; default: no limit
+---@field force boolean|nil  run even if the job is done, exhausted or in its backoff. The run takes the lock, and
+---  counts for the period of the previous run if that has not ended
 ---@field id string|nil  identifies who ran the job to other clients; default: the client's `id`
 ---@field container boolean|nil  create `path/lock` and its missing parents as containers; default
 ---  true. The records of runs are always persistent

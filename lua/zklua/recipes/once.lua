@@ -9,7 +9,7 @@
 --- have the lock was killed, or cut off.
 ---
 --- A caller waits for its backoff without the lock, and then joins the line again. So it blocks neither a forced run
---- nor, if it dies, the other callers. A forced run is recorded like any other.
+--- nor, if it dies, the other callers.
 ---
 --- Guarantees: one runs at a time, as a lock has it; after one that has succeeded, none begins within the
 --- period; of those that fail, no more than `tries`. `force` lifts the last two. Does not guarantee that a run which
@@ -124,7 +124,8 @@ local function exhausted(self, period, latest)
     readable.words((latest.reason or "?"):match("[^\n]*"))), "EXHAUSTED"
 end
 
--- Whether to run now: true; false and who has; or nil, message, code. `joined` is when we last joined the line.
+-- Returns true to run now; false and a message if the job is done; or nil, message, code. `joined` is when the caller
+-- last joined the wait queue.
 ---@param held zklua.Held
 ---@param call zklua.once.Call
 ---@param joined number
@@ -138,7 +139,7 @@ local function look(self, held, call, joined)
   if not settings then
     return nil, message, code
   end
-  local period = records.period(runs, settings, call.at)
+  local period = records.period(runs, settings, joined, call.at)
   for _, run in ipairs(records.obsolete(runs, period, settings.tries)) do
     held:delete(run.path, { missing_ok = true, repeatable = by_caller })
   end
@@ -202,7 +203,7 @@ local function begin(self, held)
   containers.kept(self._client, self._path)
   local path, message, code
   repeat
-    path, message, code = held:create(self._runs .. "/run-", records.text("running", self._id),
+    path, message, code = held:create(records.prefix(self._runs, self._force), records.text("running", self._id),
       { sequential = true, repeatable = true })
     local again = code == "NODEEXISTS"
     if again then

@@ -1,5 +1,6 @@
 -- What one of many does in a period, against a real server. tests/sim/once_trial.lua has what goes wrong.
 local company = require("support.company")
+local records = require("zklua.recipes.once.records")
 
 describe("once", function()
   local us, zk = company.for_each(before_each, after_each)
@@ -199,6 +200,34 @@ describe("once", function()
     assert.equal("PRINTER", select(3, forced:run(fail)))
     assert.same({ false, "/job was already run by bob" }, { usual:run(error) })
     assert.equal("tries=1 every=3600", (c:get("/job/runs")))
+  end)
+
+  for _, job in ipairs({ { "succeeded", function() end }, { "failed", fail } }) do
+    it("runs in the next period after a forced run that has " .. job[1], function()
+      local c = us:client()
+      c:once("/job", { tries = 1 }, fail)
+      zk.sleep(0.05)
+      c:once("/job", { force = true }, job[2])
+      local runs = assert(c:once("/job"):runs())
+      local settings = { tries = 1, every = 3600 }
+      local period = records.period(runs, settings, runs[1].start + 3599)
+      assert.is_true(period.is_done or period.is_exhausted)
+      period = records.period(runs, settings, runs[1].start + 3600.01)
+      assert.same({ false, false }, { period.is_done, period.is_exhausted })
+    end)
+  end
+
+  it("does not count failures whose period has ended during the backoff", function()
+    local c = us:client()
+    c:once("/job", fail)
+    assert(zk.group(function(group)
+      for _ = 1, 2 do
+        group:spawn(function()
+          local job = us:client():once("/job", { every = 0.5, tries = 2, backoff = 0.6 })
+          assert.equal("PRINTER", select(3, job:run(fail)))
+        end)
+      end
+    end))
   end)
 
   it("runs although an ACL forbids storing its settings", function()

@@ -16,7 +16,7 @@ M.KINDS = { once = true }
 ---@field running boolean  the last run is in progress
 ---@field failed boolean  the last run has failed
 ---@field exhausted boolean  no attempt is left in this period, by this host's clock; false if `tries` is unknown
----@field failed_attempts integer  since the last success, and in this period if that is known
+---@field failed_attempts integer  since the last success, and in this period if that is known; 0 if it is done
 ---@field last_success number|nil  the start of the last successful run, in seconds since 1970
 ---@field tries integer|nil  nil: unknown, because only a release before 0.6 has run the job
 ---@field every number|nil  the period in seconds; nil: unknown, or the job runs only once
@@ -48,7 +48,8 @@ function M.summary(client, path)
     path = path,
     last = { id = last.id, start = last.start, seconds = last.seconds, state = last.state, reason = last.reason },
     running = is_running, failed = not is_running and last.state ~= "ok",
-    exhausted = not is_running and period.is_exhausted, failed_attempts = #period.failures,
+    exhausted = not is_running and period.is_exhausted,
+    failed_attempts = period.is_done and 0 or #period.failures,
     last_success = period.success and period.success.start,
     tries = settings and settings.tries or nil,
     every = settings and settings.every < math.huge and settings.every or nil,

@@ -18,7 +18,7 @@ local M = {}
 -- What is found by its tasks as well, which are there without a worker.
 local MORE = { { kind = "tasks", holders = "/Tasks", read = true } }
 -- The jobs of `once`. This row is used only in a search for them, so that it adds no path to other searches.
-local JOBS = { { kind = "once", holders = "/runs", names = { "run-#" }, read = true } }
+local JOBS = { { kind = "once", holders = "/runs", names = { "run-#", "run-forced-#" }, read = true } }
 
 -- What each form of a place is called here, and the path to inspect for a node that is there, or nil. See zklua.Layout.
 local ROOTS = {}

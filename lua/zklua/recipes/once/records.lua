@@ -1,7 +1,8 @@
 --- The nodes that record a job of `once`, and what follows from them.
 ---
 --- A run is a node `PATH/runs/run-SEQ`, created before it begins and written when it ends. Its data is
---- "STATE ID\nREASON"; the state is `running`, `ok` or `failed`.
+--- "STATE ID\nREASON"; the state is `running`, `ok` or `failed`. A forced run is `run-forced-SEQ`. It belongs to
+--- the period of the run before it, if that has not ended, so a repair at noon does not cancel the next night's run.
 ---
 --- The data of `PATH/runs` is "tries=N every=SECONDS", from the last caller that found the job not done; without
 --- `every`, the period never ends. Releases before 0.6 neither read nor write it. It lets a listing show that a job is
@@ -10,6 +11,7 @@ local reasons = require "zklua.base.reasons"
 local stored = require "zklua.base.stored"
 
 local KEPT = 20 -- runs that are always remembered
+local FORCED = "/run%-forced%-%-?%d+$"
 
 local M = {}
 
@@ -57,6 +59,14 @@ function M.read(client, folder, options)
   return runs, message, code
 end
 
+--- Returns the path of a new run's node, without its sequence number.
+---@param folder string  PATH/runs
+---@param is_forced boolean|nil
+---@return string
+function M.prefix(folder, is_forced)
+  return folder .. (is_forced and "/run-forced-" or "/run-")
+end
+
 --- Returns the data of a run's node.
 ---@param state string
 ---@param id string
@@ -88,24 +98,27 @@ function M.read_settings(client, folder)
   return tries ~= nil and tries > 0 and { tries = tries, every = every or math.huge }
 end
 
---- Returns the state of the job for a caller that arrives at the time `at`.
+--- Returns the state of the job at the time `at`.
 ---@param runs zklua.OnceRun[]
 ---@param settings zklua.once.Settings
 ---@param at number  seconds since 1970
+---@param arrival number|nil  when the caller began to wait, if that was earlier: a success since then counts for it
 ---@return zklua.once.Period
-function M.period(runs, settings, at)
-  local success, last_failure
+function M.period(runs, settings, at, arrival)
+  local success, last_failure, is_done, start
   local failures = {}
   for _, run in ipairs(runs) do
+    if not (start and run.start - start < settings.every and run.path:find(FORCED)) then
+      start = run.start
+    end
     if run.state == "ok" then
-      success, last_failure, failures = run, nil, {}
+      success, last_failure, failures, is_done = run, nil, {}, (arrival or at) - start < settings.every
     elseif run.state ~= "running" and run.reason ~= reasons.LAPSED then
       last_failure = run
-      failures[#failures + 1] = at - run.start < settings.every and run or nil
+      failures[#failures + 1] = at - start < settings.every and run or nil
     end
   end
-  local is_done = success ~= nil and at - success.start < settings.every
-  return { success = success, failures = failures, last_failure = last_failure, is_done = is_done,
+  return { success = success, failures = failures, last_failure = last_failure, is_done = is_done or false,
     is_exhausted = not is_done and #failures >= settings.tries }
 end
 

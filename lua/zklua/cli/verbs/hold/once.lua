@@ -43,12 +43,12 @@ local run = hold.apart(function(sh, args, client, command)
       grace = false }, function(held) -- the supervisor has its own margins
       local result, trouble, status = run_command(client, command, args,
         { held = held, kind = "once", path = path, started_file = args.started_file })
-      last = { result, trouble, status }
+      last = { result, trouble, status, is_late = select(2, client.runtime:current():cut_short()) == "TIMEOUT" }
       if not hold.is_done(result) then
         return nil, trouble or hold.describe(result)
       end
     end)
-  if last and code == "TIMEOUT" and last[1] and last[1].stopped then
+  if last and last.is_late and last[1] then
     return hold.finish(sh, command, nil, ("%s; the command of %s was stopped"):format(message, path), TIMED_OUT)
   elseif last and (done or not hold.is_done(last[1])) then
     return hold.finish_work(sh, command, last[1], last[2], last[3])
@@ -92,8 +92,8 @@ Of all hosts with this crontab line, one runs the job:
 
 0 3 * * * ZKLUA_SERVER=zk1:2181,zk2:2181 zklua once /jobs/report --every 20h -- ./report.sh
 
-The period starts when the last successful run started, forced or not, by the server's clock. Make it
-shorter than the cron interval. A host that finds the job done exits silently with status 0.
+The period starts when the last successful run started, by the server's clock; --force does not extend
+it. Make it shorter than the cron interval. A host that finds the job done exits silently with 0.
 
 Each invocation makes at most one attempt. If COMMAND fails or is terminated, even with status 0, or its
 host dies, the next host takes over.
