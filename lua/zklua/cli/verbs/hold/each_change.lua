@@ -47,8 +47,8 @@ local function each_subtree(client, path, fn)
   return nil, message, code
 end
 
---- Runs COMMAND once. Returns a function that gives the result of `watch`, if that has to exit. Otherwise returns
---- nil, and the message of a failed run.
+--- Runs COMMAND once. Returns a function that gives the result of `watch`, if that has to exit, or nil; and the
+--- message if COMMAND has failed or could not be started.
 ---@param sh zklua.Shell
 ---@param args table
 ---@param client zklua.Client
@@ -65,7 +65,7 @@ function M.run_command(sh, args, client, command, data, version)
   if not result then
     return function()
       return hold.finish(sh, command, nil, trouble, status)
-    end
+    end, trouble
   elseif result.stopped then -- perhaps when the command had just ended
     return function()
       return hold.finish(sh, command, { signal = result.signal or command.asked(), code = result.code })
@@ -84,7 +84,7 @@ M.run = hold.apart(function(sh, args, client, command)
       return nil
     end
     local exit, failure = M.run_command(sh, args, client, command, data, stat and stat.version)
-    if failure then
+    if failure and not exit then
       sh:note(failure)
     end
     return exit

@@ -1,6 +1,7 @@
 --- `watch --output FILE`: keeps a file equal to a node's data, and runs COMMAND after each replacement.
 ---
 --- A background task follows the node. The main task writes and runs COMMAND, so its retries need no server.
+local advice = require "zklua.cli.shell.advice"
 local each_change = require "zklua.cli.verbs.hold.each_change"
 local file = require "zklua.base.file"
 local hold = require "zklua.cli.verbs.hold.run"
@@ -38,7 +39,7 @@ function Output:follow()
         return nil, message, code
       elseif code ~= reported then
         reported = code
-        self.sh:note(message .. "; retrying", true)
+        self.sh:note(advice(assert(message)) .. "; retrying", true)
       end
       message, code = select(2, client.runtime:sleep(READ_RETRY))
       if code then
@@ -67,6 +68,8 @@ function Output:write()
     local done, failure = target:replace(data)
     if not done then
       return failure
+    elseif data == "" then
+      self.sh:warn(("%s has no data, so %s is now empty"):format(self.path, target.name))
     end
     self.sh:emit({ path = self.path, change = "written", file = target.name, version = version })
     self.sh:flush() -- before COMMAND prints
@@ -81,7 +84,7 @@ end
 ---@param run_command fun(data: string|nil, version: integer|nil): function|nil, string|nil
 ---@return true|nil, string|nil message, string|nil code
 function Output:update(run_command)
-  local target = self.target
+  local target, has_started = self.target, false
   -- Delay a run that is still pending from before a restart, because the node may have newer data.
   local delay = target.is_pending and RETRY_FIRST or nil
   while true do
@@ -94,11 +97,13 @@ function Output:update(run_command)
     local failures = { (self:write()) }
     if target.is_pending then
       local exit, failure = run_command(file.read(target.name), self.version)
-      if exit then
+      -- A COMMAND that never started is mistyped. One that has started before may be in the middle of a deployment.
+      if exit and not (failure and has_started) then
         return exit()
       elseif not failure then
         target:clear_pending()
       end
+      has_started = true
       failures[#failures + 1] = failure
     end
     local is_unfinished = failures[1] or self.live and self.live.error -- a read that recovers need not be a change
