@@ -97,6 +97,8 @@ function M.handle(page, body)
   local letter, message, code = read(page.client, request.queue, request.name)
   if letter and core.format_zxid(letter._stat.czxid) == request.created then
     message, code = select(2, letter[METHODS[request.action]](letter))
+  elseif letter == false and page.client:exists(paths.child(request.queue .. "-failed", request.name)) then
+    message, code = ("no permission to read the dead letter %s"):format(request.name), "NOAUTH"
   elseif letter ~= nil then
     code = "LOST"
   end
