@@ -83,11 +83,11 @@ end
 ---@param kinds table<string, string|boolean>  as for check.options; a boolean is the only value of its option
 function ignored.options(owner, call, options, kinds)
   local names
-  for name, given in pairs(options) do
+  for name, given in next, options do
     local kind = kinds[name]
     if type(kind) ~= "string" and given ~= kind then
       names = names or {}
-      names[#names + 1] = tostring(name)
+      names[#names + 1] = (type(name) == "string" or type(name) == "number") and tostring(name) or type(name)
     elseif type(kind) == "string" and not check.accepts(given, kind) then
       warn(owner, call, name, ("the invalid option %s: expected %s, got %s"):format(name, kind, type(given)))
     end
@@ -120,10 +120,10 @@ end
 -- Whether a table has named fields, and is not an object or record of the library.
 local function has_options(value)
   local meta = getmetatable(value)
-  if type(meta) == "table" and meta.__tostring then
+  if type(meta) == "table" and rawget(meta, "__tostring") then
     return false
   end
-  for key in pairs(value) do
+  for key in next, value do
     if type(key) == "string" then
       return true
     end
@@ -143,6 +143,7 @@ function ignored.argument(owner, call, position, value, previous)
   if ignored.is_options(value) and has_options(value) then
     ignored.options(owner, call, value, {})
   elseif value and (position == 1 and (kind ~= "table" or next(value) ~= nil) or kind == "function"
+    or kind == "string" and previous == nil
     or (kind == "number" or value == true) and (previous == nil or type(previous) == "function"
       or type(previous) == "table" and not getmetatable(previous))) then
     warn(owner, call, tostring(position), ("argument %d, a %s; remove it"):format(position, kind))

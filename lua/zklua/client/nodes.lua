@@ -255,7 +255,7 @@ local PARENTS_TRIES = 8 -- a parent that is made and vanishes again that often i
 -- Client:siblings waits for the third result. They show the new node, for a server answers one session
 -- in order.
 local function create(self, path, data, options, siblings)
-  if siblings and type(siblings) ~= "string" then -- the program's
+  if siblings and not (type(siblings) == "string" and siblings:byte() == 47) then -- no path: the program's
     ignored.argument(self, "c:create", 4, siblings, options)
     siblings = nil
   end

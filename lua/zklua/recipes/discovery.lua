@@ -65,7 +65,7 @@ function Discovery:register(service, instance, options)
   if instance.id and self._layout == dialects.dubbo then
     ignored.option(self, "discovery:register", "id", 'in the dialect "dubbo", where the URL is the id')
   end
-  if instance.scheme and (instance.consumer or self._layout ~= dialects.dubbo) then
+  if instance.scheme and (instance.consumer and instance.scheme ~= "consumer" or self._layout ~= dialects.dubbo) then
     ignored.option(self, "discovery:register", "scheme", 'except for a provider in the dialect "dubbo"')
   end
   local name, data = self._layout.write(service, instance)

@@ -56,7 +56,7 @@ local function new(client, path, options)
   if options.priority and mode == "static" then
     wrong('priority requires mode = "dynamic": in a static election the first candidate becomes the leader')
   end
-  if options.dialect and mode == "static" then
+  if options.dialect and options.dialect ~= "kazoo" and mode == "static" then -- kazoo's makes parents persistent
     ignored.option(client, "c:election", "dialect", 'with mode = "static", whose node has a fixed name')
   end
   if options.id and options.data and options.id ~= options.data then

@@ -88,6 +88,8 @@ function Ids:next(options)
   if self._next <= self._last then
     if type(options) == "table" then
       ignored.options(self, "ids:next", options, check.WAIT)
+    elseif options and type(options) ~= "number" then
+      ignored.argument(self, "ids:next", 1, options)
     end
     return take(self)
   end

@@ -86,7 +86,7 @@ describe("a line with a verb #once", function()
 
   it("is zkCli's when we are called by its name", function()
     local function zkcli_run(...)
-      local result = program.run({ zkcli, "-server", server.connect_string, "-unknown", ... })
+      local result = program.run({ zkcli, "-server", server.connect_string, ... })
       return { result.code, result.stdout, result.stderr }
     end
     local path = apache.fresh_path()

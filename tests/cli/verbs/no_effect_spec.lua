@@ -86,6 +86,7 @@ describe("in a command #once", function()
     { "removewatches -p [-a] /a", "--any has no effect with --persistent" },
     { "page --write [--dry-run]", "--dry-run has no effect with --write" },
     { "page [-s a:1] --server b:1", "--servers is given more than once" },
+    { "queue failed [-a] /q", "--all has no effect" },
     { "redo [--yes] 1", "--yes has no effect" },
     { "locks --break [-w] /a", "locks: --watch has no effect with --break" },
     { "elections --break [-l] /a", "elections: --long has no effect with --break" },
@@ -130,7 +131,7 @@ describe("in a command #once", function()
 
   it("is silent about ordinary uses, and about requests that are met anyway", function()
     for _, line in ipairs({ "queue put -p 1 -d 5 --container /q x", "queue take -a -n /q", "queue take -w 5 /q",
-      "queue failed --all --container /q", "queue retry --all --yes /q", "queue discard --all /q",
+      "queue failed --container /q", "queue retry --all --yes /q", "queue discard --all /q",
       "get -s --json --literal --dry-run /a/b", "ls -s -s /a", "tree -L 1 --depth 1 /a", "delete --yes --json /a/b",
       "set -c --acl open /a/c x", "wait --exact -v text /a/b", "sync /a", "cp -A /a /c", "config -s" }) do
       local outcome, said = run(line)

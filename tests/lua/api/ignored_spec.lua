@@ -158,6 +158,7 @@ describe("what has no effect", function()
 
   for expected, call in pairs({
     ["held:release ignores argument 1, a number"] = function() return c:lock("/l"):acquire():release(5) end,
+    ["c:create ignores argument 4, a string"] = function() return c:create("/p", "x", nil, "ephemeral") end,
     ["item:done ignores argument 1, a string"] = function() return item(c):done("result") end,
     ["item:retry ignores the option delay as a bare number"] = function() return item(c):retry(5) end,
     ["c:exists ignores argument 3, a function"] = function() return c:exists("/", nil, nothing) end,
@@ -192,7 +193,7 @@ describe("what has no effect", function()
       return c:exists("/", { timeout = 60, deadline = zk.now() + 60 })
     end,
     ["c:election ignores the option dialect"] = function()
-      return c:election("/e", { mode = "static", dialect = "kazoo" })
+      return c:election("/e", { mode = "static", dialect = "curator" })
     end,
     ["c:election ignores the option id"] = function() return c:election("/e", { id = "a", data = "b" }) end,
     ["register ignores the option scheme"] = function() return c:discovery("/d"):register("s", { scheme = "tri" }) end,
@@ -216,6 +217,12 @@ describe("what has no effect", function()
     tls.report_ignored(c, "zk.connect", { ca = "ca.pem", verify = false })
     tls.report_ignored(c, "zk.connect", { ca_password = "a", password = "b" })
     assert.equal("tls.ca tls.ca_password tls.password ", (texts():gsub("[^\n]-option (%S+)[^\n]*\n?", "%1 ")))
+  end)
+
+  it("is not found in an option that restates the default, or has another effect", function()
+    assert(c:discovery("/d", { dialect = "dubbo" }):register("s", { consumer = true, scheme = "consumer" }))
+    c:election("/e", { mode = "static", dialect = "kazoo" })
+    assert.same({}, warnings)
   end)
 
   it("is an error where no release accepted it", function()
