@@ -26,7 +26,10 @@ assert(c:ensure(rollout))
 local function restart(held)
   local done, problem = c:exists(rollout .. "/" .. host)
   assert(done ~= nil, problem)
-  if done then return nil end
+  if done then
+    io.stderr:write(("%s was already restarted for %s; to roll back, use a new name\n"):format(host, release))
+    return nil
+  end
   local failure = assert(c:get(rollout))
   if failure ~= "" then return failure end
 
