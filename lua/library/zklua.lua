@@ -3288,7 +3288,7 @@ function MemberGroup:wait(count, options) end
 ---@field timeout number|nil  seconds until a run's waits and `zk.run` are stopped, as by `zk.timeout`, and it fails.
 ---  Tasks that it started with `zk.spawn` continue; default: no limit
 ---@field force boolean|nil  run even if the job is done, exhausted or in its backoff. The run takes the lock, and
----  counts for the period of the previous run if that has not ended
+---  counts for the period of the previous run if that has not ended. Releases before 0.6 count it from its own start
 ---@field id string|nil  identifies who ran the job to other clients; default: the client's `id`
 ---@field container boolean|nil  create `path/lock` and its missing parents as containers; default
 ---  true. The records of runs are always persistent
@@ -3302,7 +3302,7 @@ function MemberGroup:wait(count, options) end
 --- ```
 ---
 --- Guarantees: only one run is in progress at a time, as with a lock. The period begins at the start of the last
---- successful run, on the server's clock, and callers within that period do not run the job. If a run fails or its
+--- successful run (but see `force`), on the server's clock. Callers within it do not run the job. If a run fails or its
 --- machine dies, a waiting caller takes over, until `tries` runs have failed in the period. If the session ends just as
 --- a run succeeds, the run may not be recorded, and the job then runs again.
 ---@param path string  root node of the job

@@ -319,7 +319,7 @@ function Held:_lose_because(reason)
     name = "done-again", trial = "once",
     what = "a waiter repeats a job that was already done in this period",
     { file = "lua/zklua/recipes/once/records.lua",
-      from = "at - success.start < settings.every", to = "at < success.start" },
+      from = "- success_first.start < settings.every", to = "< success_first.start" },
   },
   {
     name = "dead-not-counted", trial = "once", from = 211,

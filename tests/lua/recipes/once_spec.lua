@@ -217,6 +217,17 @@ describe("once", function()
     end)
   end
 
+  it("keeps the run that started the period of a forced success", function()
+    local c = us:client()
+    c:once("/job", fail)
+    local first = assert(c:once("/job"):runs())[1].path
+    assert(c:once("/job", { force = true }, function() end))
+    for _ = 1, 22 do
+      c:once("/job", { force = true }, fail)
+    end
+    assert.equal(first, assert(c:once("/job"):runs())[1].path)
+  end)
+
   it("does not count failures whose period has ended during the backoff", function()
     local c = us:client()
     c:once("/job", fail)

@@ -24,6 +24,7 @@ M.TRIES_MAX = 1000
 
 ---@class zklua.once.Period
 ---@field success zklua.OnceRun|nil  the last successful run, in any period
+---@field success_first zklua.OnceRun|nil  the run that started its period: itself, unless it was forced
 ---@field failures zklua.OnceRun[]  the failed attempts of this period since then, oldest first
 ---@field last_failure zklua.OnceRun|nil  the last failed attempt since then, in any period
 ---@field is_done boolean
@@ -105,21 +106,22 @@ end
 ---@param arrival number|nil  when the caller began to wait, if that was earlier: a success since then counts for it
 ---@return zklua.once.Period
 function M.period(runs, settings, at, arrival)
-  local success, last_failure, is_done, start
+  local success, last_failure, first, success_first
   local failures = {}
   for _, run in ipairs(runs) do
-    if not (start and run.start - start < settings.every and run.path:find(FORCED)) then
-      start = run.start
+    if not (first and run.start - first.start < settings.every and run.path:find(FORCED)) then
+      first = run
     end
     if run.state == "ok" then
-      success, last_failure, failures, is_done = run, nil, {}, (arrival or at) - start < settings.every
+      success, success_first, last_failure, failures = run, first, nil, {}
     elseif run.state ~= "running" and run.reason ~= reasons.LAPSED then
       last_failure = run
-      failures[#failures + 1] = at - start < settings.every and run or nil
+      failures[#failures + 1] = at - first.start < settings.every and run or nil
     end
   end
-  return { success = success, failures = failures, last_failure = last_failure, is_done = is_done or false,
-    is_exhausted = not is_done and #failures >= settings.tries }
+  local is_done = success_first ~= nil and (arrival or at) - success_first.start < settings.every
+  return { success = success, success_first = success_first, failures = failures, last_failure = last_failure,
+    is_done = is_done, is_exhausted = not is_done and #failures >= settings.tries }
 end
 
 --- Returns the runs to delete before another one is recorded: the old ones that no decision depends on.
@@ -132,8 +134,11 @@ function M.obsolete(runs, period, tries)
   for i = math.max(#period.failures - tries + 1, 1), tries <= M.TRIES_MAX and #period.failures or 0 do
     needed[period.failures[i]] = true
   end
+  if period.success then
+    needed[period.success], needed[period.success_first] = true, true
+  end
   for i = 1, #runs - KEPT + 1 do
-    obsolete[#obsolete + 1] = runs[i] ~= period.success and not needed[runs[i]] and runs[i] or nil
+    obsolete[#obsolete + 1] = not needed[runs[i]] and runs[i] or nil
   end
   return obsolete
 end

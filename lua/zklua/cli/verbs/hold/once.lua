@@ -92,8 +92,9 @@ Of all hosts with this crontab line, one runs the job:
 
 0 3 * * * ZKLUA_SERVER=zk1:2181,zk2:2181 zklua once /jobs/report --every 20h -- ./report.sh
 
-The period starts when the last successful run started, by the server's clock; --force does not extend
-it. Make it shorter than the cron interval. A host that finds the job done exits silently with 0.
+The period starts when the last successful run started, by the server's clock; make it shorter than
+the cron interval. A forced run starts a period only if the last one has ended. A host that finds the
+job done exits silently with status 0.
 
 Each invocation makes at most one attempt. If COMMAND fails or is terminated, even with status 0, or its
 host dies, the next host takes over.
