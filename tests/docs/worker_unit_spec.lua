@@ -13,8 +13,8 @@ describe("the queue guide's systemd unit #once", function()
 
   -- Starts ExecStart with another command. `options` are added before its arguments.
   local function start(servers, options, command)
-    local line = unit.ExecStart:gsub("^zklua", program.zklua() .. " " .. options):gsub(" %-%- .*", " -- ")
-    local worker = program.start({ "sh", "-c", "exec " .. line .. command },
+    local line = unit.ExecStart:gsub("^zklua", '"$0" ' .. options):gsub(" %-%- .*", " -- ")
+    local worker = program.start({ "sh", "-c", "exec " .. line .. command, program.zklua() },
       { env = { [unit.Environment:match("^[%u_]+")] = servers } })
     finally(function() worker:kill("sigkill") end)
     return worker

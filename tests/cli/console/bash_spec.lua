@@ -68,7 +68,7 @@ describe("the completion for bash #once", function()
     end)
   end
 
-  it("works at the prompt of an interactive bash", function()
+  it("works at the prompt of an interactive bash #extra", function()
     local bash = terminal.start({ "bash", "--norc", "-i" }, { columns = 200, env = {
       PATH = program.build() .. ":" .. os.getenv("PATH"), HISTFILE = "/dev/null", ZKLUA_SERVER = "memory:",
     } })

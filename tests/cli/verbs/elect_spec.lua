@@ -98,7 +98,7 @@ describe("elect and elections --appoint, as processes #once", function()
     assert.equal("web\n", result.stdout, result.stderr)
   end)
 
-  it("completes an action in the console", function()
+  it("completes an action in the console #extra", function()
     local console = terminal.start({ program.zklua(), "--server", address }, { env = { XDG_STATE_HOME = log } })
     console:shows(">")
     console:type("queue ta\t/zookeeper/c\t")

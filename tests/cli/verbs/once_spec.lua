@@ -75,7 +75,7 @@ describe("zklua once #once", function()
       z once $P/e -e 1ms -t 1 -- false; sleep 1
       z create -p $P/old/runs/run-0000000000 'failed ann/1' >/dev/null 2>&1
       z create -p $P/other/runs/run-0000000000 '{"build": 1}' >/dev/null 2>&1]], 0, "", "")
-    local result = run("z once $P/f -- $Z --readonly once --list $P")
+    local result = run("z once $P/f -- \"$Z\" --readonly once --list $P")
     assert.same({ 0, "" }, { result.code, result.stderr })
     assert.equal([[
 /a ok ID exit status 0
