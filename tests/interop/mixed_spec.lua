@@ -149,18 +149,23 @@ describe("an ensemble of Apache's servers and ours #slow #once", function()
       end)
 
       it("what only a dead leader has written is cut off there", function()
-        local client = start(leader, ("print('there') io.read() c:create('%s/alone')"):format(root))
+        local function wait_logged(server, text)
+          assert.is_true(apache.wait_for(PATIENCE, function()
+            return os.execute(("%s sh -c 'grep -q %s %s/data/version-2/log.*'"):format(
+              server == servers[OURS] and small and small.enter or "", text, server.dir))
+          end))
+        end
+        local client = start(leader, ("assert(c:set(%q, '%s/marker')) print('there') io.read() c:create('%s/alone')")
+          :format(root, root, root))
         client:says("there")
         for _, server in ipairs(servers) do
           if server ~= leader then
+            wait_logged(server, root .. "/marker") -- a member that lags would lose the election that `way` expects
             server:pause()
           end
         end
         uv.write(client.input, "\n")
-        assert.is_true(apache.wait_for(10, function()
-          return os.execute(("%s sh -c 'grep -q %s/alone %s/data/version-2/log.*'"):format(
-            leader == servers[OURS] and small and small.enter or "", root, leader.dir))
-        end))
+        wait_logged(leader, root .. "/alone")
         for _, server in ipairs(servers) do
           server:kill() -- with what waits in the others' sockets
         end
