@@ -60,7 +60,7 @@ describe("the declared class", function()
         local real = parameters(object[name])
         real = separator == ":" and real:gsub("^self,? ?", "") or real
         if real ~= "..." then -- base/colon.lua hides the parameters
-          assert.equal(real, declared, name)
+          assert.equal((real:gsub(", surplus$", "")), declared, name) -- that parameter exists only for a warning
         end
       end
     end)
