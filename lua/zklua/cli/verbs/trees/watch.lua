@@ -159,7 +159,7 @@ runs when FILE's content changes, and is retried until it succeeds. Until then, 
 beside FILE. Links are followed. If FILE's owner or mode cannot be kept, or FILE is a mount point,
 it is not replaced.
 
-watch -R -i /services -- wc -l
+watch -R -i /services -- sh -c 'echo "$(wc -l) nodes"'
 
 With -R, the subtree is kept in memory. COMMAND receives one line of JSON for each node, sorted by
 path: {"data":...,"path":...}, with "data_base64" for binary data.]],
