@@ -60,4 +60,10 @@ return {
     pages = { "developing/cron-jobs", "developing/openresty", "developing/register-backends", "reference/api-0.3" },
     recipes = RECIPES_0_3,
   },
+  {
+    version = "0.6", commit = "1e31f9c8", commands = "docs/reference/commands.md", c_example = "scripts/c/lock.c",
+    ensemble_files = true, auth_record = true, cache_file = true, docs_spec = "tests/docs/docs_spec.lua",
+    specs = {},
+    recipes = RECIPES_0_3,
+  },
 }
