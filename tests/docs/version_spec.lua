@@ -48,6 +48,14 @@ describe("the version", function()
     assert.same(tested, headings)
   end)
 
+  it("has a changelog of at most 3,500 words, with at most six highlights for each release", function()
+    local _, words = changelog:gsub("%S+", "")
+    assert(words <= 3500, ("CHANGELOG.md has %d words: shorten it, and move details to the manual"):format(words))
+    for heading, highlights in changelog:gmatch("\n## (%S+)[^#]*### Highlights\n(.-)\n#") do
+      assert(select(2, highlights:gsub("\n%* ", "")) <= 6, "more than six highlights for " .. heading)
+    end
+  end)
+
   it("is the same in the library, the executable, the rock and the manual", function()
     assert.equal(version, zk._VERSION)
     assert.equal(version, program.run({ program.zklua(), "--version" }).stdout:match("^zklua (%S+)"))
