@@ -256,8 +256,10 @@ static bool localize(const struct zkl_client *client, const struct zkl_pending *
     case ZKL_OP_GET_CHILDREN:
     case ZKL_OP_GET_CHILDREN2:
         return are_names(result->items);
+    case ZKL_OP_MULTI: /* an older Apache member omits the results of what it has dropped */
+        return result->items.count == pending->operation_count;
     case ZKL_OP_MULTI_READ:
-        return are_lists_of_names(result->items);
+        return result->items.count == pending->operation_count && are_lists_of_names(result->items);
     default:
         return true;
     }

@@ -249,6 +249,7 @@ int zkl_client_submit(struct zkl_client *client, int64_t now_ms, const struct zk
     pending->unrepeatable = !zkl_op_is_read(request->op);
     pending->numbered = zkl_is_sequential(request->flags);
     pending->path_size = (uint32_t)request->path.size;
+    pending->operation_count = request->operations.count;
     pending->user = options->user;
     status = request->op == ZKL_OP_AUTH ? submit_auth(client, request, pending)
                                         : submit_ordinary(client, request, pending);

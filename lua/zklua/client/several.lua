@@ -148,8 +148,6 @@ function M.attach(Client)
     end
     if not results then
       return nil, message, code
-    elseif #results ~= #operations then -- the peer counts as it likes
-      return self.connection:failed("MARSHALLINGERROR", nil, "read_many", operations[1][2])
     end
     for _, result in ipairs(results) do
       if result.children then
@@ -218,7 +216,7 @@ function M.attach(Client)
           return link:multi_read(operations, deadline, fail_fast, true)
         end)
     end
-    if results and #results == #operations then
+    if results then
       for i = #operations - #list, 1, -1 do
         results[i].stat = table.remove(results).stat
       end

@@ -273,7 +273,9 @@ int zkl_client_submit(struct zkl_client *client, int64_t now_ms, const struct zk
  *  - getData of "/zookeeper/config" means that very path whatever the chroot, so that its
  *    watch and unwatch do too; and so does every operation on "/zookeeper/zklua-...", where
  *    programs keep small nodes that are nobody else's.
- * removeWatches is not for submit (see unwatch), nor is sasl, nor a check outside a multi. */
+ * removeWatches is not for submit (see unwatch), nor is sasl, nor a check outside a multi.
+ * A multi is sent as it is: see zkl_multi_write_operation for the create that is safe there. Its
+ * reply has one result for each operation, or else ZKL_CODE_MARSHALLINGERROR. */
 /* What the server wants in front of the `path` of an operation: the chroot, or nothing. */
 struct zkl_slice zkl_client_prefix(const struct zkl_client *client, int32_t op,
                                    struct zkl_slice path);

@@ -211,6 +211,10 @@ record("multi with a create that lies", op.multi,
   multi_header(1, false, 0) .. int(2147483647) .. "/a" .. MULTI_END)
 record("multi with a null path", op.multi, multi_header(1, false, 0) .. int(-3) .. MULTI_END)
 record("multi with bytes behind its end", op.multi, MULTI_END .. "x")
+record("multi without results", op.multi, MULTI_END)
+record("multi with a result too many", op.multi, multi_header(2, false, 0):rep(2) .. MULTI_END)
+record("multiRead without results", op.multi_read, MULTI_END)
+record("multiRead with a result too many", op.multi_read, (multi_header(8, false, 0) .. int(0)):rep(2) .. MULTI_END)
 record("multi with two ends", op.multi, MULTI_END .. MULTI_END)
 record("multiRead with a lying count", op.multi_read,
   multi_header(8, false, 0) .. int(2147483647) .. MULTI_END)
