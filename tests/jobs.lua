@@ -177,7 +177,7 @@ local FILES = {
   { "lua/base", "file", "core system luajit sanitize" },
   { "lua/base", "finalizer", "core luajit sanitize" },
   { "lua/client", "*", "core luajit sanitize" },
-  { "lua/client", "client refusals repeatable stream", "core apache luajit sanitize" },
+  { "lua/client", "client refusals repeatable stream transaction", "core apache luajit sanitize" },
   { "lua/contender", "*", "core apache luajit" },
   { "lua/contender", "assignment", "core luajit" },
   { "lua/recipes", "*", "core luajit" },

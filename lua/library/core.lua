@@ -535,7 +535,8 @@ function client:reconfig(joining, leaving, members, config_id, deadline, fail_fa
 --- operations: { "create", path, data, acl, mode, ttl } { "set", path, data, version }
 --- { "delete", path, version } { "check", path, version }. An invalid operation raises an error with its index.
 --- quiet: omit the results; the reply is nil and the index of the first failure.
-function client:multi(operations, deadline, fail_fast, quiet) end
+--- create2: send create2, which only zklua's own server may get. The result of a plain create has `zxid`, not `stat`.
+function client:multi(operations, deadline, fail_fast, quiet, create2) end
 --- operations: { "get", path } { "children", path }
 --- listings: the result of "children" is { listing = zklua.core.Listing }.
 function client:multi_read(operations, deadline, fail_fast, listings) end

@@ -9,36 +9,26 @@ static bool lacks(const struct zkl_client *client, int32_t op)
     return op >= 0 && op < ZKL_ADAPT_OP_COUNT && client->adaptation.lacks[op];
 }
 
-/* A 3.5 ensemble may still have 3.4 members. They reject create2 inside a multi as malformed, which
- * teaches the client nothing; and Apache ZooKeeper returns no stat there in any case. */
-static bool avoids_create2_in_multi(const struct zkl_client *client)
+/* Returns false if the operation has no substitute. */
+static bool adapt_op(const struct zkl_client *client, struct zkl_pending *pending)
 {
-    return lacks(client, ZKL_OP_CREATE2) || lacks(client, ZKL_OP_MULTI_READ);
-}
-
-/* Adapts the opcode at `offset` of the frame. Returns false if the operation has no substitute. */
-static bool adapt_op(const struct zkl_client *client, struct zkl_pending *pending, size_t offset,
-                     int32_t op)
-{
-    bool avoided = op == ZKL_OP_CREATE2 && offset != OP_OFFSET && avoids_create2_in_multi(client);
-    if (!avoided && !lacks(client, op)) return true;
-    if (op != ZKL_OP_CREATE2) return false;
-    pending->frame[offset + 3] = ZKL_OP_CREATE; /* both have the same record */
-    if (offset == OP_OFFSET) pending->op = ZKL_OP_CREATE;
+    if (!lacks(client, pending->op)) return true;
+    if (pending->op != ZKL_OP_CREATE2) return false;
+    pending->frame[OP_OFFSET + 3] = ZKL_OP_CREATE; /* both have the same record */
+    pending->op = ZKL_OP_CREATE;
     return true;
 }
 
-static bool adapt_multi(const struct zkl_client *client, struct zkl_pending *pending)
+static bool supports_multi(const struct zkl_client *client, const struct zkl_pending *pending)
 {
+    if (!lacks(client, ZKL_OP_CREATE_CONTAINER) && !lacks(client, ZKL_OP_CREATE_TTL)) return true;
     const uint8_t *frame = pending->frame;
     struct zkl_reader reader = { frame + OP_OFFSET + 4, frame + pending->frame_size, false };
     struct zkl_request multi = { 0 }, operation;
     zkl_request_read(&reader, ZKL_OP_MULTI, &multi);
     ZKL_ASSERT(!reader.failed);
-    const uint8_t *start = multi.operations.base;
     while (zkl_multi_next_operation(&multi.operations, &operation)) {
-        if (!adapt_op(client, pending, (size_t)(start - frame), operation.op)) return false;
-        start = multi.operations.base;
+        if (lacks(client, operation.op)) return false;
     }
     return true;
 }
@@ -46,12 +36,8 @@ static bool adapt_multi(const struct zkl_client *client, struct zkl_pending *pen
 void zkl_client_adapt_request(struct zkl_client *client, struct zkl_pending *pending)
 {
     if (pending->place != ZKL_PLACE_QUEUE) return;
-    bool lacks_a_create = avoids_create2_in_multi(client) ||
-                          lacks(client, ZKL_OP_CREATE_CONTAINER) ||
-                          lacks(client, ZKL_OP_CREATE_TTL);
-    bool supported = pending->op == ZKL_OP_MULTI
-                         ? !lacks_a_create || adapt_multi(client, pending)
-                         : adapt_op(client, pending, OP_OFFSET, pending->op);
+    bool supported = pending->op == ZKL_OP_MULTI ? supports_multi(client, pending)
+                                                 : adapt_op(client, pending);
     if (supported) return;
     if (!pending->answered) {
         zkl_pendings_answer_early(&client->pendings, pending, ZKL_CODE_UNIMPLEMENTED);

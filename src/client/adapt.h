@@ -12,7 +12,7 @@ struct zkl_adaptation {
     bool probing;
     /* The session expires as soon as its link is lost, as on ClickHouse Keeper. */
     bool single_link;
-    /* By opcode. create2 is sent as create, also inside a multi; setWatches2 as setWatches;
+    /* By opcode. create2 outside a multi is sent as create; setWatches2 as setWatches;
      * removeWatches is omitted; any other request fails with UNIMPLEMENTED and is not sent. */
     bool lacks[ZKL_ADAPT_OP_COUNT];
 };

@@ -36,7 +36,7 @@
     X(ephemeral_owner) X(data_length) X(children_count) X(null) \
     /* results */ \
     X(op) X(path) X(stat) X(data) X(code) X(create) X(delete) X(set) X(get) X(check) X(error) \
-    X(perms) X(scheme) X(id) X(user) \
+    X(perms) X(scheme) X(id) X(user) X(zxid) \
     /* takers of replies */ \
     X(a) X(b) X(pending)
 /* clang-format on */

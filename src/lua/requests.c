@@ -286,7 +286,7 @@ static const struct operation_kind *find_kind(lua_State *L, const struct operati
 /* Appends the operation at the top of the stack and takes it off. Makes no Lua value, so that
  * no finalizer can take its strings away. */
 static void write_operation(lua_State *L, const struct zkl_binding *binding,
-                            const struct operation_kind *kinds, int operation,
+                            const struct operation_kind *kinds, int operation, bool allows_create2,
                             struct zkl_writer *writer)
 {
     int entry = lua_gettop(L);
@@ -299,6 +299,8 @@ static void write_operation(lua_State *L, const struct zkl_binding *binding,
     const struct operation_kind *kind = find_kind(L, kinds, entry + 1, operation);
     for (int i = 0; i < kind->field_count; i++) lua_rawgeti(L, entry, i + 2);
     kind->read(L, at, &request);
+    /* Older Apache members drop create2 inside a multi: see zkl_multi_write_operation. */
+    if (request.op == ZKL_OP_CREATE2 && !allows_create2) request.op = ZKL_OP_CREATE;
     const char *complaint = zkl_path_check(request.path, zkl_is_sequential(request.flags));
     if (complaint != NULL) zkl_arg_refuse(L, field(at, 0, "path"), complaint);
     request.chroot = zkl_client_prefix(binding->core, request.op, request.path);
@@ -311,7 +313,7 @@ static int submit_multi(lua_State *L, int32_t op, enum zkl_slot slot,
 {
     struct zkl_binding *binding = zkl_check_client(L);
     luaL_checktype(L, 2, LUA_TTABLE);
-    lua_settop(L, 5);
+    lua_settop(L, 6);
     size_t count = lua_rawlen(L, 2);
     if (count > binding->request_size_max) {
         return zkl_push_submitted(L, binding, ZKL_E_LIMIT, 0);
@@ -320,7 +322,7 @@ static int submit_multi(lua_State *L, int32_t op, enum zkl_slot slot,
         struct zkl_writer writer = { binding->scratch, binding->scratch_size, 0 };
         for (size_t i = 1; i <= count; i++) {
             lua_rawgeti(L, 2, (int)i);
-            write_operation(L, binding, kinds, (int)i, &writer);
+            write_operation(L, binding, kinds, (int)i, lua_toboolean(L, 6), &writer);
         }
         if (zkl_writer_fits(&writer)) {
             struct zkl_request request = {

@@ -254,7 +254,7 @@ static void push_multi_result(struct zkl_conversion *c, const struct zkl_result 
 
 /* Results, and the index of the operation that failed. Before it the server says OK, behind it
  * RUNTIMEINCONSISTENCY: neither is the cause. */
-static int push_multi(struct zkl_conversion *c, struct zkl_vector items)
+static int push_multi(struct zkl_conversion *c, struct zkl_vector items, int64_t zxid)
 {
     lua_State *L = c->L;
     struct zkl_result result;
@@ -262,6 +262,11 @@ static int push_multi(struct zkl_conversion *c, struct zkl_vector items)
     lua_createtable(L, list_size(&items), 0);
     for (int i = 1; zkl_multi_next_result(&items, &result); i++) {
         push_multi_result(c, &result);
+        if (result.op == ZKL_OP_CREATE) { /* it has no stat */
+            zkl_push_word(L, ZKL_WORD_zxid);
+            zkl_push_int64(c, zxid);
+            lua_rawset(L, -3);
+        }
         lua_rawseti(L, -2, i);
         if (failed == 0 && result.op == ZKL_OP_ERROR && result.number != ZKL_CODE_OK &&
             result.number != ZKL_CODE_RUNTIMEINCONSISTENCY) {
@@ -289,10 +294,14 @@ static int push_failure(lua_State *L, struct zkl_vector items)
 }
 
 /* Pushes what a successful reply holds beside its xid and code. */
-static int push_result(struct zkl_conversion *c, const struct zkl_result *result)
+static int push_result(struct zkl_conversion *c, const struct zkl_result *result, int64_t zxid)
 {
     lua_State *L = c->L;
     switch (result->op) {
+    case ZKL_OP_CREATE: /* it has no stat: the zxid of the reply takes that place */
+        zkl_push_slice(L, result->path);
+        zkl_push_int64(c, zxid);
+        return 2;
     case ZKL_OP_CREATE2:
     case ZKL_OP_CREATE_CONTAINER:
     case ZKL_OP_CREATE_TTL:
@@ -334,7 +343,7 @@ static int push_result(struct zkl_conversion *c, const struct zkl_result *result
         return 1;
     case ZKL_OP_MULTI:
     case ZKL_OP_MULTI_READ:
-        return push_multi(c, result->items);
+        return push_multi(c, result->items, zxid);
     default: /* delete, auth, addWatch: that it succeeded is all */
         return 0;
     }
@@ -394,14 +403,6 @@ static void push_watch_type(lua_State *L, int32_t type)
     }
 }
 
-/* The reply to a plain create has no stat: its zxid takes that place. */
-static int push_created(struct zkl_conversion *c, const struct zkl_event *event)
-{
-    zkl_push_slice(c->L, event->result.path);
-    zkl_push_int64(c, event->zxid);
-    return 2;
-}
-
 static int push_listed(struct zkl_conversion *c, const struct zkl_result *result)
 {
     if (result->op != ZKL_OP_MULTI_READ) {
@@ -436,9 +437,8 @@ static int push_reply(struct zkl_conversion *c, const struct zkl_event *event)
     }
     lua_pushnil(L);
     if (event->user & ZKL_TAG_QUIET) return 3 + push_failure(L, event->result.items);
-    int count = event->result.op == ZKL_OP_CREATE ? push_created(c, event)
-                : event->user & ZKL_TAG_LISTING   ? push_listed(c, &event->result)
-                                                  : push_result(c, &event->result);
+    int count = event->user & ZKL_TAG_LISTING ? push_listed(c, &event->result)
+                                              : push_result(c, &event->result, event->zxid);
     if (!c->inexact) return 3 + count;
     lua_pop(L, count + 1);
     lua_pushliteral(L, "LIMIT");

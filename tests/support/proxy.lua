@@ -91,6 +91,8 @@ local function obey(connection, rule, handle, frame)
   self.hits = self.hits + 1
   if rule.code then -- length 16, the reply's xid and zxid, and the code
     send(connection, handle, "\0\0\0\16" .. frame:sub(5, 16) .. "\255\255\255" .. string.char(256 + rule.code))
+  elseif rule.change then
+    send(connection, handle, rule.change(frame))
   elseif rule.hold then
     self:pause()
     send(connection, handle, frame)
@@ -230,6 +232,14 @@ end
 ---@param nth integer|nil  default 1
 function Proxy:fail_reply(op, code, nth)
   table.insert(self._rules, { side = "reply", op = op, nth = nth or 1, code = code })
+end
+
+--- Passes what `change` returns for the next request or reply of this kind. Both are whole frames.
+---@param side "request"|"reply"
+---@param op string
+---@param change fun(frame: string): string
+function Proxy:change(side, op, change)
+  table.insert(self._rules, { side = side, op = op, nth = 1, change = change })
 end
 
 --- Breaks the connection instead of passing the nth next request of this kind: not applied.

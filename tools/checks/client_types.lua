@@ -171,6 +171,7 @@ function Runtime:log(level, message) end
 ---@field options zklua.ConnectionOptions
 ---@field endpoints string[]
 ---@field server zklua.ServerFeatures
+---@field is_local boolean  the server is `local:` or `memory:`
 ---@field watches zklua.Watches
 ---@field state zklua.State
 ---@field closed boolean
@@ -259,6 +260,20 @@ function Session:set_endpoints(endpoints) end
 ---@param watcher table|nil
 ---@return zklua.Code|nil, any, any  # the values depend on the request
 function Session:await(task, xid, refusal, watcher) end
+
+---@param task zklua.Task
+---@param xid integer
+---@return { xid: integer } reply  for `settle`
+function Session:begin(task, xid) end
+
+---@param task zklua.Task
+---@param reply table
+---@param xid integer
+---@return zklua.Code|nil, any, any  # as `await`
+function Session:settle(task, reply, xid) end
+
+---@param xid integer
+function Session:abandon(xid) end
 
 ---@param xid integer
 ---@param answer fun(code: zklua.Code|nil, a: any, b: any)

@@ -77,6 +77,7 @@
 ---@class zklua.Transaction
 ---@field operations table[]
 ---@field paths string[]
+---@field without_stats fun(self: zklua.Transaction): zklua.Transaction
 
 ---@class zklua.Lock
 ---@field _client zklua.Client

@@ -1,49 +1,10 @@
 --- Substitutes for requests that older servers lack. Persistent watches are in session/emulated_watch.lua.
-local core = require "zklua.core"
 local paths = require "zklua.base.path"
 local pipelines = require "zklua.client.pipeline"
 
 local M = {}
 
-local EPHEMERAL = { [1] = true, [3] = true } -- modes of create
 local PER_NODE = { NONODE = true, NOAUTH = true }
-
---- Returns the stat that a node had when it was created, for a server whose reply to `create` has none.
----@param connection zklua.Connection
----@param task zklua.Task
----@param operation table  { "create", path, data, acl, mode }
----@param real string  the path that the server has returned
----@param zxid integer|nil  of that reply
----@param deadline number
----@return zklua.Stat|nil  nil only without `zxid`, if the node cannot be read any more
-function M.created_stat(connection, task, operation, real, zxid, deadline)
-  local session = connection.session
-  local code, now
-  repeat
-    code, now = session:await(task, session.core:exists(real, false, deadline, false))
-  until code ~= "CONNECTIONLOSS"
-  local is_same = not code and (not zxid or zxid == 0 or now.czxid <= zxid)
-  zxid = is_same and now.czxid or zxid
-  local time = is_same and now.ctime or os.time() * 1000
-  return zxid and setmetatable({
-    czxid = zxid, mzxid = zxid, pzxid = zxid, ctime = time, mtime = time, version = 0, cversion = 0, aversion = 0,
-    data_length = #(operation[3] or ""), children_count = 0, null = is_same and now.version == 0 and now.null or nil,
-    ephemeral_owner = EPHEMERAL[operation[5]] and session.id or nil,
-  }, core.stat)
-end
-
---- Call it after a transaction has failed with MARSHALLINGERROR. That is how 3.4 rejects create2 inside a multi, but it
---- has other causes too. So this sends a harmless request of 3.6. If the server rejects that, the client lowers the
---- version and stops using create2 in transactions.
----@param session zklua.Session
----@param task zklua.Task
----@param deadline number
-function M.probe_after_malformed(session, task, deadline)
-  local server = session.connection.server
-  if not server.is_fixed and not server:lacks("ephemerals") then
-    session:await(task, session.core:ephemerals("/zookeeper", deadline, true))
-  end
-end
 
 --- multiRead as pipelined reads, which are not atomic.
 ---@param client zklua.Client

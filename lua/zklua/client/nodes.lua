@@ -9,7 +9,7 @@ local ignored = require "zklua.base.ignored"
 local null = require "zklua.client.null"
 local check = require "zklua.base.check"
 local core = require "zklua.core"
-local fallbacks = require "zklua.client.fallbacks"
+local created = require "zklua.client.created"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local repeatable = require "zklua.client.repeatable"
@@ -276,14 +276,14 @@ local function create(self, path, data, options, siblings)
   if not task then
     return nil, message, why
   end
-  local tries, code, real, stat, list = 0, nil, nil, nil, nil
+  local tries, code, real, stat, list, session = 0, nil, nil, nil, nil, nil
   local outage = connection.outage
   repeat
     if once == true then
       code, real, stat = repeatable.write(self, task,
         { "create", full, core_data(data), acl, mode, ttl }, deadline, fail_fast)
     else
-      local session = connection.session
+      session = connection.session
       local xid, refusal = session.core:create(full, core_data(data), acl, mode, ttl, deadline,
         fail_fast)
       if once then -- base/by_caller.lua
@@ -314,8 +314,8 @@ local function create(self, path, data, options, siblings)
       connection:note_created(real)
     end
     if type(stat) == "number" then
-      stat = fallbacks.created_stat(connection, task, { "create", full, core_data(data), acl, mode }, real, stat,
-        deadline)
+      stat = created.stat({ "create", full, core_data(data), acl, mode }, session.id,
+        created.read(session, task, real, stat, deadline))
     end
     real = watches.relative(real, self.prefix)
     if siblings then

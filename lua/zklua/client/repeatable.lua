@@ -10,8 +10,9 @@
 --- one for itself, and leaves it to the next. They go with their session, and no write is ever sent
 --- again on a later one.
 local core = require "zklua.core"
+local created = require "zklua.client.created"
 local errors = require "zklua.base.errors"
-local fallbacks = require "zklua.client.fallbacks"
+local multi = require "zklua.client.multi"
 local paths = require "zklua.base.path"
 local sequence = require "zklua.base.sequence"
 
@@ -19,8 +20,7 @@ local M = {}
 
 local PROOF = "/zookeeper/zklua-"
 local REVOKED = "revoked" -- the data of a proof whose last write was not applied
-local EPHEMERAL = { [1] = true, [3] = true } -- modes of create
-local SEQUENTIAL = { [2] = true, [3] = true, [6] = true }
+local SEQUENTIAL = { [2] = true, [3] = true, [6] = true } -- modes of create
 
 local KEPT = 100 -- proofs that wait for the next write; more were for a crowd that has gone
 local COUNT_MAX = 2 ^ 30 -- a version has 31 bits
@@ -50,7 +50,7 @@ end
 -- A proof, the whole transaction, and how many of its operations are for the proof.
 local function begin(session, operations)
   local proof = table.remove(session.proofs) or { path = PROOF .. core.random_hex(8) }
-  local whole = { { "set", proof.path, "", proof.count or 0 } }
+  local whole = { { "set", proof.path, "", proof.count or 0 }, omits_stats = operations.omits_stats }
   if not proof.count then
     table.insert(whole, 1, { "create", proof.path, "", nil, 1 })
   end
@@ -85,17 +85,6 @@ end
 
 -- What the server has answered ---------------------------------------------------
 
--- The stat of a node right after its creation. `proof` is that of the proof after the same
--- transaction.
-local function created(proof, operation)
-  return setmetatable({
-    czxid = proof.mzxid, mzxid = proof.mzxid, pzxid = proof.mzxid,
-    ctime = proof.mtime, mtime = proof.mtime, version = 0, cversion = 0, aversion = 0,
-    data_length = #(operation[3] or ""), children_count = 0,
-    ephemeral_owner = EPHEMERAL[operation[5]] and proof.ephemeral_owner or nil,
-  }, core.stat)
-end
-
 -- The stat of a node right after a `set`, as far as it can be told from what it is now (false: it
 -- has gone). A version that we do not know is one that has passed or, where the node is another's by
 -- now, one that no node gets to: a write that names it is refused.
@@ -103,7 +92,7 @@ local function changed(proof, operation, now)
   if now and now.mzxid == proof.mzxid then
     return now
   end
-  local stat, version = created(proof, { "set", nil, operation[3] }), operation[4]
+  local stat, version = created.stat({ "set", nil, operation[3] }, nil, proof.mzxid, proof.mtime), operation[4]
   local same = now and now.czxid <= proof.mzxid
   stat.version = version ~= -1 and version + 1 or same and now.version - 1 or NO_VERSION
   stat.version = stat.version > 0x7fffffff and -0x80000000 or stat.version < -0x80000000 and NO_VERSION
@@ -194,7 +183,8 @@ local function result_of(root, proof, operations, i, given, limit)
   if kind == "create" then
     local real, message, code = path_of(root, path, operation[5], proof.mzxid, operations,
       given, limit)
-    return real and { op = kind, path = real, stat = created(proof, operation) }, message, code
+    local stat = created.stat(operation, proof.ephemeral_owner, proof.mzxid, proof.mtime)
+    return real and { op = kind, path = real, stat = stat }, message, code
   elseif kind == "set" then
     local now, message, code = root:exists(path, limit)
     return now ~= nil and { op = kind, stat = changed(proof, operation, now) } or nil, message, code
@@ -227,17 +217,12 @@ end
 -- Writing ------------------------------------------------------------------------
 
 -- Takes those of the proof off the results; it has been counted up if all was done.
-local function take_off(results, own, proof, operations)
+local function take_off(results, own, proof)
   local stat
   for _ = 1, own do
     stat = table.remove(results, 1).stat
   end
   proof.count = stat and stat.version or proof.count
-  for i, result in ipairs(results) do
-    if result.op == "create" and not result.stat then -- Apache's server leaves it out here
-      result.stat = created(stat, operations[i])
-    end
-  end
 end
 
 -- Sends it until it is answered, or with `own` its revocation once it has been lost. As `await`, and whether it has
@@ -246,11 +231,7 @@ local function send(client, session, task, whole, own, deadline, fail_fast)
   local lost = false
   while true do
     local sent = lost and own and revocation(whole, own) or whole
-    local xid, refusal = M.mark(session.core, session.core:multi(sent, deadline, fail_fast and not lost))
-    local code, results, failed_at = session:await(task, xid, refusal)
-    if code == "MARSHALLINGERROR" then
-      fallbacks.probe_after_malformed(session, task, deadline)
-    end
+    local code, results, failed_at = multi.send(session, task, sent, deadline, fail_fast and not lost, true)
     lost = lost or code == "CONNECTIONLOSS" or code == "REQUESTTIMEOUT"
     if not lost or not errors.PASSING[code] then
       return lost, code, results, failed_at
@@ -264,27 +245,14 @@ local function send(client, session, task, whole, own, deadline, fail_fast)
   end
 end
 
--- On ClickHouse Keeper a lost reply ends the session, so nothing is sent twice. It also has no /zookeeper.
-local function commit_without_proof(connection, task, operations, deadline, fail_fast)
-  local session = connection.session
-  local code, results, failed_at = session:await(task, session.core:multi(operations, deadline, fail_fast))
-  for i, result in ipairs(not code and not failed_at and results or {}) do
-    if result.op == "create" and not result.stat then
-      result.stat = fallbacks.created_stat(connection, task, operations[i], result.path,
-        session.core:info().last_zxid, deadline)
-    end
-  end
-  return code, results, failed_at
-end
-
 --- Carries out a list of operations, as core:multi takes it: all or none, and once. As `await`: the
 --- code and message of what has ended it; or nil, the results, and which of them is a failure.
 --- With `no_resend`, operations that were lost before they were applied fail with NOTCONNECTED: for
 --- those that depend on a read, which is too old after a reconnection.
 function M.commit(client, task, operations, deadline, fail_fast, no_resend)
   local session = client.connection.session
-  if client.connection.server.keeper then
-    return commit_without_proof(client.connection, task, operations, deadline, fail_fast)
+  if client.connection.server.keeper then -- a lost reply ends the session there, and it has no /zookeeper
+    return multi.send(session, task, operations, deadline, fail_fast)
   end
   session.proofs = session.proofs or {}
   local proof, whole, own = begin(session, operations)
@@ -302,7 +270,7 @@ function M.commit(client, task, operations, deadline, fail_fast, no_resend)
       return code, code .. ": cannot create the node below /zookeeper that repeatable = true requires"
     end
   elseif not code then
-    take_off(results, own, proof, operations)
+    take_off(results, own, proof)
     code = lost and no_resend and REVOKED or nil
   end
   if code == REVOKED then

@@ -2,7 +2,7 @@
 local added_argument = require "zklua.base.added_argument"
 local colon = require "zklua.base.colon"
 local errors = require "zklua.base.errors"
-local fallbacks = require "zklua.client.fallbacks"
+local multi = require "zklua.client.multi"
 local nodes = require "zklua.client.nodes"
 local check = require "zklua.base.check"
 local paths = require "zklua.base.path"
@@ -78,6 +78,13 @@ function Transaction:check(path, options)
   return add(self, path, false, { "check", path, version })
 end
 
+--- For the library's own transactions: the results of its creates need no stat, which can cost a read.
+---@return zklua.Transaction
+function Transaction:without_stats()
+  self.operations.omits_stats = true
+  return self
+end
+
 local EPHEMERAL, EPHEMERAL_SEQUENTIAL = 1, 3
 
 -- What failed, counted as the program counts.
@@ -145,19 +152,6 @@ local function feature_of(operations, code)
   end
 end
 
-local function send(client, task, operations, deadline, fail_fast, once)
-  local session = client.connection.session
-  local xid, refusal = session.core:multi(operations, deadline, fail_fast)
-  if once then -- base/by_caller.lua
-    repeatable.mark(session.core, xid)
-  end
-  local code, results, failed_at = session:await(task, xid, refusal)
-  if code == "MARSHALLINGERROR" then
-    fallbacks.probe_after_malformed(session, task, deadline)
-  end
-  return code, results, failed_at
-end
-
 --- The list of results; or nil, message, CODE and which operation failed.
 function Transaction:commit(options)
   if self.committed then
@@ -180,7 +174,7 @@ function Transaction:commit(options)
   if once == true then
     code, results, failed_at = repeatable.commit(client, task, operations, deadline, fail_fast)
   else
-    code, results, failed_at = send(client, task, operations, deadline, fail_fast, once)
+    code, results, failed_at = multi.send(client.connection.session, task, operations, deadline, fail_fast, once)
   end
   if code == "ARGUMENT" then
     nodes.refused(self.paths[1])

@@ -14,7 +14,7 @@ local Held = {}
 local Guarded = {}
 
 --- The builder of a transaction whose first operation is the check of our node.
-for _, name in ipairs({ "create", "set", "delete", "check" }) do
+for _, name in ipairs({ "create", "set", "delete", "check", "without_stats" }) do
   Guarded[name] = function(self, ...)
     self._inner[name](self._inner, ...)
     return self
@@ -143,34 +143,25 @@ function Held:set(path, data, options)
   local client, wanted = self._client, options or {}
   local deadline, fail_fast, once = client.connection:limits(options, nodes.SET)
   nodes.check_creation_acls(options)
-  local limits = { deadline = deadline, fail_fast = fail_fast }
   local function guarded_write(name, version, acl)
     return one(self, name, { version = version, acl = acl, deadline = deadline, fail_fast = fail_fast,
       repeatable = once }, path, data)
   end
-  local is_created = false
   for try = 1, SET_TRIES do
     local result, message, code = guarded_write("set", wanted.version)
     if result then
       return result.stat
     elseif code ~= "NONODE" or not wanted.create or try == SET_TRIES then
-      return nil, is_created and errors.with_uncertainty(message) or message, code
+      return nil, message, code
     end
     result, message, code = guarded_write("create", nil, wanted.acl)
-    local stat = result and result.stat
-    if result and not stat then -- Apache's server does not tell it
-      stat, message, code = client:exists(path, limits)
-      if code == "NOTCONNECTED" then -- that would mean that nothing was written
-        return client.connection:failed("CONNECTIONLOSS", nil, "set", path)
-      end
-      is_created = true
+    if result then
+      return result.stat
     elseif code == "NONODE" then
       result, message, code = client:ensure(paths.parent(path) or "/",
         { deadline = deadline, fail_fast = fail_fast, acl = nodes.parents_acl(wanted) })
     end
-    if stat then
-      return stat
-    elseif not result and code ~= "NODEEXISTS" then
+    if not result and code ~= "NODEEXISTS" then
       return nil, message, code
     end
   end

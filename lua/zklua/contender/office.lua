@@ -124,7 +124,7 @@ function Place:_try(deadline)
     return retry.ended(node.session, "waiting for " .. node.reusable)
   end
   local mine = { ephemeral = true }
-  local results, message, code, index = client:transaction()
+  local results, message, code, index = client:transaction():without_stats()
     :create(node.reusable, node.data, mine):create(node.path, node.data, mine)
     :commit({ deadline = deadline, repeatable = by_caller })
   if results then

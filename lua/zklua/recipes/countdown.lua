@@ -47,7 +47,7 @@ end
 -- One attempt: true; nil to make it again, or with message and code.
 local function report(self, path, call)
   local client = self._client
-  local ok, message, code, index = client:transaction():create(path, self._id)
+  local ok, message, code, index = client:transaction():without_stats():create(path, self._id)
     :create(self._numbers .. "/", "", { sequential = true }):commit(call)
   if ok or code == "NODEEXISTS" and index == 1 then
     return true

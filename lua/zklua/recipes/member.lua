@@ -88,7 +88,7 @@ local function make(self, deadline)
       elseif stat and (is_own(self, stat) or self._replaces[stat.ephemeral_owner]) then
         -- In one, so that others never miss it. The next attempt finds it made.
         self._may_have_node = true
-        made, message, code = client:transaction():delete(path, { version = stat.version })
+        made, message, code = client:transaction():without_stats():delete(path, { version = stat.version })
           :create(path, self._data, { ephemeral = true }):commit({ deadline = deadline, repeatable = by_caller })
       elseif stat then
         return nil, ("NODEEXISTS: %s already exists and does not belong to this session"):format(path), "NODEEXISTS"

@@ -120,7 +120,7 @@ local function add(self, list, options, kinds)
       end
       return nil, ("FULL: queue %s has reached its limit of %d"):format(self._path, self._limit), "FULL"
     end
-    local transaction = client:transaction()
+    local transaction = client:transaction():without_stats()
     for _, data in ipairs(list) do
       transaction:create(path, items.pack(layout, data), { sequential = true })
     end

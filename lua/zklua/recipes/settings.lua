@@ -140,7 +140,7 @@ local function try(self, data, head, wanted, limit, bare)
     end
   end
   local is_noted = code == "NOAUTH" or record and select(4, record:match(RECORD)) == old
-  local transaction, there, past = client:transaction(), false, {}
+  local transaction, there, past = client:transaction():without_stats(), false, {}
   if old then
     transaction:set(path, data, { version = present })
   else

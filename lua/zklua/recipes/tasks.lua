@@ -163,7 +163,7 @@ function Tasks:retry(name, options)
   local data, message, code = client:get(failed, call)
   if data then
     call.repeatable = true
-    data, message, code = client:transaction():delete(failed):delete(paths.child(self.Status, name))
+    data, message, code = client:transaction():without_stats():delete(failed):delete(paths.child(self.Status, name))
       :create(paths.child(self.Tasks, name), data):commit(call)
   end
   return data and true, message, code

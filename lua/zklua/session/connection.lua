@@ -89,8 +89,8 @@ function M.new(runtime, options)
   end
   self.watches = watches.new(self)
   local is_simulated = runtime.scheduler.world ~= nil
-  self.server = features.new(runtime, options.endpoints,
-    is_simulated or connect_string.kind(options.endpoints[1]) ~= "tcp")
+  self.is_local = not is_simulated and connect_string.kind(options.endpoints[1]) ~= "tcp"
+  self.server = features.new(runtime, options.endpoints, is_simulated or self.is_local)
   enlist(self)
   self:begin(options.session)
   if options.max_block then

@@ -252,7 +252,11 @@ struct zkl_result {
     int32_t number;
 };
 
-/* Appends a multi's next operation: request.operations is { writer.base, writer.size, operations }. */
+/* Appends a multi's next operation: request.operations is { writer.base, writer.size, operations }.
+ *
+ * Use ZKL_OP_CREATE here, not ZKL_OP_CREATE2. Apache ZooKeeper before 3.7.2 and 3.8.2 loses a
+ * transaction from its first create2 on, if a later release has logged it (ZOOKEEPER-4026). The
+ * reply's zxid is the czxid of the new nodes. */
 void zkl_multi_write_operation(struct zkl_writer *writer, const struct zkl_request *operation);
 /* Takes the next result off the front of a multi's items; false when none is left. A failed one
  * has op ZKL_OP_ERROR and its code in `number`. The op of the others is the type in their header

@@ -53,11 +53,11 @@ end
 
 -- Makes and deletes as many children of each as it takes; { path, steps, at } each.
 local function step(client, list, meter)
-  local transaction, some = client:transaction(), 0
+  local transaction, some = client:transaction():without_stats(), 0
   local function commit()
     local ok, message, code = transaction:commit()
     meter:add(some)
-    transaction, some = client:transaction(), 0
+    transaction, some = client:transaction():without_stats(), 0
     return ok, message, code
   end
   for _, one in ipairs(list) do

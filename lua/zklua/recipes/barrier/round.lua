@@ -116,7 +116,7 @@ end
 -- Makes `ready`, in place of `old` if there is one: with another version then, for whoever has read
 -- the old one and is about to delete it. It fails if our node was deleted since the count.
 local function open(self, old, zxid, deadline)
-  local transaction = self._client:transaction():check(self._node.path)
+  local transaction = self._client:transaction():without_stats():check(self._node.path)
   if old then
     transaction:delete(self._ready, { version = old.version })
   end

@@ -19,7 +19,7 @@ function aside.add(transaction, item, reason)
   local name = paths.name(item._path)
   name = item._is_retry and items.with_due(item._place.layout, name) or name -- its "|" would need quotes in a shell
   item._aside = item._aside or paths.child(item._place.failed, name)
-  return transaction:create(item._aside, item._data):create(item._aside .. "/reason", reason)
+  return transaction:without_stats():create(item._aside, item._data):create(item._aside .. "/reason", reason)
 end
 
 --- A queue that was deleted and begun anew counts from the start, and what it had laid aside before
@@ -85,7 +85,7 @@ local function try(self, back, limit)
   elseif not (stat and same.node(stat, self._stat)) then -- a later dead letter can have the same name
     return gone(self)
   end
-  local transaction = client:transaction():delete(self._path .. "/reason"):delete(self._path)
+  local transaction = client:transaction():without_stats():delete(self._path .. "/reason"):delete(self._path)
   if back then
     transaction:create(self._new_item, self._data, { sequential = true })
   end

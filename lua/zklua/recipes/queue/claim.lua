@@ -136,7 +136,8 @@ function Claims:make(names, consumer_ids, ticket, is_assigned)
   end
   self.count = self.count + 1
   local client, place, worker, claims = self.client, self.place, self.worker --[[@as table]], {}
-  local transaction = generations.add_checks(client:transaction():check(worker.path), place, self.generation)
+  local transaction = client:transaction():without_stats():check(worker.path)
+  generations.add_checks(transaction, place, self.generation)
   for i, name in ipairs(names) do
     claims[i] = self:node(name, self:proof(consumer_ids[i]))
     transaction:create(claims[i].path, claims[i].proof, { ephemeral = true }):check(paths.child(place.items, name))

@@ -29,7 +29,8 @@ end
 local function delete(item, limit, how, id)
   local client, place, lease = item._client, item._place, item._lease
   local once = how.needs_proof and not lease.consumer.lacks_proofs
-  local transaction = generations.add_checks(client:transaction():check(lease.worker), place, lease.generation)
+  local transaction = client:transaction():without_stats():check(lease.worker)
+  generations.add_checks(transaction, place, lease.generation)
   ids.delete(transaction:delete(item._node.path):delete(item._path), id)
   if item._counted then
     transaction:delete(item._counted)

@@ -43,7 +43,7 @@ function tries.store(item, count, is_marked)
   local data = (is_marked and "0" or "") .. tries.format(count, item._czxid)
   local limit = { deadline = client:never(), repeatable = by_caller, fail_fast = false }
   while true do
-    local transaction = item:transaction()
+    local transaction = item:transaction():without_stats()
     local ok, message, code = transaction[item._counted and "set" or "create"](transaction, path, data):commit(limit)
     if ok then
       item.tries, item._count, item._counted = count, count, path

@@ -64,7 +64,7 @@ local CHANGED = { NONODE = true, NODEEXISTS = true, BADVERSION = true }
 -- One attempt of `note`.
 local function write(self, state, data)
   local places, client = self._places, self._client
-  local transaction = self.held:transaction()
+  local transaction = self.held:transaction():without_stats()
   local is_over = state == "done" or state == "failed"
   if is_over and not self.held._over then -- otherwise the commit fails at once, without a connection too
     local stat, message, code = client:exists(places.task, { deadline = client:never() })

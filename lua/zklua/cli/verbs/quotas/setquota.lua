@@ -30,7 +30,7 @@ local function make(client, path, fields)
   if not ok then
     return nil, message, code
   end
-  return client:transaction():create(limits, with(quotas.parse(""), fields))
+  return client:transaction():without_stats():create(limits, with(quotas.parse(""), fields))
     :create(used, "count=0,bytes=0"):commit()
 end
 

@@ -1,0 +1,113 @@
+--- Sends operations as one multi, and gives its results the same form on every server.
+---
+--- A create in a multi is sent as a plain create, whose reply has no stat. Apache ZooKeeper before 3.7.2 and 3.8.2
+--- drops a transaction from its first create2 on, if a later release has logged it (ZOOKEEPER-4026), and a client
+--- cannot know the versions of all members. Only `local:` and `memory:` get create2.
+local created = require "zklua.client.created"
+
+local multi = {}
+
+local PLAIN = { [0] = true, [1] = true } -- modes of create whose path is known in advance, and whose reply has no stat
+local PLAIN_SEQUENTIAL = { [2] = true, [3] = true }
+
+--- As `core:multi` takes them.
+---@class zklua.Operations
+---@field [integer] table
+---@field omits_stats boolean|nil  the caller does not use the stats of new nodes
+
+-- Returns the index of the create whose node is to be read for the transaction's time; if possible one whose path is
+-- known. Returns nil if a result will have the time, or if no new node remains.
+---@param operations zklua.Operations
+---@return integer|nil
+local function node_to_read(operations)
+  local deleted, known, sequential = {}, nil, nil
+  for i = #operations, 1, -1 do
+    local kind, path, mode = operations[i][1], operations[i][2], operations[i][5] or 0
+    if kind == "delete" then
+      deleted[path] = true
+    elseif kind == "create" and PLAIN[mode] then
+      known = known or not deleted[path] and i or nil
+    elseif kind == "create" and PLAIN_SEQUENTIAL[mode] then
+      sequential = sequential or i
+    elseif kind ~= "check" then
+      return nil
+    end
+  end
+  return known or sequential
+end
+
+-- Replaces the `zxid` of each plain create's result with its stat. `zxid` and `time` are those that were read, if any.
+---@param session zklua.Session
+---@param operations zklua.Operations
+---@param results table[]
+---@param zxid number|nil
+---@param time number|nil
+local function add_stats(session, operations, results, zxid, time)
+  for i = 1, time and 0 or #results do
+    local stat = results[i].stat
+    if stat then
+      zxid, time = stat.mzxid, stat.mtime
+      break
+    end
+  end
+  for i, result in ipairs(results) do
+    if result.zxid then
+      time = time or os.time() * 1000
+      result.stat, result.zxid = created.stat(operations[i], session.id, zxid or result.zxid, time), nil
+    end
+  end
+end
+
+-- The core has checked the number of results.
+---@param operations zklua.Operations
+---@param results table[]
+---@return boolean
+local function are_results_of(operations, results)
+  for i = 1, #operations do
+    if results[i].op ~= operations[i][1] then
+      return false
+    end
+  end
+  return true
+end
+
+--- Returns what `session:await` returns: a code and perhaps a message; or nil, the results, and the index of the
+--- operation that has failed, if any. Each new node has its stat, for at most one further read.
+---@param session zklua.Session
+---@param task zklua.Task
+---@param operations zklua.Operations
+---@param deadline number
+---@param fail_fast boolean|nil
+---@param is_resolved any  true if the caller finds out the outcome after a lost reply
+---@return string|nil code, any results, integer|nil failed_at
+function multi.send(session, task, operations, deadline, fail_fast, is_resolved)
+  local wants_stats = not operations.omits_stats
+  local create2 = wants_stats and session.connection.is_local
+  local xid, refusal = session.core:multi(operations, deadline, fail_fast, false, create2)
+  if not xid then
+    return refusal
+  elseif is_resolved then
+    session.core:repeatable(xid)
+  end
+  local index, pending = wants_stats and not create2 and node_to_read(operations), nil
+  if index and PLAIN[operations[index][5] or 0] then -- pipelined, so it costs no round trip
+    local read = session.core:exists(operations[index][2], false, deadline, fail_fast)
+    pending = read and session:begin(task, read)
+  end
+  local code, results, failed_at = session:await(task, xid)
+  if not code and not failed_at and not are_results_of(operations, results) then
+    code, results = "MARSHALLINGERROR", nil
+  end
+  local is_applied, zxid, time = not code and not failed_at, nil, nil
+  if is_applied and index and results[index].zxid then
+    zxid, time = created.read(session, task, results[index].path, results[index].zxid, deadline, pending)
+  elseif pending then
+    session:abandon(pending.xid)
+  end
+  if is_applied and wants_stats then
+    add_stats(session, operations, results, zxid, time)
+  end
+  return code, results, failed_at
+end
+
+return multi
