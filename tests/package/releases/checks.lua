@@ -200,9 +200,10 @@ local function define_tests(release)
   -- Has the current library use those nodes.
   local function read(server)
     zk.test(function()
-      local c = assert(zk.connect(server.connect_string))
+      local logged = {}
+      local c = assert(zk.connect(server.connect_string, { log = function(_, text) logged[#logged + 1] = text end }))
       for _, name in ipairs(release.recipes) do
-        local ok, message = pcall(stored[name].read, c:at("/stored/" .. name), zk)
+        local ok, message = pcall(stored[name].read, c:at("/stored/" .. name), zk, logged)
         assert(ok, name .. ": " .. tostring(message))
       end
     end, { timeout = 120 })()
@@ -302,8 +303,31 @@ local function define_tests(release)
         argv = { "cmake", "--build", source .. "build", "--target", "binding_luajit" } } }).module)
       local library = { path = ("%slua/?.lua;%slua/?/init.lua;%s"):format(source, source, nginx.SYSTEM_PATH),
         cpath = source .. "build/luajit/?.so" }
-      nginx_cache(directory .. "/old", library, {})
-      nginx_cache(directory .. "/new", {}, library)
+      nginx_cache(directory .. "/old", library, {}, release.kept_instances)
+      nginx_cache(directory .. "/new", {}, library, release.kept_instances)
+    end)
+  end
+
+  if release.pending_file then
+    it("a command that its `watch --output` has left pending runs after an upgrade", function()
+      local server, output = serve_memory(), directory .. "/app.conf"
+      local function watch(zklua, ...)
+        processes[#processes + 1] = program.start({ zklua, "-s", server.connect_string, "watch", "--output", output,
+          "/config", "--", ... })
+        return processes[#processes]
+      end
+      local function is_pending()
+        return uv.fs_stat(directory .. "/.app.conf.pending") ~= nil
+      end
+
+      run({ old, "-s", server.connect_string, "create", "/config", "workers 4" })
+      local failing = watch(old, "false")
+      failing:says("retrying", "stderr")
+      failing:kill("sigterm")
+      failing:finish()
+      assert.is_true(is_pending())
+      assert.equal("workers 4", watch(program.zklua(), "cat", output):says("^[^\n]*4"))
+      assert(zkserver.wait_for(60, function() return not is_pending() end))
     end)
   end
 

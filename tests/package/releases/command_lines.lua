@@ -9,7 +9,7 @@
 ---@field words string|nil  4lw.commands.whitelist of the server (default: all)
 ---@field lines table[]  as tests.Commands:run takes them
 
-local LATER = "0.3 0.4 0.5" -- than 0.1, which has no commands
+local LATER = "0.3 0.4 0.5 0.6" -- than 0.1, which has no commands
 local READY = { "--", "sh", "-c", "echo ready; exec sleep 600" }
 
 local function holder(...)
@@ -134,7 +134,7 @@ return {
     delete /app
     deleteall /app/dir
     no-such-command]], true) },
-  { name = "versions, zklua's commands and its options in zkCli.sh", releases = "0.3 0.5", is_default = true,
+  { name = "versions, zklua's commands and its options in zkCli.sh", releases = "0.3 0.5 0.6", is_default = true,
     lines = each_line([[
       set /app/a1 stale 7
       set /app/a1 any -1
@@ -171,7 +171,7 @@ return {
     holder = holder("lock", "/held"), lines = each_line(LISTINGS .. "\n--json top -n 1\n--json locks /private") },
   { name = "listings of an election", releases = LATER, holder = holder("elect", "/held"),
     lines = each_line(LISTINGS .. "\n--json elections /held\n--json locks /h*") },
-  { name = "locks of the election itself", releases = "0.3 0.5", holder = holder("elect", "/held"),
+  { name = "locks of the election itself", releases = "0.3 0.5 0.6", holder = holder("elect", "/held"),
     lines = each_line("--json locks /held") },
   { name = "the kinds of elections in c:inspect", releases = LATER, lines = { { "-e", [[
     local c = assert(zk.connect())

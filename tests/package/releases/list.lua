@@ -16,10 +16,14 @@
 ---@field ensemble_files boolean|nil  its members store the identity of their ensemble and its member list
 ---@field auth_record boolean|nil  its server writes and enforces zklua.auth
 ---@field cache_file boolean|nil  its nginx library writes a cache file
+---@field kept_instances boolean|nil  that file also has the instances that `keep_last` keeps
+---@field pending_file boolean|nil  its `watch --output` records in a file that the command has yet to succeed
 
 local RECIPES_0_1 = { "nodes", "lock", "election", "queue", "barrier", "member" }
 local RECIPES_0_3 = { "queue_order", "rwlock", "semaphore", "multilock", "gate", "countdown", "counter", "ids", "group",
   "discovery", "settings", "share", "tasks", "once", "journal", "partition", (table.unpack or unpack)(RECIPES_0_1) }
+local RECIPES_0_6 = { "queue_ids", "queue_retries", "queue_tickets", "once_settings", "once_forced", "semaphore_sizes",
+  (table.unpack or unpack)(RECIPES_0_3) }
 
 ---@type tests.Release[]
 return {
@@ -54,6 +58,7 @@ return {
   {
     version = "0.5", commit = "c3812273", commands = "docs/reference/commands.md", c_example = "scripts/c/lock.c",
     ensemble_files = true, auth_record = true, cache_file = true, docs_spec = "tests/docs/docs_spec.lua",
+    api_specs = { "tests/scripts/nginx_upstream_spec.lua", "tests/scripts/watching_spec.lua" },
     -- Only the scripts and pages that use what 0.5 added; release 0.4 has the others.
     specs = { "tests/scripts/apisix_spec.lua", "tests/scripts/gateway_spec.lua",
       "tests/scripts/nginx_upstream_spec.lua" },
@@ -63,7 +68,12 @@ return {
   {
     version = "0.6", commit = "1e31f9c8", commands = "docs/reference/commands.md", c_example = "scripts/c/lock.c",
     ensemble_files = true, auth_record = true, cache_file = true, docs_spec = "tests/docs/docs_spec.lua",
-    specs = {},
-    recipes = RECIPES_0_3,
+    kept_instances = true, pending_file = true,
+    -- Only the scripts and pages that use what 0.6 added.
+    specs = { "tests/scripts/apisix_spec.lua", "tests/scripts/rolling_restart_spec.lua",
+      "tests/docs/step_down_spec.lua", "tests/docs/worker_unit_spec.lua" },
+    pages = { "developing/cron-jobs", "developing/leader-election", "developing/queues",
+      "developing/shared-configuration", "reference/api-0.4" },
+    recipes = RECIPES_0_6,
   },
 }

@@ -1,6 +1,7 @@
 --- What each recipe stores. A release runs `write` on its own server. The current library runs `read` on the same
 --- data directory while the writer's session still exists, and must find and use everything.
---- `write` may use only the API of the oldest release that lists the entry in list.lua.
+--- `write` may use only the API of the oldest release that lists the entry in list.lua. `read` also gets the
+--- list of the messages that its client has logged.
 local stored = {}
 
 local function equal(expected, actual)
@@ -109,6 +110,74 @@ stored.queue_order = {
   end,
 }
 
+stored.queue_ids = {
+  write = function(c)
+    assert(c:queue("/q"):put("plain"))
+    assert(c:create("/path", assert(c:queue("/q"):put("unique", { id = "größe/1" }))))
+  end,
+  read = function(c)
+    local queue = c:queue("/q")
+    local _, _, code, existing = queue:put("duplicate", { id = "größe/1" })
+    equal("NODEEXISTS", code)
+    equal(c:get("/path"), existing)
+    for _, data in ipairs({ "plain", "unique" }) do
+      local item = assert(queue:take(0))
+      equal(data, item.data)
+      assert(item:done())
+    end
+    equal(false, c:exists("/q-ids/id-gr%C3%B6%C3%9Fe%2F1"))
+    assert(queue:put("again", { id = "größe/1" }))
+  end,
+}
+
+stored.queue_retries = {
+  write = function(c)
+    for _, retry in ipairs({ { id = "tomorrow", backoff = 86400 }, { id = "soon", backoff = 0.01 } }) do
+      local queue = c:queue("/q")
+      assert(queue:put(retry.id, { id = retry.id }))
+      assert(queue:each(function()
+        queue:close()
+        return nil, "it has failed"
+      end, { tries = 3, backoff = retry.backoff }))
+    end
+  end,
+  read = function(c)
+    local queue = c:queue("/q")
+    equal("NODEEXISTS", code_of(queue:put("duplicate", { id = "soon" })))
+    local item = assert(queue:take(30))
+    equal("soon 1", ("%s %d"):format(item.data, item.tries))
+    assert(item:done())
+    equal("EMPTY", code_of(queue:take(0)))
+    equal(1, queue:size({ state = "delayed" }))
+    equal("NODEEXISTS", code_of(queue:put("duplicate", { id = "tomorrow" })))
+    assert(queue:put("again", { id = "soon" }))
+  end,
+}
+
+-- Starts a consumer of the empty queue. Returns its task, and its ticket once that has this position in line.
+local function wait_in_line(c, zk, position)
+  local task, ticket = zk.spawn(function() return c:queue("/q"):take() end), nil
+  repeat
+    assert(zk.sleep(0.005))
+    ticket = table.concat(c:children("/q-claims") or {}, " "):match("~idle%-" .. position .. "%-%S+")
+  until ticket
+  return task, "/q-claims/" .. ticket
+end
+
+stored.queue_tickets = {
+  write = function(c, zk)
+    assert(c:create("/ticket", (select(2, wait_in_line(c, zk, 1)))))
+  end,
+  -- The writer does not use its turn, so the second consumer takes the item and deletes the writer's ticket.
+  read = function(c, zk)
+    local consumer, ticket = wait_in_line(c, zk, 2), c:get("/ticket")
+    assert(c:exists(ticket))
+    assert(c:queue("/q"):put("job"))
+    equal("job", select(2, assert(consumer:wait())).data)
+    repeat assert(zk.sleep(0.005)) until c:exists(ticket) == false
+  end,
+}
+
 stored.barrier = {
   write = function(c, zk)
     zk.spawn(function() c:barrier("/b", { parties = 2 }):enter() end)
@@ -146,6 +215,26 @@ stored.semaphore = {
   read = function(c)
     assert(c:semaphore("/s", { permits = 2 }):try())
     equal("BUSY", code_of(c:semaphore("/s", { permits = 2 }):try()))
+  end,
+}
+
+local other_size = 100 -- a new one for each read: a process warns once for each path and number
+
+stored.semaphore_sizes = {
+  write = function(c)
+    assert(c:create("/in_node", "4"))
+    return { assert(c:semaphore("/given", { permits = 17 }):acquire()), assert(c:semaphore("/in_node"):acquire()) }
+  end,
+  read = function(c, _, logged)
+    local function warning(path, permits)
+      local count = #logged
+      assert(assert(c:semaphore(path, { permits = permits }):try()):release())
+      return table.concat(logged, "\n", count + 1):match("another holder uses [^;]*")
+    end
+    other_size = other_size + 1
+    equal(nil, warning("/given", 17))
+    equal("another holder uses 17", warning("/given", other_size))
+    equal("another holder uses 4, which the node stores", warning("/in_node", other_size))
   end,
 }
 
@@ -285,6 +374,38 @@ stored.once = {
     once:run(error)
     local runs = assert(once:runs())
     equal("1 writer ok", ("%d %s %s"):format(#runs, runs[1].id, runs[1].state))
+  end,
+}
+
+local function fails()
+  return nil, "disk full"
+end
+
+stored.once_settings = {
+  write = function(c)
+    for _ = 1, 2 do
+      c:once("/o", { every = 86400, tries = 2 }):run(fails)
+    end
+  end,
+  read = function(c)
+    local job = assert(require("zklua.cli.held.jobs").summary(c, "/o")) -- what `once --list` prints
+    equal("86400 2 2 true", ("%d %d %d %s"):format(job.every, job.tries, job.failed_attempts, tostring(job.exhausted)))
+  end,
+}
+
+stored.once_forced = {
+  write = function(c, zk)
+    c:once("/o", { every = 86400, tries = 1 }):run(fails)
+    zk.sleep(0.01)
+    assert(c:once("/o", { every = 86400, tries = 1, force = true }):run(function() end))
+  end,
+  read = function(c)
+    local once = c:once("/o", { every = 86400, tries = 1 })
+    equal(false, once:run(error))
+    local runs = assert(once:runs())
+    equal("2 failed ok", ("%d %s %s"):format(#runs, runs[1].state, runs[2].state))
+    -- The period began with the failed run, so it is over less than a day after the forced one.
+    equal(false, assert(once:_period(runs, (runs[1].start + runs[2].start) / 2 + 86400)).is_done)
   end,
 }
 
