@@ -153,7 +153,7 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---| "NOWATCHER" # the server has no such watch
 ---| "UNIMPLEMENTED" # the server is too old for the feature, or the feature (such as TTL nodes) is disabled
 ---| "BADARGUMENTS" # the server rejected the arguments
----| "MARSHALLINGERROR" # the server could not parse the request, usually because it exceeds the size limit
+---| "MARSHALLINGERROR" # the request or its reply is malformed, usually because the request exceeds the size limit
 ---| "REQUESTTIMEOUT" # the request timed out on the server. A write may have been applied
 ---| "RECONFIGDISABLED" # `reconfig`: dynamic reconfiguration is disabled on the server
 ---| "RECONFIGINPROGRESS" # `reconfig`: another reconfiguration is in progress
@@ -1197,6 +1197,9 @@ local Transaction = {}
 
 --- Adds an operation that creates a node.
 ---
+--- Unless the transaction also has a `set`, it reads one of its new nodes to get the time for their stats. If that node
+--- is already gone or cannot be read, the commit still succeeds, and `ctime` and `mtime` come from the client's clock.
+---
 --- ```lua
 --- local results = assert(c:transaction():create("/jobs"):create("/jobs/job-", "data", { sequential = true }):commit())
 --- print(results[2].path) --> /jobs/job-0000000000
@@ -1236,7 +1239,7 @@ function Transaction:check(path, options) end
 ---@class zklua.TransactionResult
 ---@field op "create"|"set"|"delete"|"check"  the kind of operation
 ---@field path string|nil  for "create": path of the new node
----@field stat zklua.Stat|nil  the node's stat: for "set", and for "create" if the server provides it
+---@field stat zklua.Stat|nil  for "create" and "set": the node's stat directly after the operation
 
 --- Sends the transaction. If an operation fails, none is applied, and the call returns that operation's error code
 --- and index.
@@ -1928,7 +1931,7 @@ function Held:set(path, data, options) end
 ---@param data string|zklua.Null|nil  the node's data; default ""
 ---@param options zklua.CreateOptions|nil  node type and ACL; `parents` is not allowed
 ---@return string|nil path  path of the new node
----@return zklua.Stat|string|nil stat  stat of the new node, if the server provides it; on failure, the error message
+---@return zklua.Stat|string|nil stat  stat of the new node; on failure, the error message
 ---@return zklua.Code|nil code  error code
 function Held:create(path, data, options) end
 
