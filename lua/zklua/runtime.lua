@@ -57,6 +57,7 @@ function M.new(options)
     tasks = setmetatable({}, { __mode = "k" }), -- coroutine, or a host's visitor -> task
     insides = setmetatable({}, { __mode = "k" }), -- coroutine of the program's -> its waits
     task_count = 0, -- so far
+    wait_count = 0, -- calls so far that may wait; see client/mirror.lua
     connections = {}, -- those that are open -> number
     connection_count = 0, -- so far
     open_count = 0, -- of those in `connections`
@@ -276,6 +277,7 @@ end
 --- Raises where nothing can wait, before anything has begun. Then message and code, where its waits
 --- must end. It suspends a task whose lease is in doubt.
 function Runtime:waiter(what)
+  self.wait_count = self.wait_count + 1
   if self.dropped[1] then
     clean_up(self.dropped)
   end

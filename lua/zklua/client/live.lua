@@ -67,6 +67,12 @@ local function compare(value, path, stat)
   end
 end
 
+-- Returns data and stat for the program. No later wait is woken for this revision, and the next read begins a new pair.
+local function hand_out(value)
+  value.is_unseen, value.last_field = false, false
+  return value.data, value.stat
+end
+
 local Live = { age = mirrors.methods.age, close = mirrors.methods.close }
 
 --- Waits until predicate(data, stat) is true; without one, for the next change. Data is false
@@ -78,8 +84,8 @@ function Live:wait(predicate, timeout)
   end
   local deadline = value.runtime:deadline(timeout)
   value.refresh()
-  local seen = value:take_unseen() and not predicate and value.revision - 1 or value.revision
-  while not predicate or not predicate(value.data, value.stat) do
+  local seen = value.is_unseen and not predicate and value.revision - 1 or value.revision
+  while not predicate or not predicate(hand_out(value)) do
     local ok, message, code = value:wait_change(seen, deadline, self)
     if not ok then
       return nil, message, code
@@ -88,7 +94,8 @@ function Live:wait(predicate, timeout)
     end
     seen = value.revision
   end
-  return value.data or false, value.stat
+  local data, stat = hand_out(value)
+  return data or false, stat
 end
 
 --- Calls fn(data, stat) now and after each change until it returns something other than nil.
@@ -98,7 +105,7 @@ function Live:each(fn)
   value.refresh()
   while true do
     local seen = value.revision
-    local results = { fn(value.data, value.stat) }
+    local results = { fn(hand_out(value)) }
     if results[1] ~= nil then
       return unpack(results)
     end

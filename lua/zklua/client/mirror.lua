@@ -5,7 +5,9 @@
 --- state some time after it has been collected.
 ---
 --- The state's `stale` is what its own task has found out. The handle's also follows the clock, because that task may
---- not have run: see scheduler/uv_refresher.lua.
+--- not have run: see scheduler/uv_refresher.lua. With ZKLUA_API=0.5 or lower no state uses the refresher, which
+--- then never runs.
+local api = require "zklua.base.api"
 local core = require "zklua.core"
 local in_order = require "zklua.base.in_order"
 local nodes = require "zklua.client.nodes"
@@ -14,6 +16,8 @@ local updater = require "zklua.client.updater"
 local wrong = require "zklua.base.wrong"
 
 local LEASE_REUSE = 0.1 -- seconds for which reads of `stale` do not ask the session again
+local PAUSE = 1e-4 -- seconds between two reads that show that the program has done other work
+local PARTNERS = { data = "stat", stat = "data" }
 
 local Mirror = {}
 Mirror.__index = Mirror
@@ -31,7 +35,8 @@ function M.state(runtime, path, what)
     stale = true,
     stale_since = core.now(),
     refresh = nothing, -- every read of the handle calls it first
-    unseen_in = false, -- see take_unseen
+    is_unseen = false, -- a refresh has made a revision, and the program has not had `data` since
+    last_field = false, -- the one that was read last; see refresh_between_pairs
     revision = 0,
     waiters = {},
     handles = {}, -- event of a waiter -> the handle that it waits in
@@ -49,7 +54,7 @@ function M.new(client, path, recursive, what)
   local self = M.state(connection.runtime, path, what)
   self.connection, self.client, self.queue = connection, client, queue
   local runtime = connection.runtime
-  local refresher = runtime.scheduler.refresher
+  local refresher = not api.before(runtime, "0.6") and runtime.scheduler.refresher
   if refresher then
     function refresher.has_keepalive()
       return runtime.kept ~= nil
@@ -139,16 +144,10 @@ end
 --- The state has changed: a new revision.
 function Mirror:announce()
   self.revision = self.revision + 1
-  self.unseen_in = self.refresher and self.refresher.is_refreshing and self.refresher.checks or false
+  if self.refresher and self.refresher.is_refreshing then
+    self.is_unseen = true
+  end
   self:wake()
-end
-
---- Whether a refresh has made the present revision, and since then the loop has not run and no field was read. Without
---- refreshes it would arrive during the next wait. True only once.
-function Mirror:take_unseen()
-  local unseen_in = self.unseen_in
-  self.unseen_in = false
-  return unseen_in and unseen_in == self.refresher.checks
 end
 
 --- Ends the state; the first reason counts.
@@ -221,6 +220,29 @@ local function describe(handle)
     or seconds and (", stale for %.0f s"):format(seconds) or "")
 end
 
+-- Refreshes for a read of `data` or `stat`, unless it completes a pair with the read before it. A polling loop must
+-- still refresh, so in a series of reads that alternate:
+-- * a read after a pause refreshes if the one before it did not, and the read right after it never does;
+-- * without pauses, the reads of the series' first field refresh. A single read before a pause does not count as first.
+local function refresh_between_pairs(state, key)
+  local runtime = state.runtime
+  if state.last_field ~= PARTNERS[key] or state.wait_count ~= runtime.wait_count then
+    state.refresh()
+    state.is_first, state.wait_count = true, runtime.wait_count
+  else
+    local is_late, refreshes = core.now() - state.read_at > PAUSE, false
+    if state.is_first then
+      state.is_first, state.first_field = false, is_late and key or state.last_field
+    elseif is_late and not state.has_refreshed or not is_late and not state.was_late and key == state.first_field then
+      refreshes = true
+      state.refresh()
+      state.wait_count = runtime.wait_count -- the daemons have waited
+    end
+    state.was_late, state.has_refreshed = is_late, refreshes
+  end
+  state.read_at = core.now()
+end
+
 --- What the user holds: `methods`, and of the state what `shown` names, which is read only: a field
 --- of his own in its place would hide it for good. `find(key)` gives the state, where nobody keeps it up
 --- to date but who looks at it.
@@ -235,12 +257,16 @@ function M.handle(state, methods, shown, find)
         if find then
           return find(key)[key]
         end
-        state.refresh()
+        if state.refresher and PARTNERS[key] then
+          refresh_between_pairs(state, key)
+        else
+          state.refresh()
+        end
+        state.last_field = key
         if key == "stale" then
           return stale_since(state) ~= nil
-        end
-        if state.unseen_in then
-          state.unseen_in = false
+        elseif key == "data" then
+          state.is_unseen = false
         end
         return state[key]
       elseif key == "_state" then

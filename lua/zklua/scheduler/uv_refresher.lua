@@ -15,7 +15,6 @@ local QUEUED_MAX = 10000 -- tasks and callbacks that wait for the loop; with as 
 ---@class zklua.Refresher
 ---@field limit number  seconds that data may be behind before it is stale
 ---@field polled_at number  all input up to this time has been read
----@field checks integer  how often the timer has found the loop running
 ---@field is_refreshing boolean  set by uv.lua
 ---@field has_keepalive fun(): boolean  whether a `max_block` thread keeps any session; set by client/mirror.lua
 ---@field iterables table<any, true>  a `for` over one of these keys defers refreshes
@@ -76,7 +75,7 @@ end
 ---@return zklua.Refresher
 function M.new(scheduler, waits, run_daemons, warn)
   -- The limit is a little longer than ABSENCE, so that a read refreshes before it would find the data stale.
-  local self = { limit = ABSENCE + REFRESH_INTERVAL, polled_at = now(), checks = 0, is_refreshing = false,
+  local self = { limit = ABSENCE + REFRESH_INTERVAL, polled_at = now(), is_refreshing = false,
     iterables = setmetatable({}, { __mode = "k" }) }
   local users, is_checking, has_warned = 0, false, false
   -- When the next refresh is due. During an iteration `retry_at` is later, so that few reads search the stack. A read
@@ -96,7 +95,7 @@ function M.new(scheduler, waits, run_daemons, warn)
       local second, time = whole_seconds(), now() -- a task may block before the poll
       waits.await_poll()
       record_poll(second, time)
-      self.checks, has_warned = self.checks + 1, false
+      has_warned = false
       scheduler.sleep(CHECK_INTERVAL)
     end
     is_checking, due, retry_at = false, math.huge, math.huge

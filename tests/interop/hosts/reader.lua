@@ -2,7 +2,7 @@
 local case, module, servers, zklua = ...
 local zk, uv = require(module), require("luv")
 
-local root = ("/%s-%s"):format(case, module)
+local root = ("/%s-%s%s"):format(case, module, os.getenv("ZKLUA_API") or "")
 local cases = {}
 
 -- Another process runs the command, while this one is blocked.
@@ -66,6 +66,149 @@ function cases.live()
   change_and_read(cache, "newer")
   assert(live:wait(nil, 0) == "newer", "a read of the cache has hidden a change from wait")
   assert(select(3, live:wait(nil, 0)) == "TIMEOUT")
+end
+
+local function open_live(options)
+  local c, cache = open(options)
+  return assert(c:live(root .. "/a")), c, cache
+end
+
+local function assert_no_wake(live)
+  assert(select(3, live:wait(nil, 0)) == "TIMEOUT", "wait has returned a change twice")
+end
+
+function cases.unseen()
+  local live, c, cache = open_live()
+  local version = 0
+  local function take_in()
+    version = version + 1
+    command("set ROOT/a v" .. version)
+    read_until(function() return live.stat.version == version end)
+  end
+  take_in()
+  assert(live.exists and live.revision and not live.error and live:age() and tostring(live))
+  assert(live:wait(nil, 0) == "v1", "a field other than data has hidden the change")
+  assert_no_wake(live)
+  take_in()
+  assert(c:set(root .. "/a", "by the loop"))
+  version = version + 1
+  read_until(function() return zk.sleep(0.3) and cache:get("/a") == "by the loop" and live.stat.version == version end)
+  assert(live:wait(nil, 0) == "by the loop", "the loop has hidden the change")
+  for _, see in ipairs({
+    function() return live.data end,
+    function() return live:each(function() return true end) end,
+    function() return live:wait(function() return true end) end,
+    function() return not live:wait(function() return false end, 0) end,
+  }) do
+    take_in()
+    assert(see())
+    assert_no_wake(live)
+  end
+end
+
+function cases.unseen_in_task()
+  local live = open_live()
+  local task = zk.spawn(function()
+    assert(live:wait() == "new")
+    assert_no_wake(live)
+    return true
+  end)
+  zk.pause()
+  command("set ROOT/a new")
+  read_until(function() return live.stat.version == 1 end)
+  assert(select(2, task:wait()))
+end
+
+-- The node has the data "old" at version 0, and then its version as data.
+local function read_pair(live, first, between)
+  local got = { [first] = live[first] }
+  between()
+  local second = first == "data" and "stat" or "data"
+  got[second] = live[second]
+  assert((tonumber(got.data) or 0) == got.stat.version, ("%s with version %d"):format(got.data, got.stat.version))
+  return got.stat.version
+end
+
+local function nothing() end
+
+-- Polls for two changes in each order of the fields. `before` precedes the loop, and gets the fields in reverse order.
+local function poll_pairs(before, between, after)
+  local live, version = open_live(), 0
+  for first, second in pairs({ data = "stat", stat = "data" }) do
+    for _ = 1, 2 do
+      version = version + 1
+      assert(live.exists)
+      before(live, second, first)
+      command("set ROOT/a " .. version)
+      local deadline = zk.now() + 40
+      while read_pair(live, first, between) < version do
+        assert(zk.now() < deadline, "the change was not seen")
+        after()
+      end
+    end
+  end
+end
+
+local function pause()
+  block(0.06)
+end
+
+function cases.pair()
+  poll_pairs(nothing, nothing, pause)
+end
+
+function cases.pair_busy()
+  poll_pairs(nothing, nothing, nothing)
+end
+
+function cases.pair_blocked()
+  poll_pairs(nothing, pause, pause)
+end
+
+function cases.pair_after_stray()
+  poll_pairs(function(live, second) assert(live[second]) end, nothing, pause)
+end
+
+function cases.pair_busy_after_stray()
+  poll_pairs(function(live, second) assert(live[second]) end, nothing, nothing)
+end
+
+function cases.pair_after_three()
+  poll_pairs(function(live, second, first) assert(live[second] and live[first] and live[second]) end, nothing, pause)
+end
+
+function cases.pair_across_rounds()
+  local live = open_live()
+  command("set ROOT/a new")
+  local deadline = zk.now() + 40
+  repeat
+    local data = live.data
+    pause()
+    assert(live.stat and zk.now() < deadline, "the change was not seen")
+  until data == "new"
+end
+
+function cases.pair_after_wait()
+  poll_pairs(function(live, second) assert(live[second] and zk.pause()) end, pause, pause)
+end
+
+-- With ZKLUA_API=0.5 or lower.
+function cases.old_api()
+  local live, c, cache = open_live()
+  local services = c:discovery(root .. "-services")
+  assert(services:register("web", { address = "127.0.0.1", port = 1, id = "one" }))
+  local changes, states = cache:changes(), services:changes("web")
+  assert(changes:next() and #states:next() == 1)
+  command("set ROOT/a new")
+  command("delete ROOT-services/web/one")
+  for _ = 1, 20 do
+    block(0.1)
+    assert(live.data == "old" and live.stat.version == 0 and not live.stale and live:age() == 0)
+    assert(cache:get("/a") == "old" and cache:list()[2].data == "old" and not cache.stale and cache:age() == 0)
+    assert(services:pick("web") and #services:instances("web") == 1)
+  end
+  assert(live:wait(nil, 40) == "new" and changes:next(40).data == "new" and #states:next(40) == 0)
+  c:close()
 end
 
 function cases.settings()

@@ -9,6 +9,16 @@ local BOTH, PLAIN, CQUEUES = { "zklua", "zklua.cqueues" }, { "zklua" }, { "zklua
 local CASES = {
   { "cache", BOTH, "sees changes in a cache" },
   { "live", PLAIN, "sees changes of a live value, and still gets them from wait" },
+  { "unseen", BOTH, "gets a change from wait unless it has had the data" },
+  { "unseen_in_task", PLAIN, "wakes a waiting task once for a change" },
+  { "pair", BOTH, "sees changes in data and stat, each pair of one revision" },
+  { "pair_busy", PLAIN, "sees such pairs in a loop that never blocks" },
+  { "pair_blocked", PLAIN, "sees such pairs with a blocking call between the two reads" },
+  { "pair_after_stray", PLAIN, "sees such pairs after a single read of one field" },
+  { "pair_busy_after_stray", PLAIN, "sees such pairs after a single read, in a loop that never blocks" },
+  { "pair_after_three", PLAIN, "sees such pairs after an odd number of reads" },
+  { "pair_across_rounds", PLAIN, "sees changes if it blocks only between data and stat" },
+  { "pair_after_wait", PLAIN, "begins a new pair after a wait" },
   { "settings", PLAIN, "sees settings through a live value, and through each when it pauses" },
   { "pick", PLAIN, "no longer picks an instance that was removed" },
   { "pending", PLAIN, "finds a cache stale until a change is applied" },
@@ -31,10 +41,12 @@ local CASES = {
   { "controller", CQUEUES, "sees changes in a coroutine that blocks its controller" },
 }
 
-local function start(case, module, server)
+local OLD_APIS = { ["0.1"] = "zklua", ["0.3"] = "zklua", ["0.4"] = "zklua.cqueues", ["0.5"] = "zklua" }
+
+local function start(case, module, server, api)
   local paths = ("package.path, package.cpath = %q, %q"):format(package.path, package.cpath)
   return program.start({ LUA, "-e", paths, "tests/interop/hosts/reader.lua", case, module, server.connect_string,
-    program.zklua() }, { stdin = true })
+    program.zklua() }, { stdin = true, env = { ZKLUA_API = api } })
 end
 
 local function assert_passes(process)
@@ -54,6 +66,9 @@ describe("a program that only reads", function()
         processes[case[1] .. module] = start(case[1], module, server)
       end
     end
+    for api, module in pairs(OLD_APIS) do
+      processes[api] = start("old_api", module, server, api)
+    end
   end)
 
   teardown(function()
@@ -62,6 +77,12 @@ describe("a program that only reads", function()
     end
     server:stop()
   end)
+
+  for api, module in pairs(OLD_APIS) do
+    it(("sees changes only in waits, and no stale data, with ZKLUA_API=%s (%s)"):format(api, module), function()
+      assert_passes(processes[api])
+    end)
+  end
 
   it("recovers from a restart of its server", function()
     local own = zkserver.start()
