@@ -27,8 +27,8 @@ M.READ = {
     { "ZKLUA_GRACE", "seconds, a duration such as `500ms`, or `off`: how long before the end of the session's lease a "
       .. "function under a lock gets LOST. With `off`, it gets LOST only when the session ends or the lock's node is "
       .. "deleted. Commands keep their timing", default = "`0`" },
-    { "ZKLUA_API", "`0.1`, `0.3`, `0.4`, `0.5` or `0.6`: the release whose behaviour Lua programs and commands get "
-      .. "where releases conflict", default = "the current API" },
+    { "ZKLUA_API", "`0.1`, `0.3`, `0.4`, `0.5`, `0.6` or `0.7`: the release whose behaviour Lua programs and commands "
+      .. "get where releases conflict. `0.6` and `0.7` both mean the default", default = "the current API" },
   } },
   { title = "Client TLS", rows = {
     { "ZKLUA_TLS", "`on` or `off`: use TLS for all network servers; any other `ZKLUA_TLS_` variable implies `on`",
