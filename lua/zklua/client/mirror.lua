@@ -37,6 +37,7 @@ function M.state(runtime, path, what)
     refresh = nothing, -- every read of the handle calls it first
     is_unseen = false, -- a refresh has made a revision, and the program has not had `data` since
     last_field = false, -- the one that was read last; see refresh_between_pairs
+    read_at = 0, -- of the last read that has alternated
     revision = 0,
     waiters = {},
     handles = {}, -- event of a waiter -> the handle that it waits in
@@ -222,25 +223,22 @@ end
 
 -- Refreshes for a read of `data` or `stat`, unless it completes a pair with the read before it. A polling loop must
 -- still refresh, so in a series of reads that alternate:
--- * a read after a pause refreshes if the one before it did not, and the read right after it never does;
--- * without pauses, the reads of the series' first field refresh. A single read before a pause does not count as first.
+-- * a read after a pause refreshes if the one before it did not, and a read right after it never does;
+-- * without pauses, the reads of the series' first field refresh. A pause may be a preemption, so none changes that.
 local function refresh_between_pairs(state, key)
   local runtime = state.runtime
   if state.last_field ~= PARTNERS[key] or state.wait_count ~= runtime.wait_count then
     state.refresh()
-    state.is_first, state.wait_count = true, runtime.wait_count
+    state.first_field, state.has_refreshed = key, true
   else
-    local is_late, refreshes = core.now() - state.read_at > PAUSE, false
-    if state.is_first then
-      state.is_first, state.first_field = false, is_late and key or state.last_field
-    elseif is_late and not state.has_refreshed or not is_late and not state.was_late and key == state.first_field then
-      refreshes = true
+    local is_late = core.now() - state.read_at > PAUSE
+    state.has_refreshed = not state.has_refreshed and (is_late or not state.was_late and key == state.first_field)
+    if state.has_refreshed then
       state.refresh()
-      state.wait_count = runtime.wait_count -- the daemons have waited
     end
-    state.was_late, state.has_refreshed = is_late, refreshes
+    state.was_late, state.read_at = is_late, core.now()
   end
-  state.read_at = core.now()
+  state.wait_count = runtime.wait_count -- the daemons of a refresh count too
 end
 
 --- What the user holds: `methods`, and of the state what `shown` names, which is read only: a field

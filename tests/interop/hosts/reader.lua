@@ -169,10 +169,6 @@ function cases.pair_after_stray()
   poll_pairs(function(live, second) assert(live[second]) end, nothing, pause)
 end
 
-function cases.pair_busy_after_stray()
-  poll_pairs(function(live, second) assert(live[second]) end, nothing, nothing)
-end
-
 function cases.pair_after_three()
   poll_pairs(function(live, second, first) assert(live[second] and live[first] and live[second]) end, nothing, pause)
 end

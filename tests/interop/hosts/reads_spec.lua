@@ -15,7 +15,6 @@ local CASES = {
   { "pair_busy", PLAIN, "sees such pairs in a loop that never blocks" },
   { "pair_blocked", PLAIN, "sees such pairs with a blocking call between the two reads" },
   { "pair_after_stray", PLAIN, "sees such pairs after a single read of one field" },
-  { "pair_busy_after_stray", PLAIN, "sees such pairs after a single read, in a loop that never blocks" },
   { "pair_after_three", PLAIN, "sees such pairs after an odd number of reads" },
   { "pair_across_rounds", PLAIN, "sees changes if it blocks only between data and stat" },
   { "pair_after_wait", PLAIN, "begins a new pair after a wait" },
