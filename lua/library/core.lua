@@ -118,6 +118,8 @@ function core.isolate_loop(of_luv) end
 ---@field signal integer|nil
 ---@field lapsed integer|nil  the index of the lease for whose deadline the processes were signalled
 ---@field refused string|nil  the id and name of a process that the guard may not signal
+---@field leftovers integer|nil  with `ended`: the number of processes that were stopped because the child failed
+---@field first_leftover string|nil  the id and name of one of them; it may contain control characters
 ---@field ended "finished"|"killed"|nil  how the guard has exited
 
 --- The guard process of a child: see src/process/run_guard.h. In a forked program, its methods do nothing.
@@ -128,8 +130,16 @@ function core.isolate_loop(of_luv) end
 ---@field complete fun(self: zklua.core.Guard)  lets the descendants of a child that has exited run on
 ---@field close fun(self: zklua.core.Guard)  also closes `control`
 
+---@class zklua.core.SpawnOptions
+---@field stdin any  whether the child gets an input
+---@field capture_stdout boolean
+---@field capture_stderr boolean
+---@field cwd string|nil
+---@field kill_after number  seconds from SIGTERM to SIGKILL
+---@field keep_daemons boolean|nil  the descendants of a bound child that fails are left running
+
 --- Starts a child under a guard. Returns the guard and descriptors, which are -1 if not asked for; or nil and errno.
----@param options { stdin: any, capture_stdout: boolean, capture_stderr: boolean, cwd: string|nil, kill_after: number }
+---@param options zklua.core.SpawnOptions
 ---@param argv string[]
 ---@param environment string[]|nil  of the form NAME=VALUE
 ---@param leases zklua.core.ChildLease[]

@@ -586,6 +586,8 @@ function Channel:close() end
 ---@field cwd string|nil  working directory; default: the current one
 ---@field limit number|nil  bytes to capture from each output, after which the rest is discarded; default 64 MiB
 ---@field timeout number|nil  seconds until the child and its descendants are stopped; default: no limit
+---@field keep_daemons boolean|nil  true: under a hold, a command that fails leaves its descendants running, as one that
+---  succeeds does; default false, or true with `ZKLUA_API=0.5` or older
 
 --- The result of `zk.run`.
 ---@class zklua.RunResult
@@ -603,6 +605,9 @@ function Channel:close() end
 --- exited when the call returns. In a function that a recipe runs under a hold, they are also gone by the end of the
 --- lease, and when the program exits or is killed. Outside Linux, only the child itself is stopped. The manual's
 --- section "Child processes" (docs/developing/concurrency.md#child-processes) has the timing and the exceptions.
+---
+--- If a command under a hold exits with a non-zero status or is killed by a signal, the processes that it leaves behind
+--- are stopped too, and a warning is logged. Pass `keep_daemons = true` for a start script whose daemon must survive.
 ---
 --- ```lua
 --- local result = assert(zk.run({ "tr", "a-z", "A-Z" }, { stdin = "hello" }))

@@ -223,6 +223,7 @@ static struct zkl_family signal_below(pid_t root, const pid_t spared[2],
         if (one->has_ended || reason == ESRCH) continue;
         if (reason == 0) {
             family.heard = true;
+            if (family.count++ == 0) family.first = one->pid;
         } else if (family.refused == 0) {
             family.refused = one->pid;
         }

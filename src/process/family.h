@@ -12,6 +12,8 @@
 struct zkl_family {
     bool heard;    /* somebody got the signal, or perhaps somebody did: we could not look */
     pid_t refused; /* one that we may not signal, since it is another user's; 0: there is none */
+    int count;     /* of the processes that got the signal */
+    pid_t first;   /* the lowest id among them */
 };
 
 /* Whether it can be known who lives below us: /proc is there, and shows our own processes. */

@@ -212,6 +212,27 @@ static int64_t stop(struct guard *guard, const struct deadlines *due, int64_t no
     return due->is_bound || guard->child != 0 ? now_ms + WAIT_MAX_MS : 0;
 }
 
+/* The step after a bound child has failed. With `keeps_daemons`, the wait lets the program react to
+ * a signal that has reached both: it may still ask for a stop, or die. */
+static int64_t after_failure(struct guard *guard, const struct deadlines *due, int64_t now_ms)
+{
+    struct zkl_run *run = guard->run;
+    bool is_orphan = guard->files[CONTROL].fd < 0, has_exited = WIFEXITED(run->status);
+    guard->failed_ms = lesser(guard->failed_ms, now_ms);
+    int64_t until_ms = lesser(guard->failed_ms + AFTER_FAILURE_MS, due->stop_ms);
+    bool may_wait = now_ms < until_ms && !is_orphan;
+    if (run->keeps_daemons) {
+        if (is_orphan && !has_exited && !run->is_complete) return stop(guard, due, now_ms);
+        return may_wait && !run->is_complete ? until_ms : 0;
+    }
+    if (may_wait && has_exited) return until_ms;
+    struct zkl_family left = signal_descendants(guard, NULL, 0);
+    run->leftovers.count = left.count;
+    run->leftovers.first = left.first;
+    zkl_proc_read(left.first, "comm", run->leftovers.name, sizeof run->leftovers.name);
+    return stop(guard, due, now_ms);
+}
+
 /* Does what is due. Returns the time of the next step, or 0 if the guard's work is done. */
 static int64_t step(struct guard *guard, int64_t now_ms)
 {
@@ -223,14 +244,10 @@ static int64_t step(struct guard *guard, int64_t now_ms)
     if (is_orphan && due.is_bound) due.kill_ms = 0;
     bool has_output_ended = is_complete ||
                             (guard->files[STDOUT].fd < 0 && guard->files[STDERR].fd < 0);
-    bool has_failed = guard->child == 0 && status != 0 && (WIFSIGNALED(status) || has_output_ended);
+    bool has_failed = guard->child == 0 && status != 0 &&
+                      (has_output_ended || (WIFSIGNALED(status) && !run->keeps_daemons));
     if (guard->kill_ms != NEVER || run->must_stop) return stop(guard, &due, now_ms);
-    if (has_failed && due.is_bound) {
-        guard->failed_ms = lesser(guard->failed_ms, now_ms);
-        int64_t stop_ms = lesser(guard->failed_ms + AFTER_FAILURE_MS, due.stop_ms);
-        return now_ms < stop_ms && WIFEXITED(status) && !is_orphan ? stop_ms
-                                                                   : stop(guard, &due, now_ms);
-    }
+    if (has_failed && due.is_bound) return after_failure(guard, &due, now_ms);
     /* A successful command is complete even if the program is blocked. */
     if (is_complete || (status == 0 && has_output_ended)) return 0;
     if (is_orphan) return due.is_bound ? stop(guard, &due, now_ms) : 0;

@@ -6,9 +6,9 @@
  *       witness   in that group too: see witness.h
  *
  * The guard stops the child and its descendants when the program asks for that. While a lease binds
- * them, it also does so when that lease runs out, the program exits, or the child fails. It
- * exits when they are gone. It leaves them running if the command completes, or if the program exits
- * and no lease binds them.
+ * them, it also does so when that lease runs out, the program exits, or the child fails without
+ * `keeps_daemons`. It exits when they are gone. It leaves them running if the command completes, or
+ * if the program exits and no lease binds them.
  *
  * Program and guard share a zkl_run, and wake each other with bytes on a socket pair. End of file
  * means that the other one has exited. Times are milliseconds of zkl_monotonic_us. */
@@ -35,11 +35,17 @@ struct zkl_run {
     atomic_int status;  /* of the child, as from wait(2); -1 while it runs */
     atomic_int lapsed;  /* 1 + the index of the lease whose deadline caused a signal, or 0 */
     atomic_int refused; /* a process that the guard may not signal, or 0 */
+    struct {
+        int count;
+        pid_t first;
+        char name[16]; /* of the first, as in /proc */
+    } leftovers;       /* what it has stopped because the child failed; valid with `has_finished` */
     atomic_bool has_finished;
 
     /* Written by the program. */
     atomic_bool must_stop;
     atomic_bool is_complete; /* the child has exited, and its outputs were read to the end */
+    bool keeps_daemons;
     pid_t program;
     int64_t kill_after_ms;
     int lease_count;

@@ -122,6 +122,9 @@ local function run(scheduler, argv, options, done)
         scheduler._close(pipe)
       end
     end
+    if state.leftovers and not is_stopped then -- after Ctrl-C, the child's failure is not the reason
+      options.on_leftovers(state.leftovers, (state.first_leftover:gsub("%c", "")))
+    end
     done(result)
   end
 

@@ -6,9 +6,12 @@
 --- * `options.leases` is a list of zklua.core.ChildLease, and `process.set_leases(list)` gives their new values. At a
 ---   lease's margins the processes get those signals even if the program is paused, and `options.on_lapse(index)` is
 ---   called before `done`. Unless all leases are over, they get SIGKILL when the program exits.
+--- * If a child that a lease binds fails, its descendants are stopped, unless `options.keep_daemons` is set. If there
+---   were any, `options.on_leftovers(count, id_and_name_of_one)` is called before `done`.
 --- * `options.warn(message)` reports processes that cannot be stopped.
 --- * `done({ code, signal, stdout, stderr, truncated })` is called once: when the child has exited and its outputs have
 ---   ended, or when the signalled processes are gone.
+local api = require "zklua.base.api"
 local deadlines = require "zklua.task.deadline"
 local check = require "zklua.base.check"
 local ignored = require "zklua.base.ignored"
@@ -26,7 +29,7 @@ local BURST_PAUSE = 0.0005 -- seconds for each task that waits for that, so that
 
 local OPTIONS = {
   stdin = "string", stdout = "string", stderr = "string", env = "table", cwd = "string",
-  timeout = "seconds", limit = "limit",
+  timeout = "seconds", limit = "limit", keep_daemons = "boolean",
 }
 
 local function check_arguments(argv, options)
@@ -95,6 +98,13 @@ end
 local function start(runtime, task, argv, options, shares_grace)
   local child, leases, removers = {}, task:leases(), {}
   local described, kill_after = describe(leases, shares_grace)
+  local keep_daemons = options.keep_daemons
+  if keep_daemons == nil then
+    keep_daemons = api.before(runtime, "0.6")
+  end
+  local function warn(message)
+    runtime.scheduler.daemon(runtime.log, runtime, "warning", ("%s: %s (run)"):format(argv[1], message))
+  end
   local process, _, code = runtime.scheduler.run_process(argv, {
     stdin = options.stdin, cwd = options.cwd, env = options.env,
     limit = options.limit or OUTPUT_MAX,
@@ -106,9 +116,14 @@ local function start(runtime, task, argv, options, shares_grace)
       child.has_lapsed = true
       leases[index]:expire()
     end,
-    warn = function(message)
-      runtime.scheduler.daemon(runtime.log, runtime, "warning", ("%s: %s (run)"):format(argv[1], message))
+    keep_daemons = keep_daemons,
+    on_leftovers = function(count, first)
+      warn(("failed under a hold, so %s stopped; to keep daemons running, %s"):format(
+        (count == 1 and "its leftover process %s was" or "its leftover processes %s and %d more were")
+          :format(first, count - 1),
+        shares_grace and "pass keep_daemons = true to zk.run" or "exit with status 0, or set ZKLUA_API=0.5"))
     end,
+    warn = warn,
   }, function(result)
     for _, remove in ipairs(removers) do
       remove()
