@@ -201,7 +201,7 @@ local FILES = {
   { "lua/session", "tls", "apache luajit sanitize", "apache nginx utilities" },
   { "lua/session", "login_refused", "system luajit sanitize", "sasl utilities" },
   { "lua/task", "*", "core luajit" },
-  { "lua/task", "bound_child child", "core system luajit sanitize" },
+  { "lua/task", "bound_child child direct_child", "core system luajit sanitize" },
   { "lua/testing", "*", "core luajit sanitize" },
   { "lua/users", "*", "core luajit" },
   { "model", "*", "simulation", "spin" },

@@ -137,6 +137,7 @@ function core.isolate_loop(of_luv) end
 ---@field cwd string|nil
 ---@field kill_after number  seconds from SIGTERM to SIGKILL
 ---@field keep_daemons boolean|nil  the descendants of a bound child that fails are left running
+---@field direct boolean|nil  the program is the child's parent, and must also call `state` at SIGCHLD; takes no leases
 
 --- Starts a child under a guard. Returns the guard and descriptors, which are -1 if not asked for; or nil and errno.
 ---@param options zklua.core.SpawnOptions

@@ -238,7 +238,7 @@ int zkl_spawn_guarded(lua_State *L)
     const bool piped[3] = { flag(L, "stdin"), flag(L, "capture_stdout"),
                             flag(L, "capture_stderr") };
     int64_t kill_after_ms = milliseconds(L, "kill_after");
-    bool keeps_daemons = flag(L, "keep_daemons");
+    bool keeps_daemons = flag(L, "keep_daemons"), is_direct = flag(L, "direct");
     struct zkl_spawn spawn = { .argv = push_strings(L, ARGV) };
     luaL_argcheck(L, spawn.argv[0] != NULL, ARGV, "is empty");
     if (!lua_isnil(L, ENVIRONMENT)) spawn.environment = push_strings(L, ENVIRONMENT);
@@ -253,6 +253,7 @@ int zkl_spawn_guarded(lua_State *L)
     if (!zkl_run_open(&guard->handle, count)) return fail(L, guard, errno);
     guard->handle.run->kill_after_ms = kill_after_ms;
     guard->handle.run->keeps_daemons = keeps_daemons;
+    guard->handle.run->is_direct = is_direct;
     for (int i = 0; i < count; i++) add_lease(L, LEASES, guard, i);
     int error = zkl_run_start(&guard->handle, &spawn, piped, ends);
     if (error != 0) return fail(L, guard, error);

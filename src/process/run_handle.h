@@ -19,7 +19,8 @@ int zkl_run_start(struct zkl_run_handle *handle, struct zkl_spawn *spawn, const 
                   int ends[3]);
 
 /* Returns whether the guard has exited within the timeout. If so, it is reaped and `status` is set.
- * If it was killed, this kills the child and the descendants that are still below it. */
+ * If it was killed, this kills the child and the descendants that are still below it. A direct child
+ * gets its `status` only from a call after its exit, so call this at each SIGCHLD too. */
 bool zkl_run_wait(struct zkl_run_handle *handle, int64_t timeout_ms);
 
 /* To a guard that still runs, this looks like the exit of the program. */

@@ -76,5 +76,5 @@ void zkl_spawn_exec(const struct zkl_spawn *spawn)
     char byte = 0;
     ssize_t size = write(spawn->gate[0], &byte, 1);
     close(spawn->gate[1]);
-    while (size > 0) size = read(spawn->gate[0], &byte, 1);
+    while (size > 0 || (size < 0 && errno == EINTR)) size = read(spawn->gate[0], &byte, 1);
 }

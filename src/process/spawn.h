@@ -15,11 +15,12 @@ struct zkl_spawn {
     int gate[2];           /* internal */
 };
 
-/* Creates the process, which waits for zkl_spawn_exec. The caller has one thread, and blocks all
- * signals. Sharing memory until exec saves a copy of the page tables. Returns -1 on failure. */
+/* Creates the process, which waits for zkl_spawn_exec. The caller blocks all signals. Sharing
+ * memory until exec saves a copy of the page tables, but only suits a caller with one thread. Returns
+ * -1 on failure. */
 pid_t zkl_spawn_prepare(struct zkl_spawn *spawn, bool may_share_memory);
 
-/* Returns when the process has called exec, or has failed. */
+/* Returns when the process has called exec, or has failed. Closes gate[1]. */
 void zkl_spawn_exec(const struct zkl_spawn *spawn);
 
 #endif

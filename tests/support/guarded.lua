@@ -120,7 +120,7 @@ local function start(code, script, how)
   argv[#argv + 1] = PRELUDE .. code
   local one = program.start(argv, { stdin = true, env = { LUA_PATH = package.path, LUA_CPATH = package.cpath,
     SCRIPT = script, SERVERS = how.servers or fixture.server.connect_string, LOCK = zkserver.fresh_path("child"),
-    DIR = fixture.dir, XDG_CONFIG_HOME = fixture.dir, ZKLUA = program.zklua() } })
+    DIR = fixture.dir, XDG_CONFIG_HOME = fixture.dir, ZKLUA = program.zklua(), ZKLUA_API = how.api } })
   fixture.started[#fixture.started + 1] = one
   local guard, tree = one:says("guard (%d+) tree ([%d ]+)%.", "stderr")
   one.guard, one.tree = tonumber(guard), {}

@@ -71,20 +71,31 @@ local function open(fd)
   return pipe
 end
 
--- Calls changed(state) whenever the guard reports something, until it has exited.
-local function follow(scheduler, guard, control, changed)
+-- Calls changed(state) whenever the guard reports something or a direct child exits, until both have exited. The
+-- guard's first report is already pending, so a child that exited before this call is noticed too.
+local function follow(scheduler, guard, control, is_direct, changed)
   local poll = assert(uv.new_poll(control))
-  net.isolate(poll)
-  uv.poll_start(poll, "r", function()
+  local sigchld = is_direct and assert(uv.new_signal())
+  local function update()
     scheduler._enter()
     local state = guard:state()
     if state.ended then
       scheduler._close(poll)
+    end
+    if state.ended and state.code then
+      if sigchld then
+        scheduler._close(sigchld)
+      end
       guard:close()
     end
     changed(state)
     scheduler._leave()
-  end)
+  end
+  net.isolate(poll)
+  uv.poll_start(poll, "r", update)
+  if sigchld then
+    uv.signal_start(sigchld, "sigchld", update)
+  end
 end
 
 -- Calls fn() when the loop has read all input that is pending now, and the tasks have seen it.
@@ -129,11 +140,13 @@ local function run(scheduler, argv, options, done)
   end
 
   local function advance()
-    if state.ended and (unread == 0 or is_stopped or state.lapsed) then
+    if not state.code then
+      return
+    elseif state.ended and (unread == 0 or is_stopped or state.lapsed) then
       finish()
     elseif state.ended == "killed" then
       after_input(scheduler, finish)
-    elseif state.code and unread == 0 then
+    elseif unread == 0 then
       after_input(scheduler, function() -- the Ctrl-C that ended the child also cancels its task, which then calls stop
         guard:complete()
       end)
@@ -153,7 +166,7 @@ local function run(scheduler, argv, options, done)
     pipes.stdin = open(stdin)
     feed(scheduler, pipes.stdin, options.stdin)
   end
-  follow(scheduler, guard, control, function(new)
+  follow(scheduler, guard, control, options.direct, function(new)
     local old = state
     state = new
     if new.lapsed and not old.lapsed then
@@ -162,7 +175,7 @@ local function run(scheduler, argv, options, done)
     if new.refused and not old.refused then
       options.warn(("cannot signal process %s, which belongs to another user"):format(new.refused))
     end
-    if new.ended == "killed" then
+    if new.ended == "killed" and not old.ended then
       options.warn("its guard process was killed, so some of its processes may still be running")
     end
     advance()

@@ -8,6 +8,7 @@
 ---   called before `done`. Unless all leases are over, they get SIGKILL when the program exits.
 --- * If a child that a lease binds fails, its descendants are stopped, unless `options.keep_daemons` is set. If there
 ---   were any, `options.on_leftovers(count, id_and_name_of_one)` is called before `done`.
+--- * With `options.direct`, which excludes leases, the child's parent process is the program.
 --- * `options.warn(message)` reports processes that cannot be stopped.
 --- * `done({ code, signal, stdout, stderr, truncated })` is called once: when the child has exited and its outputs have
 ---   ended, or when the signalled processes are gone.
@@ -116,6 +117,7 @@ local function start(runtime, task, argv, options, shares_grace)
       child.has_lapsed = true
       leases[index]:expire()
     end,
+    direct = #leases == 0 and api.before(runtime, "0.6"),
     keep_daemons = keep_daemons,
     on_leftovers = function(count, first)
       warn(("failed under a hold, so %s stopped; to keep daemons running, %s"):format(

@@ -12,7 +12,7 @@ local SAMPLES = {
   container = true, ttl = 60, acl = "open", parents = true, data = true, children = false,
   default = "x", id = "me", dialect = "curator", sees = { "kazoo" }, reentrant = true,
   mode = "static", lease = false, limit = 10, parties = 1, strict = true,
-  stdin = "", stdout = "capture", stderr = "capture", env = {}, cwd = "/",
+  stdin = "", stdout = "capture", stderr = "capture", env = {}, cwd = "/", keep_daemons = true,
   session_timeout = 5, readonly = true, auth = { { "digest", "a:b" } }, on_expire = "stop",
   on_error = print, log = function() end, reply_max = 100000, request_max = "2M", parents_acl = true,
   watch = function() end, tasks = 2, tries = 2, pause = 0, repeatable = true, every = 60,

@@ -71,6 +71,52 @@ describe("zk.run under a hold", function()
       local one = start(HOLD, 'sleep 300 >&- 2>&- & echo "guard $PPID tree $!." >&2; ' .. last)
       one:finish()
       returns(one, result, result == "0" and one.tree)
+      assert.equal(result ~= "0", one.stderr:find("leftover process " .. one.tree[1] .. " (", 1, true) ~= nil)
+    end
+  end)
+
+  it("logs the processes that it stops after a failure, and nothing if there are none", function()
+    local one = start(HOLD, [[sleep 300 >&- 2>&- & first=$!; sleep 300 >&- 2>&- &
+      for pid in $first $!; do until grep -q sleep /proc/$pid/comm; do :; done; done
+      echo "guard $PPID tree $first $!." >&2; exit 1]])
+    assert.equal(("zklua: sh: failed under a hold, so its leftover processes %d (sleep) and 1 more were stopped; "
+      .. "to keep daemons running, pass keep_daemons = true to zk.run (run)\n")
+      :format(math.min(one.tree[1], one.tree[2])), one:finish().stderr:match("\n(.*)"))
+    one = start(HOLD, 'echo "guard $PPID tree $$." >&2; exit 1')
+    assert.equal("", one:finish().stderr:match("\n(.*)"))
+  end)
+
+  it("leaves the daemon of a failed command with keep_daemons, which ZKLUA_API=0.5 turns on #once", function()
+    for _, how in ipairs({ { "true", true }, { "nil", true, api = "0.5" }, { "nil", true, api = "0.1" },
+      { "false", false, api = "0.5" }, { "nil", false, api = "0.6" } }) do
+      for last, result in pairs({ ["exit 3"] = "3", ["kill -9 $$"] = "137" }) do
+        local one = start(("lock():with(function() run({ keep_daemons = %s }) end)"):format(how[1]),
+          'setsid sleep 300 >&- 2>&- & echo "guard $PPID tree $!." >&2; ' .. last, how)
+        assert.equal(how[2], not one:finish().stderr:find("leftover"))
+        returns(one, result, how[2] and one.tree)
+      end
+    end
+  end)
+
+  it("keeps the daemons of a failed command while the program is blocked, and after it is killed", function()
+    local one = start("lock():with(function() beside(print) end)",
+      'sleep 300 >&- 2>&- & echo "guard $PPID tree $!." >&2; exit 3', { api = "0.5" })
+    wait_until_gone({ one.guard })
+    one:kill("sigkill")
+    one:finish()
+    assert.same(one.tree, living(one.tree))
+  end)
+
+  it("stops daemons in spite of keep_daemons at a cancellation, at Ctrl-C and when the program is killed", function()
+    local script = 'setsid sleep 300 >&- 2>&- & echo "guard $PPID tree $$ $!." >&2; wait'
+    local one = start("lock():with(function() beside(function(task) task:cancel() end) end)", script, { api = "0.5" })
+    tell(one)
+    returns(one, "CANCELLED")
+    for _, signal in ipairs({ "sigint", "sigkill" }) do
+      one = start("lock():with(function() run_in_loop() end)", script, { api = "0.5", host = { program.zklua() } })
+      one:says("looping")
+      uv.kill(-one.pid, signal)
+      wait_until_gone(one.tree)
     end
   end)
 
