@@ -59,10 +59,10 @@ end
 
 for _, case in ipairs({
   { "multi", {}, 14, {} },
-  { "multi", { { "create", "/a", "x" } }, 14, { 15, str("/a") .. str("x") .. open .. i32(0) } },
+  { "multi", { { "create", "/a", "x" } }, 14, { 1, str("/a") .. str("x") .. open .. i32(0) } },
   { "multi", { { "create", "/a/", nil, core.acl(creator), 2 }, { "set", "/b", "y", 4 },
                { "delete", "/c", 5 }, { "delete", "/d" }, { "check", "/e", 6 } }, 14,
-    { 15, str("/a/") .. str(nil) .. frames.acl(creator) .. i32(2),
+    { 1, str("/a/") .. str(nil) .. frames.acl(creator) .. i32(2),
       5, str("/b") .. str("y") .. i32(4), 2, str("/c") .. i32(5), 2, str("/d") .. i32(-1),
       13, str("/e") .. i32(6) } },
   { "multi", { { "create", "/a", "", nil, 4 }, { "create", "/b", "", nil, 5, 9 } }, 14,
@@ -77,6 +77,9 @@ for _, case in ipairs({
   end
   cases[#cases + 1] = { case[1], { case[2] }, case[3], table.concat(record) .. frames.multi_end }
 end
+
+cases[#cases + 1] = { "multi", { { { "create", "/a", "x" } }, [5] = true }, 14,
+  operation(15, str("/a") .. str("x") .. open .. i32(0)) .. frames.multi_end }
 
 describe("a request", function()
   for i, case in ipairs(cases) do

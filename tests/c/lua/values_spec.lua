@@ -71,7 +71,7 @@ for _, case in ipairs({
     result(15, str("/a") .. S) .. result(5, S) .. result(2) .. result(13),
     { { op = "create", path = "/a", stat = stat }, { op = "set", stat = stat }, { op = "delete" },
       { op = "check" } } },
-  { "multi", { { "create", "/a" } }, result(1, str("/a")), { { op = "create", path = "/a" } } },
+  { "multi", { { "create", "/a" } }, result(1, str("/a")), { { op = "create", path = "/a", zxid = 1 } } },
   { "multi", { { "check", "/a" }, { "check", "/b" }, { "check", "/c" } },
     fail(0) .. fail(-103) .. fail(-2), { { op = "error", code = "OK" },
       { op = "error", code = "BADVERSION" }, { op = "error", code = "RUNTIMEINCONSISTENCY" } }, 2 },

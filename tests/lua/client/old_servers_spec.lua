@@ -226,7 +226,7 @@ for _, kind in ipairs(old_server.KINDS) do
     end)
 
     if kind == "3.4" then
-      it("learns from a rejected transaction after moving here from a current member", function()
+      it("commits a transaction after moving here from a current member", function()
         for _, repeatable in ipairs({ false, true }) do
           local front, fresh = proxy.start(server.backend), new_zk()
           local moved = assert(fresh.connect(front.connect_string .. root, { repeatable = repeatable }))
@@ -235,10 +235,9 @@ for _, kind in ipairs(old_server.KINDS) do
           patience.eventually(fresh, function()
             return moved:metrics().reconnects > 0
           end)
-          assert.equal("MARSHALLINGERROR", select(3, moved:transaction():create("/t"):commit()))
           assert(moved:transaction():create("/t"):commit())
           assert(moved:delete("/t"))
-          assert.same({ "multi 15", "103" }, server:take_unknown())
+          assert.same({}, server:take_unknown())
           moved:close()
           front:stop()
           fresh.sleep(0.01) -- the proxy closes its handles
