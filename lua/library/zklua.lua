@@ -1524,7 +1524,9 @@ local Live = {}
 ---@return number seconds  seconds since the value was last known to be current; 0 unless it is `stale`
 function Live:age() end
 
---- Waits until the value satisfies a condition, which is tested now and after every change.
+--- Waits until the value satisfies a condition, which is tested now and after every change. Without a condition, it
+--- also returns at once for a change that a read has taken in (see `c:cache`), unless the program has had the data
+--- since: from `data`, `wait` or `each`.
 ---
 --- ```lua
 --- local status = assert(c:live("/status"))
@@ -1578,8 +1580,12 @@ function Live:close() end
 --- when input has been unread or a change unapplied for more than 1 s, as in a program that blocks the event loop.
 ---
 --- When the loop has not run for 1 s, reads of caches, live values and discoveries take the input that has arrived, at
---- most every 50 ms and without waiting. They also send heartbeats and reconnect. This does not apply in nginx.
+--- most every 50 ms and without waiting. They also send heartbeats and reconnect. This does not apply in nginx. With
+--- `ZKLUA_API=0.5` or lower, reads take nothing, and `stale` does not follow the clock.
 ---
+--- * A read of a live value's `stat` directly after its `data`, or the reverse, takes nothing, so both are of one
+---   revision. A blocking call may lie between them, but no wait and no other read of a cache or live value. A loop
+---   that only alternates the two takes input once in each round: after its pause, or else at its first read.
 --- * A read takes nothing while its coroutine is in a `for` over the result of `pairs`, `children`, `list`, `skipped`
 ---   or `instances`. That includes `for i = 1, #list` with a local `list`, but no loop over a copy.
 --- * The program's tasks, handlers and luv callbacks run at its next wait, in order. When 10,000 tasks and handlers are
