@@ -72,7 +72,7 @@
 ---
 --- | Setting | Value | How to change it |
 --- |---|---|---|
---- | API behaviour | that of the current release | `ZKLUA_API=0.1`, `0.3` or `0.4` selects that of an earlier release |
+--- | API behaviour | that of the current release | `ZKLUA_API=0.1`, `0.3`, `0.4` or `0.5` selects an earlier release's |
 --- | server | `local:` | `zk.connect(servers)`, `-s`, `ZKLUA_SERVER`, rc.lua, /etc/zklua.conf |
 --- | data directory of `local:` | `~/.local/state/zklua/data`; for root, `/var/lib/zklua/data` | `local:DIR`, `XDG_STATE_HOME` |
 --- | port | 2181 | in the server list |
