@@ -1,4 +1,4 @@
---- One short use of each recipe, for recipes_spec.lua. A case gets two clients with the same empty chroot.
+--- One short use of each recipe, for several specs. A case gets two clients with the same empty chroot.
 local assert = require("luassert")
 local zk = require("zklua")
 
@@ -77,6 +77,12 @@ case("election", function(ann, bob)
   changes:close()
 end)
 
+case("static election", function(ann, bob)
+  local term = assert(ann:election("/e", { mode = "static" }):latch())
+  assert.equal(term.token, assert(bob:sync("/") and bob:election("/e", { mode = "static" }):leader()).token)
+  assert(term:release())
+end)
+
 case("queue", function(ann, bob)
   for _, lease in ipairs({ true, false }) do
     local path = "/q-" .. tostring(lease)
@@ -91,6 +97,16 @@ case("queue", function(ann, bob)
     assert(producer:put("late", { delay = 0.01 }))
     assert.equal("late", assert(consumer:take(PATIENCE)).data)
   end
+end)
+
+case("queue with ids and retries", function(ann)
+  local queue = ann:queue("/q")
+  assert(queue:put("job", { id = "a" }))
+  assert(assert(queue:take()):release(0.01))
+  assert(assert(queue:take(PATIENCE)):fail("why"))
+  assert(assert(queue:failed())[1]:release())
+  assert(assert(queue:take()):done())
+  assert.equal(0, (queue:size()))
 end)
 
 case("queue size and peek", function(ann)

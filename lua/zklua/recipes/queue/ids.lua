@@ -154,7 +154,8 @@ end
 ---@param item string  its name
 ---@param deadline number
 function ids.complete(place, id, item, deadline)
-  local limit, transaction = { deadline = deadline, fail_fast = true }, ids.delete(place.client:transaction(), id)
+  local limit = { deadline = deadline, fail_fast = true }
+  local transaction = ids.delete(place.client:transaction():without_stats(), id)
   local nodes = place.client:read_parts({ { "get", id.link }, { "get", place.ids }, { "get", place.items } }, limit)
   if nodes and nodes[1].stat then
     ids.create(transaction, id.path, item, nodes[1].stat.czxid)
