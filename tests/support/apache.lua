@@ -96,6 +96,7 @@ end
 
 ---@class tests.ApacheOptions
 ---@field build tests.ApacheBuild|nil  default: the reference (java.lua), or zklua with ZKLUA_SPECS_SERVER
+---@field builds table<integer, tests.ApacheBuild>|nil  members of an ensemble that run another build
 ---@field tick_time integer|nil       milliseconds, default 2000; sessions live 2 to 20 ticks
 ---@field session_min integer|nil     milliseconds
 ---@field session_max integer|nil     milliseconds, default 60000
@@ -163,10 +164,11 @@ local function config_text(dir, port, options, members, id)
   return table.concat(lines, "\n") .. "\n"
 end
 
-local function java_command(dir, options)
+local function java_command(dir, options, id)
+  local build = (options.builds or {})[id] or options.build
   local command = {
     "java",
-    "-cp", java.class_path(JARS .. (options.http and " servlet-api" or ""), options.build),
+    "-cp", java.class_path(JARS .. (options.http and " servlet-api" or ""), build),
     "-Xmx" .. (options.heap_mb or 96) .. "m",
     "-XX:+UseSerialGC",
     "-XX:-UsePerfData",
@@ -216,7 +218,7 @@ local function new_server(port, options, members, id)
   -- exec makes the watchdog our own child, whose parent's death is ours.
   local watchdog = assert(io.popen((PLAIN .. "exec setpriv --pdeathsig TERM sh %s %s %s %s"):format(
     quote(SUPPORT .. "/apache_watchdog.sh"), quote(dir), options.around and options.around(id, dir) or "",
-    command and command(dir) or java_command(dir, options)), "w"))
+    command and command(dir) or java_command(dir, options, id)), "w"))
   watchdog:setvbuf("no")
   return setmetatable({
     host = host,
