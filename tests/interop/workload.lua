@@ -1,5 +1,5 @@
 --- One use of every recipe, writing command and writing operation, for specs that look at what a server has logged.
---- records_spec.lua fails when one is missing here.
+--- records_spec.lua fails when one is missing here. Some locks and permits stay held, so that their nodes are compared.
 local assert = require("luassert")
 local frames = require("support.frames")
 local program = require("support.program")
@@ -40,12 +40,16 @@ workload.RECIPES = {
     assert(held:release())
     assert(assert(lock:read():acquire()):release())
   end,
-  semaphore = function(c, path) hold(c:semaphore(path, { permits = 2 }), path) end,
+  semaphore = function(c, path)
+    hold(c:semaphore(path, { permits = 3 }), path)
+    assert(c:semaphore(path, { permits = 3 }):acquire({ count = 2 }))
+  end,
   multilock = function(c, path) hold(c:multilock({ path .. "/a", path .. "/b" }), path) end,
   election = function(c, path)
     local term = assert(c:election(path):latch())
     assert(guarded_write(term, path))
     assert(term:release())
+    assert(guarded_write(assert(c:election(path .. "-static", { mode = "static" }):latch()), path))
   end,
   queue = function(c, path)
     local queue = c:queue(path)
@@ -54,6 +58,9 @@ workload.RECIPES = {
     assert(assert(queue:take()):done())
     assert(assert(queue:take()):fail("on purpose"))
     assert(assert(queue:take()):release())
+    assert(assert(queue:take()):retry({ delay = DAY }))
+    assert(queue:put("unique", { id = "id" }))
+    assert(assert(queue:failed())[1]:release())
     queue:close()
   end,
   barrier = function(c, path)
@@ -110,6 +117,58 @@ workload.RECIPES = {
   inspect = function(c, path)
     assert(c:lock(path):acquire())
     assert(c:inspect(path))
+  end,
+}
+
+local CREATES = {
+  plain = {}, sequential = { sequential = true }, ephemeral = { ephemeral = true }, container = { container = true },
+  ttl = { ttl = DAY }, ["ttl-sequential"] = { ttl = DAY, sequential = true },
+  acl = { acl = { zk.acl.world("ra") } },
+}
+
+--- Commits every kind of create between other operations, and then a transaction that fails after a create.
+local function commit_all(owner, path, options)
+  local transaction = owner:transaction():create(path, "old"):create(path .. "/deleted")
+  for name, kind in pairs(CREATES) do
+    transaction:create(path .. "/" .. name, name, kind)
+  end
+  assert(transaction:check(path):set(path, "new"):delete(path .. "/deleted"):commit(options))
+  local failing = owner:transaction():create(path .. "/undone"):check(path .. "/missing")
+  local _, message, code, index = failing:commit(options)
+  assert.are.same({ "NONODE", 2 }, { code, index }, message)
+end
+
+--- Sends every kind of create, a set and a delete, each as a call of its own.
+local function write_all(owner, path, repeatable)
+  assert(owner:create(path, "old", { repeatable = repeatable }))
+  for name, kind in pairs(CREATES) do
+    local options = { repeatable = repeatable }
+    for key, value in pairs(kind) do
+      options[key] = value
+    end
+    assert(owner:create(path .. "/" .. name, name, options))
+  end
+  assert(owner:set(path, "new", { repeatable = repeatable }))
+  assert(owner:delete(path .. "/plain", { repeatable = repeatable }))
+end
+
+--- The ways in which a program writes its own nodes. `path` is new, and its parent exists.
+---@type table<string, fun(c: zklua.Client, path: string)>
+workload.WRITES = {
+  plain = function(c, path)
+    write_all(c, path)
+    assert(c:set_acl(path, { zk.acl.world("cdra") }))
+    assert(c:update(path .. "/updated", function() return "updated" end, { create = true }))
+  end,
+  transaction = commit_all,
+  repeatable = function(c, path)
+    write_all(c, path, true)
+    commit_all(c, path .. "/transaction", { repeatable = true })
+  end,
+  fenced = function(c, path)
+    local held = assert(c:lock(path .. "-lock"):acquire())
+    write_all(held, path)
+    commit_all(held, path .. "/transaction")
   end,
 }
 
@@ -189,6 +248,8 @@ workload.COMMANDS = {
   queue = function(place)
     place.run("queue", "put", place.path .. "/queue", "one", "two")
     place.run("queue", "take", place.path .. "/queue", "--", "true")
+    assert(assert(place.c:queue(place.path .. "/queue"):take()):fail("on purpose"))
+    place.run("queue", "retry", place.path .. "/queue")
   end,
   locks = broken("locks", function(c, path) return c:lock(path):acquire() end),
   elections = broken("elections", function(c, path) return c:election(path):latch() end),
@@ -239,7 +300,10 @@ local function requests_below(path)
   }
 end
 
-local function send_requests(server, path)
+--- Sends the requests of `requests_below` without zklua's client. They include a create2 in a multi.
+---@param server tests.ApacheServer
+---@param path string  a node that exists
+function workload.send_requests(server, path)
   local connection = talk.open(server.port)
   connection:handshake()
   local requests = requests_below(path)
@@ -253,6 +317,23 @@ local function send_requests(server, path)
   connection:close()
 end
 
+--- Runs one entry of COMMANDS on a server, at the new node `path`.
+---@param name string
+---@param c zklua.Client
+---@param server tests.ApacheServer
+---@param path string
+function workload.run_command(name, c, server, path)
+  local function run(...)
+    local result = program.run({ program.zklua(), "-s", server.connect_string, ... },
+      { env = { VISUAL = false, EDITOR = "sed -i s/old/edited/" } })
+    assert.are.equal(0, result.code, table.concat({ ... }, " ") .. ": " .. result.stderr)
+    return result.stdout
+  end
+  assert(c:create(path, "old", { parents = true }))
+  assert(c:create(path .. "/a", "child"))
+  workload.COMMANDS[name]({ c = c, server = server, path = path, run = run })
+end
+
 --- Runs all of it on a server, below the new node `root`. Returns the client, whose ephemeral nodes still exist.
 ---@param server tests.ApacheServer
 ---@param root string
@@ -260,21 +341,15 @@ end
 function workload.run(server, root)
   local c = assert(zk.connect(server.connect_string))
   assert(c:create(root, ""))
-  send_requests(server, root)
+  workload.send_requests(server, root)
   for name, use in pairs(workload.RECIPES) do
     use(c, root .. "/recipes/" .. name)
   end
-  local function run(...)
-    local result = program.run({ program.zklua(), "-s", server.connect_string, ... },
-      { env = { VISUAL = false, EDITOR = "sed -i s/old/edited/" } })
-    assert.are.equal(0, result.code, table.concat({ ... }, " ") .. ": " .. result.stderr)
-    return result.stdout
+  for name, write in pairs(workload.WRITES) do
+    write(c, root .. "/" .. name)
   end
-  for name, use in pairs(workload.COMMANDS) do
-    local path = root .. "/commands/" .. name
-    assert(c:create(path, "old", { parents = true }))
-    assert(c:create(path .. "/a", "child"))
-    use({ c = c, server = server, path = path, run = run })
+  for name in pairs(workload.COMMANDS) do
+    workload.run_command(name, c, server, root .. "/commands/" .. name)
   end
   return c
 end
