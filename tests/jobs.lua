@@ -227,7 +227,7 @@ local FILES = {
   { "support", "apache", "apache" },
   { "support", "browser", "web" },
   { "tools", "*", "tools" },
-  { "tools", "check_new client_types format", "lint" },
+  { "tools", "check_new client_types declared_classes format", "lint" },
   { "tools", "bench_fleet", "tools", "redis" },
   { "tools", "busted", "tools", "hosts" },
 }

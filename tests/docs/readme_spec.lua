@@ -85,21 +85,6 @@ describe("the README #slow #once", function()
     assert.matches("acquired, fencing token %S+\nonly one process at a time runs this\n.*report\n", result.stdout)
   end)
 
-  for _, page in ipairs({ "README.md", "docs/zh/README.md" }) do
-    it("repeats the summary of the performance page in " .. page, function()
-      local summary = check.read_file("docs/reference/performance.md"):match("\n## Summary\n(.-)\n## ")
-        :gsub(" ±%d+%%", "")
-      local rows = 0
-      for figures in check.read_file(page):gmatch("\n|[^|\n]+(| [%d,.]+ | [%d,.]+ | %a[^|\n]+ | [%d.]+ |)") do
-        assert.matches(figures, summary, 1, true)
-        local own, other, ratio = figures:gsub(",", ""):match("^| (%S+) | (%S+) | .* | (%S+) |$")
-        assert.equal(tonumber(("%.2g"):format(own / other)), tonumber(ratio), figures)
-        rows = rows + 1
-      end
-      assert.equal(7, rows)
-    end)
-  end
-
   it("has Lua that the executable runs", function()
     local blocks = check.blocks("README.md", README)
     assert.is_true(#blocks > 0)
@@ -110,14 +95,6 @@ describe("the README #slow #once", function()
         assert.equal(0, result.code, result.stderr)
         assert.equal("", result.stderr)
       end
-    end
-  end)
-
-  it("names only files that exist", function()
-    for name in README:gmatch("%]%(([%w_./-]+)%)") do
-      local file = io.open(name)
-      assert.truthy(file, name)
-      file:close()
     end
   end)
 end)

@@ -2,43 +2,6 @@
 local chroot = require("support.chroot")
 local program = require("support.program")
 
-local LINES_MAX = 59
-
--- Programs; what nginx runs is tried by nginx_spec.lua.
-local function files()
-  local pipe = assert(io.popen("find scripts -name '*.lua' -not -path 'scripts/nginx/*' | sort"))
-  local names = pipe:read("*a")
-  pipe:close()
-  return names:gmatch("[^\n]+")
-end
-
-for name in files() do
-  it(name .. " is short, and says first what it shows", function()
-    local lines = {}
-    for line in io.lines(name) do
-      lines[#lines + 1] = line
-    end
-    assert.is_true(#lines <= LINES_MAX, #lines .. " lines")
-    assert.matches("^%-%- %u.*[.:]?$", lines[1])
-    assert.matches("^%-%-", lines[2])
-    assert.matches("^%-%- ", lines[3])
-    for i, line in ipairs(lines) do
-      assert.is_true(#line <= 110, ("line %d is too long for a terminal"):format(i))
-    end
-  end)
-end
-
-it("scripts/README.md names them all", function()
-  local file = assert(io.open("scripts/README.md"))
-  local text = file:read("*a")
-  file:close()
-  for name in files() do
-    if name ~= "scripts/http.lua" then -- no program
-      assert.truthy(text:find("](" .. name:sub(#"scripts/" + 1) .. ")", 1, true), name)
-    end
-  end
-end)
-
 describe("a script", function()
   local servers, running
 

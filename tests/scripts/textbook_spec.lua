@@ -1,4 +1,4 @@
--- The textbook recipes: short, on the public API alone, and correct under simulated faults.
+-- The textbook recipes are correct under simulated faults. text_spec.lua checks their text.
 local check = dofile("tools/check_docs.lua")
 local program = require("support.program")
 local sim = require("zklua.sim")
@@ -47,36 +47,6 @@ local function catches(test, name, old, new, expected)
   os.remove(file)
   assert.is_false(ok)
   assert.matches(expected, tostring(message), 1, true)
-end
-
-for _, name in ipairs({ "lock", "election", "queue", "barrier" }) do
-  describe(path_of(name), function()
-    local text = check.read_file(path_of(name))
-    local code = text:gsub("%-%-[ -][^\n]*", "")
-
-    it("has under 50 lines, and says what it leaves out", function()
-      assert.is_true(select(2, text:gsub("\n", "")) < 50)
-      assert.matches("Left out, and handled by c:" .. name .. ":", text, 1, true)
-    end)
-
-    it("uses the public API alone, and no library recipe", function()
-      local api = check.read_file("lua/library/zklua.lua")
-      local declared = check.declarations(api)
-      local classes = { c = "Client", node = "ProtectedNode", held = "Held", term = "Held", changed = "Event" }
-      assert.equal(1, select(2, code:gsub("require", "")))
-      assert.matches('require "zklua"\n', code, 1, true)
-      for object, method in code:gmatch("([%w_]+):([%w_]+)%(") do
-        assert(declared[tostring(classes[object]) .. ":" .. method], object .. ":" .. method .. " is not public")
-        assert(object ~= "c" or method == "create_protected" or not io.open("lua/zklua/recipes/" .. method .. ".lua"),
-          method .. " is a library recipe")
-      end
-      for object, field in code:gmatch("([%a_]+)%.([%a_]+)") do
-        local fields = api:match("@class zklua%." .. tostring(classes[object]) .. "\n(.-)local ") or ""
-        assert(object == "math" or declared[object .. "." .. field] or fields:find("@field " .. field .. " ", 1, true),
-          object .. "." .. field .. " is not public")
-      end
-    end)
-  end)
 end
 
 describe("the textbook lock", function()

@@ -2,7 +2,7 @@
 -- luacheck: no unused
 --- The internal side of the client, its runtime, its connection and its session, which exempt modules implement. Only
 --- the members that checked files use are declared, and lua/library has the public ones.
---- tests/tools/client_types_spec.lua compares these classes with the real objects.
+--- tests/tools/declared_classes_spec.lua compares these classes with the real objects.
 
 --- client/client.lua
 ---@class zklua.Client
