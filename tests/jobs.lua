@@ -3,6 +3,14 @@ local SEED = ... -- the first seed of the search job
 
 local CORE_CHECKS = { docs = "lua5.4 tools/check_docs.lua", layers = "lua5.4 tools/check_layers.lua" }
 
+--- Adds a check for each of these parts of tools/check_new.
+local function with_parts(checks, parts)
+  for part in parts:gmatch("%S+") do
+    checks[part] = "tools/check_new --only " .. part
+  end
+  return checks
+end
+
 local function without_apache_3_8()
   return not require("luv").fs_stat("/usr/share/java/zookeeper-3.8.0.jar")
     and "Apache ZooKeeper 3.8.0 is not installed" or nil
@@ -10,10 +18,18 @@ end
 
 -- A file that needs the package group apache runs against Apache ZooKeeper, and any other against zklua server.
 -- .github/workflows/test.yml lists these names too.
+-- A check that needs no server and takes seconds belongs in source, or in consistency if it needs the build.
 local JOBS = {
+  { name = "source", about = "static checks that need no build: layers, long lines, linters, the README's figures",
+    stage = 1, quick = true, build = false, needs = "static",
+    checks = with_parts({ layers = CORE_CHECKS.layers }, "exempt long-lines luacheck pyflakes shellcheck") },
+  { name = "consistency", about = "the manual, the generated pages, the version and this table match the code",
+    stage = 2, quick = true, checks = { docs = CORE_CHECKS.docs } },
+  { name = "types", about = "the type checkers, and eslint", stage = 2, build = false, needs = "lint",
+    checks = with_parts({}, "eslint lua-language-server mypy tsc") },
   { name = "core", about = "the C core, library, recipes, commands, server, scripts, and simulations with a few seeds",
     without = "extra", env = { ZKLUA_SEEDS = "3" }, checks = CORE_CHECKS },
-  { name = "quick", about = "core without its slow cases and those of whole programs", optional = true,
+  { name = "quick", about = "core without its slow cases and those of whole programs", optional = true, quick = true,
     part_of = "core", without = "extra,slow,once", env = { ZKLUA_SEEDS = "3" }, checks = CORE_CHECKS },
   { name = "clean", about = "the README's tools/run and tools/test in a new minimal Debian 12, as an ordinary user",
     replaces = "core", needs = "chroot", checks = { bookworm = "tools/test_clean bookworm" } },
@@ -33,9 +49,8 @@ local JOBS = {
   { name = "tools", about = "the scripts in tools, the build of the benchmarks, and the purity of the C cores",
     needs = "apache utilities", checks = {
       purity = "tools/build plain && tools/check_purity build/plain/libzklua_core.a build/plain/libzklua_http.a" } },
-  { name = "lint", about = "linters and type checkers", needs = "lint utilities",
-    checks = { scripts = "tools/lint scripts", ["clang-tidy"] = "tools/lint clang-tidy",
-      cppcheck = "tools/lint cppcheck" } },
+  { name = "lint", about = "the linters for C, and the specs of the lint scripts", needs = "lint utilities",
+    checks = { ["clang-tidy"] = "tools/lint clang-tidy", cppcheck = "tools/lint cppcheck" } },
   { name = "luajit", about = "the library again on LuaJIT, with other seeds", repeats = true,
     needs = "luajit", profile = "luajit", without = "once", env = { ZKLUA_SEEDS = "46-51" } },
   -- It has the specs of C code, those of object lifetimes, and any other that takes a branch in C that these do not.
@@ -101,6 +116,7 @@ local FILES = {
   { "cli/admin", "*", "core" },
   { "cli/admin", "directory words", "core apache" },
   { "cli/admin", "hostile zoo_cfg", "core sanitize" },
+  { "cli/admin", "reword_reasons", "consistency core" },
   { "cli/admin", "preflight", "apache", "sasl" },
   { "cli/admin", "preflight_keys", "core system" },
   { "cli/admin", "certificates", "system" },
@@ -143,6 +159,8 @@ local FILES = {
   { "cli/verbs", "past", "core system apache sanitize", "utilities" },
   { "cli/verbs", "dump_files", "core system sanitize", "utilities" },
   { "docs", "*", "core" },
+  { "docs", "docs_messages readme_text", "source core" },
+  { "docs", "version whitelist", "consistency core" },
   { "docs", "docs_verbs", "docs" },
   { "docs", "readme", "docs", "apache" },
   { "docs", "docs", "docs luajit", "apache hosts nginx sasl utilities" },
@@ -211,6 +229,7 @@ local FILES = {
   { "package/metrics", "*", "package" },
   { "package/releases", "*", "releases" },
   { "scripts", "*", "core" },
+  { "scripts", "text", "source core" },
   { "scripts", "scripts", "core apache" },
   { "scripts", "apisix gateway nginx_upstream", "hosts" },
   { "scripts", "nginx", "hosts", "prometheus" },
@@ -227,7 +246,9 @@ local FILES = {
   { "support", "apache", "apache" },
   { "support", "browser", "web" },
   { "tools", "*", "tools" },
-  { "tools", "check_new client_types declared_classes format", "lint" },
+  { "tools", "configuration declared_classes jobs", "consistency" },
+  { "tools", "reference", "consistency", "static" },
+  { "tools", "check_new client_types format", "lint" },
   { "tools", "bench_fleet", "tools", "redis" },
   { "tools", "busted", "tools", "hosts" },
 }

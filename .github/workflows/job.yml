@@ -21,7 +21,7 @@ jobs:
         with:
           fetch-depth: 0 # tests/package/releases builds earlier releases from the history
       - run: git config --global --add safe.directory "$PWD"
-      - if: inputs.job == 'lint' || inputs.job == 'package'
+      - if: inputs.job == 'types' || inputs.job == 'lint' || inputs.job == 'package'
         uses: mamba-org/setup-micromamba@v2 # tools/setup installs lua-language-server and Lua 5.5 with micromamba
         with:
           init-shell: none

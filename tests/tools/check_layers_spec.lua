@@ -22,10 +22,19 @@ local function run(files)
 end
 
 describe("the layers #once", function()
-  it("hold in this repository", function()
-    local wrong, count = check.run(".")
-    assert.same({}, wrong)
-    assert.is_true(count > 0)
+  -- The check `layers` of tests/jobs.lua runs this command on the repository.
+  it("decide the exit status of the command, which also fails without a source file", function()
+    for status, files in pairs({
+      [true] = { { ["src/wire/a.c"] = '#include "wire/reader.h"' } },
+      [false] = { { ["src/wire/a.c"] = '#include "server/server.h"' }, { ["src/README.md"] = "" } },
+    }) do
+      for _, one in ipairs(files) do
+        local root = tree(one)
+        local succeeded = os.execute(("lua5.4 tools/check_layers.lua %s >/dev/null"):format(root))
+        os.execute("rm -rf " .. root)
+        assert.equal(status, succeeded == true, (next(one)))
+      end
+    end
   end)
 
   for _, case in ipairs({

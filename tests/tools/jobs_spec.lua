@@ -62,7 +62,8 @@ describe("the plan of a run", function()
 
   it("asks for the packages of the selected tests only", function()
     assert.same({ "busted" }, planned({}).groups)
-    assert.same({ "busted" }, planned({ quick = true }).groups)
+    assert.same({ "busted", "static" }, planned({ quick = true }).groups)
+    assert.same({ "busted", "static" }, planned({ all = true }).first_groups)
     assert.same({ "busted" }, planned({ patterns = { "c/wire/" } }).groups)
     assert.same({ "busted", "luajit" }, planned({ patterns = { "recipes/lock_spec" } }).groups)
     assert.same({ "busted", "utilities", "sasl" }, planned({ patterns = { "ensemble/load_spec" } }).groups)
@@ -84,9 +85,25 @@ describe("the plan of a run", function()
       checks[#checks + 1] = not task.spec and task.job ~= "build" and task.job .. " " .. task.name or nil
     end
     table.sort(checks)
-    assert.same({ "clean bookworm", "fuzz fuzz", "lint clang-tidy", "lint cppcheck", "lint scripts", "tools purity" },
-      checks)
+    assert.same({ "clean bookworm", "consistency docs", "fuzz fuzz", "lint clang-tidy", "lint cppcheck",
+      "source exempt", "source layers", "source long-lines", "source luacheck", "source pyflakes", "source shellcheck",
+      "tools purity", "types eslint", "types lua-language-server", "types mypy", "types tsc" }, checks)
   end)
+
+  for _, option in ipairs({ "quick", "all" }) do
+    it("looks for a call cycle, a long line and a stale figure once, before the build of --" .. option, function()
+      local early = { layers = 0, ["long-lines"] = 0, ["tests/docs/readme_text_spec.lua"] = 0 }
+      for _, task in ipairs(planned({ [option] = true }).tasks) do
+        if early[task.name] then
+          assert.same({ 1, {} }, { task.stage, task.after }, task.name)
+          early[task.name] = early[task.name] + 1
+        elseif task.job == "build" or task.nested then
+          assert.equal(task.name == "tools/build release" and 2 or 3, task.stage, task.name)
+        end
+      end
+      assert.same({ layers = 1, ["long-lines"] = 1, ["tests/docs/readme_text_spec.lua"] = 1 }, early)
+    end)
+  end
 end)
 
 describe("a task with a time limit", function()
@@ -112,6 +129,16 @@ describe("tests/jobs.lua", function()
     assert.is_true(#needs > 0)
     for group in table.concat(needs, " "):gmatch("%S+") do
       assert.matches("\n" .. group .. "\n", groups, 1, true)
+    end
+  end)
+
+  it("has every part of tools/check_new", function()
+    local commands = {}
+    for _, task in ipairs(planned({ all = true }).tasks) do
+      commands[task.argv[3] or ""] = true
+    end
+    for part in files.read("tools/check_new"):match("\nPARTS = (%b())"):gmatch('"(.-)"') do
+      assert.is_true(commands["tools/check_new --only " .. part], part .. " is in no job")
     end
   end)
 

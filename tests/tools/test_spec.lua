@@ -11,7 +11,7 @@ local JOBS = [[
   local seed = ...
   return {
     { name = "core", about = "the default", without = "extra" },
-    { name = "quick", about = "a part", without = "extra,slow", optional = true, part_of = "core" },
+    { name = "quick", about = "a part", without = "extra,slow", optional = true, quick = true, part_of = "core" },
     { name = "system", about = "another" },
     { name = "again", about = "a repeat", repeats = true, env = { ZKLUA_SEEDS = "7-8" } },
     { name = "search", about = "new seeds", optional = true, checks = { fuzz = "echo tried " .. seed .. "; false" } },
@@ -80,6 +80,44 @@ describe("tools/test", function()
         ends(tree:run("tools/test --all"), 1, last)
       end)
     end
+  end)
+
+  describe("with early stages", function()
+    local NO_BUILD = '! ls "$ZKLUA_SPECS_DIR"/logs/build/*.log'
+
+    local function define_stages(command, needs)
+      define(('{ "a", "*", "first core again" }, { "b", "two", "core", %q }'):format(needs or ""), ([[
+        { name = "clean", replaces = "core", checks = { root = "echo 70 passed, 0 failed, 0 skipped" } },
+        { name = "second", stage = 2, quick = true, checks = { built = "sleep 1; false" } },
+        { name = "first", stage = 1, quick = true, build = false, checks = { text = %q } },
+        { name = "late", needs = %q, checks = { other = "true" } }]]):format(command, needs or ""))
+    end
+
+    it("reports their failures first, continues, and runs each of their files once", function()
+      define_stages("sleep 1; false")
+      local order = "^FAILED  first: text exited.*\nFAILED  second: built exited.*\nok      %s: "
+      assert.matches(order:format("quick"), ends(tree:run("tools/test --quick"), 1, "4 passed, 2 failed, 0 skipped"))
+      assert.matches(order:format("clean"), ends(tree:run("tools/test --all"), 1, "74 passed, 2 failed, 0 skipped"))
+      ends(tree:run("tools/test"), 0, "4 passed, 0 failed, 0 skipped")
+    end)
+
+    it("runs the first before the build, and before it installs the packages of the others", function()
+      define_stages("sleep 1; " .. NO_BUILD)
+      ends(tree:run("tools/test --job first --job core"), 0, "5 passed, 0 failed, 0 skipped")
+      define_stages(NO_BUILD, "no-such-group")
+      assert.matches("did not run, because tools/setup failed:\n  build: tools/build release\n  late: other\n",
+        ends(tree:run("tools/test --job first --job late"), 1, "2 passed, 2 failed, 0 skipped"))
+    end)
+
+    it("starts no later stage after a signal", function()
+      define_stages("true")
+      tree:write("a/one_spec.lua", hangs("pid"))
+      local run = tree:start("tools/test --quick")
+      assert(wait_for(60, function() return uv.fs_stat(tree.path .. "/pid") end))
+      run:kill("sigint")
+      assert.matches("did not run, because the run received SIGINT:\n.*  quick: [^\n]*two_spec.lua\n  second: built\n",
+        run:finish().stdout)
+    end)
   end)
 
   it("runs from ctest, which prints what failed or is missing", function()

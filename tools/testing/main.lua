@@ -64,27 +64,43 @@ if not os.execute('rm -rf "$logs" && mkdir -p "$logs"') then
 end
 uv.os_unsetenv("logs")
 local deadline = os.time() + options.time_limit
-local is_set_up = not planned.tasks[1]
-  or os.execute(("timeout --foreground %d tools/setup %s"):format(options.time_limit, groups))
-local setup_failure = os.time() >= deadline and "the run reached its time limit" or "tools/setup failed"
-if not is_set_up and options.patterns[1] and not options.jobs[1] then
-  print("note: `tools/test --job core PATTERN` runs the cases that need only the build packages and busted")
-end
-local runnable = {}
-for _, task in ipairs(planned.tasks) do
-  local obstacle = (known.by_name[task.job] or {}).obstacle
-  local reason = obstacle and obstacle()
-  if not is_set_up then
-    run:add(task, { stopped = setup_failure })
-  elseif reason then
-    run:add(task, { skipped = reason })
-  else
-    uv.fs_mkdir(task.log:match("^(.*)/"), tonumber("777", 8))
-    runnable[#runnable + 1] = task
+local installed, halted = nil, nil
+
+--- Installs package groups, unless the last call did. Returns why the run cannot continue, or nil.
+---@param names string
+---@return string|nil
+local function set_up(names)
+  if names == installed
+    or os.execute(("timeout --foreground %d tools/setup %s"):format(math.max(1, deadline - os.time()), names)) then
+    installed = names
+    return nil
   end
+  if options.patterns[1] and not options.jobs[1] then
+    print("note: `tools/test --job core PATTERN` runs the cases that need only the build packages and busted")
+  end
+  return os.time() >= deadline and "the run reached its time limit" or "tools/setup failed"
 end
-pool.run(runnable, deadline - os.time(), function(task, outcome)
-  run:add(task, outcome)
-end)
+
+for stage = 1, plan.STAGES do
+  local runnable = {}
+  for _, task in ipairs(planned.tasks) do
+    if task.stage == stage then
+      halted = halted or set_up(stage == 1 and table.concat(planned.first_groups, " ") or groups)
+      local obstacle = (known.by_name[task.job] or {}).obstacle
+      local reason = obstacle and obstacle()
+      if halted then
+        run:add(task, { stopped = halted })
+      elseif reason then
+        run:add(task, { skipped = reason })
+      else
+        uv.fs_mkdir(task.log:match("^(.*)/"), tonumber("777", 8))
+        runnable[#runnable + 1] = task
+      end
+    end
+  end
+  halted = halted or pool.run(runnable, deadline - os.time(), function(task, outcome)
+    run:add(task, outcome)
+  end)
+end
 run:write_times(logs .. "/files")
 os.exit(run:finish())

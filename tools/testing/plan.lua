@@ -1,10 +1,12 @@
 --- Turns the options and the table of jobs into the tasks of a run, and the packages that they need.
 ---
---- Four jobs have a meaning here: core is the default, quick is --quick, system runs the #extra cases that core
---- leaves out, and luajit repeats the files that a pattern selects.
+--- Three jobs have a meaning here: core is the default, system runs the #extra cases that core leaves out, and luajit
+--- repeats the files that a pattern selects.
 local uv = require("luv")
 
 local plan = {}
+
+plan.STAGES = 3
 
 local SPEC_LIMIT = 1200 -- seconds for one spec file
 local LOG_NAME_MAX = 200 -- bytes; the name of a build has its directory
@@ -13,6 +15,7 @@ local LOG_NAME_MAX = 200 -- bytes; the name of a build has its directory
 ---@class testing.Task
 ---@field job string
 ---@field name string               a spec file's path, or the name of a build or check
+---@field stage integer
 ---@field argv string[]
 ---@field env table<string, string>
 ---@field after testing.Task[]      it starts when these have succeeded
@@ -20,12 +23,14 @@ local LOG_NAME_MAX = 200 -- bytes; the name of a build has its directory
 ---@field limit integer|nil        seconds
 ---@field spec testing.Spec|nil
 ---@field nested boolean|nil        it is a whole run of tools/test: it runs alone, and reports its own counts
+---@field succeeded boolean|nil     nil until it has ended
 ---@field only_extra boolean|nil    it runs only the file's #extra cases
 ---@field may_be_empty boolean|nil  it does not fail if its tags exclude every case
 
 ---@class testing.Plan
 ---@field tasks testing.Task[]
 ---@field groups string[]  package groups of tools/setup
+---@field first_groups string[]  those of stage 1
 ---@field unmatched string[]  a message for each pattern that selects nothing
 
 ---@param text string
@@ -62,9 +67,7 @@ local function select_jobs(catalog, options)
     named[name] = true
   end
   local every = options.all or options.patterns[1] and not options.quick and not options.jobs[1]
-  if not every and not options.jobs[1] then
-    named[options.quick and "quick" or "core"] = true
-  end
+  named.core = named.core or not (every or options.quick or options.jobs[1])
   local replaced = {}
   for _, job in ipairs(catalog.jobs) do
     if job.replaces and not options.patterns[1] then -- a pattern selects files of the replaced job itself
@@ -72,7 +75,8 @@ local function select_jobs(catalog, options)
     end
   end
   for _, job in ipairs(catalog.jobs) do
-    jobs[#jobs + 1] = (named[job.name] or every and not job.optional and not replaced[job.name]) and job or nil
+    jobs[#jobs + 1] = (named[job.name] or options.quick and job.quick
+      or every and not job.optional and not replaced[job.name]) and job or nil
   end
   return jobs
 end
@@ -116,13 +120,16 @@ local function spec_task(job, spec, seeds)
   return task, needs
 end
 
---- The core job runs first. After that the longest tasks start first, as far as can be told, so that few run alone.
+--- Within a stage, the core job runs first. After that the longest tasks start first, as far as can be told, so that
+--- few run alone.
 ---@param a testing.Task
 ---@param b testing.Task
 ---@return boolean
 local function starts_before(a, b)
   local first, second = a.spec or { slow = true, size = math.huge }, b.spec or { slow = true, size = math.huge }
-  if a.nested ~= b.nested then
+  if a.stage ~= b.stage then
+    return a.stage < b.stage
+  elseif a.nested ~= b.nested then
     return a.nested == true
   elseif (a.job == "core") ~= (b.job == "core") then
     return a.job == "core"
@@ -132,6 +139,16 @@ local function starts_before(a, b)
     return first.size > second.size
   end
   return a.log < b.log
+end
+
+--- Appends the words of `needs` that a list of package groups lacks.
+---@param groups string[]
+---@param needs string
+local function add_groups(groups, needs)
+  for group in needs:gmatch("%S+") do
+    groups[#groups + 1] = not (" " .. table.concat(groups, " ") .. " "):find(" " .. group .. " ", 1, true) and group
+      or nil
+  end
 end
 
 --- Returns the plan, or nil and what is wrong with the options.
@@ -158,8 +175,11 @@ function plan.make(catalog, options, logs)
       end
     end
   end
+  local first_stage = {} -- by the name of a task
   for i, candidate in ipairs(candidates) do
-    names[i] = candidate[2].name
+    local job, task = table.unpack(candidate)
+    names[i], task.stage = task.name, job.stage or plan.STAGES
+    first_stage[task.name] = math.min(task.stage, first_stage[task.name] or task.stage)
   end
   local wanted, unmatched = {}, {}
   for _, pattern in ipairs(options.patterns) do
@@ -171,7 +191,7 @@ function plan.make(catalog, options, logs)
     end
   end
 
-  local tasks, groups, seen, steps = {}, { "busted" }, { busted = true }, {}
+  local tasks, groups, first_groups, steps = {}, { "busted" }, { "busted" }, {}
   ---@param task testing.Task
   ---@param job string
   local function add(task, job)
@@ -180,15 +200,17 @@ function plan.make(catalog, options, logs)
     task.log = ("%s/%s/%s.log"):format(logs, job, name:sub(-LOG_NAME_MAX))
     tasks[#tasks + 1] = task
   end
-  --- Returns the one task of a command that other tasks wait for.
+  --- Returns the one task of a command that other tasks wait for. It runs in the stage of the earliest of them.
+  ---@param stage integer
   ---@param ... string
   ---@return testing.Task
-  local function step(...)
+  local function step(stage, ...)
     local name = table.concat({ ... }, " ")
     if not steps[name] then
       steps[name] = { name = name, argv = { ... }, env = {}, after = { steps["tools/build release"] } }
       add(steps[name], "build")
     end
+    steps[name].stage = math.min(stage, steps[name].stage or stage)
     return steps[name]
   end
 
@@ -196,21 +218,21 @@ function plan.make(catalog, options, logs)
     "cmake", "--build", options.build, "--target", "zklua_product", "testing" } or { "tools/build", "release" }
   for _, candidate in ipairs(candidates) do
     local job, task, needs = table.unpack(candidate)
-    if wanted[task.name] or not options.patterns[1] then
-      task.after = task.nested and {} or { step(table.unpack(build)) }
-      task.after[2] = task.spec and job.build and step("tools/build", job.build)
-      for group in needs:gmatch("%S+") do
-        groups[#groups + 1], seen[group] = not seen[group] and group or nil, true
-        if group == "apache" and not options.patterns[1] then -- for a few files, the archive costs more than it saves
-          task.after[#task.after + 1] = step("tools/java_archive")
-          task.env.PATH = uv.cwd() .. "/build/java:" .. os.getenv("PATH")
-        end
+    if (wanted[task.name] or not options.patterns[1]) and (job.repeats or task.stage == first_stage[task.name]) then
+      task.after = (task.nested or job.build == false) and {} or { step(task.stage, table.unpack(build)) }
+      task.after[2] = task.spec and job.build and step(task.stage, "tools/build", job.build) or nil
+      -- For a few files, the archive costs more than it saves.
+      if (" " .. needs .. " "):find(" apache ") and not options.patterns[1] then
+        task.after[#task.after + 1] = step(task.stage, "tools/java_archive")
+        task.env.PATH = uv.cwd() .. "/build/java:" .. os.getenv("PATH")
       end
+      add_groups(groups, needs)
+      add_groups(first_groups, task.stage == 1 and needs or "")
       add(task, job.name)
     end
   end
   table.sort(tasks, starts_before)
-  return { tasks = tasks, groups = groups, unmatched = unmatched }
+  return { tasks = tasks, groups = groups, first_groups = first_groups, unmatched = unmatched }
 end
 
 return plan

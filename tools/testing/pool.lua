@@ -76,8 +76,9 @@ end
 ---@param tasks testing.Task[]
 ---@param seconds integer  the time that is left
 ---@param ended fun(task: testing.Task, outcome: testing.Outcome)
+---@return string|nil halted  why the run was stopped
 function pool.run(tasks, seconds, ended)
-  local waiting, running, count, succeeded = table.move(tasks, 1, #tasks, 1, {}), {}, 0, {}
+  local waiting, running, count = table.move(tasks, 1, #tasks, 1, {}), {}, 0
   local deadline, halted = now() + seconds, nil
 
   ---@param task testing.Task
@@ -97,7 +98,7 @@ function pool.run(tasks, seconds, ended)
         uv.kill(-process.pid, "sigkill")
       end
       local status = signal == 0 and code or 128 + signal
-      running[task], count, succeeded[task] = nil, count - 1, status == 0 and not process.stopped
+      running[task], count, task.succeeded = nil, count - 1, status == 0 and not process.stopped
       ended(task, { status = status, stopped = process.stopped, seconds = now() - process.started,
         cpu_seconds = cpu_seconds(task) })
     end))
@@ -110,10 +111,10 @@ function pool.run(tasks, seconds, ended)
   local function is_ready(task)
     local ready = true
     for _, other in ipairs(task.after) do
-      if succeeded[other] == false then
+      if other.succeeded == false then
         return false, halted or other.name .. " failed"
       end
-      ready = ready and succeeded[other] == true
+      ready = ready and other.succeeded == true
     end
     return ready and not halted, halted
   end
@@ -128,7 +129,7 @@ function pool.run(tasks, seconds, ended)
       if ready then
         start(table.remove(waiting, i))
       elseif never then
-        succeeded[table.remove(waiting, i)] = false
+        table.remove(waiting, i).succeeded = false
         ended(task, { stopped = never })
       else
         i = i + 1
@@ -164,6 +165,7 @@ function pool.run(tasks, seconds, ended)
     uv.close(handle)
   end
   uv.run("nowait")
+  return halted
 end
 
 return pool

@@ -155,7 +155,8 @@ function Results:repeat_command(task)
   if task.job == "build" then
     return task.name
   end
-  local selection = self.options.build and ("--build '%s'"):format(self.options.build) or "--job " .. task.job
+  local selection = not self.options.build and "--job " .. task.job
+    or ("%s--build '%s'"):format(self.options.quick and "--quick " or "", self.options.build)
   local seeds = self.options.seeds and ("ZKLUA_SEEDS=%s "):format(self.options.seeds) or ""
   return ("%stools/test %s%s%s %s"):format(seeds, selection,
     task.job == "search" and " --seed " .. self.options.seed or "",
