@@ -305,7 +305,98 @@ describe("tools/test", function()
     assert.is_true(seed ~= search("tools/test --job search") or seed ~= search("tools/test --job search"))
   end)
 
+  describe("--failed", function()
+    local function repeats(code, last, env)
+      return ends(tree:run("tools/test --failed", env), code, last)
+    end
+
+    it("repeats each failure in its job, until none is left", function()
+      tree:write("a/one_spec.lua", 'it("has seeds", function() assert.is_nil(os.getenv("ZKLUA_SEEDS")) end)')
+      tree:write("b/two_spec.lua", FAILS)
+      assert.matches("`tools/test --failed`", ends(tree:run("tools/test --all"), 1, "2 passed, 2 failed, 0 skipped"),
+        1, true)
+      assert.matches("FAILED  again: [^\n]*has seeds\n.*7%-8", repeats(1, "1 passed, 2 failed, 0 skipped"))
+      tree:write("b/two_spec.lua", PASSES)
+      repeats(1, "2 passed, 1 failed, 0 skipped")
+      ends(tree:run("tools/test mistyped"), 1, "0 passed, 1 failed, 0 skipped")
+      tree:write("a/one_spec.lua", PASSES)
+      repeats(0, "2 passed, 0 failed, 0 skipped")
+      assert.matches("^nothing to repeat", repeats(0, "0 passed, 0 failed, 0 skipped"))
+    end)
+
+    it("keeps the options and variables of the run, and rejects other values", function()
+      tree:write("a/one_spec.lua",
+        'it("skips", function() pending(os.getenv("ZKLUA_SEEDS") .. " " .. os.getenv("ZKLUA_SPECS_NGINX")) end)')
+      tree:run("tools/test --strict one", { ZKLUA_SEEDS = "9-11", ZKLUA_SPECS_NGINX = 'a "b"' })
+      for _, env in ipairs({ { ZKLUA_SPECS_NGINX = false }, { ZKLUA_SPECS_NGINX = false, ZKLUA_SEEDS = "9-11" } }) do
+        assert.matches('does not list: 9-11 a "b"\n', repeats(1, "1 passed, 1 failed, 0 skipped", env), 1, true)
+      end
+      local result = tree:run("tools/test --failed", { ZKLUA_SEEDS = "4", ZKLUA_SPECS_NGINX = false })
+      assert.same({ 2, "test: --failed repeats the last run, in which ZKLUA_SEEDS was 9-11: unset it\n" },
+        { result.code, result.stderr })
+    end)
+
+    it("keeps the seed of a search", function()
+      local seed = tree:run("tools/test --job search").stdout:match("tried %d+\n")
+      assert.matches(seed, repeats(1, "1 passed, 1 failed, 0 skipped"))
+    end)
+
+    it("runs what a failed build kept from running", function()
+      define('{ "a", "*", "core other" }, { "b", "two", "system" }', '{ name = "other", build = "no-such-preset" }')
+      ends(tree:run("tools/test --all"), 1, "4 passed, 2 failed, 0 skipped")
+      repeats(1, "1 passed, 2 failed, 0 skipped")
+      define('{ "a", "*", "core other" }, { "b", "two", "system" }', '{ name = "other" }')
+      repeats(0, "2 passed, 0 failed, 0 skipped")
+    end)
+
+    it("runs what the time limit stopped, without that limit", function()
+      tree:write("a/one_spec.lua", hangs("pid"))
+      assert.equal(1, tree:run("tools/test", { ZKLUA_TIME_LIMIT = "1" }).code)
+      tree:write("a/one_spec.lua", 'it("is slow", function() require("luv").sleep(2000) end)')
+      repeats(0, "2 passed, 0 failed, 0 skipped")
+    end)
+
+    it("runs everything again after the runner was killed", function()
+      tree:write("a/one_spec.lua", hangs("pid"))
+      local run = tree:start("tools/test")
+      assert(wait_for(60, function() return uv.fs_stat(tree.path .. "/pid") end))
+      run:kill("sigkill")
+      run:finish()
+      tree:write("a/one_spec.lua", PASSES)
+      repeats(0, "2 passed, 0 failed, 0 skipped")
+    end)
+
+    it("does not succeed if the failed file no longer exists", function()
+      tree:write("a/old_spec.lua", FAILS)
+      tree:run("tools/test")
+      assert(os.remove(tree.path .. "/a/old_spec.lua"))
+      assert.matches("cannot repeat core: [^\n]*old_spec.lua", repeats(1, "0 passed, 1 failed, 0 skipped"))
+    end)
+
+    it("repeats the failed files of a nested run there, or all of it after any other failure", function()
+      local inner = new_tree()
+      finally(function() inner:remove() end)
+      inner:write("jobs.lua", [[return { { name = "core", checks = { text = 'test -e "$ZKLUA_SPECS_DIR/text"' } } },
+        { { "a", "*", "core" } }]])
+      inner:write("a/good_spec.lua", PASSES:rep(10))
+      inner:write("a/bad_spec.lua", FAILS)
+      define('{ "a", "*", "core" }, { "b", "two", "system" }', ('{ name = "clean", replaces = "core", checks = %s }')
+        :format(('{ root = "ZKLUA_SPECS_DIR=%s tools/test --job core" }'):format(inner.path)))
+      ends(tree:run("tools/test --job clean"), 1, "11 passed, 2 failed, 0 skipped")
+      repeats(1, "1 passed, 2 failed, 0 skipped")
+      inner:write("text", "")
+      repeats(1, "2 passed, 1 failed, 0 skipped")
+      repeats(1, "1 passed, 1 failed, 0 skipped")
+      inner:write("a/skips_spec.lua", 'it("skips", function() pending("no reason") end)')
+      tree:run("tools/test --job clean")
+      repeats(1, "12 passed, 1 failed, 0 skipped")
+    end)
+  end)
+
   for line, message in pairs({
+    ["tools/test --failed"] = "--failed found no earlier run",
+    ["tools/test --failed --all"] = "--failed takes the options and patterns of the last run",
+    ["tools/test a/one --failed"] = "--failed takes the options and patterns of the last run",
     ["tools/test --job nope"] = "unknown job 'nope'",
     ["tools/test --job"] = "--job needs a name",
     ["tools/test --build tests"] = "--build needs a directory that CMake has configured",

@@ -3,6 +3,8 @@
 --- ZKLUA_SPECS_DIR replaces `tests`, so that the runner's own tests can run it on a few spec files.
 package.path = "tools/?.lua;lua/?.lua;" .. package.path
 local catalog = require("testing.catalog")
+local last_run = require("testing.last_run")
+local parse = require("testing.options").parse
 local plan = require("testing.plan")
 local pool = require("testing.pool")
 local results = require("testing.results")
@@ -21,8 +23,11 @@ local function or_usage_error(value, message)
 end
 
 io.stdout:setvbuf("line")
-local options = or_usage_error(require("testing.options").parse(arg))
 local root = (os.getenv("ZKLUA_SPECS_DIR") or ""):match(".+")
+local record_path = (root or "build") .. "/last_test_run"
+local options = or_usage_error(parse(arg))
+local last = options.failed and or_usage_error(last_run.restore(record_path)) or nil
+options = last and or_usage_error(parse(last.words)) or options
 local logs = root and root .. "/logs" or (options.build or "build") .. "/test"
 local known = catalog.load(root or "tests", options.seed)
 if options.list then
@@ -32,7 +37,7 @@ if options.list then
   os.exit(0)
 end
 
-local planned = or_usage_error(plan.make(known, options, logs))
+local planned = or_usage_error(plan.make(known, options, logs, last and last.tasks))
 local run = results.new(options, known.allowed_skips, planned.tasks)
 for _, problem in ipairs(known.problems) do
   run:fail("jobs.lua", problem)
@@ -41,8 +46,14 @@ for _, message in ipairs(planned.unmatched) do
   if planned.tasks[1] then
     print("note: " .. message)
   else
-    run:fail("pattern", message)
+    run:fail(last and "--failed" or "pattern", message)
   end
+end
+if not planned.tasks[1] then -- the logs and the record of the last run stay
+  if last and not next(last.tasks) then
+    print("nothing to repeat: no file or check failed in the last run")
+  end
+  os.exit(run:finish())
 end
 if options.seed then
   print(("search: seed %d; `tools/test --job search --seed %d` repeats this run"):format(options.seed, options.seed))
@@ -55,6 +66,17 @@ if (os.getenv("ZKLUA_SPECS_SERVER") or "") ~= "" then
   print("note: ZKLUA_SPECS_SERVER has no effect, because tests/jobs.lua selects the server for each file")
 end
 
+local words = last and last.words or table.move(arg, 1, #arg, 1, {})
+words[#words + 1] = not last and options.seed and "--seed=" .. options.seed or nil
+local record = { words = words, env = last_run.variables(), tasks = run.unpassed }
+local function save_record()
+  local message = last_run.save(record_path, record)
+  if message then
+    print("note: --failed cannot repeat this run: " .. message)
+  end
+end
+save_record() -- in case this process is killed
+
 uv.os_setenv("ZKLUA_SPECS_BUILD", options.build or "./build/release")
 uv.os_setenv("ZKLUA_SPECS_BUILT", "1") -- busted need not complete the build
 uv.os_setenv("logs", logs)
@@ -63,6 +85,7 @@ if not os.execute('rm -rf "$logs" && mkdir -p "$logs"') then
   os.exit(run:finish())
 end
 uv.os_unsetenv("logs")
+
 local deadline = os.time() + options.time_limit
 local installed, halted = nil, nil
 
@@ -102,5 +125,6 @@ for stage = 1, plan.STAGES do
     run:add(task, outcome)
   end)
 end
+save_record()
 run:write_times(logs .. "/files")
 os.exit(run:finish())

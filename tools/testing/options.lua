@@ -5,6 +5,7 @@ local options = {}
 
 local TIME_LIMIT = 5200 -- seconds
 local SEED_MAX = 10000000
+local FLAGS = { ["--all"] = true, ["--quick"] = true, ["--failed"] = true, ["--list"] = true, ["--strict"] = true }
 
 ---@class testing.Options
 ---@field jobs string[]       the names after --job
@@ -12,6 +13,7 @@ local SEED_MAX = 10000000
 ---@field all boolean|nil
 ---@field quick boolean|nil
 ---@field list boolean|nil
+---@field failed boolean|nil
 ---@field strict boolean|nil
 ---@field build string|nil    a CMake build directory to test in place of build/release
 ---@field seed integer|nil    set exactly when the search job is selected
@@ -36,10 +38,11 @@ function options.parse(words)
   ---@type testing.Options
   local parsed = { jobs = {}, patterns = {}, time_limit = time_limit,
     seeds = (os.getenv("ZKLUA_SEEDS") or ""):match(".+") }
-  local search, i = false, 1
+  local search, others, i = false, false, 1
   while words[i] do
     local word, value = words[i]:match("^(%-%-%a+)=(.*)$")
     word = word or words[i]
+    others = others or word ~= "--failed" and word ~= "--offline" and word ~= ""
     if word == "--job" or word == "--seed" or word == "--build" then
       if not value then
         i = i + 1
@@ -61,7 +64,7 @@ function options.parse(words)
         parsed.jobs[#parsed.jobs + 1] = value
         search = search or value == "search"
       end
-    elseif not value and (word == "--all" or word == "--quick" or word == "--list" or word == "--strict") then
+    elseif not value and FLAGS[word] then
       parsed[word:sub(3)] = true
     elseif word:find("^%-") and words[i] ~= "--offline" then
       return nil, ("unknown option %s; see tools/test --help"):format(words[i])
@@ -71,7 +74,9 @@ function options.parse(words)
     end
     i = i + 1
   end
-  if (parsed.all and 1 or 0) + (parsed.quick and 1 or 0) + (parsed.jobs[1] and 1 or 0) > 1 then
+  if parsed.failed and others then
+    return nil, "--failed takes the options and patterns of the last run; add only --offline"
+  elseif (parsed.all and 1 or 0) + (parsed.quick and 1 or 0) + (parsed.jobs[1] and 1 or 0) > 1 then
     return nil, "use only one of --quick, --all and --job"
   elseif parsed.build and (parsed.all or parsed.jobs[1]) then
     return nil, "--build runs the core job or --quick; the other jobs make their own builds"

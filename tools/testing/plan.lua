@@ -15,6 +15,7 @@ local LOG_NAME_MAX = 200 -- bytes; the name of a build has its directory
 ---@class testing.Task
 ---@field job string
 ---@field name string               a spec file's path, or the name of a build or check
+---@field key string                "JOB: NAME"
 ---@field stage integer
 ---@field argv string[]
 ---@field env table<string, string>
@@ -24,6 +25,7 @@ local LOG_NAME_MAX = 200 -- bytes; the name of a build has its directory
 ---@field spec testing.Spec|nil
 ---@field nested boolean|nil        it is a whole run of tools/test: it runs alone, and reports its own counts
 ---@field succeeded boolean|nil     nil until it has ended
+---@field patterns string[]|nil     a nested run gets them as arguments, and then runs only those files and checks
 ---@field only_extra boolean|nil    it runs only the file's #extra cases
 ---@field may_be_empty boolean|nil  it does not fail if its tags exclude every case
 
@@ -31,7 +33,7 @@ local LOG_NAME_MAX = 200 -- bytes; the name of a build has its directory
 ---@field tasks testing.Task[]
 ---@field groups string[]  package groups of tools/setup
 ---@field first_groups string[]  those of stage 1
----@field unmatched string[]  a message for each pattern that selects nothing
+---@field unmatched string[]  a message for each pattern or earlier failure that selects nothing
 
 ---@param text string
 ---@return string
@@ -155,8 +157,9 @@ end
 ---@param catalog testing.Catalog
 ---@param options testing.Options
 ---@param logs string  a directory
+---@param only table<string, string[]>|nil  the tasks of a testing.Record; the plan leaves out all others
 ---@return testing.Plan|nil, string|nil
-function plan.make(catalog, options, logs)
+function plan.make(catalog, options, logs, only)
   local jobs, message = select_jobs(catalog, options)
   if not jobs then
     return nil, message
@@ -184,18 +187,18 @@ function plan.make(catalog, options, logs)
   local wanted, unmatched = {}, {}
   for _, pattern in ipairs(options.patterns) do
     local found = matching(pattern, names)
-    unmatched[#unmatched + 1] = not next(found)
+    unmatched[#unmatched + 1] = not next(found) and not only
       and ("no spec file%s matches %s"):format(patterns_alone and "" or " or check of these jobs", pattern) or nil
     for name in pairs(found) do
       wanted[name] = true
     end
   end
 
-  local tasks, groups, first_groups, steps = {}, { "busted" }, { "busted" }, {}
+  local tasks, groups, first_groups, steps, planned = {}, { "busted" }, { "busted" }, {}, {}
   ---@param task testing.Task
   ---@param job string
   local function add(task, job)
-    task.job, task.after = job, task.after or {}
+    task.job, task.key, task.after = job, job .. ": " .. task.name, task.after or {}
     local name = task.name:gsub("^tests/", ""):gsub("%.lua$", ""):gsub("[/ ]", "-")
     task.log = ("%s/%s/%s.log"):format(logs, job, name:sub(-LOG_NAME_MAX))
     tasks[#tasks + 1] = task
@@ -218,7 +221,13 @@ function plan.make(catalog, options, logs)
     "cmake", "--build", options.build, "--target", "zklua_product", "testing" } or { "tools/build", "release" }
   for _, candidate in ipairs(candidates) do
     local job, task, needs = table.unpack(candidate)
-    if (wanted[task.name] or not options.patterns[1]) and (job.repeats or task.stage == first_stage[task.name]) then
+    local key = job.name .. ": " .. task.name
+    if (wanted[task.name] or not options.patterns[1]) and (job.repeats or task.stage == first_stage[task.name])
+      and (not only or only[key]) then
+      planned[key], task.patterns = true, only and only[key]
+      for _, pattern in ipairs(task.patterns or {}) do
+        task.argv[3] = task.argv[3] .. " " .. quote(pattern)
+      end
       task.after = (task.nested or job.build == false) and {} or { step(task.stage, table.unpack(build)) }
       task.after[2] = task.spec and job.build and step(task.stage, "tools/build", job.build) or nil
       -- For a few files, the archive costs more than it saves.
@@ -230,6 +239,10 @@ function plan.make(catalog, options, logs)
       add_groups(first_groups, task.stage == 1 and needs or "")
       add(task, job.name)
     end
+  end
+  for key in pairs(only or {}) do
+    unmatched[#unmatched + 1] = not planned[key] and ("cannot repeat %s, which that job no longer has"):format(key)
+      or nil
   end
   table.sort(tasks, starts_before)
   return { tasks = tasks, groups = groups, first_groups = first_groups, unmatched = unmatched }

@@ -25,6 +25,7 @@ local PROGRESS = 60 -- seconds between two lines of progress
 ---@field cases table<string, integer>     by task name, the most cases that one job ran
 ---@field times { seconds: number, line: string }[]
 ---@field failed string[]                  a command that repeats each failed task
+---@field unpassed table<string, string[]>  the tasks that have not passed yet, as in a testing.Record
 local Results = {}
 Results.__index = Results
 
@@ -35,8 +36,9 @@ Results.__index = Results
 function results.new(options, allowed_skips, tasks)
   local self = setmetatable({ options = options, allowed_skips = allowed_skips, started = os.time(), jobs = {},
     skips = {}, not_run = {}, cases = {}, times = {}, failed = {}, progress_at = os.time() + PROGRESS,
-    left = #tasks }, Results)
+    left = #tasks, unpassed = {} }, Results)
   for _, task in ipairs(tasks) do
+    self.unpassed[task.key] = task.job ~= "build" and (task.patterns or {}) or nil -- a build follows from its users
     self:counts(task.job).left = self:counts(task.job).left + 1
   end
   return self
@@ -130,6 +132,17 @@ function Results:read_check(task, lines, status)
   return status == 0 and 1 or 0, status ~= 0 and ("exited with status %d"):format(status) or nil
 end
 
+--- Returns patterns for the files and checks that failed in a nested run, or nil if anything else went wrong there.
+---@param lines string[]
+---@return string[]|nil
+local function nested_failures(lines)
+  local output, patterns = "\n" .. table.concat(lines, "\n") .. "\n", {}
+  for command in (output:match("\nto repeat what failed:(\n.-\n)%S") or ""):gmatch("  ([^\n]+)") do
+    patterns[#patterns + 1] = command:match("tools/test %-%-job .* '?([^ ']+)'?$")
+  end
+  return patterns[1] and output:find(" failed, 0 skipped\n") and not output:find("\ndid not run, ") and patterns or nil
+end
+
 --- Prints the output of a nested run of tools/test, and takes over its counts.
 ---@param task testing.Task
 ---@param lines string[]
@@ -178,6 +191,9 @@ function Results:add(task, outcome)
         outcome.stopped and "was stopped, because " .. outcome.stopped or problem, task.log),
         table.move(lines, math.max(1, #lines - (outcome.stopped and 3 or LOG_LINES) + 1), #lines, 1, {}))
     end
+    if task.nested and not outcome.stopped then
+      self.unpassed[task.key] = nested_failures(lines) or self.unpassed[task.key]
+    end
     local key = task.name .. (task.only_extra and " #extra" or "")
     counts.passed, self.cases[key] = counts.passed + passed, math.max(self.cases[key] or 0, passed)
     self.times[#self.times + 1] = { seconds = outcome.seconds,
@@ -185,9 +201,12 @@ function Results:add(task, outcome)
     self.failed[#self.failed + 1] = counts.failed > failed_before and self:repeat_command(task) or nil
   elseif outcome.stopped then
     counts.failed, self.not_run[outcome.stopped] = counts.failed + 1, self.not_run[outcome.stopped] or {}
-    table.insert(self.not_run[outcome.stopped], task.job .. ": " .. task.name)
+    table.insert(self.not_run[outcome.stopped], task.key)
   else
     self:skip(task, outcome.skipped)
+  end
+  if counts.failed == failed_before then
+    self.unpassed[task.key] = nil
   end
   counts.left, self.left = counts.left - 1, self.left - 1
   if os.time() >= self.progress_at then
@@ -225,6 +244,9 @@ function Results:finish()
   end
   if self.failed[1] then
     print("to repeat what failed:\n  " .. table.concat(self.failed, "\n  "))
+  end
+  if next(self.unpassed) then
+    print("`tools/test --failed` repeats all that failed or did not run")
   end
   local passed, failed, skipped, distinct = 0, 0, 0, 0
   for _, counts in pairs(self.jobs) do
