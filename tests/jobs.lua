@@ -1,6 +1,8 @@
 --- The jobs of tools/test, and the jobs that run each spec file. tools/testing/catalog.lua describes the fields.
 local SEED = ... -- the first seed of the search job
 
+local CORE_SEEDS = 3 -- simulation has the same interpreter and build, so it starts after these
+local CORE_ENV = { ZKLUA_SEEDS = tostring(CORE_SEEDS) }
 local CORE_CHECKS = { docs = "lua5.4 tools/check_docs.lua", layers = "lua5.4 tools/check_layers.lua" }
 
 --- Adds a check for each of these parts of tools/check_new.
@@ -28,14 +30,15 @@ local JOBS = {
   { name = "types", about = "the type checkers, and eslint", stage = 2, build = false, needs = "lint",
     checks = with_parts({}, "eslint lua-language-server mypy tsc") },
   { name = "core", about = "the C core, library, recipes, commands, server, scripts, and simulations with a few seeds",
-    without = "extra", env = { ZKLUA_SEEDS = "3" }, checks = CORE_CHECKS },
+    without = "extra", env = CORE_ENV, checks = CORE_CHECKS },
   { name = "quick", about = "core without its slow cases and those of whole programs", optional = true, quick = true,
-    part_of = "core", without = "extra,slow,once", env = { ZKLUA_SEEDS = "3" }, checks = CORE_CHECKS },
+    part_of = "core", without = "extra,slow,once", env = CORE_ENV, checks = CORE_CHECKS },
   { name = "clean", about = "the README's tools/run and tools/test in a new minimal Debian 12, as an ordinary user",
     replaces = "core", needs = "chroot", checks = { bookworm = "tools/test_clean bookworm" } },
   { name = "system", about = "TLS, SASL, terminals, and other cases that need a privilege or a further package",
     needs = "utilities" },
-  { name = "simulation", about = "simulations (more seeds, every fault at every wait, seeded bugs), the Spin model" },
+  { name = "simulation", about = "simulations (more seeds, every fault at every wait, seeded bugs), the Spin model",
+    env = { ZKLUA_SPECS_FIRST_SEED = tostring(CORE_SEEDS + 1) } },
   { name = "apache", about = "Apache ZooKeeper, Curator and kazoo as peers, and the client against Apache ZooKeeper",
     needs = "apache utilities" },
   { name = "apache-3.8", about = "storage and mixed ensembles again, with the oldest supported Apache ZooKeeper",

@@ -26,6 +26,17 @@ describe("the seeds of a search", function()
     end)
   end
 
+  it("can start after those of another job, and leave no gap", function()
+    uv.os_setenv("ZKLUA_SPECS_FIRST_SEED", "4")
+    finally(function() uv.os_unsetenv("ZKLUA_SPECS_FIRST_SEED") end)
+    for share, expected in pairs({ [1] = { 3, 4, 40 }, [10] = { 30, 31, 400 }, [1 / 4] = { 1, 1, 10 } }) do
+      uv.os_setenv("ZKLUA_SEEDS", "3")
+      local _, before_first = seeds(40, share)
+      uv.os_unsetenv("ZKLUA_SEEDS")
+      assert.same(expected, { before_first, seeds(40, share) })
+    end
+  end)
+
   for _, given in ipairs({ "", "many", "9-3", "3-" }) do
     it(("cannot be %q"):format(given), function()
       uv.os_setenv("ZKLUA_SEEDS", given)

@@ -90,6 +90,7 @@ local function live(seed)
 end
 
 local ALL = 150
+local ENOUGH = 140 -- for every outcome to occur; the simulation job leaves the first few seeds to core
 
 describe("a random life", function()
   local only = tonumber(os.getenv("ZKLUA_SEED") or "")
@@ -108,7 +109,7 @@ describe("a random life", function()
       end
       attaches, resent = attaches + info.attaches, resent + e.resent
     end
-    if last - first + 1 >= ALL then
+    if last - first + 1 >= ENOUGH then
       -- The lives were worth living: everything that can happen did.
       for _, code in ipairs({ "OK", "NONODE", "CONNECTIONLOSS", "TIMEOUT", "CANCELLED",
         "NOTCONNECTED" }) do
