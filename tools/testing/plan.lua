@@ -131,6 +131,8 @@ local function starts_before(a, b)
   local first, second = a.spec or { slow = true, size = math.huge }, b.spec or { slow = true, size = math.huge }
   if a.stage ~= b.stage then
     return a.stage < b.stage
+  elseif a.stage == 1 and (a.spec == nil) ~= (b.spec == nil) then
+    return a.spec ~= nil -- these take less than a second, and would wait for the linters
   elseif a.nested ~= b.nested then
     return a.nested == true
   elseif (a.job == "core") ~= (b.job == "core") then
