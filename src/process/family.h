@@ -37,8 +37,9 @@ uint64_t zkl_family_tag(pid_t pid);
 
 /* As zkl_family_signal below this process, which has one thread. Where the kernel lists children,
  * its cost does not grow with the number of processes on the machine. Unless `before` is NULL, the
- * members of that group are spared too, except for those that ignore its signals. Unless `tag` is 0,
- * it reads all processes, and includes those with the tag, their descendants and those of spared[0]. */
+ * members of that group are spared too, except for those that ignore its signals. Unless `tag` is
+ * 0, it reads all processes, and includes those with the tag, their descendants and those of
+ * spared[0]. */
 struct zkl_family zkl_family_signal_own(const pid_t spared[2], const struct zkl_signalled *before,
                                         uint64_t tag, int signal);
 

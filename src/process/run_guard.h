@@ -10,8 +10,8 @@
  * `keeps_daemons`. It exits when they are gone. It leaves them running if the command completes, or
  * if the program exits and no lease binds them.
  *
- * With `is_direct`, the program itself starts and reaps the child, which no lease may bind. The guard
- * is then the child's sibling, and finds the descendants by their tag: see zkl_family_tag.
+ * With `is_direct`, the program itself starts and reaps the child, which no lease may bind. The
+ * guard is then the child's sibling, and finds the descendants by their tag: see zkl_family_tag.
  *
  * Program and guard share a zkl_run, and wake each other with bytes on a socket pair. End of file
  * means that the other one has exited. Times are milliseconds of zkl_monotonic_us. */

@@ -16,8 +16,8 @@ struct zkl_spawn {
 };
 
 /* Creates the process, which waits for zkl_spawn_exec. The caller blocks all signals. Sharing
- * memory until exec saves a copy of the page tables, but only suits a caller with one thread. Returns
- * -1 on failure. */
+ * memory until exec saves a copy of the page tables, but only suits a caller with one thread.
+ * Returns -1 on failure. */
 pid_t zkl_spawn_prepare(struct zkl_spawn *spawn, bool may_share_memory);
 
 /* Returns when the process has called exec, or has failed. Closes gate[1]. */
