@@ -158,6 +158,10 @@ static int guard_state(lua_State *L)
         zkl_set_count(L, "code", WIFEXITED(status) ? (size_t)WEXITSTATUS(status) : 0);
         zkl_set_count(L, "signal", WIFSIGNALED(status) ? (size_t)WTERMSIG(status) : 0);
     }
+    if (guard->handle.is_status_lost) {
+        lua_pushboolean(L, true);
+        lua_setfield(L, -2, "is_status_lost");
+    }
     if (run->lapsed != 0) zkl_set_count(L, "lapsed", (size_t)run->lapsed);
     if (run->has_finished && run->leftovers.count != 0) {
         zkl_set_count(L, "leftovers", (size_t)run->leftovers.count);

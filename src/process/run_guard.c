@@ -208,13 +208,18 @@ static int64_t stop(struct guard *guard, const struct deadlines *due, int64_t no
         if (now_ms < due->kill_ms) terminate(guard);
     }
     int64_t kill_ms = lesser(guard->kill_ms, due->kill_ms);
+    if (now_ms < kill_ms && guard->child != 0) return kill_ms; /* its exit wakes the guard */
     struct zkl_family left = signal_all(guard, now_ms < kill_ms ? 0 : SIGKILL);
     /* A search misses a process that is forked during it by one that exits. */
     if (!left.heard && left.refused == 0 && reap(guard))
         left = signal_all(guard, now_ms < kill_ms ? 0 : SIGKILL);
     if (!left.heard && left.refused == 0) return 0;
-    if (now_ms < kill_ms)
-        return guard->run->is_direct ? lesser(kill_ms, now_ms + DIRECT_POLL_MS) : kill_ms;
+    if (now_ms < kill_ms) {
+        if (!guard->run->is_direct) return kill_ms;
+        /* The pause doubles, since each search reads all of /proc. */
+        int64_t waited_ms = now_ms - (guard->kill_ms - guard->run->kill_after_ms);
+        return lesser(kill_ms, now_ms + DIRECT_POLL_MS + waited_ms);
+    }
     guard->first_kill_ms = lesser(guard->first_kill_ms, now_ms);
     if (left.heard) /* the pause doubles, since a process in the kernel can take long to die */
         return now_ms + lesser(AFTER_KILL_MS + now_ms - guard->first_kill_ms, WAIT_MAX_MS);

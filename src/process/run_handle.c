@@ -48,27 +48,34 @@ static void prepare_direct(struct zkl_run *run, struct zkl_spawn *spawn)
 static int fork_guard(struct zkl_run_handle *handle, struct zkl_spawn *spawn, const int outputs[2])
 {
     struct zkl_run *run = handle->run;
-    int control[2];
+    int control[2] = { -1, -1 };
     sigset_t all, before;
     bool is_instrumented = zkl_is_instrumented();
-    if (!zkl_open_pair(control)) return errno;
-    for (int i = 0; i < 2; i++) fcntl(control[i], F_SETFL, O_NONBLOCK);
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
+    /* The child comes first: with a copy of `control`, it would hide the guard's exit. */
     if (run->is_direct) prepare_direct(run, spawn);
-    pid_t guard = run->child < 0 ? -1 : fork();
+    pid_t guard = -1;
+    if (run->child >= 0 && zkl_open_pair(control)) {
+        for (int i = 0; i < 2; i++) fcntl(control[i], F_SETFL, O_NONBLOCK);
+        guard = fork();
+    }
     if (guard == 0) zkl_run_guard(run, spawn, control[1], outputs, is_instrumented);
     int reason = errno;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    close(control[1]);
+    zkl_close_once(&control[1]);
     handle->control = control[0];
     if (guard < 0) return reason;
     handle->guard = guard;
     struct pollfd started = { control[0], POLLIN, 0 };
     while (poll(&started, 1, -1) < 0 && errno == EINTR) continue;
     if (run->is_direct && run->error == 0) {
-        zkl_spawn_exec(spawn);
-        spawn->gate[1] = -1;
+        if (started.revents & POLLHUP) { /* the guard was killed */
+            kill(run->child, SIGKILL);
+        } else {
+            zkl_spawn_exec(spawn);
+            spawn->gate[1] = -1;
+        }
     }
     return run->error;
 }
@@ -76,11 +83,12 @@ static int fork_guard(struct zkl_run_handle *handle, struct zkl_spawn *spawn, co
 static void reap_direct(struct zkl_run_handle *handle, int flags)
 {
     struct zkl_run *run = handle->run;
-    int status = SIGKILL; /* if the host has reaped the child, the real status is lost */
+    int status = SIGKILL; /* a lost status must not look like success */
     pid_t ended;
     if (!run->is_direct || run->child <= 0 || run->status != -1) return;
     while ((ended = waitpid(run->child, &status, flags)) < 0 && errno == EINTR) continue;
     if (ended == 0) return;
+    handle->is_status_lost = ended < 0;
     run->status = status;
     zkl_run_wake(handle->control);
 }

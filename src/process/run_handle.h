@@ -8,19 +8,20 @@ struct zkl_run_handle {
     struct zkl_run *run; /* NULL: closed */
     pid_t guard;         /* 0: not running */
     int control;
+    bool is_status_lost; /* the host has reaped a direct child */
 };
 
 /* Maps the shared memory, which the caller then fills in. Sets errno on failure. */
 bool zkl_run_open(struct zkl_run_handle *handle, int lease_count);
 
-/* Starts the guard and the child. Each standard file that is `piped` gets a socket pair, whose other
- * end is stored in `ends`; the rest are -1. Returns 0 or an errno value. */
+/* Starts the guard and the child. Each standard file that is `piped` gets a socket pair, whose
+ * other end is stored in `ends`; the rest are -1. Returns 0 or an errno value. */
 int zkl_run_start(struct zkl_run_handle *handle, struct zkl_spawn *spawn, const bool piped[3],
                   int ends[3]);
 
 /* Returns whether the guard has exited within the timeout. If so, it is reaped and `status` is set.
- * If it was killed, this kills the child and the descendants that are still below it. A direct child
- * gets its `status` only from a call after its exit, so call this at each SIGCHLD too. */
+ * If it was killed, this kills the child and the descendants that are still below it. A direct
+ * child gets its `status` only from a call after its exit, which the guard does not report. */
 bool zkl_run_wait(struct zkl_run_handle *handle, int64_t timeout_ms);
 
 /* To a guard that still runs, this looks like the exit of the program. */

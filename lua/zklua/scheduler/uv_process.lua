@@ -5,6 +5,8 @@ local net = require "zklua.scheduler.uv_net"
 
 local M = {}
 
+local CHECK_PAUSE_MAX_MS = 200
+
 -- Collects what a pipe says, up to `limit` bytes; what comes after is read and dropped, so that
 -- the child never blocks on us. Returns a function that gives the text.
 local function collect(scheduler, pipe, limit, finish)
@@ -71,20 +73,26 @@ local function open(fd)
   return pipe
 end
 
--- Calls changed(state) whenever the guard reports something or a direct child exits, until both have exited. The
--- guard's first report is already pending, so a child that exited before this call is noticed too.
+-- Calls changed(state) whenever the guard reports something or a direct child exits, until both have exited. A
+-- timer with growing pauses backs up SIGCHLD, which the host may block.
 local function follow(scheduler, guard, control, is_direct, changed)
   local poll = assert(uv.new_poll(control))
   local sigchld = is_direct and assert(uv.new_signal())
+  local timer, pause_ms = is_direct and assert(uv.new_timer()), 1
   local function update()
     scheduler._enter()
     local state = guard:state()
     if state.ended then
       scheduler._close(poll)
     end
+    if timer and not state.code then
+      pause_ms = math.min(pause_ms * 1.25, CHECK_PAUSE_MAX_MS)
+      uv.timer_start(timer, math.floor(pause_ms), 0, update)
+    end
     if state.ended and state.code then
-      if sigchld then
+      if is_direct then
         scheduler._close(sigchld)
+        scheduler._close(timer)
       end
       guard:close()
     end
@@ -174,6 +182,10 @@ local function run(scheduler, argv, options, done)
     end
     if new.refused and not old.refused then
       options.warn(("cannot signal process %s, which belongs to another user"):format(new.refused))
+    end
+    if new.is_status_lost and not old.is_status_lost then
+      options.warn("its exit status is unknown and is reported as 137, because other code in this program has reaped "
+        .. "it; let that code wait only for its own children, or unset ZKLUA_API")
     end
     if new.ended == "killed" and not old.ended then
       options.warn("its guard process was killed, so some of its processes may still be running")

@@ -19,12 +19,21 @@ local function start(code, script, host)
   return guarded.start(code, script, { api = "0.5", host = { host or child.INTERPRETER } })
 end
 
-local function output_of(code, prefix)
-  local result = program.run({ "bash", "-c", (prefix or "") .. 'exec "$0" -e "$1"', child.INTERPRETER,
+-- `launcher` is the shell text before the interpreter's name.
+local function output_of(code, launcher)
+  local result = program.run({ "bash", "-c", (launcher or "exec") .. ' "$0" -e "$1"', child.INTERPRETER,
     'local zk = require "zklua" ' .. code },
     { env = { ZKLUA_API = "0.5", LUA_PATH = package.path, LUA_CPATH = package.cpath } })
   assert.same({ 0, 0 }, { result.code, result.signal }, result.stderr)
   return result.stdout .. result.stderr
+end
+
+local function guard_of(one)
+  for pid in proc(one.pid, ("task/%d/children"):format(one.pid)):gmatch("%d+") do
+    if proc(pid, "comm") == "zk-guard\n" then
+      return tonumber(pid)
+    end
+  end
 end
 
 describe("zk.run with ZKLUA_API=0.5", function()
@@ -52,20 +61,53 @@ describe("zk.run with ZKLUA_API=0.5", function()
       print((select(3, zk.run({ "/" }))))]]))
   end)
 
-  it("returns the status of each of many children, also in a host that ignores SIGCHLD", function()
-    for _, prefix in ipairs({ "", "trap '' CHLD; " }) do
+  it("returns the status of each of many children, also in a host that ignores or blocks SIGCHLD", function()
+    for _, launcher in ipairs({ "exec", "trap '' CHLD; exec", "exec env --block-signal=CHLD" }) do
       assert.equal("210\n", output_of([[
         local sum = 0
         zk.group(function(group)
           for i = 1, 20 do
             group:spawn(function()
-              local code = zk.run({ "sh", "-c", "exit " .. i }).code
+              local code = zk.run({ "sh", "-c", "sleep 0.1; exit " .. i }).code
               sum = sum + code
             end)
           end
         end)
-        print(sum)]], prefix))
+        print(sum)]], launcher))
     end
+  end)
+
+  if pcall(require, "ffi") then
+    it("warns if the host has reaped the child", function()
+      assert.matches("^137\n.*exit status is unknown", output_of([[
+        local ffi = require "ffi"
+        ffi.cdef "int waitpid(int, int *, int);"
+        local path = os.tmpname()
+        zk.spawn(function()
+          local pid
+          repeat
+            zk.sleep(0.01)
+            pid = io.open(path):read("*n")
+          until pid
+          os.remove(path)
+          assert(ffi.C.waitpid(pid, nil, 0) == pid)
+        end)
+        print(zk.run({ "sh", "-c", 'echo $$ >"$0"; while [ -e "$0" ]; do sleep 0.01; done', path }).code)]]))
+    end)
+  end
+
+  it("returns EMFILE wherever the descriptors run out", function()
+    assert.matches("^[EMFIL ]+ [0 ]+$", output_of([[
+      zk.run({ "true" })
+      local files = {}
+      for file in function() return (io.open("/dev/null")) end do
+        files[#files + 1] = file
+      end
+      for _ = 1, 16 do
+        table.remove(files):close()
+        local result, _, code = zk.run({ "true" })
+        io.write(code or result.code, " ")
+      end]], "ulimit -n 64; exec"))
   end)
 
   it("leaves no descriptor or zombie", function()
@@ -99,6 +141,24 @@ describe("zk.run with ZKLUA_API=0.5", function()
     returns(one, "CANCELLED")
   end)
 
+  it("seldom searches for processes that ignore SIGTERM #slow #once", function()
+    local stubborn = [[sh -c 'trap "" TERM; echo "guard $0 tree $$." >&2; exec sleep 300' $PPID]]
+    for _, script in ipairs({ "exec " .. stubborn, stubborn .. "; true" }) do
+      local one = start(CANCEL, script)
+      local guard = guard_of(one)
+      local function wakeups()
+        return tonumber(proc(guard, "status"):match("\nvoluntary_ctxt_switches:%s*(%d+)")) or 0
+      end
+      local before = wakeups()
+      tell(one)
+      uv.sleep(2000)
+      local count = wakeups() - before
+      assert(count < 60, count .. " wakeups")
+      uv.kill(one.tree[1], "sigkill")
+      returns(one, "CANCELLED")
+    end
+  end)
+
   it("spares the daemon of an earlier command, and a child that outlives the program", function()
     local one = start("run() zk.run({ 'sleep', '300' }, { timeout = 0.05 })",
       'sleep 300 >&- 2>&- & echo "guard $PPID tree $!." >&2; exit 1')
@@ -126,11 +186,7 @@ describe("zk.run with ZKLUA_API=0.5", function()
 
   it("kills the child if the guard is killed", function()
     local one = start("run()", 'echo "guard $PPID tree $$." >&2; exec sleep 300')
-    for pid in proc(one.pid, ("task/%d/children"):format(one.pid)):gmatch("%d+") do
-      if proc(pid, "comm") == "zk-guard\n" then
-        uv.kill(tonumber(pid), "sigkill")
-      end
-    end
+    uv.kill(guard_of(one), "sigkill")
     returns(one, "137")
     one:says("its guard process was killed", "stderr")
   end)
