@@ -269,7 +269,8 @@ function world.some_result(op, path)
     [12] = { items = { "x", "yy" }, stat = world.STAT }, [14] = { items = {} },
     [15] = { path = path, stat = world.STAT }, [16] = { data = "", stat = world.STAT },
     [19] = { path = path, stat = world.STAT }, [21] = { path = path, stat = world.STAT },
-    [22] = { items = {} }, [103] = { items = { "/e" } }, [104] = { number = 3 },
+    [22] = { items = { { op = -1, number = -101 } } }, [103] = { items = { "/e" } },
+    [104] = { number = 3 },
     [106] = { number = 0 }, [107] = { items = { { scheme = "ip", user = "127.0.0.1" } } },
   }
   return results[op]

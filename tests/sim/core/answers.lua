@@ -52,7 +52,21 @@ local function normal(operation, a)
   return a
 end
 
+-- In a multi of odd length, life.lua sends plain creates. Their results have the zxid in place of the stat.
+local function as_sent(operation, a)
+  if operation.kind ~= "multi" or type(a) ~= "table" or #a % 2 == 0 then
+    return a
+  end
+  local results = {}
+  for i, result in ipairs(a) do
+    local is_plain = result.op == "create" and operation.operations[i].mode < 4
+    results[i] = is_plain and { op = "create", path = result.path, zxid = result.stat.czxid } or result
+  end
+  return results
+end
+
 local function compare(request, reply, code, a, b)
+  a = as_sent(request.operation, a)
   if reply.code == code and same(normal(request.operation, reply.a), a) and same(reply.b, b) then
     return nil
   end

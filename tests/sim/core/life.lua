@@ -150,7 +150,7 @@ local SUBMIT = {
         list[i] = { part.kind, part.path, part.version }
       end
     end
-    return core:multi(list, deadline, fast)
+    return core:multi(list, deadline, fast, false, #list % 2 == 0) -- with create2, or with plain creates
   end,
   multi_read = function(core, op, _, deadline, fast)
     local list = {}
