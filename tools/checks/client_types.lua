@@ -269,8 +269,9 @@ function Session:begin(task, xid) end
 ---@param task zklua.Task
 ---@param reply table
 ---@param xid integer
+---@param is_optional boolean|nil
 ---@return zklua.Code|nil, any, any  # as `await`
-function Session:settle(task, reply, xid) end
+function Session:settle(task, reply, xid, is_optional) end
 
 ---@param xid integer
 function Session:abandon(xid) end
@@ -341,8 +342,9 @@ local Task = {}
 ---@return number|nil
 function Task:limit_of_scopes() end
 
+---@param is_optional boolean|nil
 ---@return string|nil message, zklua.Code|nil
-function Task:interrupted() end
+function Task:interrupted(is_optional) end
 
 ---@param deadline number|nil
 function Task:park(deadline) end

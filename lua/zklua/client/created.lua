@@ -3,20 +3,21 @@
 --- Only two values are not known from the request. The zxid is in the reply's header. The time is in any stat that
 --- the same transaction has written, and otherwise costs one read.
 local core = require "zklua.core"
-local errors = require "zklua.base.errors"
+local tasks = require "zklua.task.task"
 
 local created = {}
 
 local EPHEMERAL = { [1] = true, [3] = true } -- modes of create
-local RETRY_TIME = 1 -- seconds for which a write that has succeeded waits for a new connection, to read its time
+local READ_TIME = 3 -- seconds for which a write that has succeeded waits for that read; enough for an early failover
 
 --- Returns the stat that a node had directly after its creation.
 ---@param operation table  { "create", path, data, acl, mode }
 ---@param owner string|nil  the id of the session
 ---@param zxid number
----@param time number  milliseconds
+---@param time number|nil  milliseconds; if it is unknown, the local time stands in
 ---@return zklua.Stat
 function created.stat(operation, owner, zxid, time)
+  time = time or os.time() * 1000
   return setmetatable({
     czxid = zxid, mzxid = zxid, pzxid = zxid, ctime = time, mtime = time, version = 0, cversion = 0, aversion = 0,
     data_length = #(operation[3] or ""), children_count = 0,
@@ -24,30 +25,56 @@ function created.stat(operation, owner, zxid, time)
   }, core.stat)
 end
 
---- Returns the zxid and the time of a node's creation. It never fails: if the node is gone or cannot be read, they are
---- the zxid of the reply and the local time.
+--- Sends the read for `created.read`. Returns nil if the core refuses it.
+---@param session zklua.Session
+---@param task zklua.Task
+---@param path string
+---@param deadline number
+---@param fail_fast boolean|nil
+---@return { xid: integer }|nil pending
+function created.begin_read(session, task, path, deadline, fail_fast)
+  local xid = session.core:exists(path, false, deadline, fail_fast)
+  return xid and session:begin(task, xid)
+end
+
+-- A cancellation or a time limit ends this wait, but does not make the finished write a failure of `zk.timeout`.
+---@param session zklua.Session
+---@param task zklua.Task
+---@param path string
+---@param deadline number
+---@param pending { xid: integer }|nil
+---@return zklua.Stat|nil
+local function await_stat(session, task, path, deadline, pending)
+  local code, stat
+  repeat
+    pending = pending or created.begin_read(session, task, path, deadline, false)
+    if not pending then
+      return nil
+    elseif task:interrupted(true) then
+      task.wake:set() -- the wait for the write has used up that wake-up
+    end
+    code, stat = session:settle(task, pending, pending.xid, true)
+    pending = nil
+  until code ~= "CONNECTIONLOSS"
+  return not code and stat or nil
+end
+
+--- Returns the zxid and the time of a node's creation. It never fails: if the node is gone or cannot be read, it
+--- returns only the zxid of the reply.
 ---@param session zklua.Session
 ---@param task zklua.Task
 ---@param path string  as the server has returned it
 ---@param zxid number  of the reply to the create; 0 if it had none
 ---@param deadline number
----@param pending table|nil  from `session:begin`, if the `exists` has been sent already
----@return number zxid, number time
+---@param pending { xid: integer }|nil  from `begin_read`, if the read has been sent already
+---@return number zxid, number|nil time
 function created.read(session, task, path, zxid, deadline, pending)
-  local code, stat
-  if pending then
-    code, stat = session:settle(task, pending, pending.xid)
-  else
-    code, stat = session:await(task, session.core:exists(path, false, deadline, true))
-  end
-  if errors.PASSING[code] or code == "NOTCONNECTED" then
-    deadline = math.min(deadline, core.now() + RETRY_TIME)
-    code, stat = session:await(task, session.core:exists(path, false, deadline, false))
-  end
-  if not code and (zxid == 0 or stat.czxid <= zxid) then
+  local scope = tasks.scope(task, { limit = session.runtime:now() + READ_TIME, limit_message = "TIMEOUT" })
+  local stat = tasks.enter(scope, await_stat, session, task, path, deadline, pending)
+  if stat and (zxid == 0 or stat.czxid <= zxid) then
     return stat.czxid, stat.ctime
   end
-  return zxid, os.time() * 1000
+  return zxid
 end
 
 return created

@@ -36,24 +36,13 @@ local function node_to_read(operations)
   return known or sequential
 end
 
--- Replaces the `zxid` of each plain create's result with its stat. `zxid` and `time` are those that were read, if any.
----@param session zklua.Session
----@param operations zklua.Operations
+-- Returns the zxid and the time of the transaction, if one of its results has a stat.
 ---@param results table[]
----@param zxid number|nil
----@param time number|nil
-local function add_stats(session, operations, results, zxid, time)
-  for i = 1, time and 0 or #results do
-    local stat = results[i].stat
-    if stat then
-      zxid, time = stat.mzxid, stat.mtime
-      break
-    end
-  end
-  for i, result in ipairs(results) do
-    if result.zxid then
-      time = time or os.time() * 1000
-      result.stat, result.zxid = created.stat(operations[i], session.id, zxid or result.zxid, time), nil
+---@return number|nil zxid, number|nil time
+local function from_stat(results)
+  for _, result in ipairs(results) do
+    if result.stat then
+      return result.stat.mzxid, result.stat.mtime
     end
   end
 end
@@ -78,21 +67,20 @@ end
 ---@param operations zklua.Operations
 ---@param deadline number
 ---@param fail_fast boolean|nil
----@param is_resolved any  true if the caller finds out the outcome after a lost reply
+---@param resolves_loss boolean|table|nil  true or base/by_caller.lua: the caller finds out the outcome of a lost reply
 ---@return string|nil code, any results, integer|nil failed_at
-function multi.send(session, task, operations, deadline, fail_fast, is_resolved)
+function multi.send(session, task, operations, deadline, fail_fast, resolves_loss)
   local wants_stats = not operations.omits_stats
   local create2 = wants_stats and session.connection.is_local
   local xid, refusal = session.core:multi(operations, deadline, fail_fast, false, create2)
   if not xid then
     return refusal
-  elseif is_resolved then
+  elseif resolves_loss then
     session.core:repeatable(xid)
   end
   local index, pending = wants_stats and not create2 and node_to_read(operations), nil
   if index and PLAIN[operations[index][5] or 0] then -- pipelined, so it costs no round trip
-    local read = session.core:exists(operations[index][2], false, deadline, fail_fast)
-    pending = read and session:begin(task, read)
+    pending = created.begin_read(session, task, operations[index][2], deadline, fail_fast)
   end
   local code, results, failed_at = session:await(task, xid)
   if not code and not failed_at and not are_results_of(operations, results) then
@@ -105,7 +93,14 @@ function multi.send(session, task, operations, deadline, fail_fast, is_resolved)
     session:abandon(pending.xid)
   end
   if is_applied and wants_stats then
-    add_stats(session, operations, results, zxid, time)
+    if not zxid then
+      zxid, time = from_stat(results)
+    end
+    for i, result in ipairs(results) do
+      if result.zxid then -- of a plain create
+        result.stat, result.zxid = created.stat(operations[i], session.id, zxid or result.zxid, time), nil
+      end
+    end
   end
   return code, results, failed_at
 end

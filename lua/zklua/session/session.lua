@@ -138,15 +138,15 @@ function Session:begin(task, xid)
   return later
 end
 
---- The second half of `await`.
-function Session:settle(task, reply, xid)
+--- The second half of `await`. `is_optional` is for `task:interrupted`.
+function Session:settle(task, reply, xid, is_optional)
   local wake = task.wake
   local limit = task.scope ~= task and task:limit_of_scopes() or nil
   while reply.code == PENDING do
     wake:wait(limit)
     task:hold_back()
     if reply.code == PENDING then
-      local message, code = task:interrupted()
+      local message, code = task:interrupted(is_optional)
       if code then
         self:abandon(xid)
         return code, message

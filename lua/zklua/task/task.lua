@@ -82,15 +82,18 @@ end
 -- Waiting --------------------------------------------------------------------
 
 --- Why waits of this task must end: message, code; nothing while they need not.
-function Task:interrupted()
+---@param is_optional boolean|nil  the call succeeds without this wait, so no scope records it as cut short
+function Task:interrupted(is_optional)
   local scope = self.scope
   repeat
     if scope.code then
-      scope.told = true -- so that one can see whether something was cut short
+      scope.told = scope.told or not is_optional -- so that one can see whether something was cut short
       return scope.message, scope.code
     elseif scope.limit and self.runtime:now() >= scope.limit then
-      scope.message, scope.code, scope.told = scope.limit_message, "TIMEOUT", true
-      return scope.message, scope.code
+      if not is_optional then
+        scope.message, scope.code, scope.told = scope.limit_message, "TIMEOUT", true
+      end
+      return scope.limit_message, "TIMEOUT"
     elseif scope.barrier then
       return nil
     end

@@ -165,6 +165,22 @@ describe("a transaction", function()
         assert_committed(assert(commit(c, { timeout = 3600 })))
       end)
 
+      it("succeeds if the read is never answered", function()
+        local c, proxy = us:proxied()
+        proxy:change("reply", "exists", function() return "" end)
+        assert_committed(select(2, assert(zk.spawn(commit, c, { timeout = 3600 }):wait(60))))
+        assert.is_nil(next(c:present_session().pending))
+      end)
+
+      it("reads again if the connection breaks at the read", zk.test(function()
+        local server = zk.server()
+        local c = assert(server:client())
+        c.connection.is_local = false -- as over TCP, but in a time that no load can stretch
+        server:drop_reply(c, 2)
+        local results = assert(commit(c))
+        assert.same({ c:exists(results[1].path), 1 }, { results[1].stat, c:metrics().reconnects })
+      end))
+
       it("succeeds if its task is cancelled, or its client closed, during the read", function()
         for _, stop in ipairs({ function(task) task:cancel() end, function(_, c) c:close(0) end }) do
           local c, proxy = us:proxied()
@@ -185,11 +201,35 @@ describe("a transaction", function()
         end
       end)
 
+      it("is no failure of zk.timeout if only the read is late, but a later wait is", function()
+        for _, waits_again in ipairs({ false, true }) do
+          local c, proxy = us:proxied()
+          local results
+          proxy:change("reply", "exists", function() return "" end)
+          local ok, _, code = zk.timeout(3600, function()
+            local scope = zk.runtime:waiter("test").scope
+            zk.spawn(function() -- ends the time, once only the read is left
+              us:eventually(function()
+                local pending = c:present_session().pending
+                return proxy.hits == 1 and not next(pending, (next(pending)))
+              end)
+              scope.limit = 0
+              scope.task.wake:set()
+            end)
+            results = commit(c)
+            return waits_again and zk.sleep(60)
+          end)
+          assert_committed(results)
+          assert.same(waits_again and { nil, "TIMEOUT" } or { true }, { ok, code })
+          assert(us.observer:delete(results[1].path))
+        end
+      end)
+
       it("reports its own failure, and leaves no request behind", function()
-        local c = us:client()
+        local c, proxy = us:proxied()
+        proxy:change("reply", "exists", function() return "" end)
         local _, _, code, index = c:transaction():create("/n", { sequential = sequential }):check("/none"):commit()
         assert.same({ "NONODE", 2 }, { code, index })
-        assert(c:sync())
         assert.is_nil(next(c:present_session().pending))
       end)
     end)
