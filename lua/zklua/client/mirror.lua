@@ -37,7 +37,11 @@ function M.state(runtime, path, what)
     refresh = nothing, -- every read of the handle calls it first
     is_unseen = false, -- a refresh has made a revision, and the program has not had `data` since
     last_field = false, -- the one that was read last; see refresh_between_pairs
-    read_at = 0, -- of the last read that has alternated
+    first_field = false, -- of the present series of reads that alternate
+    read_at = 0, -- of the last read in that series
+    has_refreshed = false, -- that read did
+    was_late = false, -- that read came after a pause
+    wait_count = 0, -- of the runtime, at that read
     revision = 0,
     waiters = {},
     handles = {}, -- event of a waiter -> the handle that it waits in
@@ -236,9 +240,9 @@ local function refresh_between_pairs(state, key)
     if state.has_refreshed then
       state.refresh()
     end
-    state.was_late, state.read_at = is_late, core.now()
+    state.was_late = is_late
   end
-  state.wait_count = runtime.wait_count -- the daemons of a refresh count too
+  state.read_at, state.wait_count = core.now(), runtime.wait_count -- the daemons of a refresh count too
 end
 
 --- What the user holds: `methods`, and of the state what `shown` names, which is read only: a field

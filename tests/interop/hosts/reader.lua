@@ -173,6 +173,15 @@ function cases.pair_after_three()
   poll_pairs(function(live, second, first) assert(live[second] and live[first] and live[second]) end, nothing, pause)
 end
 
+function cases.pair_after_pair()
+  local live = open_live()
+  read_pair(live, "data", nothing)
+  read_pair(live, "data", function()
+    command("set ROOT/a 1")
+    block(1.2)
+  end)
+end
+
 function cases.pair_across_rounds()
   local live = open_live()
   command("set ROOT/a new")

@@ -16,6 +16,7 @@ local CASES = {
   { "pair_blocked", PLAIN, "sees such pairs with a blocking call between the two reads" },
   { "pair_after_stray", PLAIN, "sees such pairs after a single read of one field" },
   { "pair_after_three", PLAIN, "sees such pairs after an odd number of reads" },
+  { "pair_after_pair", PLAIN, "sees such a pair with a blocking call, directly after a pair without one" },
   { "pair_across_rounds", PLAIN, "sees changes if it blocks only between data and stat" },
   { "pair_after_wait", PLAIN, "begins a new pair after a wait" },
   { "settings", PLAIN, "sees settings through a live value, and through each when it pauses" },
