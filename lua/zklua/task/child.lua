@@ -104,7 +104,8 @@ local function start(runtime, task, argv, options, shares_grace)
     keep_daemons = api.before(runtime, "0.6")
   end
   local function warn(message)
-    runtime.scheduler.daemon(runtime.log, runtime, "warning", ("%s: %s (run)"):format(argv[1], message))
+    local logger = leases[1] and leases[1].session.connection or runtime -- a client may have its own `log`
+    runtime.scheduler.daemon(logger.log, logger, "warning", ("%s: %s (run)"):format(argv[1], message))
   end
   local process, _, code = runtime.scheduler.run_process(argv, {
     stdin = options.stdin, cwd = options.cwd, env = options.env,
@@ -123,7 +124,7 @@ local function start(runtime, task, argv, options, shares_grace)
       warn(("failed under a hold, so %s stopped; to keep daemons running, %s"):format(
         (count == 1 and "its leftover process %s was" or "its leftover processes %s and %d more were")
           :format(first, count - 1),
-        shares_grace and "pass keep_daemons = true to zk.run" or "exit with status 0, or set ZKLUA_API=0.5"))
+        shares_grace and "pass keep_daemons = true to zk.run" or "exit with status 0"))
     end,
     warn = warn,
   }, function(result)

@@ -86,6 +86,12 @@ describe("zk.run under a hold", function()
     assert.equal("", one:finish().stderr:match("\n(.*)"))
   end)
 
+  it("logs them with the log function of the hold's client", function()
+    local one = start("lock({ log = print }):with(function() run() zk.sleep(0.05) end)",
+      'sleep 300 >&- 2>&- & echo "guard $PPID tree $!." >&2; exit 1')
+    assert.matches("warning\tsh: failed under a hold, so its leftover process " .. one.tree[1], one:finish().stdout)
+  end)
+
   it("leaves the daemon of a failed command with keep_daemons, which ZKLUA_API=0.5 turns on #once", function()
     for _, how in ipairs({ { "true", true }, { "nil", true, api = "0.5" }, { "nil", true, api = "0.1" },
       { "false", false, api = "0.5" }, { "nil", false, api = "0.6" } }) do
