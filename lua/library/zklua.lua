@@ -153,7 +153,7 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---| "NOWATCHER" # the server has no such watch
 ---| "UNIMPLEMENTED" # the server is too old for the feature, or the feature (such as TTL nodes) is disabled
 ---| "BADARGUMENTS" # the server rejected the arguments
----| "MARSHALLINGERROR" # the request or its reply is malformed, usually because the request exceeds the size limit
+---| "MARSHALLINGERROR" # the request or its reply is malformed, usually too large. A write may have been applied
 ---| "REQUESTTIMEOUT" # the request timed out on the server. A write may have been applied
 ---| "RECONFIGDISABLED" # `reconfig`: dynamic reconfiguration is disabled on the server
 ---| "RECONFIGINPROGRESS" # `reconfig`: another reconfiguration is in progress
@@ -1202,8 +1202,9 @@ local Transaction = {}
 
 --- Adds an operation that creates a node.
 ---
---- Unless the transaction also has a `set`, it reads one of its new nodes to get the time for their stats. If that node
---- is already gone or cannot be read, the commit still succeeds, and `ctime` and `mtime` come from the client's clock.
+--- The stats of a transaction's new nodes cost at most one read, and none if it has a `set` or is `repeatable`. If the
+--- node is already gone, or cannot be read within 3 s, the commit still succeeds. `ctime` and `mtime` are then the
+--- client's time, in whole seconds.
 ---
 --- ```lua
 --- local results = assert(c:transaction():create("/jobs"):create("/jobs/job-", "data", { sequential = true }):commit())
@@ -1584,8 +1585,8 @@ function Live:close() end
 --- `ZKLUA_API=0.5` or lower, reads take nothing, and `stale` does not follow the clock.
 ---
 --- * A read of a live value's `stat` directly after its `data`, or the reverse, takes nothing, so both are of one
----   revision. A blocking call may lie between them, but no wait and no other read of a cache or live value. A loop
----   that only alternates the two takes input once in each round: after its pause, or else at its first read.
+---   revision. After a blocking call, that holds only if the first read did not complete such a pair itself, or a
+---   polling loop would never see a change. So read both before you block.
 --- * A read takes nothing while its coroutine is in a `for` over the result of `pairs`, `children`, `list`, `skipped`
 ---   or `instances`. That includes `for i = 1, #list` with a local `list`, but no loop over a copy.
 --- * The program's tasks, handlers and luv callbacks run at its next wait, in order. When 10,000 tasks and handlers are
@@ -1937,7 +1938,7 @@ function Held:sleep(seconds) end
 ---@return zklua.Code|nil code  error code
 function Held:set(path, data, options) end
 
---- A fenced `c:create`; see `held:set`.
+--- A fenced `c:create`; see `held:set`. Its stat is that of `transaction:create`.
 ---@param path string  path of the node
 ---@param data string|zklua.Null|nil  the node's data; default ""
 ---@param options zklua.CreateOptions|nil  node type and ACL; `parents` is not allowed

@@ -81,7 +81,7 @@ local SENTENCES = {
   end,
   SESSIONCLOSEDREQUIRESASLAUTH = "the server requires authentication ({op} {path})",
   MARSHALLINGERROR = "the request or its reply is malformed or too large ({op} {path}); "
-    .. "check its size against the servers' jute.maxbuffer",
+    .. "check its size against the servers' jute.maxbuffer, and that their data is the same (zklua status)",
   LIMIT = "the request exceeds request_max, the client's jute.maxbuffer, or too many are pending ({op} {path})",
   TOOLARGE = function(_, limit)
     return "the reply is too large" .. (limit and ": the client's limit is {detail} bytes" or "")

@@ -36,7 +36,7 @@ return {
   UNIMPLEMENTED = { "The server does not support the operation: it is too old, or the feature is disabled.",
     "Check the server's release with `status`. For TTL nodes, set extendedTypesEnabled=true on every server." },
   BADARGUMENTS = { "The server rejected the arguments as invalid.", "See the server log for the reason." },
-  MARSHALLINGERROR = { "The server could not decode the request, usually because it is too large.",
+  MARSHALLINGERROR = { "The request or its reply is malformed, usually too large. A write may have been applied.",
     "Data is limited to 1 MiB by default. For more, raise the servers' jute.maxbuffer and the client's request_max." },
   REQUESTTIMEOUT = { "The request timed out on the server. A write may have been applied.",
     "Check whether it was applied before you retry." },
