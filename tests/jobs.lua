@@ -172,6 +172,7 @@ local FILES = {
   { "interop", "auth_schemes how_to identities matrix procedures sasl", "apache", "sasl" },
   { "interop", "leading mixed observer queue_move to_ensemble", "apache apache-3.8" },
   { "interop", "readonly records", "apache luajit", "apache utilities" },
+  { "interop", "workload", "consistency" },
   { "interop", "judge", "core luajit" },
   { "interop", "linear", "core luajit search" },
   { "interop", "clickhouse", "apache", "clickhouse" },
