@@ -187,18 +187,19 @@ return M
     assert.matches("cmake/old.lua:1:7: (W211)", result.stdout, 1, true)
   end)
 
-  it("runs one part, and has a file with a long line in only one", function()
+  it("runs one part, of which luacheck has every Lua file", function()
     write("lua/long.lua", "--" .. ("x"):rep(119) .. "\n")
     write("lua/unused.lua", "local unused\n")
     write("tools/wrong.sh", WRONG_SHELL)
     for part, report in pairs({
       ["long-lines"] = "^long%-lines failed:\nlua/long.lua:1:121: %(W631%)[^\n]*\n$",
-      luacheck = "^luacheck failed:\nlua/unused.lua:1:7: %(W211%)[^\n]*\n$",
+      luacheck = "^luacheck failed:\nlua/long.lua:1:121: %(W631%)[^\n]*\nlua/unused.lua:1:7: %(W211%)[^\n]*\n$",
     }) do
       local result = program.run({ "tools/check_new", "--only", part, root })
       assert.equal(1, result.code, result.stderr)
       assert.matches(report, result.stdout)
     end
+    assert.not_matches("long%-lines", program.run({ "tools/check_new", root }).stdout)
     assert.equal(0, program.run({ "tools/check_new", "--only", "pyflakes", root }).code)
     assert.equal(2, program.run({ "tools/check_new", "--only", "luachek", root }).code)
   end)
