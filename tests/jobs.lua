@@ -20,13 +20,14 @@ end
 
 -- A file that needs the package group apache runs against Apache ZooKeeper, and any other against zklua server.
 -- .github/workflows/test.yml lists these names too.
--- A check that needs no server and takes seconds belongs in source, or in consistency if it needs the build.
+-- A static check that takes seconds belongs in source, or in consistency if it needs the build. Both have the variables
+-- of core, so that core and quick can leave out their files.
 local JOBS = {
   { name = "source", about = "static checks that need no build: layers, long lines, linters, the README's figures",
-    stage = 1, quick = true, build = false, needs = "static",
+    stage = 1, quick = true, build = false, needs = "static", env = CORE_ENV,
     checks = with_parts({ layers = CORE_CHECKS.layers }, "exempt long-lines luacheck pyflakes shellcheck") },
   { name = "consistency", about = "the manual, the generated pages, the version and this table match the code",
-    stage = 2, quick = true, checks = { docs = CORE_CHECKS.docs } },
+    stage = 2, quick = true, env = CORE_ENV, checks = { docs = CORE_CHECKS.docs } },
   { name = "types", about = "the type checkers, and eslint", stage = 2, build = false, needs = "lint",
     checks = with_parts({}, "eslint lua-language-server mypy tsc") },
   { name = "core", about = "the C core, library, recipes, commands, server, scripts, and simulations with a few seeds",

@@ -70,6 +70,14 @@ describe("the plan of a run", function()
     assert.same({ "busted", "clang" }, planned({ jobs = { "fuzz" } }).groups)
   end)
 
+  it("has each file once in --quick", function()
+    local seen = {}
+    for _, task in ipairs(planned({ quick = true }).tasks) do
+      assert.is_nil(seen[task.name], task.name)
+      seen[task.name] = true
+    end
+  end)
+
   it("has the core job's checks without --all", function()
     local names = {}
     for _, task in ipairs(planned({}).tasks) do

@@ -93,6 +93,15 @@ describe("tools/test", function()
         { name = "late", needs = %q, checks = { other = "true" } }]]):format(command, needs or ""))
     end
 
+    local function planned_in(job)
+      local catalog, names = dofile("tools/testing/catalog.lua").load(tree.path), {}
+      local plan = dofile("tools/testing/plan.lua").make(catalog, { all = true, jobs = {}, patterns = {} }, "logs")
+      for _, task in ipairs(plan.tasks) do
+        names[#names + 1] = task.job == job and task.name or nil
+      end
+      return names
+    end
+
     it("reports their failures first, continues, and runs each of their files once", function()
       define_stages("sleep 1; false")
       local order = "^FAILED  first: text exited.*\nFAILED  second: built exited.*\nok      %s: "
@@ -107,6 +116,26 @@ describe("tools/test", function()
       define_stages(NO_BUILD, "no-such-group")
       assert.matches("did not run, because tools/setup failed:\n  build: tools/build release\n  late: other\n",
         ends(tree:run("tools/test --job first --job late"), 1, "2 passed, 2 failed, 0 skipped"))
+    end)
+
+    for difference, fields in pairs({
+      command = 'checks = { text = "false" }',
+      variable = 'env = { ZKLUA_SEEDS = "7" }',
+      server = 'needs = "apache"',
+      interpreter = 'profile = "luajit"',
+      build = 'build = "asan"',
+    }) do
+      it("keeps a later task of the same name with another " .. difference, function()
+        define('{ "a", "*", "first late" }, { "b", "two", "core" }',
+          ('{ name = "first", stage = 1, checks = { text = "true" } }, { name = "late", %s }'):format(fields))
+        assert.same({ difference == "command" and "text" or tree.path .. "/a/one_spec.lua" }, planned_in("late"))
+      end)
+    end
+
+    it("keeps a later file if the earlier stage leaves out some of its cases", function()
+      define('{ "a", "*", "first late" }, { "b", "two", "core" }',
+        '{ name = "first", stage = 1, without = "slow" }, { name = "late" }')
+      assert.same({ tree.path .. "/a/one_spec.lua" }, planned_in("late"))
     end)
 
     it("starts no later stage after a signal", function()
@@ -371,6 +400,56 @@ describe("tools/test", function()
       tree:run("tools/test")
       assert(os.remove(tree.path .. "/a/old_spec.lua"))
       assert.matches("cannot repeat core: [^\n]*old_spec.lua", repeats(1, "0 passed, 1 failed, 0 skipped"))
+    end)
+
+    it("keeps failing for a file that has moved, when it can repeat another", function()
+      tree:write("a/one_spec.lua", FAILS)
+      tree:write("a/old_spec.lua", FAILS)
+      tree:run("tools/test")
+      tree:write("a/one_spec.lua", PASSES)
+      assert(os.rename(tree.path .. "/a/old_spec.lua", tree.path .. "/a/new_spec.lua"))
+      assert.matches("cannot repeat core: [^\n]*old_spec.lua", repeats(1, "2 passed, 1 failed, 0 skipped"))
+      repeats(1, "0 passed, 1 failed, 0 skipped")
+    end)
+
+    it("keeps the failures of a whole run through runs with a pattern", function()
+      tree:write("b/two_spec.lua", PASSES .. PASSES .. FAILS)
+      tree:run("tools/test --job system")
+      ends(tree:run("tools/test a/one"), 0, "2 passed, 0 failed, 0 skipped")
+      tree:write("a/one_spec.lua", FAILS)
+      local output = ends(tree:run("tools/test a/one"), 1, "1 passed, 1 failed, 0 skipped")
+      assert.matches("--failed still repeats the failures of `tools/test --job system`", output, 1, true)
+      assert.not_matches("repeats all that failed", output)
+      repeats(1, "3 passed, 1 failed, 0 skipped")
+    end)
+
+    it("repeats the last run with a pattern if no whole run has failures", function()
+      tree:run("tools/test")
+      tree:write("a/one_spec.lua", FAILS)
+      tree:write("b/two_spec.lua", PASSES .. FAILS)
+      tree:run("tools/test a/one")
+      tree:run("tools/test b/two")
+      repeats(1, "2 passed, 1 failed, 0 skipped")
+    end)
+
+    it("does not keep ZKLUA_OFFLINE", function()
+      tree:run("tools/test", { ZKLUA_OFFLINE = "1" })
+      assert.is_nil(dofile(tree.path .. "/last_test_run").env.ZKLUA_OFFLINE)
+    end)
+
+    it("takes an invalid record for none", function()
+      for _, text in ipairs({ "return {}", "return 1", "return {", "fail()", "return { words = {}, env = {} }" }) do
+        tree:write("last_test_run", text)
+        local result = tree:run("tools/test --failed")
+        assert.equal(2, result.code, result.stderr)
+        assert.matches("--failed found no earlier run", result.stderr, 1, true)
+      end
+    end)
+
+    it("does not report that nothing failed while the table of jobs has a mistake", function()
+      define('{ "a", "*", "core" }')
+      tree:run("tools/test")
+      assert.not_matches("nothing to repeat", repeats(1, "0 passed, 1 failed, 0 skipped"))
     end)
 
     it("repeats the failed files of a nested run there, or all of it after any other failure", function()

@@ -10,7 +10,8 @@ local catalog = {}
 ---@field profile string|nil   of .busted; the default is Lua 5.4 on the release build
 ---@field build string|false|nil  a further preset of tools/build; false if it does not even need the release build
 ---@field stage integer|nil    1 or 2; the default is 3. A stage starts when the one before it has ended, and leaves out
----                            the files and checks of earlier stages. Stage 1 does not wait for the others' packages
+---                            what earlier stages ran with the same command and variables. Stage 1 does not wait for
+---                            the others' packages
 ---@field quick boolean|nil    --quick runs it
 ---@field without string|nil   the tags of the cases that it leaves out, separated by commas
 ---@field env table<string, string>|nil

@@ -5,13 +5,14 @@ local last_run = {}
 
 ---@class testing.Record
 ---@field words string[]             the command line
+---@field has_patterns boolean|nil
 ---@field env table<string, string>  the variables that select what the tests do
 ---@field tasks table<string, string[]>  by "JOB: NAME"; a nested run may have patterns that select its failures
 
 -- Lua patterns. Not every ZKLUA_ variable, because some hold passwords.
 local VARIABLES = { "^ZKLUA_SPECS_", "^ZKLUA_.*SEEDS?$", "^SEED$", "^ZKLUA_BUG$", "^ZKLUA_REQUIRE_LUALS$",
-  "^ZKLUA_OFFLINE$", "^ZKLUA_BACKUP_NODES$", "^ZKLUA_CRASH_IMAGES$", "^ZKLUA_GRACE$", "^ZKLUA_KILL_CYCLES$",
-  "^ZKLUA_LEADER_KILLS$", "^ZKLUA_NODES$", "^ZKLUA_REQUESTS$" }
+  "^ZKLUA_BACKUP_NODES$", "^ZKLUA_CRASH_IMAGES$", "^ZKLUA_GRACE$", "^ZKLUA_KILL_CYCLES$", "^ZKLUA_LEADER_KILLS$",
+  "^ZKLUA_NODES$", "^ZKLUA_REQUESTS$" }
 -- The runner sets these itself, or they locate the record.
 local OWN = { ZKLUA_SPECS_BUILD = true, ZKLUA_SPECS_BUILT = true, ZKLUA_SPECS_DIR = true }
 
@@ -55,17 +56,25 @@ function last_run.save(path, record)
   return message
 end
 
+--- Returns the record, or nil if it is missing or invalid.
+---@param path string
+---@return testing.Record|nil
+function last_run.read(path)
+  local ok, record = pcall(loadfile(path, "t", {}) or error)
+  return ok and type(record) == "table" and type(record.words) == "table" and type(record.env) == "table"
+    and type(record.tasks) == "table" and record or nil
+end
+
 --- Reads the record, and sets its variables in this process. Returns nil and a message if it cannot be repeated.
 ---@param path string
 ---@return testing.Record|nil, string|nil
 function last_run.restore(path)
-  local chunk = loadfile(path, "t", {})
-  local record = chunk and chunk()
+  local record = last_run.read(path)
   if not record then
     return nil, ("--failed found no earlier run in %s; run tools/test without it first"):format(path)
   end
   for name, value in pairs(last_run.variables()) do
-    if value ~= record.env[name] and name ~= "ZKLUA_OFFLINE" then
+    if value ~= record.env[name] then
       return nil, ("--failed repeats the last run, in which %s was %s: unset it")
         :format(name, record.env[name] or "not set")
     end

@@ -39,18 +39,21 @@ end
 
 local planned = or_usage_error(plan.make(known, options, logs, last and last.tasks))
 local run = results.new(options, known.allowed_skips, planned.tasks)
+for key, patterns in pairs(last and last.tasks or {}) do
+  run.unpassed[key] = patterns -- also those that the plan lacks
+end
 for _, problem in ipairs(known.problems) do
   run:fail("jobs.lua", problem)
 end
 for _, message in ipairs(planned.unmatched) do
-  if planned.tasks[1] then
+  if planned.tasks[1] and not last then
     print("note: " .. message)
   else
     run:fail(last and "--failed" or "pattern", message)
   end
 end
 if not planned.tasks[1] then -- the logs and the record of the last run stay
-  if last and not next(last.tasks) then
+  if last and not next(last.tasks) and not known.problems[1] then
     print("nothing to repeat: no file or check failed in the last run")
   end
   os.exit(run:finish())
@@ -68,9 +71,14 @@ end
 
 local words = last and last.words or table.move(arg, 1, #arg, 1, {})
 words[#words + 1] = not last and options.seed and "--seed=" .. options.seed or nil
-local record = { words = words, env = last_run.variables(), tasks = run.unpassed }
+local record = { words = words, has_patterns = options.patterns[1] ~= nil, env = last_run.variables(),
+  tasks = run.unpassed }
+-- A few files that are tried after a long run must not erase its failures.
+local earlier = record.has_patterns and last_run.read(record_path) or nil
+run.kept_run = earlier and not earlier.has_patterns and next(earlier.tasks)
+  and table.concat({ "tools/test", table.unpack(earlier.words) }, " ") or nil
 local function save_record()
-  local message = last_run.save(record_path, record)
+  local message = not run.kept_run and last_run.save(record_path, record)
   if message then
     print("note: --failed cannot repeat this run: " .. message)
   end

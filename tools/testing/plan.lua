@@ -2,6 +2,7 @@
 ---
 --- Three jobs have a meaning here: core is the default, system runs the #extra cases that core leaves out, and luajit
 --- repeats the files that a pattern selects.
+local sorted_keys = require("zklua.base.sorted_keys")
 local uv = require("luv")
 
 local plan = {}
@@ -122,6 +123,18 @@ local function spec_task(job, spec, seeds)
   return task, needs
 end
 
+--- Returns a text that is equal for two tasks if they differ at most in the tags of their cases.
+---@param job testing.Job
+---@param task testing.Task
+---@return string
+local function identity(job, task)
+  local words = task.spec and { task.name, job.profile or "", job.build or "" } or { task.name, task.argv[3] }
+  for _, name in ipairs(sorted_keys(task.env)) do
+    words[#words + 1] = name .. "=" .. task.env[name]
+  end
+  return table.concat(words, "\0")
+end
+
 --- Within a stage, the core job runs first. After that the longest tasks start first, as far as can be told, so that
 --- few run alone.
 ---@param a testing.Task
@@ -180,11 +193,14 @@ function plan.make(catalog, options, logs, only)
       end
     end
   end
-  local first_stage = {} -- by the name of a task
+  local first_stage = {} -- by identity, of the tasks that leave out no case
   for i, candidate in ipairs(candidates) do
     local job, task = table.unpack(candidate)
     names[i], task.stage = task.name, job.stage or plan.STAGES
-    first_stage[task.name] = math.min(task.stage, first_stage[task.name] or task.stage)
+    if not (task.spec and job.without or task.only_extra) then
+      local id = identity(job, task)
+      first_stage[id] = math.min(task.stage, first_stage[id] or task.stage)
+    end
   end
   local wanted, unmatched = {}, {}
   for _, pattern in ipairs(options.patterns) do
@@ -224,8 +240,8 @@ function plan.make(catalog, options, logs, only)
   for _, candidate in ipairs(candidates) do
     local job, task, needs = table.unpack(candidate)
     local key = job.name .. ": " .. task.name
-    if (wanted[task.name] or not options.patterns[1]) and (job.repeats or task.stage == first_stage[task.name])
-      and (not only or only[key]) then
+    local ran_earlier = not job.repeats and task.stage > (first_stage[identity(job, task)] or task.stage)
+    if (wanted[task.name] or not options.patterns[1]) and not ran_earlier and (not only or only[key]) then
       planned[key], task.patterns = true, only and only[key]
       for _, pattern in ipairs(task.patterns or {}) do
         task.argv[3] = task.argv[3] .. " " .. quote(pattern)
@@ -243,8 +259,8 @@ function plan.make(catalog, options, logs, only)
     end
   end
   for key in pairs(only or {}) do
-    unmatched[#unmatched + 1] = not planned[key] and ("cannot repeat %s, which that job no longer has"):format(key)
-      or nil
+    unmatched[#unmatched + 1] = not planned[key]
+      and ("cannot repeat %s, which that job no longer has: run tools/test without --failed"):format(key) or nil
   end
   table.sort(tasks, starts_before)
   return { tasks = tasks, groups = groups, first_groups = first_groups, unmatched = unmatched }

@@ -26,6 +26,7 @@ local PROGRESS = 60 -- seconds between two lines of progress
 ---@field times { seconds: number, line: string }[]
 ---@field failed string[]                  a command that repeats each failed task
 ---@field unpassed table<string, string[]>  the tasks that have not passed yet, as in a testing.Record
+---@field kept_run string|nil             the command of an earlier run whose record this run does not replace
 local Results = {}
 Results.__index = Results
 
@@ -245,7 +246,9 @@ function Results:finish()
   if self.failed[1] then
     print("to repeat what failed:\n  " .. table.concat(self.failed, "\n  "))
   end
-  if next(self.unpassed) then
+  if self.kept_run then
+    print(("note: --failed still repeats the failures of `%s`"):format(self.kept_run))
+  elseif next(self.unpassed) then
     print("`tools/test --failed` repeats all that failed or did not run")
   end
   local passed, failed, skipped, distinct = 0, 0, 0, 0
