@@ -120,6 +120,7 @@ function core.isolate_loop(of_luv) end
 ---@field refused string|nil  the id and name of a process that the guard may not signal
 ---@field leftovers integer|nil  with `ended`: the number of processes that were stopped because the child failed
 ---@field first_leftover string|nil  the id and name of one of them; it may contain control characters
+---@field is_status_lost true|nil  the host has reaped a direct child, which is then reported as killed by SIGKILL
 ---@field ended "finished"|"killed"|nil  how the guard has exited
 
 --- The guard process of a child: see src/process/run_guard.h. In a forked program, its methods do nothing.

@@ -1,6 +1,6 @@
 --- A rolling upgrade of Apache ZooKeeper: the leader is 3.9 and its follower is still 3.8.0. The old release silently
 --- skips the rest of a logged multi at a create2 (ZOOKEEPER-4026), so zklua must never make the leader log one.
---- records_spec.lua checks that workload.lua has every recipe and every writing command.
+--- workload_spec.lua checks that workload.lua has every recipe and every writing command.
 local apache = require("support.apache")
 local capabilities = require("support.capabilities")
 local files = require("support.file")
