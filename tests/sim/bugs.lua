@@ -278,7 +278,7 @@ function Held:_lose_because(reason)
     name = "reported-twice", trial = "countdown",
     what = "a report that is retried after a lost reply gets a new name",
     { file = "lua/zklua/recipes/countdown.lua",
-      from = "client:transaction():create(path, self._id)",
+      from = "client:transaction():without_stats():create(path, self._id)",
       to = "client:transaction():create(path .. require('zklua.core').random_hex(2), self._id)" },
   },
   {
