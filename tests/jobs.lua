@@ -245,6 +245,7 @@ local FILES = {
   { "sim", "answers epochs", "core" },
   { "sim", "outage", "core search" },
   { "sim", "bugs closing matrix overlap", "simulation" },
+  { "sim", "bugs_text", "source" },
   { "sim", "determinism", "simulation", "luajit" },
   { "support", "*", "core" },
   { "support", "raw", "core apache" },

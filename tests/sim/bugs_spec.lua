@@ -31,14 +31,6 @@ local function search_matrix(bug)
 end
 
 describe("a seeded bug #once #slow", function()
-  it("has an old text that occurs once", function()
-    for _, bug in ipairs(bugs) do
-      assert.has_no.errors(function()
-        apply.patched(bug)
-      end)
-    end
-  end)
-
   for _, bug in ipairs(bugs) do
     if bug.matrix then
       it("is found: " .. bug.what, function()
