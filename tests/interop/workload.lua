@@ -1,5 +1,5 @@
 --- One use of every recipe, writing command and writing operation, for specs that look at what a server has logged.
---- workload_spec.lua fails when one is missing here. Some locks and permits stay held, so that their nodes are compared.
+--- workload_spec.lua fails when one is missing. Some locks and permits stay held, so that their nodes are compared.
 local assert = require("luassert")
 local frames = require("support.frames")
 local program = require("support.program")
