@@ -1204,7 +1204,7 @@ local Transaction = {}
 ---
 --- The stats of a transaction's new nodes cost at most one read, and none if it has a `set` or is `repeatable`. If the
 --- node is already gone, or cannot be read within 3 s, the commit still succeeds. `ctime` and `mtime` are then the
---- client's time, in whole seconds.
+--- client's time, in whole seconds. The read's time counts towards an enclosing time limit.
 ---
 --- ```lua
 --- local results = assert(c:transaction():create("/jobs"):create("/jobs/job-", "data", { sequential = true }):commit())
@@ -1585,8 +1585,8 @@ function Live:close() end
 --- `ZKLUA_API=0.5` or lower, reads take nothing, and `stale` does not follow the clock.
 ---
 --- * A read of a live value's `stat` directly after its `data`, or the reverse, takes nothing, so both are of one
----   revision. After a blocking call, that holds only if the first read did not complete such a pair itself, or a
----   polling loop would never see a change. So read both before you block.
+---   revision. A loop that alternates the two takes input once in each round, after its longest pause. So read both
+---   before you block.
 --- * A read takes nothing while its coroutine is in a `for` over the result of `pairs`, `children`, `list`, `skipped`
 ---   or `instances`. That includes `for i = 1, #list` with a local `list`, but no loop over a copy.
 --- * The program's tasks, handlers and luv callbacks run at its next wait, in order. When 10,000 tasks and handlers are

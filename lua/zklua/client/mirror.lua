@@ -16,7 +16,7 @@ local updater = require "zklua.client.updater"
 local wrong = require "zklua.base.wrong"
 
 local LEASE_REUSE = 0.1 -- seconds for which reads of `stale` do not ask the session again
-local PAUSE = 1e-4 -- seconds between two reads that show that the program has done other work
+local GAP_MIN = 1e-4 -- seconds; shorter gaps between two reads count as equal
 local PARTNERS = { data = "stat", stat = "data" }
 
 local Mirror = {}
@@ -40,7 +40,7 @@ function M.state(runtime, path, what)
     first_field = false, -- of the present series of reads that alternate
     read_at = 0, -- of the last read in that series
     has_refreshed = false, -- that read did
-    was_late = false, -- that read came after a pause
+    gap = 0, -- seconds between that read and the one before it
     wait_count = 0, -- of the runtime, at that read
     revision = 0,
     waiters = {},
@@ -226,21 +226,19 @@ local function describe(handle)
 end
 
 -- Refreshes for a read of `data` or `stat`, unless it completes a pair with the read before it. A polling loop must
--- still refresh, so in a series of reads that alternate:
--- * a read after a pause refreshes if the one before it did not, and a read right after it never does;
--- * without pauses, the reads of the series' first field refresh. A pause may be a preemption, so none changes that.
+-- still refresh. So in a series of reads that alternate, a read refreshes if the one before it did not, and the gap
+-- before it is longer than the previous gap. Between equal gaps, the reads of the series' first field do.
 local function refresh_between_pairs(state, key)
   local runtime = state.runtime
   if state.last_field ~= PARTNERS[key] or state.wait_count ~= runtime.wait_count then
-    state.refresh()
     state.first_field, state.has_refreshed = key, true
   else
-    local is_late = core.now() - state.read_at > PAUSE
-    state.has_refreshed = not state.has_refreshed and (is_late or not state.was_late and key == state.first_field)
-    if state.has_refreshed then
-      state.refresh()
-    end
-    state.was_late = is_late
+    local gap = math.max(core.now() - state.read_at, GAP_MIN)
+    state.has_refreshed = not state.has_refreshed and (gap > state.gap or gap == state.gap and key == state.first_field)
+    state.gap = gap
+  end
+  if state.has_refreshed then
+    state.refresh()
   end
   state.read_at, state.wait_count = core.now(), runtime.wait_count -- the daemons of a refresh count too
 end

@@ -153,6 +153,10 @@ local function pause()
   block(0.06)
 end
 
+local function long_pause()
+  block(0.5)
+end
+
 function cases.pair()
   poll_pairs(nothing, nothing, pause)
 end
@@ -162,11 +166,18 @@ function cases.pair_busy()
 end
 
 function cases.pair_blocked()
-  poll_pairs(nothing, pause, pause)
+  poll_pairs(nothing, pause, long_pause)
 end
 
 function cases.pair_after_stray()
   poll_pairs(function(live, second) assert(live[second]) end, nothing, pause)
+end
+
+function cases.pair_after_stray_and_block()
+  poll_pairs(function(live, second)
+    assert(live[second])
+    block(1.2)
+  end, function() block(0.002) end, long_pause)
 end
 
 function cases.pair_after_three()
@@ -194,7 +205,7 @@ function cases.pair_across_rounds()
 end
 
 function cases.pair_after_wait()
-  poll_pairs(function(live, second) assert(live[second] and zk.pause()) end, pause, pause)
+  poll_pairs(function(live, second) assert(live[second] and zk.pause()) end, pause, long_pause)
 end
 
 -- With ZKLUA_API=0.5 or lower.
