@@ -5,7 +5,7 @@ local net = require "zklua.scheduler.uv_net"
 
 local M = {}
 
-local CHECK_PAUSE_MAX_MS = 200
+local CHECK_PAUSE_MAX_MS = 2000
 
 -- Collects what a pipe says, up to `limit` bytes; what comes after is read and dropped, so that
 -- the child never blocks on us. Returns a function that gives the text.
