@@ -42,12 +42,13 @@ end
 ---@param task zklua.Task
 ---@param path string
 ---@param deadline number
+---@param fail_fast boolean|nil
 ---@param pending { xid: integer }|nil
 ---@return zklua.Stat|nil
-local function await_stat(session, task, path, deadline, pending)
+local function await_stat(session, task, path, deadline, fail_fast, pending)
   local code, stat
   repeat
-    pending = pending or created.begin_read(session, task, path, deadline, false)
+    pending = pending or created.begin_read(session, task, path, deadline, fail_fast)
     if not pending then
       return nil
     elseif task:interrupted(true) then
@@ -66,11 +67,12 @@ end
 ---@param path string  as the server has returned it
 ---@param zxid number  of the reply to the create; 0 if it had none
 ---@param deadline number
+---@param fail_fast boolean|nil
 ---@param pending { xid: integer }|nil  from `begin_read`, if the read has been sent already
 ---@return number zxid, number|nil time
-function created.read(session, task, path, zxid, deadline, pending)
+function created.read(session, task, path, zxid, deadline, fail_fast, pending)
   local scope = tasks.scope(task, { limit = session.runtime:now() + READ_TIME, limit_message = "TIMEOUT" })
-  local stat = tasks.enter(scope, await_stat, session, task, path, deadline, pending)
+  local stat = tasks.enter(scope, await_stat, session, task, path, deadline, fail_fast, pending)
   if stat and (zxid == 0 or stat.czxid <= zxid) then
     return stat.czxid, stat.ctime
   end

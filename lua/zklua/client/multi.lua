@@ -88,7 +88,8 @@ function multi.send(session, task, operations, deadline, fail_fast, resolves_los
   end
   local is_applied, zxid, time = not code and not failed_at, nil, nil
   if is_applied and index and results[index].zxid then
-    zxid, time = created.read(session, task, results[index].path, results[index].zxid, deadline, pending)
+    local result = results[index]
+    zxid, time = created.read(session, task, result.path, result.zxid, deadline, fail_fast, pending)
   elseif pending then
     session:abandon(pending.xid)
   end

@@ -315,7 +315,7 @@ local function create(self, path, data, options, siblings)
     end
     if type(stat) == "number" then
       stat = created.stat({ "create", full, core_data(data), acl, mode }, session.id,
-        created.read(session, task, real, stat, deadline))
+        created.read(session, task, real, stat, deadline, fail_fast))
     end
     real = watches.relative(real, self.prefix)
     if siblings then

@@ -181,6 +181,15 @@ describe("a transaction", function()
         assert.same({ c:exists(results[1].path), 1 }, { results[1].stat, c:metrics().reconnects })
       end))
 
+      it("does not wait for a connection with fail_fast", zk.test(function()
+        local server = zk.server()
+        local c = assert(server:client())
+        c.connection.is_local = false
+        server:drop_reply(c, 2)
+        assert(commit(c, { fail_fast = true }))
+        assert.equal(0, c:metrics().reconnects)
+      end))
+
       it("succeeds if its task is cancelled, or its client closed, during the read", function()
         for _, stop in ipairs({ function(task) task:cancel() end, function(_, c) c:close(0) end }) do
           local c, proxy = us:proxied()
