@@ -6,6 +6,7 @@ local capabilities = require("support.capabilities")
 local files = require("support.file")
 local java = require("support.java")
 local program = require("support.program")
+local sorted_keys = require("zklua.base.sorted_keys")
 local stored = require("package.releases.stored")
 local workload = require("interop.workload")
 local zk = require("zklua")
@@ -21,15 +22,6 @@ end
 local SESSION_TIMEOUT = 3600
 local KEEP_CONTAINERS = { ["znode.container.checkIntervalMs"] = SESSION_TIMEOUT * 1000 }
 local SUPERUSER, SUPER_DIGEST = "digest:super:test", "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
-
-local function sorted_keys(map)
-  local keys = {}
-  for key in pairs(map) do
-    keys[#keys + 1] = key
-  end
-  table.sort(keys)
-  return keys
-end
 
 local function last_zxid(server)
   return assert(tonumber(assert(server:four_letter("srvr")):match("Zxid: (0x%x+)")))
