@@ -25,7 +25,10 @@ for _, build in ipairs(java.BUILDS) do
 
     it("applies a create2 in a multi, and returns its stat with create2InMulti.enabled", function()
       local c = assert(zk.connect(follower.connect_string))
-      local results = assert(c:transaction():create("/a", "1"):create("/a/b", "2"):commit())
+      local session, creates = c:present_session(), { { "create", "/a", "1" }, { "create", "/a/b", "2" } }
+      local xid = session.core:multi(creates, zk.now() + 60, false, false, true) -- `commit` would send plain creates
+      local code, results = session:await(zk.runtime:waiter("multi"), xid)
+      assert.is_nil(code)
       assert.are.equal("2", (c:get("/a/b")))
       assert.are.same(knows_create2 and c:exists("/a/b") or nil, results[2].stat)
       c:close()
