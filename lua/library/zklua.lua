@@ -1204,7 +1204,7 @@ local Transaction = {}
 ---
 --- The stats of a transaction's new nodes cost at most one read, and none if it has a `set` or is `repeatable`. If the
 --- node is already gone, or cannot be read within 3 s, the commit still succeeds. `ctime` and `mtime` are then the
---- client's time, in whole seconds. The read's time counts towards an enclosing time limit.
+--- client's time, in whole seconds. The read takes at most half of what is left of an enclosing limit or lease.
 ---
 --- ```lua
 --- local results = assert(c:transaction():create("/jobs"):create("/jobs/job-", "data", { sequential = true }):commit())

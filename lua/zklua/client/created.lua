@@ -9,6 +9,7 @@ local created = {}
 
 local EPHEMERAL = { [1] = true, [3] = true } -- modes of create
 local READ_TIME = 3 -- seconds for which a write that has succeeded waits for that read; enough for an early failover
+local LEASE_LEFT_MIN = 0.5 -- seconds; a healthy lease with less is about to be renewed
 
 --- Returns the stat that a node had directly after its creation.
 ---@param operation table  { "create", path, data, acl, mode }
@@ -60,6 +61,19 @@ local function await_stat(session, task, path, deadline, fail_fast, pending)
   return not code and stat or nil
 end
 
+-- Returns when to give the read up. It leaves half of what remains of the task's time limits and leases.
+---@param session zklua.Session
+---@param task zklua.Task
+---@return number
+local function read_limit(session, task)
+  local now, ends = session.runtime:now(), task:limit_of_scopes() or math.huge
+  for _, lease in ipairs(task:leases()) do
+    local margin = lease:margins()
+    ends = margin and math.min(ends, math.max(lease.session:valid_until() - margin, now + LEASE_LEFT_MIN)) or ends
+  end
+  return now + math.min(READ_TIME, (ends - now) / 2)
+end
+
 --- Returns the zxid and the time of a node's creation. It never fails: if the node is gone or cannot be read, it
 --- returns only the zxid of the reply.
 ---@param session zklua.Session
@@ -71,7 +85,7 @@ end
 ---@param pending { xid: integer }|nil  from `begin_read`, if the read has been sent already
 ---@return number zxid, number|nil time
 function created.read(session, task, path, zxid, deadline, fail_fast, pending)
-  local scope = tasks.scope(task, { limit = session.runtime:now() + READ_TIME, limit_message = "TIMEOUT" })
+  local scope = tasks.scope(task, { limit = read_limit(session, task), limit_message = "TIMEOUT" })
   local stat = tasks.enter(scope, await_stat, session, task, path, deadline, fail_fast, pending)
   if stat and (zxid == 0 or stat.czxid <= zxid) then
     return stat.czxid, stat.ctime

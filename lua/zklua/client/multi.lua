@@ -15,25 +15,28 @@ local PLAIN_SEQUENTIAL = { [2] = true, [3] = true }
 ---@field [integer] table
 ---@field omits_stats boolean|nil  the caller does not use the stats of new nodes
 
--- Returns the index of the create whose node is to be read for the transaction's time; if possible one whose path is
--- known. Returns nil if a result will have the time, or if no new node remains.
+-- Returns the index of the create whose node is to be read for the transaction's time: if possible one with the
+-- client's default ACL, since another may forbid the read, and then one whose path is known. Returns nil if a result
+-- will have the time, or if no new node remains.
 ---@param operations zklua.Operations
+---@param default_acl string|nil
 ---@return integer|nil
-local function node_to_read(operations)
-  local deleted, known, sequential = {}, nil, nil
+local function node_to_read(operations, default_acl)
+  local deleted, best, best_rank = {}, nil, math.huge
   for i = #operations, 1, -1 do
     local kind, path, mode = operations[i][1], operations[i][2], operations[i][5] or 0
     if kind == "delete" then
       deleted[path] = true
-    elseif kind == "create" and PLAIN[mode] then
-      known = known or not deleted[path] and i or nil
-    elseif kind == "create" and PLAIN_SEQUENTIAL[mode] then
-      sequential = sequential or i
+    elseif kind == "create" and (PLAIN[mode] or PLAIN_SEQUENTIAL[mode]) then
+      local rank = (operations[i][4] == default_acl and 0 or 2) + (PLAIN[mode] and 0 or 1)
+      if rank < best_rank and not (PLAIN[mode] and deleted[path]) then
+        best, best_rank = i, rank
+      end
     elseif kind ~= "check" then
       return nil
     end
   end
-  return known or sequential
+  return best
 end
 
 -- Returns the zxid and the time of the transaction, if one of its results has a stat.
@@ -78,7 +81,7 @@ function multi.send(session, task, operations, deadline, fail_fast, resolves_los
   elseif resolves_loss then
     session.core:repeatable(xid)
   end
-  local index, pending = wants_stats and not create2 and node_to_read(operations), nil
+  local index, pending = wants_stats and not create2 and node_to_read(operations, session.connection.acl), nil
   if index and PLAIN[operations[index][5] or 0] then -- pipelined, so it costs no round trip
     pending = created.begin_read(session, task, operations[index][2], deadline, fail_fast)
   end

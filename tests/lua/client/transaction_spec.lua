@@ -75,6 +75,38 @@ describe("a transaction", function()
     end)
   end
 
+  it("reads a node with the default ACL, if another may be unreadable", function()
+    local results = assert(us:client():transaction():create("/open-", { sequential = true })
+      :create("/secret", { acl = { { scheme = "world", id = "anyone", perms = "w" } } }):commit())
+    local stat = us.observer:exists(results[1].path)
+    assert.same({ stat, stat.ctime }, { results[1].stat, results[2].stat.ctime })
+  end)
+
+  it("leaves a part of an enclosing time limit or lease if its read is late", zk.test(function()
+    local server = zk.server()
+    local function connect(options)
+      local c = assert(server:client(options))
+      c.connection.is_local = false -- as over TCP, but in virtual time
+      return c
+    end
+    local function commit_then_stall(c, transaction)
+      local read = created.read
+      created.read = function(...)
+        created.read = read
+        server:delay(c, 60)
+        return read(...)
+      end
+      return transaction:create("/n-", { sequential = true }):commit()
+    end
+    local c = connect()
+    assert(zk.timeout(1, function()
+      assert(commit_then_stall(c, c:transaction()))
+      assert(zk.sleep(0.1))
+    end))
+    c = connect({ session_timeout = 6, grace = 4 })
+    assert(c:lock("/lock"):with(function(held) assert(commit_then_stall(c, held:transaction())) end))
+  end))
+
   it("returns the stat of each node as it was created", function()
     local results = assert(us:client():transaction():create("/a", "old"):create("/a/b"):set("/a", "newer"):commit())
     local stat = results[1].stat
