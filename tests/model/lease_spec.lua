@@ -1,51 +1,12 @@
 -- Checks lease.pml with Spin. Times are in the model's steps of 0.5 s: by default, a server grants 8 to 80.
 local files = require("support.file")
-local program = require("support.program")
-local uv = require("luv")
+local spin = require("model.spin")
 
 local DEFAULTS = { ROLE = "FOLLOWER", T_MIN = 8, T_MAX = "T_MIN", CREATED = "T", CLOSE_DELAY = "MIN_MARGIN",
   PING = 0, OUTAGE = 0, RULES_0_5 = 0, FROM_CONFIRMATION = 0, NO_QUORUM = 0 }
+local holds, finds = spin.checks("lease.pml", DEFAULTS)
 
 describe("the Spin model of the lease", function()
-  local directory -- Spin writes beside the model and into the working directory
-
-  local function run(argv)
-    local result = program.run(argv, { cwd = directory })
-    assert(result.code == 0 and result.signal == 0, argv[1] .. " failed:\n" .. result.stdout .. result.stderr)
-    return result.stdout
-  end
-
-  -- Returns the verifier's report, after the commands that repeat it and print a counterexample.
-  local function search(settings)
-    local spin = "spin"
-    for name, default in pairs(DEFAULTS) do
-      spin = ("%s -D%s=%s"):format(spin, name, settings[name] or default)
-    end
-    local command = spin .. " -a lease.pml && gcc -w -DSAFETY -DNOREDUCE -DMEMLIM=1024 -o pan pan.c"
-      .. " && ./pan -n -m100000 -w22"
-    return ("%s\n%s -t -p -g lease.pml\n%s"):format(command, spin, run({ "sh", "-c", command }))
-  end
-
-  local function holds(settings)
-    local report = search(settings)
-    assert(report:find("errors: 0\n"), report)
-    -- The verifier also reports no errors when it runs out of memory or depth.
-    assert(report:find("Full statespace search") and not report:find("Search not completed")
-      and not report:find("depth too small"), "the search was not exhaustive:\n" .. report)
-  end
-
-  local function finds(violation, settings)
-    local report = search(settings)
-    assert(report:find("assertion violated[^\n]*" .. violation), report)
-  end
-
-  before_each(function()
-    directory = assert(uv.fs_mkdtemp(uv.os_tmpdir() .. "/zklua-model-XXXXXX"))
-    files.write(directory .. "/lease.pml", files.read("tests/model/lease.pml"))
-  end)
-
-  after_each(function() program.run({ "rm", "-rf", directory }) end)
-
   it("has fewer than 100 lines", function()
     assert.is_true(select(2, files.read("tests/model/lease.pml"):gsub("\n", "")) < 100)
   end)
