@@ -38,7 +38,7 @@ local JOBS = {
     replaces = "core", needs = "chroot", checks = { bookworm = "tools/test_clean bookworm" } },
   { name = "system", about = "TLS, SASL, terminals, and other cases that need a privilege or a further package",
     needs = "utilities" },
-  { name = "simulation", about = "simulations (more seeds, every fault at every wait, seeded bugs), the Spin model",
+  { name = "simulation", about = "simulations (more seeds, every fault at every wait, seeded bugs), the Spin models",
     env = { ZKLUA_SPECS_FIRST_SEED = tostring(CORE_SEEDS + 1) } },
   { name = "apache", about = "Apache ZooKeeper, Curator and kazoo as peers, and the client against Apache ZooKeeper",
     needs = "apache utilities" },
