@@ -316,6 +316,7 @@ core.stat = {} ---@type table
 ---@field session { id: string, password: string }|nil  password: 32 hexadecimal digits
 ---@field seed integer|nil          for tests; random otherwise
 ---@field failover_delay number|false|nil  seconds; false: off
+---@field trusts_sync boolean|nil   pings and sync renew the work lease in an ensemble too
 ---@field reply_max integer|nil     bytes
 ---@field request_max integer|nil   bytes
 ---@field pending_max integer|nil
@@ -455,8 +456,8 @@ function client:progress() end
 ---@return boolean
 function client:overran() end
 --- Tells that thread, if there is one, whether session/renewal.lua renews the lease.
----@param is_renewing boolean
-function client:set_renewing(is_renewing) end
+---@param margin number|false  as for `lease`, or false if it does not
+function client:set_renewing(margin) end
 --- Returns why that thread last had no connection, if it has had none since.
 ---@return string|nil
 function client:keepalive_trouble() end
@@ -573,6 +574,28 @@ function client:info() end
 --- Returns whether the local clock guarantees that the session has not expired: now < valid_until. Cheap.
 ---@return boolean
 function client:valid() end
+
+--- How to keep the work lease: see `struct zkl_lease_plan` in src/client/lease.h. All fields are in seconds.
+---@class zklua.core.LeasePlan
+---@field ends number
+---@field renewed number
+---@field due number
+---@field send_at number|nil
+---@field timeout number
+---@field lag number
+---@field interval number
+---@field margin_max number
+
+--- Returns the end of the work lease, and whether work should wait for a renewal. Cheap.
+---@param margin number  seconds before that end at which the work stops
+---@return number ends, boolean is_stale
+function client:lease(margin) end
+---@param margin number  as for `lease`
+---@return zklua.core.LeasePlan
+function client:lease_plan(margin) end
+--- Sends a request that renews the work lease.
+---@return integer|nil xid, string|nil code
+function client:renew() end
 --- Returns the number of requests in flight. Cheap.
 ---@return integer
 function client:pending() end

@@ -235,6 +235,9 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---  UNIMPLEMENTED on ClickHouse Keeper (experimental). State handlers see "disconnected" and "connected" afterwards.
 ---  The stall warning appears only if the call outlasts `max_block`, or the thread could not keep the session
 ---@field grace zklua.Grace|nil  the default for functions that run under a hold. Default: `ZKLUA_GRACE`, else 0
+---@field lease_renewal "write"|"sync"|nil  how the lease is renewed in an ensemble while work runs under a hold. "sync"
+---  adds nothing to the transaction log, but the work can then overlap with its successor's if an Apache ZooKeeper
+---  member is partitioned. Default: `ZKLUA_LEASE_RENEWAL`, else "write"
 ---@field auth { [1]: string, [2]: string }[]|nil  credentials as scheme and ID pairs:
 ---  `{ { "digest", "user:password" } }`
 ---@field acl zklua.AclArgument|nil  default ACL of the nodes that this client creates; default "open"

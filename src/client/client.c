@@ -205,7 +205,8 @@ void zkl_client_sent(struct zkl_client *client, uint32_t link, size_t size, int6
         client->close_left -= size;
         if (client->close_left == 0) client->frames_out++;
     } else {
-        zkl_pendings_sent(&client->pendings, size, client->now_ms, &client->frames_out);
+        zkl_pendings_sent(&client->pendings, size, client->now_ms, zkl_lease_ripen(client),
+                          &client->frames_out);
     }
 }
 

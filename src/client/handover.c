@@ -19,7 +19,7 @@ void zkl_client_handover_info(const struct zkl_client *client, struct zkl_handov
     enum zkl_phase phase = main->anonymous ? ZKL_PHASE_OPENING : main->phase;
     *info = (struct zkl_handover_info) {
         .state = session->state,
-        .lease = { session->valid_until_ms, session->heard_ms },
+        .lease = { session->valid_until_ms, session->heard_ms, client->lease.proven },
         .timeout_ms = session->timeout_ms,
         .ping_interval_ms = zkl_session_ping_interval(session),
         .endpoint = main->endpoint,
@@ -82,6 +82,7 @@ struct zkl_client *zkl_client_clone(const struct zkl_client *client, int64_t now
     /* A hung server must not get the session's id: it would take the session away when it wakes. */
     clone->session.probes_first = clone->session.attempts[clone->session.main].anonymous = count > 1;
     clone->session.last_zxid = session->last_zxid;
+    clone->lease.trusts_sync = client->lease.trusts_sync;
     (void)zkl_client_set_failover(clone, failover_delay(client), true);
     if (copy_credentials(clone, client)) return clone;
     zkl_client_free(clone);
@@ -111,6 +112,7 @@ void zkl_client_set_lease(struct zkl_client *client, struct zkl_lease lease)
     struct zkl_session *session = &client->session;
     if (zkl_state_is_final(session->state)) return;
     session->valid_until_ms = lease.valid_until_ms;
+    client->lease.proven = lease.work;
     if (lease.heard_ms > session->heard_ms) session->heard_ms = lease.heard_ms;
 }
 

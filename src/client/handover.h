@@ -3,6 +3,7 @@
 #ifndef ZKLUA_CLIENT_HANDOVER_H
 #define ZKLUA_CLIENT_HANDOVER_H
 
+#include "client/lease.h"
 #include "zklua/client.h"
 
 /* What one client of a session passes to the other. The last zxid is not part of it: watches are
@@ -10,6 +11,7 @@
 struct zkl_lease {
     int64_t valid_until_ms;
     int64_t heard_ms;
+    struct zkl_proven work;
 };
 
 struct zkl_handover_info {

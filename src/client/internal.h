@@ -7,6 +7,7 @@
  *               and what happens when a link or the session ends
  *   adapt.c     adapts requests to servers that lack operations
  *   failover.c  leaves a silent server early
+ *   lease.c     the time until which work under a hold may run
  *   handover.c  lends the session to a second client
  *   events.c    the order in which things become events, and what time brings
  *   client.c    the other public calls: they note what happened */
@@ -17,6 +18,7 @@
 #include "client/auth.h"
 #include "client/adapt.h"
 #include "client/failover.h"
+#include "client/lease.h"
 #include "client/pending.h"
 #include "client/session.h"
 #include "client/watches.h"
@@ -54,6 +56,7 @@ struct zkl_client {
     int64_t now_ms;
 
     struct zkl_session session;
+    struct zkl_work_lease lease;
     struct zkl_failover failover;
     struct zkl_pendings pendings;
     struct zkl_watches watches;

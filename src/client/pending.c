@@ -309,7 +309,7 @@ static void move_to_sent(struct zkl_pendings *pendings, struct zkl_pending *pend
 }
 
 void zkl_pendings_sent(struct zkl_pendings *pendings, size_t size, int64_t now_ms,
-                       uint64_t *frames)
+                       int64_t touched_ms, uint64_t *frames)
 {
     ZKL_ASSERT(size <= pendings->run.size);
     pendings->run.base += size;
@@ -321,6 +321,7 @@ void zkl_pendings_sent(struct zkl_pendings *pendings, size_t size, int64_t now_m
         if (first->place != ZKL_PLACE_SHOWN) break;
         pendings->run_sent -= first->frame_size;
         if (first == pendings->run_last) pendings->run_last = NULL;
+        first->touched_ms = touched_ms;
         move_to_sent(pendings, first, now_ms);
         (*frames)++;
     }

@@ -51,6 +51,7 @@ struct zkl_pending {
     struct zkl_credential *credential;
     uint64_t user;
     int64_t sent_ms;
+    int64_t touched_ms;      /* zkl_lease_ripen at that time */
     struct zkl_chunk *chunk; /* of `frame`, NULL once sent, unless the frame is kept */
     uint8_t *frame;
     size_t frame_size;
@@ -125,7 +126,7 @@ void zkl_pendings_compact(struct zkl_pendings *pendings);
 struct zkl_slice zkl_pendings_output(struct zkl_pendings *pendings, uint32_t link);
 /* Counts `size` bytes of the output as sent; *frames grows by the whole frames. */
 void zkl_pendings_sent(struct zkl_pendings *pendings, size_t size, int64_t now_ms,
-                       uint64_t *frames);
+                       int64_t touched_ms, uint64_t *frames);
 /* The link is gone: what was sent is lost, what was only shown waits again (or, when it
  * was answered meanwhile, is lost too: it must not be sent any more). */
 void zkl_pendings_lose(struct zkl_pendings *pendings);

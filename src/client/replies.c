@@ -99,6 +99,7 @@ static bool take_connect_response(struct zkl_client *client, size_t index, struc
     switch (zkl_session_answered(&client->session, index, &response, client->now_ms, &detail)) {
     case ZKL_GRANTED:
         if (index != main) zkl_client_main_gone(client, main);
+        zkl_lease_take_grant(client);
         client->failover.progress_ms = client->now_ms;
         client->failover.abandoned = 0;
         client->failover.left_endpoint = ZKL_ENDPOINT_NONE;
@@ -167,6 +168,7 @@ static bool take_pong(struct zkl_client *client, size_t index, int32_t code)
         return false;
     }
     zkl_session_answered_at(&client->session, attempt->ping_ms);
+    zkl_lease_take_touch(client, attempt->ping_ms);
     attempt->ping_ms = ZKL_NEVER;
     zkl_client_advance(client);
     return false;
@@ -337,6 +339,7 @@ static bool take_result(struct zkl_client *client, size_t index, struct zkl_read
     }
     int64_t *last_zxid = &client->session.last_zxid;
     if (header->zxid > *last_zxid) *last_zxid = header->zxid;
+    zkl_lease_take_reply(client, pending, code == ZKL_CODE_OK ? &result : NULL);
     register_watch(client, pending, code);
     if (pending->answered) { /* a late one: its caller has had an answer */
         zkl_pendings_leave(&client->pendings, pending);
@@ -354,7 +357,6 @@ static bool take_result(struct zkl_client *client, size_t index, struct zkl_read
 static bool take_reply(struct zkl_client *client, size_t index, struct zkl_reader *reader,
                        const struct zkl_reply_header *header)
 {
-    struct zkl_session *session = &client->session;
     struct zkl_pending *pending = zkl_pendings_first(&client->pendings.sent);
     bool closed = pending == NULL && client->close_queued && client->close_left == 0 &&
                   header->xid == client->close_xid;
@@ -369,10 +371,6 @@ static bool take_reply(struct zkl_client *client, size_t index, struct zkl_reade
     if (header->code == ZKL_CODE_SESSIONMOVED && zkl_failover_resends_on_loss(client)) {
         zkl_client_fail_link(client, index, ZKL_REASON_REFUSED, "the session has moved", true);
         return false;
-    }
-    /* Any other may be answered by a server that has lost its leader, or before that knows of it. */
-    if (pending->op == ZKL_OP_SYNC && header->code == ZKL_CODE_OK) {
-        zkl_session_answered_at(session, pending->sent_ms);
     }
     zkl_failover_note_reply(&client->failover, pending);
     return take_result(client, index, reader, header, pending);

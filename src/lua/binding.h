@@ -153,6 +153,8 @@ void zkl_end_keepalive(struct zkl_binding *binding);
 void zkl_read_info(struct zkl_binding *binding, struct zkl_client_info *info); /* with its lease */
 extern const luaL_Reg zkl_keepalive_methods[];
 
+extern const luaL_Reg zkl_lease_methods[]; /* lease.c */
+
 /* rows.c. The rows that a reply belongs to, NULL for others; the reply as part of them, which gives the
  * event's values when it was the last, and else none; and the end of a client that still has some. */
 int zkl_method_nodes(lua_State *L);

@@ -6,6 +6,7 @@
 
 #include "client/adapt.h"
 #include "client/failover.h"
+#include "client/lease.h"
 
 /* --- memory ------------------------------------------------------------------- */
 
@@ -147,11 +148,13 @@ int zkl_new_client(lua_State *L)
     binding->request_size_max = options.request_size_max != 0 ? options.request_size_max
                                                               : ZKL_REQUEST_SIZE_MAX_DEFAULT;
     int32_t failover_delay_ms = failover_delay_option(L);
+    bool trusts_sync = lua_toboolean(L, option(L, "trusts_sync").index);
     struct zkl_arg endpoints = option(L, "endpoints");
     options.endpoints = zkl_arg_endpoints(L, endpoints, &options.endpoint_count);
     binding->core = zkl_client_new(&options, time_of(binding));
     if (binding->core == NULL) return raise_memory_error(L);
     (void)zkl_client_set_failover(binding->core, failover_delay_ms, true);
+    if (trusts_sync) zkl_client_trust_sync(binding->core);
     lua_pushvalue(L, self);
     return 1;
 }

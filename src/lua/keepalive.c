@@ -25,7 +25,8 @@ enum {
     RENEWALS_PER_TIMEOUT = 10,
     GAP_MAX_MS = 250,
     GAPS_PER_TIMEOUT = 40,
-    RETURNS_PER_TIMEOUT = 6, /* a program that runs for this share takes over, connected or not */
+    TAKEOVERS_PER_TIMEOUT = 8, /* this share is left for one before the work must stop */
+    RETURNS_PER_TIMEOUT = 6,   /* a program that runs for this share takes over, connected or not */
     LINK_COUNT = 2,
     TEXT_COUNT = 9
 };
@@ -51,6 +52,7 @@ struct zkl_keepalive {
     int64_t progress_ms;      /* the last check-in or report of progress */
     int64_t returned_ms;      /* the last check-in after a block */
     int64_t renewing_ms;      /* since when the program renews the lease, or ZKL_NEVER */
+    int64_t margin_ms;        /* its work stops so long before the end of the work lease */
     bool has_overrun;         /* a call has outlasted max_block since the program last asked */
     enum zkl_absence absence;
     struct zkl_client *model; /* for clones, and never driven; NULL: nothing to resume */
@@ -137,15 +139,20 @@ static int64_t blocked_ms(const struct zkl_keepalive *keepalive)
     return keepalive->seen_ms + zkl_keepalive_gap_ms(keepalive->program.timeout_ms);
 }
 
-/* A heartbeat may be late by one renewal interval. That leaves more of the lease than the longest grace. */
+/* A heartbeat may be late by one renewal interval, unless that endangers the work lease. */
 static int64_t takeover_ms(const struct zkl_keepalive *keepalive)
 {
     const struct zkl_handover_info *program = &keepalive->program;
-    int64_t renewed_ms = program->lease.valid_until_ms - program->timeout_ms;
-    int64_t due_ms = lesser(
-        renewed_ms + program->ping_interval_ms,
-        greater(renewed_ms + renewal_interval_ms(keepalive), keepalive->renewing_ms));
-    return greater(due_ms + renewal_interval_ms(keepalive), blocked_ms(keepalive));
+    const struct zkl_proven *work = &program->lease.work;
+    int64_t interval_ms = renewal_interval_ms(keepalive);
+    int64_t due_ms = program->lease.valid_until_ms - program->timeout_ms +
+                     program->ping_interval_ms;
+    if (keepalive->renewing_ms == ZKL_NEVER)
+        return greater(due_ms + interval_ms, blocked_ms(keepalive));
+    due_ms = lesser(due_ms, greater(work->renewed_ms + interval_ms, keepalive->renewing_ms));
+    int64_t last_ms = work->until_ms - keepalive->margin_ms -
+                      work->timeout_ms / TAKEOVERS_PER_TIMEOUT;
+    return greater(lesser(due_ms + interval_ms, last_ms), blocked_ms(keepalive));
 }
 
 static int64_t limit_ms(const struct zkl_keepalive *keepalive)
@@ -200,13 +207,13 @@ static int64_t report(struct zkl_keepalive *keepalive, struct zkl_client *clone,
     keepalive->has_link = !is_over && info.has_link && !info.in_handshake;
     if (keepalive->has_link && !had_link) keepalive->absence = ZKL_ABSENCE_TAKEN;
     if (mode == SERVING && end == ZKL_REASON_EXPIRED) {
-        lease->valid_until_ms = 0;
+        lease->valid_until_ms = lease->work.until_ms = 0;
         keepalive->has_lease = true;
     } else if (mode == SERVING && keepalive->has_link) {
         *lease = info.lease;
         keepalive->has_lease = true;
     }
-    atomic_store(keepalive->shared_lease, lease->valid_until_ms);
+    atomic_store(keepalive->shared_lease, lease->work.until_ms);
     keepalive->endpoint = info.endpoint;
     if (end == ZKL_REASON_EXPIRED || end == ZKL_REASON_AUTH) keepalive->is_refused = true;
     snprintf(keepalive->trouble, sizeof keepalive->trouble, "%s", trouble);
@@ -217,22 +224,21 @@ static int64_t report(struct zkl_keepalive *keepalive, struct zkl_client *clone,
 }
 
 /* Renews the lease as often as the program would. Returns when the next renewal is due. */
-static int64_t renew(struct zkl_keepalive *keepalive, struct zkl_client *clone, int64_t due_ms)
+static int64_t renew(struct zkl_keepalive *keepalive, struct zkl_client *clone)
 {
-    struct zkl_client_info info;
     int64_t now_ms = clock_ms();
     lock(keepalive);
     bool is_wanted = keepalive->renewing_ms != ZKL_NEVER && keepalive->mode == SERVING &&
                      keepalive->has_link;
+    int64_t margin_ms = keepalive->margin_ms;
     unlock(keepalive);
     if (!is_wanted) return ZKL_NEVER;
-    if (due_ms != ZKL_NEVER && now_ms < due_ms) return due_ms;
-    zkl_client_info(clone, &info);
-    const struct zkl_request sync = { .op = ZKL_OP_SYNC, .path = { (const uint8_t *)"/", 1 } };
-    const struct zkl_submit_options options = { .deadline_ms = ZKL_NEVER };
+    struct zkl_lease_plan plan;
+    zkl_client_plan_lease(clone, margin_ms, now_ms, &plan);
+    if (now_ms < plan.send_ms) return lesser(plan.send_ms, now_ms + plan.interval_ms);
     int32_t xid;
-    if (info.pending_count == 0) zkl_client_submit(clone, now_ms, &sync, &options, &xid);
-    return now_ms + info.session_timeout_ms / RENEWALS_PER_TIMEOUT + 1;
+    (void)zkl_client_renew(clone, now_ms, 0, &xid);
+    return now_ms + plan.interval_ms;
 }
 
 /* Drives a clone until it has ended or is no longer wanted. Returns true if it has ended. */
@@ -240,7 +246,6 @@ static bool serve(struct zkl_keepalive *keepalive, struct zkl_client *clone,
                   struct zkl_keepalive_link *links[LINK_COUNT], char trouble[ZKL_TROUBLE_SIZE])
 {
     enum zkl_reason end = ZKL_REASON_NONE;
-    int64_t renewal_ms = ZKL_NEVER;
     for (;;) {
         int64_t now_ms = clock_ms();
         for (size_t i = 0; i < LINK_COUNT; i++) {
@@ -260,8 +265,7 @@ static bool serve(struct zkl_keepalive *keepalive, struct zkl_client *clone,
         }
         int64_t until_ms = report(keepalive, clone, end, trouble);
         if (clock_ms() >= until_ms) return end != ZKL_REASON_NONE;
-        renewal_ms = renew(keepalive, clone, renewal_ms);
-        until_ms = lesser(until_ms, renewal_ms);
+        until_ms = lesser(until_ms, renew(keepalive, clone));
         struct pollfd wanted[1 + LINK_COUNT];
         for (size_t i = 0; i < LINK_COUNT; i++) {
             until_ms = lesser(until_ms, zkl_keepalive_link_flush(links[i], &wanted[1 + i], now_ms));
@@ -462,10 +466,13 @@ bool zkl_keepalive_take_overrun(struct zkl_keepalive *keepalive)
     return has_overrun;
 }
 
-void zkl_keepalive_set_renewing(struct zkl_keepalive *keepalive, bool is_renewing)
+void zkl_keepalive_set_renewing(struct zkl_keepalive *keepalive, int64_t margin_ms)
 {
     lock(keepalive);
-    keepalive->renewing_ms = is_renewing ? clock_ms() : ZKL_NEVER;
+    keepalive->renewing_ms = margin_ms >= 0 ? lesser(keepalive->renewing_ms, clock_ms())
+                                            : ZKL_NEVER;
+    keepalive->margin_ms = margin_ms;
+    wake(keepalive);
     unlock(keepalive);
 }
 

@@ -37,15 +37,16 @@ struct zkl_keepalive *zkl_keepalive_start(const struct zkl_access *access, int64
 bool zkl_keepalive_check_in(struct zkl_keepalive *keepalive, struct zkl_client *client);
 /* Gives the client the thread's lease. That is no check-in: the program still counts as blocked. */
 void zkl_keepalive_take_lease(struct zkl_keepalive *keepalive, struct zkl_client *client);
-/* The end of the thread's lease, in memory that a process forked from now on shares. */
+/* The end of the thread's work lease, in memory that a process forked from now on shares. */
 const atomic_llong *zkl_keepalive_shared_lease(const struct zkl_keepalive *keepalive);
 /* Says that the program is between two blocking calls, so that max_block begins again. That is no
  * check-in either. */
 enum zkl_absence zkl_keepalive_progress(struct zkl_keepalive *keepalive);
 /* Reports progress too, and returns whether a single call has outlasted max_block since the last time. */
 bool zkl_keepalive_take_overrun(struct zkl_keepalive *keepalive);
-/* Whether the heartbeats are the frequent renewals of session/renewal.lua, and not only pings. */
-void zkl_keepalive_set_renewing(struct zkl_keepalive *keepalive, bool is_renewing);
+/* The heartbeats are the renewals of session/renewal.lua, for work that stops `margin_ms` before the end
+ * of its lease. With -1 they are only pings. */
+void zkl_keepalive_set_renewing(struct zkl_keepalive *keepalive, int64_t margin_ms);
 /* Copies why the thread last had no connection, or "". */
 void zkl_keepalive_trouble(struct zkl_keepalive *keepalive, char trouble[ZKL_TROUBLE_SIZE]);
 /* Ends the thread. If it has taken the session and the program has not been connected since, it closes the

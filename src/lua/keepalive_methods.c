@@ -79,8 +79,8 @@ static int method_overran(lua_State *L)
 static int method_set_renewing(lua_State *L)
 {
     struct zkl_binding *binding = zkl_check_client(L);
-    if (binding->keepalive != NULL)
-        zkl_keepalive_set_renewing(binding->keepalive, lua_toboolean(L, 2));
+    int64_t margin_ms = lua_toboolean(L, 2) ? zkl_arg_time_ms(L, ZKL_ARG(2, "margin")) : -1;
+    if (binding->keepalive != NULL) zkl_keepalive_set_renewing(binding->keepalive, margin_ms);
     return 0;
 }
 

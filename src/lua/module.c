@@ -377,6 +377,7 @@ static void fill_client(lua_State *L, int metatable)
     set_functions(L, metatable, zkl_client_methods);
     set_functions(L, metatable, zkl_request_methods);
     set_functions(L, metatable, zkl_keepalive_methods);
+    set_functions(L, metatable, zkl_lease_methods);
     set_guarded(L, metatable, "event", zkl_method_event, zkl_body_event);
     set_guarded(L, metatable, "deliver", zkl_method_deliver, zkl_body_deliver);
     set_guarded(L, metatable, "output", zkl_method_output, zkl_body_output);

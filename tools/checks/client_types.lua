@@ -289,6 +289,9 @@ function Session:valid() end
 ---@return number
 function Session:valid_until() end
 
+---@return number
+function Session:work_until() end
+
 ---@param fn fun(code: zklua.Code)
 ---@return fun() remove
 function Session:on_end(fn) end

@@ -27,6 +27,9 @@ M.READ = {
     { "ZKLUA_GRACE", "seconds, a duration such as `500ms`, or `off`: how long before the end of the session's lease a "
       .. "function under a lock gets LOST. With `off`, it gets LOST only when the session ends or the lock's node is "
       .. "deleted. Commands keep their timing", default = "`0`" },
+    { "ZKLUA_LEASE_RENEWAL", "`write` or `sync`: how a session renews its lease in an ensemble while work runs under a "
+      .. "hold. `sync` adds nothing to the transaction log, but a partitioned Apache ZooKeeper member answers it too",
+      default = "`write`" },
     { "ZKLUA_API", "`0.1`, `0.3`, `0.4`, `0.5`, `0.6` or `0.7`: the release whose behaviour Lua programs and commands "
       .. "get where releases conflict. `0.6` and `0.7` both mean the default", default = "the current API" },
   } },

@@ -14,6 +14,7 @@ local check = require "zklua.base.check"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local logins = require "zklua.session.login"
+local renewals = require "zklua.session.renewal"
 local servers_of = require "zklua.session.servers"
 local tls = require "zklua.session.tls"
 local connections = require "zklua.session.connection"
@@ -38,7 +39,7 @@ local CONNECT = {
   on_error = "function",
   log = "function", id = "string", session = "table", fail_fast = "boolean",
   reply_max = "number", request_max = "number|string", repeatable = "boolean", wait = "boolean",
-  follow_config = "boolean", failover_delay = "any", max_block = "any", grace = "grace",
+  follow_config = "boolean", failover_delay = "any", max_block = "any", grace = "grace", lease_renewal = "string",
 }
 
 --- Recipes are methods too; each file is loaded when it is first asked for.
@@ -198,6 +199,7 @@ function Client.options(runtime, servers, options)
   options.follow_config = options.follow_config and connect_string.kind(place.endpoints[1]) == "tcp"
   options.max_block = keepalive.option(runtime, options.max_block, place.endpoints[1])
   options.grace = graces.default(options)
+  options.lease_renewal = renewals.option(options.lease_renewal)
   return options, unnamed
 end
 

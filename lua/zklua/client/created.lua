@@ -69,7 +69,7 @@ local function read_limit(session, task)
   local now, ends = session.runtime:now(), task:limit_of_scopes() or math.huge
   for _, lease in ipairs(task:leases()) do
     local margin = lease:margins()
-    ends = margin and math.min(ends, math.max(lease.session:valid_until() - margin, now + LEASE_LEFT_MIN)) or ends
+    ends = margin and math.min(ends, math.max(lease.session:work_until() - margin, now + LEASE_LEFT_MIN)) or ends
   end
   return now + math.min(READ_TIME, (ends - now) / 2)
 end

@@ -176,6 +176,33 @@ function Held.new(client, node, of, options)
   return held
 end
 
+-- Whether work under it is bound to the session's work lease, which then counts as the hold's.
+---@return boolean
+local function has_work(held)
+  local leases = held._leases
+  for i = 1, leases and #leases or 0 do
+    if leases[i]._grace then
+      return true
+    end
+  end
+  return false
+end
+
+---@return number
+function Held:_lease_end()
+  local session = self._node.session
+  return has_work(self) and session:work_until() or session:valid_until()
+end
+
+---@return boolean
+function Held:_has_lease()
+  local session = self._node.session
+  if has_work(self) then
+    return session.runtime:now() < session:work_until()
+  end
+  return session:valid()
+end
+
 function Held:valid(options)
   local session = self._node.session
   if options ~= nil then
@@ -183,16 +210,15 @@ function Held:valid(options)
   end
   if self._over or self.lost.reason then
     return false
-  elseif not session:valid() then
-    self._shown_lapse = session:valid_until() -- see running.lua
+  elseif not self:_has_lease() then
+    self._shown_lapse = self:_lease_end() -- see running.lua
     return false
   end
   return not (options and options.strict and not session.connected)
 end
 
 function Held:valid_until()
-  local session = self._node.session
-  return self._over and 0 or session:valid_until(), session.timeout
+  return self._over and 0 or self:_lease_end(), self._node.session.timeout
 end
 
 -- Whether the program has chosen `grace = false`, for its innermost work under the hold or for the client.
@@ -214,7 +240,7 @@ function Held:sleep(seconds)
       break
     elseif lost == nil then
       return nil, message, code
-    elseif not self._over and (session:valid() or self:_ignores_lease()) then
+    elseif not self._over and (self:_has_lease() or self:_ignores_lease()) then
       return true
     end
     seconds = session.timeout * RECHECK -- until the lease is renewed or the hold is lost

@@ -3,8 +3,12 @@
 --- When that time has come and the server is silent, the lease *lapses*. The work gets LOST, but the node stays until
 --- it is released, so no successor starts early if the session survives. When that time has come and the server has had
 --- no chance to answer, the lease is *in doubt*, and task.lua holds the work back until it is renewed or lapses.
+---
+--- In an ensemble, a renewal vouches only for an earlier request (src/client/lease.h). So after a wait in line or a
+--- blocking call the lease can be *stale*: much shorter than it could be. Work then waits for a fresh one.
 local graces = require "zklua.client.grace"
 local handlers = require "zklua.base.handlers"
+local ignored = require "zklua.base.ignored"
 local reasons = require "zklua.base.reasons"
 local renewals = require "zklua.session.renewal"
 
@@ -25,6 +29,8 @@ Lease.__index = Lease
 
 local M = {}
 
+local START_WAIT = 2 / 3 -- of the session timeout: the longest outage that new work waits for
+
 ---@param self zklua.Lease
 local function changed(self)
   if self._changes then
@@ -34,26 +40,78 @@ local function changed(self)
   end
 end
 
+--- Before work starts under `held`, waits until the lease is not stale. Waits for a shorter time if the lease is long
+--- enough to start with, and not at all if the hold is lost or the task's waits must end.
+---@param held zklua.Held
+---@param margin number  seconds before the end of the lease at which the work must stop
+---@return boolean is_uninterrupted
+function M.await_fresh(held, margin)
+  local session = held._node.session
+  if held._over or not session.alive or session:forked() or not select(2, session.core:lease(margin)) then
+    return true
+  end
+  local runtime = session.runtime
+  local began, done = runtime:now(), runtime:event()
+  local stop_renewing, renewal
+  local function finish()
+    stop_renewing() -- here, because the host may end the waiting coroutine
+    done:set()
+  end
+  stop_renewing, renewal = renewals.add(session, margin, function()
+    local plan, now = renewal.plan, runtime:now()
+    local can_start = now + math.min(margin, plan.margin_max) < plan.ends
+    local limit = began + (can_start and renewals.refresh_time(plan) or plan.timeout * START_WAIT)
+    if now < limit and select(2, session.core:lease(margin)) then
+      return limit
+    end
+    finish()
+  end)
+  renewals.wake(renewal)
+  local off = held.lost:on(finish)
+  local is_done = done:wait()
+  off()
+  stop_renewing()
+  return is_done == true
+end
+
+---@param self zklua.Lease
+---@param margin number
+local function report_shortening(self, margin)
+  local plan = self._renewal.plan
+  if plan.lag > 0 and margin > plan.margin_max + 0.001 then
+    local message = ("a grace of %g s is shortened to %g s, the most that a session timeout of %g s allows in an "
+      .. "ensemble; raise session_timeout"):format(margin, plan.margin_max, plan.timeout)
+    ignored.warn_once(self.held._client, message, message)
+  end
+end
+
+--- May wait: see `await_fresh`.
 ---@param held zklua.Held
 ---@param grace zklua.Grace  false: it ends only with the hold
 ---@param sets_lost boolean  a lapse sets `held.lost`, and so stops all work under the hold
 ---@return zklua.Lease
 function M.new(held, grace, sets_lost)
-  local self = setmetatable({ held = held, session = held._node.session, is_over = held._over == "released",
+  local session = held._node.session
+  local margin = grace and graces.margins(grace, session.timeout)
+  if margin then
+    M.await_fresh(held, margin)
+  end
+  local self = setmetatable({ held = held, session = session, is_over = held._over == "released",
     _grace = grace, _sets_lost = sets_lost }, Lease)
   if held.lost.reason then
     self.reason = held.lost.reason
   end
   held._leases = held._leases or {}
   table.insert(held._leases, self)
-  if grace and not held._over then
-    self._stop_renewing, self._renewal = renewals.add(self.session, function(has_moved)
-      if has_moved then
+  if margin and not held._over then
+    self._stop_renewing, self._renewal = renewals.add(session, margin, function(has_changed)
+      if has_changed then
         changed(self)
       end
       local is_in_doubt = self:check()
-      return not (is_in_doubt or self.reason) and self._renewal.ends - self:margins() or nil
+      return not (is_in_doubt or self.reason) and self._renewal.plan.ends - self:margins() or nil
     end)
+    report_shortening(self, margin)
   end
   return self
 end
@@ -61,10 +119,11 @@ end
 --- Returns the seconds before the end of the session's lease for LOST and SIGTERM, and those for SIGKILL.
 ---@return number|nil stop, number|nil kill  nil with grace = false
 function Lease:margins()
-  if self._grace then
-    return graces.margins(self._grace, self.session.timeout)
+  if not self._grace then
+    return nil, nil
   end
-  return nil, nil
+  local stop, kill = graces.margins(self._grace, self.session.timeout)
+  return self._renewal and math.min(stop, self._renewal.plan.margin_max) or stop, kill
 end
 
 --- Calls fn() when the lease has moved, or `reason` or `is_over` was set. It must not wait.
@@ -82,9 +141,12 @@ function Lease:check()
   if not renewal or self.reason or self.is_over then
     return false
   end
-  local needed = session.runtime:now() + self:margins() + 1e-6 -- or rounding could put a timer just before it
-  if needed < renewal.ends or session:forked() or needed < session:valid_until() then
+  local now, margin = session.runtime:now(), assert((self:margins()))
+  local needed = now + margin + 1e-6 -- or rounding could put a timer just before it
+  if needed < renewal.plan.ends and now <= renewal.calm_until or session:forked() then
     return false
+  elseif needed < session:work_until() then
+    return now > renewal.calm_until and not renewal.is_silent and select(2, session.core:lease(margin))
   elseif renewal.is_silent then
     self:expire()
   end
@@ -112,8 +174,8 @@ end
 ---@param self zklua.Lease
 local function note_lapse(self)
   local renewal, connection = self._renewal, self.held._client.connection
-  if renewal and renewal.lapsed ~= renewal.ends then
-    renewal.lapsed = renewal.ends
+  if renewal and renewal.lapsed ~= renewal.plan.ends then
+    renewal.lapsed = renewal.plan.ends
     self.session.runtime.scheduler.daemon(connection.log, connection, "warning",
       ("stopping the work under %s: %s"):format(self.held:_name(), reasons.LAPSED))
   end

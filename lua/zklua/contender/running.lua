@@ -30,6 +30,9 @@ end
 local function call_in_scope(scope, lease, fn, ...)
   scope.lease, lease.scope = lease, scope
   scope.task:hold_back()
+  if lease:check() and not lease.held:_has_lease() then -- a cancelled task is not held back
+    lease:expire()
+  end
   if lease.reason then
     return nil, lease.reason, "LOST"
   end
@@ -44,19 +47,21 @@ end
 ---@param ... any
 ---@return table results  those of pcall
 ---@return string|nil reason  the message of LOST, if the function got it
+---@return boolean was_valid  at the function's end
 function M.call(held, grace, fn, is_step, ...)
   local runtime = held._client.runtime
   local lease = leases.new(held, grace, not is_step and held._depth == 1) -- an outer hold has its own rule
   local results = pack(pcall(runtime.scope, runtime, call_in_scope, lease, fn, ...))
+  local was_valid = held:valid()
   lease:close()
   -- The end of a session fails the requests in flight before it ends the hold. That error says no more than LOST.
-  if not results[1] and held._over ~= "released" and not held:valid()
+  if not results[1] and held._over ~= "released" and not was_valid
     and errors.code_of(results[2]) == "SESSIONEXPIRED" then
     results = pack(true, nil, expired(held), "LOST")
   elseif not results[1] and lease.reason and outage.is_lapse(results[2]) then -- an inner hold has lapsed with this one
     results = pack(true, nil, lease.reason, "LOST")
   end
-  return results, lease.reason
+  return results, lease.reason, was_valid
 end
 
 -- After a blocking call at the end of a function, asks the server whether the session has survived. It does not if
@@ -65,8 +70,7 @@ end
 ---@param ... any
 ---@return any ...
 local function confirmed(held, ...)
-  local session = held._node.session
-  if not held._over and not session:valid() and held._shown_lapse ~= session:valid_until() then
+  if not held._over and not held:_has_lease() and held._shown_lapse ~= held:_lease_end() then
     held._client.runtime:waiter("with") -- holds back
   end
   return ...
@@ -89,9 +93,9 @@ function M.run(held, grace, fn)
   graces.check_granted(held, grace)
   held._scoped = true -- see reentry.lua
   held._scopes = (held._scopes or 0) + 1
-  local results, reason = M.call(held, grace, call_confirmed, false, fn)
+  local results, reason, was_valid = M.call(held, grace, call_confirmed, false, fn)
   held._scopes = held._scopes - 1
-  if not reason and held._over ~= "released" and not held:valid() then
+  if not reason and held._over ~= "released" and not was_valid then
     reason = expired(held)
   end
   -- A shared hold cannot tell whether `fn` has released it, so it keeps one count for each enclosing `with`.

@@ -118,6 +118,7 @@ function Connection:begin(reattach)
     chroot = options.chroot,
     session_timeout = options.session_timeout,
     failover_delay = connect_string.kind(self.endpoints[1]) == "tcp" and options.failover_delay,
+    trusts_sync = options.lease_renewal == "sync",
     readonly = options.readonly,
     reply_max = options.reply_max,
     request_max = self.request_max,

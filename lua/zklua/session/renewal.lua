@@ -1,61 +1,75 @@
---- Renews the lease of a session every tenth of its timeout, for as long as it has listeners.
+--- Renews the work lease of a session, for as long as it has listeners. The core decides when and how: see
+--- src/client/lease.h.
 ---
---- It sends `sync`, which the ensemble's leader must answer: a partitioned Apache follower still answers pings.
 --- It also tells a silent server from a blocked program. The wait for a renewal is counted in steps, and a blocking
 --- call of any length takes only one. So the server counts as silent only if the event loop has given it a fair chance.
 local deadlines = require "zklua.task.deadline"
 local handlers = require "zklua.base.handlers"
+local wrong = require "zklua.base.wrong"
 
+local VARIABLE = "ZKLUA_LEASE_RENEWAL"
 local STEPS = 5
 local LEAST_STEP = 0.3 -- seconds, after a blocking call that has left too little of the lease for STEP
+local ROUNDING = 0.001 -- seconds: the core counts whole milliseconds
 
--- Fractions of the session timeout. INTERVAL + STEPS * STEP must fit before the longest grace (client/grace.lua).
-local INTERVAL = 1 / 10
+-- Fractions of the session timeout. A renewal interval and STEPS * STEP must fit before the longest grace
+-- (client/grace.lua).
 local STEP = 1 / 25
 local LATE_STEP = 1 / 10 -- after a blocking call that has outlasted the lease, when the client must reconnect
+local REFRESH = 1 / 6 -- with the lag, enough for a healthy ensemble to renew a stale lease
 
 --- Called after each step, and must not wait. It may return the latest time for its next call.
----@alias zklua.RenewalListener fun(has_moved: boolean): number|nil
+---@alias zklua.RenewalListener fun(has_changed: boolean): number|nil
 
 ---@class zklua.Renewal
----@field ends number  the end of the lease, as last read
+---@field plan zklua.core.LeasePlan  as last read
 ---@field is_silent boolean  the server has not answered in time
----@field lapsed number|nil  the value of `ends` when the lease of a hold last lapsed
+---@field calm_until number  after this time, the program was blocked too recently for `plan` to be trusted
+---@field lapsed number|nil  the value of `plan.ends` when the lease of a hold last lapsed
 ---@field _session zklua.Session
----@field _listeners table  see base/handlers.lua
+---@field _listeners table  of { listener, margin }; see base/handlers.lua
+---@field _margin number  the longest of the listeners
 ---@field _wake zklua.SchedulerEvent
 ---@field _steps integer  that have begun since the renewal was due
+---@field _first_step number  when the first of them began
 ---@field _step number  seconds of the current one
 ---@field _step_ends number
----@field _is_pending boolean  a sync is in flight
----@field _must_send boolean|nil  at once, because `close` waits for a new connection only if a request does
 
 local M = {}
 
----@param self zklua.Renewal
----@param now number
-local function send(self, now)
-  local session = self._session
-  local xid = session.core:sync("/", now + session.timeout, false)
-  if xid then
-    self._is_pending = true
-    session:on_reply(xid, function(code)
-      self._is_pending, self._must_send = false, code == "CONNECTIONLOSS"
-      self._wake:set()
-    end)
+--- Returns the option `lease_renewal` of a new client. Raises if it is invalid.
+---@param given string|nil
+---@return "write"|"sync"
+function M.option(given)
+  local text = os.getenv(VARIABLE) or ""
+  local value = given or text ~= "" and text or "write"
+  if value ~= "write" and value ~= "sync" then
+    wrong(('%s must be "write" or "sync", not %q'):format(given and "lease_renewal" or VARIABLE, value))
   end
+  return value
 end
 
--- Returns the seconds of the step that begins now. The steps end within the lease if they can.
+--- Returns the seconds within which a healthy ensemble renews a stale lease.
+---@param plan zklua.core.LeasePlan
+---@return number
+function M.refresh_time(plan)
+  return plan.lag + plan.timeout * REFRESH
+end
+
+-- Returns the seconds of the step that begins now. The steps end within the lease if they can. A proof's round trip
+-- counts twice in the age of the lease, so twice the steps must end before the margin.
 ---@param self zklua.Renewal
 ---@param now number
 ---@return number
 local function step_length(self, now)
-  local timeout = self._session.timeout
+  local plan = self.plan
+  local timeout = plan.timeout
   if self.is_silent then
     return timeout * STEP
-  elseif now < self.ends then
-    return math.min(timeout * STEP, math.max(LEAST_STEP, (self.ends - now) / (STEPS - self._steps + 2)))
+  elseif now < plan.ends then
+    local room = timeout - math.min(self._margin, plan.margin_max) - plan.lag - 2 * plan.interval
+    return math.min(timeout * STEP, plan.lag > 0 and room / (2 * STEPS) or math.huge,
+      math.max(LEAST_STEP, (plan.ends - now) / (STEPS - self._steps + 2)))
   end
   local was_blocked = self._steps == 1 or now - self._step_ends > self._step
   return was_blocked and timeout * LATE_STEP or self._step
@@ -64,44 +78,68 @@ end
 -- Does what is due, and returns when to be called again. It idles for a while without listeners, or each short hold
 -- would start a coroutine.
 ---@param self zklua.Renewal
----@param has_moved boolean
+---@param now number
+---@param was_renewed boolean
 ---@return number|nil
-local function advance(self, has_moved)
-  local now, timeout = self._session.runtime:now(), self._session.timeout
-  local due = self.ends - timeout * (1 - INTERVAL)
-  if has_moved then -- a late answer leaves the server silent, or a slow one could postpone LOST
-    self.is_silent, self._steps, self._step_ends = now >= due and self._steps > STEPS, 0, now
+local function advance(self, now, was_renewed)
+  local plan, session = self.plan, self._session
+  if now < plan.due or was_renewed and plan.renewed >= self._first_step - ROUNDING then
+    -- A late answer leaves the server silent, or a slow one could postpone LOST.
+    self.is_silent, self._steps, self._step_ends = now >= plan.due and self._steps > STEPS, 0, now
   end
-  if now < due then
-    return due
+  if now < plan.due then
+    return plan.due
   elseif self._listeners:empty() then
     return nil
   elseif now >= self._step_ends then
     self._steps = self._steps + 1
+    self._first_step = self._steps == 1 and now or self._first_step
     self.is_silent = self.is_silent or self._steps > STEPS
     self._step = step_length(self, now)
-    self._step_ends, self._must_send = now + self._step, true
+    self._step_ends = now + self._step
   end
-  if self._must_send and not self._is_pending then
-    send(self, now)
+  if plan.send_at and now < plan.send_at then
+    return math.min(self._step_ends, plan.send_at)
+  end
+  local xid = plan.send_at and session.core:renew()
+  if xid then
+    session:on_reply(xid, function()
+      self._wake:set()
+    end)
   end
   return self._step_ends
 end
 
 ---@param self zklua.Renewal
+---@param margin number
+local function set_margin(self, margin)
+  if margin ~= self._margin then
+    self._margin = margin
+    self._session.core:set_renewing(margin)
+    self._wake:set()
+  end
+end
+
+---@param self zklua.Renewal
 local function run(self)
   local session = self._session
+  local late_at, recovers_until = self.calm_until, -math.huge
   while session.alive and not session:forked() do
-    local ends = session:valid_until()
-    local has_moved = ends ~= self.ends
-    self.ends = ends
-    local wake_at = advance(self, has_moved)
+    local now, earlier = session.runtime:now(), self.plan
+    self.plan = session.core:lease_plan(self._margin)
+    local wake_at = advance(self, now, self.plan.renewed ~= earlier.renewed)
     if not wake_at then
       break
+    elseif now > late_at and self.plan.lag > 0 then
+      recovers_until = now + M.refresh_time(self.plan)
     end
-    for listener in self._listeners:each() do
-      wake_at = deadlines.earlier(wake_at, listener(has_moved))
+    local has_changed, margin = self.plan.ends ~= earlier.ends or now > self.calm_until, 0
+    late_at = wake_at + self.plan.timeout * STEP
+    self.calm_until = now < recovers_until and -math.huge or late_at
+    for entry in self._listeners:each() do
+      wake_at, margin = deadlines.earlier(wake_at, entry[1](has_changed)), math.max(margin, entry[2])
     end
+    set_margin(self, self._listeners:empty() and self._margin or margin)
     self._wake:wait(wake_at)
   end
   session.renewal = nil
@@ -112,20 +150,31 @@ end
 
 --- Renews the lease of `session` until the listener is removed.
 ---@param session zklua.Session
+---@param margin number  seconds before the end of the lease at which the listener's work must stop
 ---@param listener zklua.RenewalListener
 ---@return fun() remove, zklua.Renewal
-function M.add(session, listener)
+function M.add(session, margin, listener)
   local self, scheduler = session.renewal, session.runtime.scheduler
   if not self then
-    self = { ends = session:valid_until(), is_silent = false, _session = session, _steps = 0, _step = 0,
-      _step_ends = 0, _is_pending = false, _listeners = handlers.new(), _wake = scheduler.event() }
+    local plan = session.core:lease_plan(margin)
+    self = { plan = plan, is_silent = false, calm_until = session.runtime:now() + plan.timeout * STEP,
+      _session = session, _margin = margin, _steps = 0, _first_step = 0, _step = 0, _step_ends = 0,
+      _listeners = handlers.new(), _wake = scheduler.event() }
     session.renewal = self
-    session.core:set_renewing(true)
+    session.core:set_renewing(margin)
     scheduler.daemon(run, self)
+  elseif margin > self._margin then
+    set_margin(self, margin)
   elseif self.is_silent then
     self._wake:set()
   end
-  return self._listeners:add(listener), self
+  return self._listeners:add({ listener, margin }), self
+end
+
+--- Has the listeners called, and a renewal sent if one is due, without delay.
+---@param self zklua.Renewal
+function M.wake(self)
+  self._wake:set()
 end
 
 return M

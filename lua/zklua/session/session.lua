@@ -276,10 +276,16 @@ function Session:valid_until()
   return self.alive and self.core:info().valid_until or 0
 end
 
+--- Until when work under a hold may run. In an ensemble that can be earlier than `valid_until`: see src/client/lease.h.
+---@return number
+function Session:work_until()
+  return self.alive and self.core:lease(0) or 0
+end
+
 --- Whether a request can expect a prompt reply: the session is connected, and has had a reply since any lapse.
 ---@return boolean
 function Session:is_responsive()
-  return self.alive and self.connected and not (self.renewal and self.renewal.lapsed == self.renewal.ends)
+  return self.alive and self.connected and not (self.renewal and self.renewal.lapsed == self.renewal.plan.ends)
 end
 
 --- fn(code), once, when the session has ended for good. It must not wait. Returns what takes it

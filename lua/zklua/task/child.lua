@@ -58,7 +58,7 @@ local function end_of(lease)
   if session.alive and not lease.reason and session.connection.endpoints[1]:find("^memory:") then
     return math.huge -- that server is blocked together with the program, so no successor can start
   end
-  return session:valid_until()
+  return session:work_until()
 end
 
 ---@param leases zklua.Lease[]

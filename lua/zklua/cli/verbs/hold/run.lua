@@ -6,6 +6,7 @@
 --- That order holds for session expiry only: if the holder's node is deleted, the next holder starts at once.
 local connect_string = require "zklua.session.connect_string"
 local duration = require "zklua.cli.display.duration"
+local leases = require "zklua.contender.lease"
 local renewals = require "zklua.session.renewal"
 local servers = require "zklua.session.servers"
 local programs = require "zklua.cli.shell.programs"
@@ -53,6 +54,8 @@ local MARGIN, GRACE = 1 / 6, 1 / 6
 --- A follower of Apache's tells the leader once in half a tick who is alive, and a tick is 2 s. Of a
 --- short timeout, a quarter.
 local MARGIN_LEAST, MARGIN_MOST = 1, 1 / 4
+--- Of the session's timeout: how long before the end SIGKILL comes if the lease allows for that report itself.
+local MARGIN_AFTER_LAG = 1 / 40
 --- Seconds that there are to reach a server, however short the wait for others is to be; and with a list of
 --- servers or a host name, where each hung server takes up to a second.
 local REACH_LEAST, REACH_LIST = 1, 3
@@ -210,10 +213,23 @@ end
 --- When the command gets SIGTERM and SIGKILL, if the session may expire at `deadline`. All in seconds.
 ---@param deadline number
 ---@param timeout number  of the session
+---@param has_lag boolean|nil  `deadline` already allows for a follower's report: see src/client/lease.h
 ---@return number term_at, number kill_at
-function M.signal_times(deadline, timeout)
-  local kill_at = deadline - math.max(timeout * MARGIN, math.min(MARGIN_LEAST, timeout * MARGIN_MOST))
+function M.signal_times(deadline, timeout, has_lag)
+  local kill_at = deadline - (has_lag and timeout * MARGIN_AFTER_LAG
+    or math.max(timeout * MARGIN, math.min(MARGIN_LEAST, timeout * MARGIN_MOST)))
   return kill_at - timeout * GRACE, kill_at
+end
+
+-- Returns the signal times under `held`, and the seconds from SIGTERM to the end of the lease.
+---@param held zklua.Held
+---@return number term_at, number kill_at, number margin
+local function times_under(held)
+  local session = held._node.session
+  local plan = not (held._over or held.lost:is_set()) and session.alive and session.core:lease_plan(0)
+    or { ends = -1, timeout = session.timeout, lag = 0 }
+  local term_at, kill_at = M.signal_times(plan.ends, plan.timeout, plan.lag > 0)
+  return term_at, kill_at, plan.ends - term_at
 end
 
 local Run = {}
@@ -227,11 +243,7 @@ function Run:hold()
     self.command.hold(self.what, 0, 0) -- never
     return nil
   end
-  local deadline, timeout = held:valid_until()
-  if held.lost:is_set() then
-    deadline = -1
-  end
-  local end_at, kill_at = M.signal_times(deadline, timeout)
+  local end_at, kill_at = times_under(held)
   local next_at = self.command.hold(self.what, end_at, kill_at)
   return next_at and math.max(next_at - self.runtime:now(), 0) or math.huge, end_at
 end
@@ -319,6 +331,8 @@ function M.run(client, command, words, options)
     uv.os_setenv(name, value)
   end
   local sealed = held and seal(client, command, held, options.path)
+  local margin = held and select(3, times_under(held))
+  local is_stopped = held and not leases.await_fresh(held, margin) and command.asked()
   local unmark, problem = started_file.mark(options.started_file) -- may be slow, so before the deadline is checked
   if unmark and options.started_file and select(2, command.asked()) then
     unmark() -- the caller may have seen zklua exit with the file still empty
@@ -329,7 +343,7 @@ function M.run(client, command, words, options)
     return nil, problem, CANNOT_RUN
   end
   local _, end_at = self:hold()
-  if sealed == false or end_at and runtime:now() >= end_at then
+  if sealed == false or is_stopped or end_at and runtime:now() >= end_at then
     unmark()
     unseal(sealed)
     local stopped = command.asked() ~= nil
@@ -363,7 +377,7 @@ function M.run(client, command, words, options)
     command.signal(TERM)
     command.signal(CONT)
   end)
-  local stop_renewing = held and renewals.add(held._node.session, function()
+  local stop_renewing = held and renewals.add(held._node.session, margin, function()
     self:hold()
   end)
   if options.on_start then
