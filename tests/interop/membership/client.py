@@ -6,7 +6,7 @@ import struct
 from network import host
 
 PORT = 2181
-CREATE, GET, SET, CHILDREN, SYNC, MULTI, RECONFIG, AUTH = 1, 4, 5, 8, 9, 14, 16, 100
+CREATE, GET, SET, CHILDREN, SYNC, MULTI, RECONFIG, AUTH, CLOSE = 1, 4, 5, 8, 9, 14, 16, 100, -11
 BAD_VERSION, NODE_EXISTS = -103, -110
 SEQUENTIAL = 2
 SESSION_TIMEOUT_MS = 10000
@@ -92,6 +92,9 @@ class Client:
         if code:
             raise Refused(code)
         return reply
+
+    async def close(self):
+        await self.call(CLOSE, b"")
 
     async def log_in(self, credentials):
         await self.call(AUTH, struct.pack(">i", 0) + string("digest") + string(credentials))

@@ -31,11 +31,11 @@ COMMANDS = {
 }
 
 
-async def until(condition, seconds):
+async def until(condition, seconds, step=0.05):
     """Returns whether the condition became true in time."""
     deadline = time.monotonic() + seconds
     while not condition() and time.monotonic() < deadline:
-        await asyncio.sleep(0.05)
+        await asyncio.sleep(step)
     return condition()
 
 

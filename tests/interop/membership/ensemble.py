@@ -142,3 +142,13 @@ class Ensemble:
             raise Failure(f"the change of list {self.version:x} to {new} returned {text!r}")
         self.members, self.version = listed, version
         return "acknowledged"
+
+
+class StaticEnsemble(Ensemble):
+    """An ensemble of StaticServers. It leaves no session to expire: that write would keep a partitioned leader from
+    answering `sync`, and so warn its clients."""
+
+    async def read_members(self, leader):
+        with Client(5) as client:
+            await client.connect(leader)  # a write, so this leader has a quorum
+            await client.close()

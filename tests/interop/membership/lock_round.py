@@ -12,7 +12,7 @@ from ensemble import Failure
 from network import host
 from server import SYNC_LIMIT
 
-KINDS = ("silent", "deaf", "mute", "closed", "closed_here", "closed_there", "kill", "stop")
+KINDS = ("silent", "deaf", "mute", "closed", "closed_here", "closed_there", "reset", "kill", "stop")
 TARGETS = ("leader", "follower", "observer", "minority")
 HABITS = ("idle", "reads always", "reads after the fault")
 # Session timeouts in ticks. By default, a server grants 2 to 20.
@@ -34,8 +34,10 @@ def inject(ensemble, kind, victims):
         ensemble.network.drop(itertools.product(victims, others))
     else:
         faults.split(ensemble, victims)  # also drops the resets, so each end is closed separately
+        if kind == "reset":
+            ensemble.network.reject(others, victims)
         here, there = [(one, others) for one in victims], [(one, victims) for one in others]
-        ends = {"silent": [], "closed": here + there, "closed_here": here, "closed_there": there}[kind]
+        ends = {"silent": [], "closed": here + there, "closed_here": here, "closed_there": there, "reset": there}[kind]
         if ends and not any([ensemble.network.abort(*end) for end in ends]):
             raise Failure("`ss --kill` closed no connection: it needs a kernel with CONFIG_INET_DIAG_DESTROY")
 

@@ -1,6 +1,12 @@
 """A network namespace for each server. This process is the router between them, and reaches all of them."""
+import asyncio
+import math
 import socket
+import struct
 import subprocess
+import time
+
+ETH_P_ALL, QUORUM_PORT, LEADER_PING = 3, 2888, 5
 
 
 def host(number):
@@ -17,9 +23,18 @@ def is_isolated():
     return routes.stdout == "" and "lo" in [name for _, name in socket.if_nameindex()]
 
 
+def is_leader_ping(packet):
+    """Whether an IP packet begins with a ping from a leader's quorum port."""
+    if packet[0] >> 4 != 4 or packet[9] != socket.IPPROTO_TCP:
+        return False
+    segment = packet[4 * (packet[0] & 15):]
+    port, words = struct.unpack_from(">H10xB", segment)
+    return port == QUORUM_PORT and segment.startswith(struct.pack(">i", LEADER_PING), 4 * (words >> 4))
+
+
 class Network:
     def __init__(self, numbers):
-        self.holders, self.rules = {}, []
+        self.holders, self.rules, self.routes = {}, [], []
         ip("link set lo up")
         with open("/proc/sys/net/ipv4/ip_forward", "w") as file:
             file.write("1")
@@ -45,6 +60,27 @@ class Network:
         ip(*(f"rule add {rule}" for rule in rules))
         self.rules += rules
 
+    def reject(self, numbers, peers):
+        """Makes the servers' attempts to connect to the peers fail immediately."""
+        for number in numbers:
+            routes = [f"unreachable {host(peer)}" for peer in peers]
+            ip(*(f"route add {route}" for route in routes), prefix=self.enter(number))
+            self.routes.append((number, routes))
+
+    async def next_ping(self, number, seconds):
+        """Waits up to `seconds` for a leader's ping on a server's link. Returns its time, or -inf."""
+        async def listen():
+            while not is_leader_ping(await asyncio.get_running_loop().sock_recv(link, 256)):
+                pass
+        with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM) as link:
+            link.bind((f"veth{number}", ETH_P_ALL))
+            link.setblocking(False)
+            try:
+                await asyncio.wait_for(listen(), seconds)
+            except asyncio.TimeoutError:
+                return -math.inf
+            return time.monotonic()
+
     def abort(self, number, peers):
         """Aborts a server's connections to the peers. Returns whether there were any, and the kernel can do that."""
         selection = " or ".join(f"dst {host(peer)}" for peer in peers)
@@ -54,4 +90,6 @@ class Network:
     def heal(self):
         if self.rules:
             ip(*(f"rule del {rule}" for rule in self.rules))
-        self.rules = []
+        for number, routes in self.routes:
+            ip(*(f"route del {route}" for route in routes), prefix=self.enter(number))
+        self.rules, self.routes = [], []

@@ -8,11 +8,13 @@ import signal
 import subprocess
 
 import members
+from client import PORT
 from disk import Disk
 
 SUPERUSER = "super:membership"
 SYNC_LIMIT, INIT_LIMIT = 5, 20
-APACHE_JARS = "build/apache/usr/share/java"
+SESSION_MAX_MS = 60000
+APACHE_JARS, APACHE_3_4_JAR = "build/apache/usr/share/java", "build/apache-3.4/usr/share/java/zookeeper.jar"
 
 
 def apache_class_path():
@@ -20,13 +22,14 @@ def apache_class_path():
         f"{os.path.realpath(APACHE_JARS)}/{name}.jar" for name in ("zookeeper-jute", "zookeeper"))
 
 
-def apache_command(impatient):
+def apache_command(impatient, is_3_4=False):
     # By default, a server that has been partitioned repeats its vote only once a minute.
     election = ["-Dzookeeper.fastleader.maxNotificationInterval=500"] if impatient else []
-    return ["java", "-cp", apache_class_path() + ":/usr/share/java/slf4j-simple.jar", "-Xmx256m", "-XX:+UseSerialGC",
+    jars = f"{os.path.realpath(APACHE_3_4_JAR)}:/usr/share/java/slf4j-api.jar" if is_3_4 else apache_class_path()
+    return ["java", "-cp", jars + ":/usr/share/java/slf4j-simple.jar", "-Xmx256m", "-XX:+UseSerialGC",
             "-XX:-UsePerfData", "-XX:TieredStopAtLevel=1", "-Djava.net.preferIPv4Stack=true",
             "-Dorg.slf4j.simpleLogger.showDateTime=true", "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS",
-            *election, "org.apache.zookeeper.server.quorum.QuorumPeerMain"]
+            "-Dzookeeper.jmx.log4j.disable=true", *election, "org.apache.zookeeper.server.quorum.QuorumPeerMain"]
 
 
 class Server:
@@ -40,20 +43,25 @@ class Server:
 
     def configure(self, listed):
         """Writes the configuration of a new or joining server. Its data stays."""
-        data, dynamic = self.folder / "data", self.folder / "zoo.cfg.dynamic"
+        data = self.folder / "data"
         data.mkdir(parents=True, exist_ok=True)
         (data / "myid").write_text(f"{self.number}\n")
         for old in self.folder.glob("zoo.cfg*"):
             old.unlink()
-        dynamic.write_text("\n".join(members.lines(listed)) + "\n")
         digest = base64.b64encode(hashlib.sha1(SUPERUSER.encode()).digest()).decode()
         settings = {
-            "dataDir": data, "dynamicConfigFile": dynamic, "reconfigEnabled": "true", "standaloneEnabled": "false",
-            "tickTime": self.tick_ms, "initLimit": INIT_LIMIT, "syncLimit": SYNC_LIMIT, "maxSessionTimeout": 60000,
+            "dataDir": data, **self.list_members(listed), "maxSessionTimeout": SESSION_MAX_MS,
+            "tickTime": self.tick_ms, "initLimit": INIT_LIMIT, "syncLimit": SYNC_LIMIT,
             "maxClientCnxns": 0, "snapCount": 5000, "preAllocSize": 1024, "admin.enableServer": "false",
             "4lw.commands.whitelist": "*", "DigestAuthenticationProvider.superDigest": f"super:{digest}",
         }
         (self.folder / "zoo.cfg").write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
+
+    def list_members(self, listed):
+        """Writes the dynamic configuration. Returns the settings that name it."""
+        dynamic = self.folder / "zoo.cfg.dynamic"
+        dynamic.write_text("\n".join(members.lines(listed)) + "\n")
+        return {"dynamicConfigFile": dynamic, "reconfigEnabled": "true", "standaloneEnabled": "false"}
 
     def repair_epoch(self):
         """Apache ZooKeeper 3.9.3 logs a new leader's transactions before it stores their epoch, and does not start
@@ -93,3 +101,14 @@ class Server:
             self.signal(signal.SIGKILL)
             self.process.wait()
             self.process = None
+
+
+class StaticServer(Server):
+    """A member of an ensemble without reconfig, which Apache ZooKeeper 3.4 lacks."""
+
+    def list_members(self, listed):
+        lines = dict(line.split(";")[0].split("=") for line in members.lines(listed))
+        return {**lines, "clientPort": PORT, "peerType": "participant" if listed[self.number].votes else "observer"}
+
+    def lists_itself(self):
+        return (self.folder / "zoo.cfg").exists()
