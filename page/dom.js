@@ -30,7 +30,7 @@ function set(element, name, value) {
 }
 
 // Characters that nobody sees, and those that turn around what stands behind them, so that one name seems to be another.
-// They are those that a terminal is not given either (lua/zklua/cli/display/visible.lua).
+// They are those that a terminal is not given either (lua/zklua/base/escape.lua).
 const UNSEEN = /[\u0080-\u009f\u00ad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb\u{e0000}-\u{e007f}]/gu;
 
 /** A text with those as what they are: "\u{202E}". */

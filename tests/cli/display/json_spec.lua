@@ -1,6 +1,6 @@
 local base64 = require "zklua.cli.display.base64"
 local json = require "zklua.cli.display.json"
-local utf8 = require "zklua.cli.display.utf8"
+local utf8 = require "zklua.base.utf8"
 
 describe("a record as JSON", function()
   for text, value in pairs({

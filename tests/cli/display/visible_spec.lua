@@ -39,12 +39,12 @@ describe("text for a terminal", function()
       local shown = visible.line(table.concat(bytes))
       assert.is_nil(shown:find("%c"))
       assert.is_nil(shown:find("\194[\128-\159]"))
-      assert.is_true(require("zklua.cli.display.utf8").is_valid(shown))
+      assert.is_true(require("zklua.base.utf8").is_valid(shown))
     end
   end)
 
   it("is cut between two characters", function()
-    local utf8 = require("zklua.cli.display.utf8")
+    local utf8 = require("zklua.base.utf8")
     for most, first in pairs({ [0] = "", "a", "a", "aß", "aß", "aß", "aß", "aß🎉", "aß🎉", [100] = "aß🎉" }) do
       assert.equal(first, utf8.first("aß🎉", most))
     end

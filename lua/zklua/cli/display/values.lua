@@ -2,7 +2,7 @@
 --- a hexdump. A file or a pipe is given the bytes, so `pretty` and `hexdump` are loaded when they are used.
 local base64 = require "zklua.cli.display.base64"
 local core = require "zklua.core"
-local utf8 = require "zklua.cli.display.utf8"
+local utf8 = require "zklua.base.utf8"
 local visible = require "zklua.cli.display.visible"
 local when = require "zklua.cli.display.when"
 

@@ -1,5 +1,5 @@
 local everybody = require "zklua.cli.held.everybody"
-local utf8 = require "zklua.cli.display.utf8"
+local utf8 = require "zklua.base.utf8"
 local visible = require "zklua.cli.display.visible"
 
 local ID_MAX = 300 -- bytes: data of others can have a megabyte

@@ -5,7 +5,7 @@ local core = require "zklua.core"
 local json = require "zklua.cli.display.json"
 local paths = require "zklua.base.path"
 local queues = require "zklua.cli.held.queues"
-local utf8 = require "zklua.cli.display.utf8"
+local utf8 = require "zklua.base.utf8"
 local visible = require "zklua.cli.display.visible"
 
 local SHOWN_MAX = 2000 -- bytes of the data, and of the reason

@@ -4,7 +4,7 @@ local jobs = require "zklua.cli.held.jobs"
 local look_closer = require "zklua.cli.held.look_closer"
 local paths = require "zklua.base.path"
 local queues = require "zklua.cli.held.queues"
-local utf8 = require "zklua.cli.display.utf8"
+local utf8 = require "zklua.base.utf8"
 local visible = require "zklua.cli.display.visible"
 
 local ID_MAX, REASON_MAX = 300, 2000 -- bytes

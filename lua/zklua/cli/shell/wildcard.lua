@@ -1,6 +1,6 @@
 --- Matches names against shell wildcards: `*`, `?`, `[...]` and backslash escapes, by UTF-8 characters. Every text is
 --- a valid pattern. As with bash's dotglob, a leading dot is an ordinary character.
-local utf8 = require "zklua.cli.display.utf8"
+local utf8 = require "zklua.base.utf8"
 
 local M = {}
 

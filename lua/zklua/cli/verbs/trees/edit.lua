@@ -1,7 +1,7 @@
 local difference = require "zklua.cli.display.difference"
 local programs = require "zklua.cli.shell.programs"
 local shell_word = require "zklua.cli.display.shell_word"
-local utf8 = require "zklua.cli.display.utf8"
+local utf8 = require "zklua.base.utf8"
 local versions = require "zklua.client.versions"
 
 local function read_file(name)

@@ -1,5 +1,5 @@
 local below = require "zklua.cli.trees.below"
-local utf8 = require "zklua.cli.display.utf8"
+local utf8 = require "zklua.base.utf8"
 
 -- A function that finds the text in a line.
 local function finder(args)

@@ -4,7 +4,7 @@ local hold = require "zklua.cli.verbs.hold.run"
 local output = require "zklua.cli.verbs.trees.watch.output"
 local recheck = require "zklua.client.recheck"
 local retry = require "zklua.contender.retry"
-local utf8 = require "zklua.cli.display.utf8"
+local utf8 = require "zklua.base.utf8"
 local visible = require "zklua.cli.display.visible"
 
 local RETRY = 1 -- seconds between attempts at a read that is refused
