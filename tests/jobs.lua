@@ -198,7 +198,7 @@ local FILES = {
     "core luajit sanitize" },
   { "lua/base", "*", "core luajit" },
   { "lua/base", "file", "core system luajit sanitize" },
-  { "lua/base", "finalizer", "core luajit sanitize" },
+  { "lua/base", "finalizer log", "core luajit sanitize" },
   { "lua/client", "*", "core luajit sanitize" },
   { "lua/client", "client refusals repeatable stream transaction", "core apache luajit sanitize" },
   { "lua/contender", "*", "core apache luajit" },

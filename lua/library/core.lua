@@ -32,6 +32,12 @@ function core.drain(socket, seconds) end
 --- Makes a write to a connection that the peer has closed fail with EPIPE instead of killing the process with SIGPIPE.
 --- Has no effect if the process already handles or ignores the signal. Child programs get the default action again.
 function core.survive_broken_pipes() end
+--- Writes whole lines to standard error without blocking: see src/host/stderr_queue.h. Returns false, and writes
+--- nothing, unless `file` is Lua's own object for standard error.
+---@param file any
+---@param text string
+---@return boolean
+function core.write_stderr(file, text) end
 --- Until `leave_ctrl_c`, redirects the next SIGINT from the handler of lua5.4 or luajit to a file descriptor, which
 --- becomes readable. Returns that descriptor. Returns nil if the process has another handler or none, and after the
 --- first SIGINT.

@@ -6,6 +6,7 @@ local deadlines = require "zklua.task.deadline"
 local events = require "zklua.task.event"
 local finalizer = require "zklua.base.finalizer"
 local in_order = require "zklua.base.in_order"
+local log = require "zklua.base.log"
 local luajit = require "zklua.base.luajit"
 local metrics = require "zklua.session.metrics"
 local check = require "zklua.base.check"
@@ -52,6 +53,7 @@ function M.new(options)
     explain = options.explain,
     typed = nil, -- for `explain`: the source of the running code, if it is in no file
     log_hook = options.log,
+    write_stderr = log.write, -- the console replaces it, to keep its prompt below the output
     servers = options.servers,
     connect_defaults = options.connect or {},
     tasks = setmetatable({}, { __mode = "k" }), -- coroutine, or a host's visitor -> task
@@ -448,7 +450,7 @@ function Runtime:report(message, trace, task)
     self.on_error(message, trace, task)
   else
     local name = task and ("task %s: "):format(task:label()) or ""
-    io.stderr:write("zklua: ", name, trace, "\n")
+    self.write_stderr("zklua: " .. log.escape(name .. trace) .. "\n")
   end
 end
 
@@ -456,7 +458,7 @@ function Runtime:log(level, message)
   if self.log_hook then
     self.log_hook(level, message)
   elseif level ~= "info" then
-    io.stderr:write("zklua: ", message, "\n")
+    self.write_stderr("zklua: " .. log.escape(message) .. "\n")
   end
 end
 

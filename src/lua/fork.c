@@ -19,6 +19,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "host/stderr_queue.h"
+
 /* This module links neither luv nor libuv. These are NULL unless the executable has them. */
 extern void *luv_loop(lua_State *L) __attribute__((weak));
 extern int uv_loop_fork(void *loop) __attribute__((weak));
@@ -76,8 +78,17 @@ static void in_child(void)
     unlock();
 }
 
+/* After os.exit, servers and the guards of zk.run must not wait for the reader of standard error. */
+static void drop_sockets(void)
+{
+    lock();
+    replace_sockets();
+    unlock();
+}
+
 static void add_handlers(void)
 {
+    zkl_stderr_before_flush = drop_sockets;
     int status = pthread_atfork(lock, unlock, in_child);
     ZKL_ASSERT(status == 0);
 }

@@ -3,9 +3,11 @@
 
 #include "lua/binding.h"
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/socket.h>
@@ -14,6 +16,7 @@
 
 #include "base/duration.h"
 #include "ensemble/state/reasons.h"
+#include "host/stderr_queue.h"
 #include "server/access/identities.h"
 #include "tls/digest.h"
 
@@ -106,6 +109,16 @@ static int core_lock(lua_State *L)
     while (status != 0 && errno == EINTR);
     if (status != 0 && errno != EWOULDBLOCK) return 0;
     lua_pushboolean(L, status == 0);
+    return 1;
+}
+
+static int core_write_stderr(lua_State *L)
+{
+    FILE *const *file = luaL_testudata(L, 1, "FILE*"); /* the first member in every Lua */
+    struct zkl_slice text = zkl_arg_string(L, ZKL_ARG(2, "text"));
+    bool is_stderr = file != NULL && *file == stderr;
+    if (is_stderr) zkl_stderr_write((const char *)text.base, text.size);
+    lua_pushboolean(L, is_stderr);
     return 1;
 }
 
@@ -255,6 +268,7 @@ static const luaL_Reg functions[] = {
     { "lock", core_lock },
     { "output_file", zkl_output_file },
     { "private_file", zkl_private_file },
+    { "write_stderr", core_write_stderr },
     { "forks", core_forks },
     { "spawn", zkl_spawn_guarded },
     { "isolate_socket", zkl_isolate_socket },
@@ -509,12 +523,22 @@ static int core_simulate(lua_State *L)
     return 1;
 }
 
+/* The module's threads and exit handler outlive lua_close. macOS has no -z nodelete. */
+static void stay_loaded(void)
+{
+#ifdef __APPLE__
+    Dl_info info;
+    if (dladdr(functions, &info) != 0) (void)dlopen(info.dli_fname, RTLD_LAZY | RTLD_NOLOAD);
+#endif
+}
+
 /* The rock hides all other symbols. */
 __attribute__((visibility("default"))) int luaopen_zklua_core(lua_State *L);
 
 int luaopen_zklua_core(lua_State *L)
 {
     zkl_check_version(L);
+    stay_loaded();
     zkl_watch_forks();
     zkl_register_tls(L);
     zkl_register_sasl(L);

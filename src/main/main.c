@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "host/pipe_wait.h"
+#include "host/stderr_queue.h"
 #include "main/container/entrypoint.h"
 #include "main/interrupt.h"
 #include "main/launcher/zk_server.h"
@@ -165,6 +166,13 @@ static bool output_has_arrived(void)
     return false;
 }
 
+/* Under a front, a signal may have gone to the command instead of this process. */
+static bool is_asked_to_end(void)
+{
+    return zkl_interrupt_signal() != 0 ||
+           (zkl_front() != NULL && atomic_load(&zkl_front()->asked) != 0);
+}
+
 static void exit_by_signal(int number)
 {
     _exit(128 + number);
@@ -203,6 +211,7 @@ int main(int argc, char **argv)
     if (L == NULL) return complain("cannot start Lua", strerror(ENOMEM));
     if (zkl_interrupt_install() != 0) return complain("cannot handle signals", strerror(errno));
     zkl_pipe_hooks.is_cancelled = zkl_interrupt_signal;
+    zkl_stderr_is_cancelled = is_asked_to_end;
 
     lua_pushcfunction(L, with_traceback);
     lua_pushcfunction(L, protected_main);
@@ -215,6 +224,7 @@ int main(int argc, char **argv)
         status = (int)lua_tointeger(L, -1);
     }
     close_lua(L);
+    zkl_stderr_flush();
 
     int signal = zkl_interrupt_signal();
     if (signal != 0) {

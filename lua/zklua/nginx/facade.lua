@@ -1,6 +1,7 @@
 --- What `require "resty.zklua"` returns: the library as any program has it, and what the workers of nginx share.
 local check = require "zklua.base.check"
 local ensembles = require "zklua.nginx.ensemble"
+local escape = require("zklua.base.log").escape
 local facade = require "zklua.facade"
 local ignored = require "zklua.base.ignored"
 local runtimes = require "zklua.runtime"
@@ -14,7 +15,7 @@ local LEVELS = { error = "ERR", warning = "WARN", info = "INFO" }
 local M = {}
 
 local function log(level, message)
-  ngx.log(ngx[LEVELS[level]], "zklua: ", message)
+  ngx.log(ngx[LEVELS[level]], "zklua: ", escape(message))
 end
 
 --- The module of a worker.
@@ -24,7 +25,7 @@ function M.new()
     connect = { session_timeout = 10, timeout = 1, failover_delay = 0.5 }, -- a move fits in a call's timeout
     log = log,
     on_error = function(_, trace)
-      ngx.log(ngx.ERR, "zklua: ", trace)
+      log("error", tostring(trace))
     end,
   })
   local zk, known, scheduler = facade.new(runtime), {}, runtime.scheduler

@@ -4,6 +4,7 @@
 --- Coroutines never run inside the call that makes them ready. `set` puts them into a queue, and
 --- the scheduler runs that in turns. One that has ended is used again for what is spawned next.
 local coroutines = require "zklua.scheduler.coroutines"
+local log = require "zklua.base.log"
 local timers = require "zklua.scheduler.timers"
 
 local create, resume, yield = coroutine.create, coroutine.resume, coroutine.yield
@@ -28,7 +29,7 @@ local M = {}
 local function nothing() end
 
 local function default_on_error(_, trace)
-  io.stderr:write(trace, "\n")
+  log.write(log.escape(trace) .. "\n")
 end
 
 ---@class zklua.scheduler.waiting.Host

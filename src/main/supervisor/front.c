@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "host/stderr_queue.h"
 #include "main/interrupt.h"
 #include "main/supervisor/command_lock.h"
 #include "main/title.h"
@@ -80,8 +81,8 @@ static long long now_us(void)
     return (long long)time.tv_sec * 1000000 + time.tv_nsec / 1000;
 }
 
-__attribute__((format(printf, 2, 3))) static void tell(const struct zkl_front *front,
-                                                       const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void tell(struct zkl_front *front, const char *format,
+                                                       ...)
 {
     char line[ZKL_FRONT_WHAT_MAX + 200];
     va_list arguments;
@@ -90,8 +91,17 @@ __attribute__((format(printf, 2, 3))) static void tell(const struct zkl_front *f
     size += vsnprintf(line + size, sizeof line - (size_t)size, format, arguments);
     va_end(arguments);
     line[size++] = '\n';
-    ssize_t written = write(STDERR_FILENO, line, (size_t)size);
-    (void)written;
+    if (getpid() != atomic_load(&front->guard) || zkl_stderr_is_ready()) {
+        zkl_stderr_write(line, (size_t)size);
+    } else if (strlen(front->unwritten) + (size_t)size < sizeof front->unwritten) {
+        strncat(front->unwritten, line, (size_t)size);
+    }
+}
+
+void zkl_front_write_for_guard(struct zkl_front *front)
+{
+    if (front->unwritten[0] != '\0') zkl_stderr_write(front->unwritten, strlen(front->unwritten));
+    memset(front->unwritten, 0, sizeof front->unwritten);
 }
 
 static void tell_refused(struct zkl_front *front, pid_t pid)
@@ -139,7 +149,7 @@ static long long forget_outage(struct zkl_front *front, long long now)
     return 0;
 }
 
-/* What is done is noted first, for who sees the end of it, and said last: perhaps nobody reads that. */
+/* What is done is noted first, for who sees the end of it, and logged last. */
 long long zkl_front_watch(struct zkl_front *front)
 {
     long long end_at = atomic_load(&front->end_at_us);
@@ -226,15 +236,18 @@ _Noreturn static void lose(struct zkl_front *front)
 {
     root = 0; /* what was the keeper's is ours */
     struct zkl_family family = signal_all(front, SIGKILL);
+    zkl_front_write_for_guard(front);
     tell(front, " is lost, the zklua process that held it was killed%s",
          claim(&family, ": killing the command"));
     zkl_front_kill_all(front);
+    zkl_stderr_flush();
     _exit(ZKL_FRONT_LOST);
 }
 
 _Noreturn static void end_as(struct zkl_front *front, int status)
 {
     if (atomic_load(&front->command) != 0) lose(front);
+    zkl_stderr_flush();
     if (WIFSIGNALED(status)) die_of(WTERMSIG(status));
     int signal = atomic_load(&front->ends_by);
     if (signal != 0) die_of(signal);
@@ -283,9 +296,19 @@ static void pass_on(struct zkl_front *front, const siginfo_t *about)
     }
 }
 
+/* The front blocks these signals, so one that arrives during its last flush stays pending. */
+static bool is_asked_to_end(void)
+{
+    sigset_t pending;
+    sigpending(&pending);
+    return atomic_load(&shared->asked) != 0 || sigismember(&pending, SIGTERM) ||
+           sigismember(&pending, SIGINT) || sigismember(&pending, SIGHUP);
+}
+
 _Noreturn static void be_front(struct zkl_front *front, timer_t timer, const sigset_t *signals)
 {
     root = front->keeper;
+    zkl_stderr_is_cancelled = is_asked_to_end;
     signal(SIGPIPE, SIG_IGN); /* what we say may have no reader */
     for (;;) {
         siginfo_t about;

@@ -51,6 +51,7 @@ struct zkl_front {
     atomic_bool defers;     /* the next SIGTERM or SIGINT is to be deferred */
     atomic_int deferred;    /* the signal that the keeper has yet to deliver, or 0 */
     char what[ZKL_FRONT_WHAT_MAX]; /* "lock /x" */
+    char unwritten[4096];          /* the guard's messages while standard error was full */
     pid_t pid;              /* of the front, the keeper and the guard */
     pid_t keeper;
     atomic_int guard;
@@ -81,6 +82,10 @@ long long zkl_front_watch(struct zkl_front *front);
 /* Sends a signal to all below this process but for the three. Returns after how many microseconds it is
  * worth a second look whether they live; 0: nobody does. */
 long long zkl_front_signal(struct zkl_front *front, int signal);
+
+/* The guard is killed when its work is done, so it cannot wait for a full standard error. This
+ * queues the messages that it has left. */
+void zkl_front_write_for_guard(struct zkl_front *front);
 
 /* The others are to look at the times again. */
 void zkl_front_wake(const struct zkl_front *front);

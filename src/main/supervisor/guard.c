@@ -145,6 +145,7 @@ void zkl_guard_dismiss(struct zkl_front *front)
     if (guard <= 0) return;
     kill(guard, SIGKILL);
     while (waitpid(guard, NULL, 0) < 0 && errno == EINTR) continue;
+    zkl_front_write_for_guard(front);
 }
 
 /* The errno of what has failed, 0 when the command runs. */

@@ -222,7 +222,7 @@ describe("zklua.core", function()
       .. "output_file parse_duration parse_groups parse_properties path_spelling pid predict_reconfig "
       .. "private_file quote "
       .. "random_hex read_input redact sasl saved_text server simulate spawn split_member_line split_sequence stat "
-      .. "survive_broken_pipes terminal_size tls",
+      .. "survive_broken_pipes terminal_size tls write_stderr",
       table.concat(names, " "))
   end)
 end)

@@ -2,6 +2,7 @@
 -- command, and who cannot be. #once
 local capabilities = require("support.capabilities")
 local file = require("support.file")
+local full_pipe = require("support.full_pipe")
 local places = require("support.local")
 local program = require("support.program")
 local proxies = require("support.proxy")
@@ -101,6 +102,35 @@ describe("the processes of a command under a lock #once", function()
     holder:kill("sigkill")
     holder:finish()
   end)
+
+  for _, alone in ipairs({ "front", "keeper", "guard" }) do
+    it("kill the command although standard error is full, and lose no message: the " .. alone, function()
+      local pipe, proxy = full_pipe(), proxies.start(server)
+      local front = pipe:start({ ZKLUA, "-s", proxy.connect_string, "-timeout", "4000", "lock", path, "--",
+        "sh", "-c", "trap '' TERM; echo $$ begun; exec sleep 600" })
+      finally(function()
+        pipe:close()
+        proxy:stop()
+      end)
+      local command = front:says("(%d+) begun")
+      local keeper = child_of(front.pid, "zk-keeper")
+      local others = { front = front.pid, keeper = keeper, guard = child_of(keeper, "zk-guard") }
+      others[alone] = nil
+      for _, pid in pairs(others) do
+        uv.kill(pid, "sigstop")
+      end
+      proxy:pause()
+      local is_killed = zkserver.wait_for(30, function() return not lives(command) end)
+      proxy:resume()
+      for _, pid in pairs(others) do
+        uv.kill(pid, "sigcont")
+      end
+      assert.is_true(is_killed)
+      local result = pipe:finish()
+      assert.equal(70, result.code)
+      assert.matches("responding: terminating the command\n.*another client: killing the command\n", result.stderr)
+    end)
+  end
 
   -- As `systemctl kill` does it.
   it("leave a signal that all of them get to the command", function()

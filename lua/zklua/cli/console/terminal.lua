@@ -120,6 +120,14 @@ function Terminal:take_output()
     return file:flush()
   end
   methods.write = write_to
+  local write_stderr = self.runtime.write_stderr
+  function self.runtime.write_stderr(text)
+    if self.reading and is_ours[io.stderr] then
+      write_to(io.stderr, text)
+    else
+      write_stderr(text)
+    end
+  end
   rawset(io, "write", function(...)
     return write_to(io.output(), ...)
   end)
@@ -127,7 +135,7 @@ function Terminal:take_output()
     write_to(io.stdout, table.concat(texts_of(...), "\t"), "\n")
   end)
   self.give_output_back = function()
-    methods.write = write
+    methods.write, self.runtime.write_stderr = write, write_stderr
     rawset(io, "write", write_before)
     rawset(_G, "print", print_before)
   end

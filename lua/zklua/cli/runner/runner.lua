@@ -9,6 +9,7 @@ local command_line = require("zklua.cli.runner.command_line")
 local credentials = require("zklua.cli.shell.credentials")
 local invisible = require "zklua.cli.shell.invisible"
 local invisible_settings = require("zklua.cli.runner.invisible_settings")
+local log = require "zklua.base.log"
 local lua_source = require "zklua.base.lua_source"
 local reasons = require "zklua.base.reasons"
 local statuses = require("zklua.cli.shell.status")
@@ -27,8 +28,9 @@ local TASKS_TIMEOUT = 5
 local unpack = table.unpack or unpack
 
 -- In one piece, beside what others write.
-local function say(message, is_problem)
-  io.stderr:write(require("zklua.cli.display.screen").of(2):message(message, is_problem))
+local function say(message, is_problem, runtime)
+  local write = runtime and runtime.write_stderr or log.write
+  write(require("zklua.cli.display.screen").of(2):message(message, is_problem))
 end
 
 local function complain(message)
@@ -174,14 +176,15 @@ function Run:task_failed(message, trace, task)
     return
   end
   self.failed = true
-  complain((task and "task " .. task:label() .. ": " or "") .. trim(trace or describe(message)))
+  say(log.escape((task and "task " .. task:label() .. ": " or "") .. trim(trace or describe(message))), true,
+    self.runtime)
 end
 
 -- A lock of one user on one machine may not be what somebody means who names no server.
 function Run:tell_local(directory)
   if not self.local_told then
     self.local_told = true
-    say("no server specified; using your local server (local:) in " .. directory)
+    say("no server specified; using your local server (local:) in " .. directory, false, self.runtime)
   end
 end
 

@@ -35,9 +35,29 @@ local function progress()
   end
 end
 
--- As zkCli says it: no program's name in front.
-local function complain(text)
-  io.stderr:write(screens.of(2):filter(text), "\n")
+-- Whether the command holds something, or supervises another command.
+local function is_holder(plan)
+  for _, name in ipairs(require("zklua.cli.verbs.hold").names) do
+    if name == plan.words[1] then
+      return true
+    end
+  end
+  local found, command = pcall(require, "zklua.command")
+  return found and command.is_there
+end
+
+-- Returns the shell's `say`. A holder's messages must not block it. Other commands wait for the reader, so that none
+-- of their messages is dropped or overtaken by their output. zkCli puts no program name in front.
+local function sayer(runtime, plan)
+  return function(text, is_problem)
+    local screen = screens.of(2)
+    text = plan.compat and screen:filter(text) .. "\n" or screen:message(text, is_problem)
+    if plan.words and is_holder(plan) then
+      runtime.write_stderr(text)
+    else
+      io.stderr:write(text)
+    end
+  end
 end
 
 -- The exit status, which zkCli has its own idea of.
@@ -64,7 +84,7 @@ end
 
 local function new_shell(runtime, plan)
   local options, verbs = options_of(runtime, plan)
-  options.ask, options.no_newline, options.say = asker(runtime), plan.no_newline, plan.compat and complain or nil
+  options.ask, options.no_newline, options.say = asker(runtime), plan.no_newline, sayer(runtime, plan)
   return shells.new(runtime, require("zklua"), options), verbs
 end
 
