@@ -4,7 +4,7 @@ local trial = require("sim.outage_trial")
 local FIRST, LAST = require("support.seeds")(3, 12)
 
 describe("a function under a lock", function()
-  it(("keeps it through an outage of 24 s, with seeds %d to %d"):format(FIRST, LAST), function()
+  it(("keeps it through a long outage, with seeds %d to %d"):format(FIRST, LAST), function()
     for seed = FIRST, LAST do
       local ok, message = trial(seed)
       assert.is_true(ok, ("%s: tools/sim outage %d"):format(tostring(message), seed))
