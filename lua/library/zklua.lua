@@ -81,7 +81,7 @@
 --- | timeout of a call | the session timeout | `timeout` of the call or of the client |
 --- | timeout of a recipe's wait | none | `timeout` or `wait` of the call |
 --- | heartbeat (ping) interval | a third of the session timeout, at most 10 s | fixed |
---- | lease renewal interval, while a function runs under a hold | a tenth of the session timeout | fixed |
+--- | lease renewal interval, while a function runs under a hold | a tenth of the session timeout; in an ensemble, a 28th with a long `grace` | fixed |
 --- | that function gets LOST in an outage | 1 s before the session can expire, or a tenth of the session timeout if that is less | `grace` |
 --- | silence before the client looks for another server | a sixth of the session timeout, from 0.4 s to 1 s | `failover_delay` |
 --- | time limit of a connection attempt | 2 s if the host does not respond, 4 s if the server accepts the connection but sends nothing; after the first pass through the list, each server gets its share of the timeout | fixed |
@@ -1843,12 +1843,15 @@ zk.layouts = {} ---@type zklua.Layout[]
 --- The grace period: how many seconds before the end of the lease a holder gets LOST, so that its step-down code can
 --- finish before a successor starts. The lease ends at `held:valid_until()`. Give `grace` to the call, to the recipe or
 --- to `zk.connect`; the first of these applies. More than two thirds of the granted session timeout raises an error.
+--- In an ensemble, a timeout below 7.5 s leaves less room, and a `grace` that does not fit is shortened with a warning.
 ---
 --- For the function of `with`, `campaign`, `once`, `share`, the `each` of a queue, partition or journal, and a task
 --- handler:
 ---
---- * The client renews the lease every tenth of the session timeout. If that fails, the lease *lapses* `grace` seconds
----   before its end, and at least 1 s before it (a tenth of a timeout below 10 s).
+--- * The client renews the lease at least every tenth of the session timeout. If that fails, the lease *lapses* `grace`
+---   seconds before its end, and at least 1 s before it (a tenth of a timeout below 10 s).
+--- * In an ensemble, a renewal is a write, and the function may wait for one before it starts. See "Lease renewal" on the
+---   manual's page "Limits".
 --- * Then `held.lost` is set, waits fail with LOST and children of `zk.run` are stopped. That includes the tasks of
 ---   `zk.group`, but not those of `zk.spawn`, or code in `zk.shield`. The client logs one warning for each lapse, however
 ---   many holds it ends.
@@ -1888,11 +1891,10 @@ zk.layouts = {} ---@type zklua.Layout[]
 ---@field asked zklua.Flag  set when another client requests a release; see `lock:revoke`
 local Held = {}
 
---- Checks whether the lock is certainly still held, using only the local clock. It is valid until the session timeout
---- has passed since the last answered ping or sync was sent, even while the client is disconnected. The result can be
---- false during a disconnection and true again afterwards. Once `lost` is set, it stays false. A deletion of the lock's
---- node during a disconnection or a blocking call (see `max_block`) is not seen until the client is connected and has
---- received the watch event.
+--- Checks whether the lock is certainly still held, using only the local clock. It is valid until `valid_until()`, even
+--- while the client is disconnected. The result can be false during a disconnection and true again afterwards. Once
+--- `lost` is set, it stays false. A deletion of the lock's node during a disconnection or a blocking call (see
+--- `max_block`) is not seen until the client is connected and has received the watch event.
 ---
 --- ```lua
 --- local held = assert(c:lock("/reports"):acquire())
@@ -1906,8 +1908,11 @@ function Held:valid(options) end
 
 --- Returns the end of the session's lease: the earliest time at which the session can expire. A lapse makes `valid`
 --- false before then, but does not change this time; see `zklua.Grace`.
+---
+--- Under a function or with `grace`, only renewals of the lease move it. Otherwise it is at least one session timeout after
+--- the last answered ping or sync was sent; a partitioned Apache ZooKeeper member answers those too.
 ---@return number deadline  a time on the `zk.now()` clock; 0 once the lock is released, or its node or session is gone
----@return number timeout  the session timeout in seconds; the deadline is this long after each answered ping or sync
+---@return number timeout  the session timeout in seconds
 function Held:valid_until() end
 
 --- Sleeps, but wakes immediately if the lock is lost. Unless `grace` is false, it never returns true after the end of

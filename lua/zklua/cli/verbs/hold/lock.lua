@@ -27,8 +27,7 @@ acquire the lock. zklua does not wait for background processes that COMMAND leav
 exits.
 
 The next holder can start before COMMAND is killed if the holder's node is deleted (`locks --break`,
-`deleteall`, `expire`), if the whole host is paused, or if the client's Apache ZooKeeper server is
-partitioned from the leader. Protect resources with the fencing token.
+`deleteall`, `expire`), or if the whole host is paused. Protect resources with the fencing token.
 
 There are two more limitations. First, zklua cannot terminate a process that runs as another user, for
 example under sudo: it prints a warning, waits for the process, and keeps the lock for as long as
