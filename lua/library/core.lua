@@ -155,9 +155,11 @@ function core.isolate_loop(of_luv) end
 function core.spawn(options, argv, environment, leases) end
 --- Starts a lookup of a host name on a thread that does not delay the exit of the process.
 ---@param name string
----@return (fun(): string[]|nil)|nil result  returns nil while the lookup runs, then up to 64 different
----  addresses, sorted, with the system's preferred family first; nil if no thread can be started
-function core.lookup(name) end
+---@param kind "plain"|"server"|"prefetch"|nil  the last two share lookups and last known addresses: see lookup.h
+---@return (fun(): string[]|nil, boolean|nil)|nil result  returns nil while the lookup runs, then up to 64 different
+---  addresses, sorted, with the system's preferred family first, and whether they are from an earlier lookup; nil if no
+---  thread can be started
+function core.lookup(name, kind) end
 
 --- Returns an object that reads or replaces a file once, on a thread that does not delay the exit of the process.
 ---@param path string

@@ -27,14 +27,15 @@
 enum {
     NAME_SIZE = 4096 + 16,
     READ_SIZE = 4096,
-    BUSY_POLL_MS = 5 /* for the threads of a lookup and of Kerberos */
+    REMEMBERED_DIAL_MS = 1000, /* as in session/tcp.lua */
+    BUSY_POLL_MS = 5           /* for the threads of a lookup and of Kerberos */
 };
 
 enum stage {
     CLOSED,     /* until CONNECT */
     PAUSED,     /* until not_before_ms */
     RESOLVING,  /* until the lookup ends */
-    CONNECTING, /* until the socket is writable */
+    CONNECTING, /* until the socket is writable, or dial_until_ms */
     SECURING,   /* until the TLS handshake, if any, is done and the link is attached */
     ATTACHED    /* until it fails, or DISCONNECT */
 };
@@ -52,13 +53,13 @@ struct zkl_keepalive_link {
     uint16_t port;
     struct zkl_lookup *resolved;
     size_t tried; /* of its addresses */
+    int64_t dial_ms; /* the time limit for a remembered address */
+    int64_t dial_until_ms;
     int socket;
     struct zkl_tls *tls;
     struct zkl_sasl *sasl;
     bool is_stepping; /* the client waits for the result of `sasl` */
     char *trouble;
-    /* One for each endpoint at a time, however many attempts give up on it. */
-    struct zkl_lookup *lookups[ZKL_ENDPOINTS_MAX];
 };
 
 /* --- ending ------------------------------------------------------------------- */
@@ -157,9 +158,9 @@ static void dial_next(struct zkl_keepalive_link *link, int64_t now_ms)
 static void begin(struct zkl_keepalive_link *link, int64_t now_ms)
 {
     struct zkl_slice name = zkl_client_endpoint(link->client, link->endpoint);
-    struct zkl_lookup **lookup = &link->lookups[link->endpoint];
     snprintf(link->name, sizeof link->name, "%.*s", (int)name.size, (const char *)name.base);
     link->host = NULL;
+    link->dial_until_ms = ZKL_NEVER;
     if (strncmp(link->name, "local:", strlen("local:")) == 0) {
         if (!dial_local(link, link->name + strlen("local:"))) fail(link, "cannot connect", now_ms);
         return;
@@ -171,18 +172,17 @@ static void begin(struct zkl_keepalive_link *link, int64_t now_ms)
         link->port = (uint16_t)strtoul(colon + 1, NULL, 10);
         colon[has_brackets ? -1 : 0] = '\0';
         link->host = has_brackets ? host + 1 : host;
-        if (*lookup == NULL) *lookup = zkl_lookup_start(link->host);
+        link->resolved = zkl_lookup_server(link->host, false);
     }
     link->stage = RESOLVING;
-    if (*lookup == NULL) fail(link, "cannot resolve host name", now_ms);
+    if (link->resolved == NULL) fail(link, "cannot resolve host name", now_ms);
 }
 
 static void finish_lookup(struct zkl_keepalive_link *link, int64_t now_ms)
 {
-    size_t count;
-    if (!zkl_lookup_result(link->lookups[link->endpoint], &count)) return;
-    link->resolved = link->lookups[link->endpoint];
-    link->lookups[link->endpoint] = NULL;
+    enum zkl_lookup_state state = zkl_lookup_poll(&link->resolved);
+    if (state == ZKL_LOOKUP_PENDING) return;
+    if (state == ZKL_LOOKUP_REMEMBERED) link->dial_until_ms = now_ms + link->dial_ms;
     link->tried = 0;
     dial_next(link, now_ms);
 }
@@ -193,7 +193,13 @@ static void finish_dial(struct zkl_keepalive_link *link, int64_t now_ms)
     struct pollfd writable = { link->socket, POLLOUT, 0 };
     int error = 0;
     socklen_t size = sizeof error;
-    if (poll(&writable, 1, 0) <= 0) return;
+    if (poll(&writable, 1, 0) <= 0) {
+        if (now_ms < link->dial_until_ms) return;
+        link->dial_ms *= 2;
+        fail(link, "no response", now_ms);
+        return;
+    }
+    link->dial_ms = REMEMBERED_DIAL_MS;
     if (getsockopt(link->socket, SOL_SOCKET, SO_ERROR, &error, &size) != 0 || error != 0) {
         close_socket(link);
         dial_next(link, now_ms);
@@ -318,6 +324,7 @@ struct zkl_keepalive_link *zkl_keepalive_link_new(const struct zkl_access *acces
     link->client = client;
     link->trouble = trouble;
     link->socket = -1;
+    link->dial_ms = REMEMBERED_DIAL_MS;
     return link;
 }
 
@@ -325,7 +332,6 @@ void zkl_keepalive_link_free(struct zkl_keepalive_link *link)
 {
     if (link == NULL) return;
     close_link(link);
-    for (size_t i = 0; i < ZKL_ENDPOINTS_MAX; i++) zkl_lookup_release(link->lookups[i]);
     free(link);
 }
 
@@ -376,5 +382,6 @@ int64_t zkl_keepalive_link_flush(struct zkl_keepalive_link *link, struct pollfd 
     bool wants_output = link->stage >= SECURING ? transmit(link, now_ms) : true;
     *wanted = (struct pollfd) { link->socket, wants_output ? POLLIN | POLLOUT : POLLIN, 0 };
     if (link->stage == PAUSED) return link->not_before_ms;
+    if (link->stage == CONNECTING) return link->dial_until_ms;
     return link->stage == RESOLVING || link->is_stepping ? now_ms + BUSY_POLL_MS : ZKL_NEVER;
 }

@@ -1,10 +1,15 @@
 /* core.lookup: getaddrinfo on a detached thread. libuv's thread pool would do the same, but a process
- * cannot exit before that pool is idle, and a lookup that has started cannot be cancelled. */
+ * cannot exit before that pool is idle, and a lookup that has started cannot be cancelled.
+ *
+ * The last addresses of each server's name are kept for the whole process, so that every client and
+ * every keepalive thread can reconnect while the name server is down. They never expire: they are used
+ * only when there is no better answer. */
 #define _POSIX_C_SOURCE 200809L
 
 #include "lua/lookup.h"
 
 #include <netdb.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,18 +20,35 @@
 
 #define CLASS "zklua.core.Lookup"
 
-enum { ADDRESS_TEXT_SIZE = 64 }; /* IPv6 with the name of an interface */
+enum {
+    ADDRESS_TEXT_SIZE = 64, /* IPv6 with the name of an interface */
+    SERVERS_MAX = 1024,     /* names; the one with the oldest lookup is forgotten */
+    RUNNING_MAX = 256,      /* lookups of those names */
+    PREFETCHING_MAX = 64,   /* no prefetch starts while this many run */
+    WAIT_US = 200 * 1000    /* for a name that has known addresses */
+};
 
 struct zkl_lookup {
-    atomic_int users; /* the thread and its starter: the last one frees it */
+    atomic_int users; /* the thread, callers and `servers`: the last one frees it */
     atomic_bool done;
     struct addrinfo *addresses; /* this and the next three belong to the thread until `done` */
     const struct addrinfo *sorted[ZKL_ADDRESSES_MAX];
     size_t count;
     size_t preferred_count;     /* of the first address's family */
     unsigned forks;             /* a forked child does not have the thread */
+    int64_t started_us;
     char name[];
 };
+
+struct server {
+    struct zkl_lookup *latest;
+    struct zkl_lookup *known; /* the last that succeeded, or NULL */
+    bool is_running;          /* at the last harvest */
+};
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the two below */
+static struct server servers[SERVERS_MAX];                /* the newest lookup first */
+static size_t server_count;
 
 void zkl_lookup_release(struct zkl_lookup *lookup)
 {
@@ -65,13 +87,15 @@ static void *run(void *argument)
     return NULL;
 }
 
-struct zkl_lookup *zkl_lookup_start(const char *name)
+/* NULL: there is no memory or no thread. */
+static struct zkl_lookup *start(const char *name)
 {
     size_t size = strlen(name) + 1;
     struct zkl_lookup *lookup = calloc(1, sizeof *lookup + size);
     if (lookup == NULL) return NULL;
     memcpy(lookup->name, name, size);
     lookup->forks = zkl_fork_count();
+    lookup->started_us = zkl_monotonic_us();
     atomic_init(&lookup->done, false);
     atomic_init(&lookup->users, 2);
     if (zkl_start_thread(run, lookup)) return lookup;
@@ -94,6 +118,104 @@ const struct addrinfo *zkl_lookup_address(const struct zkl_lookup *lookup, size_
     return lookup->sorted[index];
 }
 
+/* --- last known addresses ------------------------------------------------------------- */
+
+static void lock(void)
+{
+    pthread_mutex_lock(&mutex);
+}
+
+static void unlock(void)
+{
+    pthread_mutex_unlock(&mutex);
+}
+
+static void add_fork_handlers(void)
+{
+    int status = pthread_atfork(lock, unlock, unlock);
+    ZKL_ASSERT(status == 0);
+}
+
+static struct zkl_lookup *retain(struct zkl_lookup *lookup)
+{
+    if (lookup != NULL) atomic_fetch_add(&lookup->users, 1);
+    return lookup;
+}
+
+/* Takes the results of the lookups that have ended. Returns how many are still running. */
+static size_t harvest(void)
+{
+    size_t running = 0, count;
+    for (struct server *server = servers; server < servers + server_count; server++) {
+        server->is_running = !zkl_lookup_result(server->latest, &count);
+        running += server->is_running;
+        if (count == 0 || server->known == server->latest) continue;
+        zkl_lookup_release(server->known);
+        server->known = retain(server->latest);
+    }
+    return running;
+}
+
+/* Returns the index of `name`, or server_count. */
+static size_t find(const char *name)
+{
+    size_t at = 0;
+    while (at < server_count && strcmp(servers[at].latest->name, name) != 0) at++;
+    return at;
+}
+
+/* Moves an entry to the front, and gives it a new lookup. A new name may evict the last entry. */
+static void record(size_t at, struct zkl_lookup *lookup)
+{
+    if (at == SERVERS_MAX) {
+        zkl_lookup_release(servers[--at].known);
+        servers[at].known = NULL;
+    }
+    server_count += at == server_count;
+    struct server server = { .latest = retain(lookup), .known = servers[at].known };
+    zkl_lookup_release(servers[at].latest);
+    memmove(servers + 1, servers, at * sizeof server);
+    servers[0] = server;
+}
+
+struct zkl_lookup *zkl_lookup_server(const char *name, bool is_prefetch)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, add_fork_handlers);
+    lock();
+    size_t running = harvest(), at = find(name);
+    struct server server = at < server_count ? servers[at] : (struct server) { 0 };
+    bool may_start = is_prefetch ? server.known == NULL && running < PREFETCHING_MAX
+                                 : running < RUNNING_MAX;
+    struct zkl_lookup *lookup = may_start && !server.is_running ? start(name) : NULL;
+    if (lookup != NULL) {
+        record(at, lookup);
+    } else {
+        lookup = retain(server.is_running ? server.latest : server.known);
+    }
+    unlock();
+    return lookup;
+}
+
+enum zkl_lookup_state zkl_lookup_poll(struct zkl_lookup **lookup)
+{
+    size_t count;
+    bool has_ended = zkl_lookup_result(*lookup, &count);
+    enum zkl_lookup_state state = has_ended ? ZKL_LOOKUP_ENDED : ZKL_LOOKUP_PENDING;
+    if (has_ended ? count > 0 : zkl_monotonic_us() - (*lookup)->started_us < WAIT_US) return state;
+    lock();
+    harvest();
+    size_t at = find((*lookup)->name);
+    struct zkl_lookup *known = at < server_count ? retain(servers[at].known) : NULL;
+    unlock();
+    if (known == NULL) return state;
+    zkl_lookup_release(*lookup);
+    *lookup = known;
+    return ZKL_LOOKUP_REMEMBERED;
+}
+
+/* --- core.lookup ---------------------------------------------------------------------- */
+
 static int collect(lua_State *L)
 {
     struct zkl_lookup **holder = luaL_checkudata(L, 1, CLASS);
@@ -102,10 +224,14 @@ static int collect(lua_State *L)
     return 0;
 }
 
-/* The function that core.lookup returns. Its upvalue holds the lookup. */
+/* The function that core.lookup returns. Its upvalues hold the lookup, and whether it is a server's. */
 static int result(lua_State *L)
 {
-    const struct zkl_lookup *lookup = *(struct zkl_lookup **)lua_touserdata(L, lua_upvalueindex(1));
+    struct zkl_lookup **holder = lua_touserdata(L, lua_upvalueindex(1));
+    bool is_server = *holder != NULL && lua_toboolean(L, lua_upvalueindex(2));
+    enum zkl_lookup_state state = is_server ? zkl_lookup_poll(holder) : ZKL_LOOKUP_ENDED;
+    if (state == ZKL_LOOKUP_PENDING) return 0;
+    const struct zkl_lookup *lookup = *holder;
     size_t address_count = 0;
     if (lookup != NULL && !zkl_lookup_result(lookup, &address_count)) return 0;
     lua_newtable(L);
@@ -119,12 +245,16 @@ static int result(lua_State *L)
         lua_pushstring(L, text);
         lua_rawseti(L, -2, ++count);
     }
-    return 1;
+    lua_pushboolean(L, state == ZKL_LOOKUP_REMEMBERED);
+    return 2;
 }
 
 int zkl_lookup(lua_State *L)
 {
+    enum { PLAIN, SERVER, PREFETCH };
+    static const char *const kinds[] = { "plain", "server", "prefetch", NULL };
     const char *name = luaL_checkstring(L, 1);
+    int kind = luaL_checkoption(L, 2, "plain", kinds);
     struct zkl_lookup **holder = zkl_new_userdata(L, sizeof(struct zkl_lookup *));
     *holder = NULL;
     if (luaL_newmetatable(L, CLASS)) {
@@ -132,7 +262,8 @@ int zkl_lookup(lua_State *L)
         lua_setfield(L, -2, "__gc");
     }
     lua_setmetatable(L, -2);
-    lua_pushcclosure(L, result, 1);
-    *holder = zkl_lookup_start(name);
+    lua_pushboolean(L, kind != PLAIN);
+    lua_pushcclosure(L, result, 2);
+    *holder = kind == PLAIN ? start(name) : zkl_lookup_server(name, kind == PREFETCH);
     return *holder != NULL;
 }

@@ -2,7 +2,8 @@
 ---
 --- "localhost." is known everywhere. "gone..." prints "resolving NAME" to standard error and is never answered.
 --- "both" has an unreachable IPv6 address in front of its IPv4 one.
---- A name that ends in ".test" has the addresses in the file of that name in $TEST_NAMES, or none.
+--- A name that ends in ".test" has the addresses in the file of that name in $TEST_NAMES, or none. If the file
+--- starts with "delay MILLISECONDS", the lookup takes that long.
 local write = require("support.file").write
 
 local SOURCE = [[
@@ -27,6 +28,8 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
         snprintf(text, sizeof text, "%s/%s", getenv("TEST_NAMES"), host);
         FILE *file = fopen(text, "r");
         if (file == NULL) return EAI_NONAME;
+        unsigned delay;
+        if (fscanf(file, "delay %u", &delay) == 1) usleep(1000 * delay);
         struct addrinfo **next = found;
         while (fscanf(file, "%100s", text) == 1 && real(text, port, hints, next) == 0) next = &(*next)->ai_next;
         fclose(file);

@@ -376,11 +376,16 @@ function Task:on_end(fn) end
 ---@field stopped boolean|nil
 ---@field event fun(): zklua.SchedulerEvent
 ---@field waiting fun(): "park"|"pump"|nil, string|nil
----@field resolve fun(name: string, deadline: number|nil): string[]|nil, string|nil, string|nil
+---@field resolve fun(name: string, deadline: number|nil): zklua.Addresses|nil, string|nil, string|nil
+---@field prefetch fun(name: string)|nil
 ---@field sigterm (fun(on_signal: fun(time: number), cancel_program: fun()): zklua.Sigterm)|nil
 ---@field when_readable fun(fd: integer, fn: fun())|nil
 ---@field serves_requests boolean|nil
 ---@field world table|nil  only in a simulation
+
+---@class zklua.Addresses
+---@field [integer] string
+---@field is_remembered boolean|nil
 
 ---@class zklua.SchedulerEvent
 ---@field set fun(self: zklua.SchedulerEvent)

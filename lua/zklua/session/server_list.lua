@@ -85,6 +85,17 @@ local function claim(self, transport, address)
   transport.address = address
 end
 
+-- Looks up the names without known addresses in the background: the name server may be down when they are needed.
+---@param self zklua.ServerList
+local function prefetch(self)
+  local scheduler = self._connection.runtime.scheduler
+  for _, transport in ipairs(scheduler.prefetch and self.transports[2] and self.transports or {}) do
+    if transport.host then
+      scheduler.prefetch(transport.host)
+    end
+  end
+end
+
 local grow
 
 ---@param self zklua.ServerList
@@ -102,6 +113,7 @@ local function append(self, endpoint, earlier)
     end
     function transport.claim(address)
       claim(self, transport, address)
+      prefetch(self)
     end
   end
   self._known[endpoint], known[ordinal + 1] = known, transport
@@ -142,6 +154,7 @@ function List:replace(endpoints)
   for _, endpoint in ipairs(endpoints) do
     fill(self, endpoint, #(before[endpoint] or {}), before[endpoint])
   end
+  prefetch(self)
 end
 
 return M

@@ -9,6 +9,10 @@ local logins = require "zklua.session.login"
 local servers = require "zklua.session.servers"
 local tls = require "zklua.session.tls"
 
+-- Seconds to connect to a remembered address. It may be silent because the server has moved, and a slow lookup may have
+-- the new one by the next attempt. The time doubles with each timeout in a row, in case the network is slow too.
+local REMEMBERED_DIAL = 1.0
+
 local Tcp = {}
 Tcp.__index = Tcp
 
@@ -19,7 +23,7 @@ function M.transport(runtime, endpoint, owner)
   local host, port = connect_string.split(endpoint)
   local self = setmetatable({
     runtime = runtime, scheduler = runtime.scheduler, endpoint = endpoint, host = host, port = port,
-    sasl = owner.options and owner.options.sasl,
+    sasl = owner.options and owner.options.sasl, dial_seconds = REMEMBERED_DIAL,
   }, Tcp)
   if connect_string.is_secure(endpoint) then
     self.tls = owner.options and owner.options.tls or servers.options("tls", runtime.scheduler.machine) or {}
@@ -56,9 +60,13 @@ function Tcp:connect(deadline, link)
     return nil, message
   end
   local first, stream = self.assign_address and self.assign_address(addresses) or 0, nil
+  local dial_until, code = deadline, nil
+  if addresses.is_remembered then
+    dial_until = math.min(deadline, self.scheduler.now() + self.dial_seconds)
+  end
   for i = first, first + #addresses - 1 do
     local address = { host = addresses[i % #addresses + 1], port = self.port }
-    stream, message = self.scheduler.connect(address, deadline)
+    stream, message, code = self.scheduler.connect(address, dial_until)
     if stream and context then
       stream, message = secure(self, context, stream, deadline)
     end
@@ -69,6 +77,7 @@ function Tcp:connect(deadline, link)
       break
     end
   end
+  self.dial_seconds = code == "TIMEOUT" and 2 * self.dial_seconds or REMEMBERED_DIAL
   return stream, message
 end
 

@@ -1,0 +1,163 @@
+-- While lookups fail or are slow, a client uses the last known addresses of its servers.
+local child = require("support.child")
+local names = require("support.names")
+local program = require("support.program")
+local proxy = require("support.proxy")
+local uv = require("luv")
+local write = require("support.file").write
+local zkserver = require("support.zkserver")
+
+local SILENT, FAILING = "delay 1000000", ""
+
+describe("the last known addresses of a host name", function()
+  local dir, library, proxies, handles, process
+
+  setup(function()
+    dir = assert(uv.fs_mkdtemp((os.getenv("TMPDIR") or "/tmp") .. "/zklua-dns-XXXXXX"))
+    library = names(dir .. "/names")
+  end)
+
+  teardown(function()
+    os.execute("rm -rf '" .. dir .. "'")
+  end)
+
+  local function answer(text)
+    write(dir .. "/a.test", text)
+    write(dir .. "/b.test", text)
+  end
+
+  before_each(function()
+    proxies, handles = { proxy.start(zkserver.shared()), proxy.start(zkserver.shared()) }, {}
+    answer("127.0.0.1")
+  end)
+
+  after_each(function()
+    process:kill("sigkill")
+    process:finish()
+    for _, one in ipairs(proxies) do
+      one:stop()
+    end
+    for _, handle in ipairs(handles) do
+      handle:close()
+    end
+  end)
+
+  local function start(code, ...)
+    process = program.start({ child.INTERPRETER, "-e", ([[
+      io.stdout:setvbuf("line")
+      local scheduler = require("zklua.scheduler.uv").new()
+      local function answer(name, text)
+        require("support.file").write(os.getenv("TEST_NAMES") .. "/" .. name, text)
+      end
+      local function resolve(name)
+        return table.concat(scheduler.resolve(name, scheduler.now() + 60) or { "none" }, " ")
+      end
+    ]] .. code):format(...) }, { env = { LUA_PATH = package.path, LUA_CPATH = package.cpath, LD_PRELOAD = library,
+      TEST_NAMES = dir, ASAN_OPTIONS = "verify_asan_link_order=0" } })
+  end
+
+  local function output()
+    local result = process:finish()
+    assert.equal(0, result.code, result.stderr)
+    return result.stdout
+  end
+
+  -- With a full accept queue, the kernel does not answer further connection requests.
+  local function silence(address, port)
+    handles[1] = uv.new_tcp()
+    assert(handles[1]:bind(address, port))
+    local is_taken, connected = false, 1
+    assert(handles[1]:listen(0, function() is_taken = true end))
+    for i = 2, 3 do -- libuv takes the first from the queue
+      handles[i] = uv.new_tcp()
+      handles[i]:connect(address, port, function() connected = i end)
+      assert(program.turn_until(function() return is_taken and connected == i end))
+    end
+  end
+
+  it("are used when a lookup fails or hangs, and only then", function()
+    start([[
+      for _, text in ipairs({ "", "127.0.0.1", "", "127.0.0.2 127.0.0.3", %q }) do
+        answer("a.test", text)
+        print(resolve("a.test"))
+      end]], SILENT)
+    assert.equal("none\n127.0.0.1\n127.0.0.1\n127.0.0.2 127.0.0.3\n127.0.0.2 127.0.0.3\n", output())
+  end)
+
+  it("are replaced by the result of a slow lookup", function()
+    start([[
+      answer("a.test", "delay 300 127.0.0.1")
+      print(resolve("a.test"))
+      answer("a.test", "delay 300 127.0.0.2")
+      repeat until resolve("a.test") == "127.0.0.2"]])
+    assert.equal("127.0.0.1\n", output())
+  end)
+
+  it("are kept for 1,024 names", function()
+    start([[
+      resolve("a.test")
+      resolve("b.test")
+      answer("a.test", "")
+      answer("b.test", "")
+      for i = 1, 1023 do
+        resolve(i .. ".test")
+      end
+      print(resolve("b.test"), resolve("a.test"))]])
+    assert.equal("127.0.0.1\tnone\n", output())
+  end)
+
+  -- The holder waits, or blocks its event loop, until the file "go" exists.
+  local function hold(module, servers, blocks)
+    os.remove(dir .. "/go")
+    start([[
+      local zk, blocks = require %q, %s
+      local function hold()
+        local c = assert(zk.connect(%q, { session_timeout = 9, max_block = blocks and 120 or nil }))
+        assert(c:lock("/dns-outage-" .. c:session().id):with(function(held)
+          print("holding")
+          while not io.open(os.getenv("TEST_NAMES") .. "/go") do
+            if blocks then require("luv").sleep(50) else held:sleep(0.05) end
+          end
+          assert(c:exists("/"))
+          print("valid", held:valid())
+        end))
+      end
+      %s]], module, tostring(blocks), servers,
+      module == "zklua" and "hold()" or 'assert(require("cqueues").new():wrap(hold):loop())')
+    process:says("holding")
+  end
+
+  local function assert_holds_through(one)
+    one.counts.ping = nil
+    assert(program.turn_until(function() return one.counts.ping or one.counts.sync end), process.stderr)
+    write(dir .. "/go", "")
+    assert.equal("true", process:says("valid\t(%a+)\n"))
+  end
+
+  for _, case in ipairs({
+    { "a holder", "zklua", false, FAILING },
+    { "a holder in cqueues", "zklua.cqueues", false, SILENT },
+    { "the thread of max_block", "zklua", true, SILENT },
+  }) do
+    it(("let %s move to a server that it has never used"):format(case[1]), function()
+      hold(case[2], ("a.test:%d,b.test:%d"):format(proxies[1].port, proxies[2].port), case[3])
+      local used = proxies[1].counts.create2 or proxies[1].counts.create or proxies[1].counts.multi
+      local from, to = proxies[used and 1 or 2], proxies[used and 2 or 1]
+      answer(case[4])
+      from:refuse(true)
+      from:cut()
+      assert_holds_through(to)
+    end)
+  end
+
+  it("do not keep a new client at a silent address that the server has left", function()
+    silence("127.0.0.2", proxies[1].port)
+    answer("127.0.0.2")
+    start([[
+      resolve("a.test")
+      answer("a.test", "delay 300 127.0.0.1")
+      assert(require("zklua").connect("a.test:%d", { failover_delay = false })):close()
+      print("connected")]], proxies[1].port)
+    assert.equal("connected\n", output())
+  end)
+end)
