@@ -186,6 +186,15 @@ describe("the processes of a command under a lock #once", function()
     end
   end)
 
+  it("do not add a follower's delay to a lease that already allows for it", function()
+    local signal_times = require("zklua.cli.verbs.hold.run").signal_times
+    for timeout, kill_margin in pairs({ [4] = 0.1, [30] = 0.75 }) do
+      local term_at, kill_at = signal_times(100, timeout, true)
+      assert.near(kill_margin, 100 - kill_at, 1e-9)
+      assert.near(timeout / 6, kill_at - term_at, 1e-9)
+    end
+  end)
+
   -- `local:` ends a session as soon as the keeper exits. A stopped front stands for one that is slow.
   describe("on local:", function()
     local place, holder, keeper, child
