@@ -602,8 +602,9 @@ function client:lease(margin) end
 ---@return zklua.core.LeasePlan
 function client:lease_plan(margin) end
 --- Sends a request that renews the work lease.
+---@param margin number|nil  as for `lease`; until it is answered, the client hurries to reconnect before that time
 ---@return integer|nil xid, string|nil code
-function client:renew() end
+function client:renew(margin) end
 --- Returns the number of requests in flight. Cheap.
 ---@return integer
 function client:pending() end

@@ -12,6 +12,8 @@ enum {
     /* For a long margin. Two intervals then just exceed the usual lag, a fifteenth of the timeout. */
     FAST_RENEWALS_PER_TIMEOUT = 28,
     RETRIES_PER_TIMEOUT = 30,
+    ANSWER_MS =
+        450, /* the longest margin leaves so much for a proof, or a quarter of the timeout */
     PROOF_CHROOT_MAX = 1024 /* under a longer chroot, a proof checks the server's root */
 };
 
@@ -115,6 +117,7 @@ void zkl_lease_take_reply(struct zkl_client *client, const struct zkl_pending *p
         proven->until_ms = greater(proven->until_ms, pending->touched_ms + proven->timeout_ms);
         proven->renewed_ms = greater(proven->renewed_ms, pending->sent_ms);
         session->valid_until_ms = greater(session->valid_until_ms, proven->until_ms);
+        session->work_ends_ms = 0;
     }
     zkl_lease_take_touch(client, pending->sent_ms);
 }
@@ -144,12 +147,16 @@ static void plan_proofs(const struct zkl_client *client, int64_t margin_ms, int6
     const struct zkl_work_lease *lease = &client->lease;
     int64_t timeout_ms = plan->timeout_ms, usable_ms = timeout_ms * 5 / 6;
     plan->lag_ms = lag(client);
-    plan->margin_max_ms = (int32_t)lesser(plan->margin_max_ms, usable_ms - plan->lag_ms);
+    int64_t least_ms = 2 * timeout_ms / FAST_RENEWALS_PER_TIMEOUT +
+                       lesser(ANSWER_MS, timeout_ms / 4);
+    int64_t longest_ms = lesser(usable_ms, timeout_ms - least_ms) - plan->lag_ms;
+    plan->margin_max_ms = (int32_t)lesser(plan->margin_max_ms, longest_ms);
     if (margin_ms >= timeout_ms / 5) plan->interval_ms = plan->timeout_ms / FAST_RENEWALS_PER_TIMEOUT;
     plan->due_ms = plan->renewed_ms + plan->interval_ms;
-    int64_t age_max_ms = lesser(plan->lag_ms + timeout_ms * 2 / 5, usable_ms - margin_ms);
-    age_max_ms = greater(age_max_ms, plan->lag_ms + 2 * (int64_t)plan->interval_ms);
-    plan->is_stale = peak_age(client, now_ms) > age_max_ms;
+    int64_t age_ms = now_ms - (lease->proven.until_ms - timeout_ms);
+    int64_t regular_ms = plan->lag_ms + 2 * (int64_t)plan->interval_ms;
+    plan->is_stale = age_ms > plan->lag_ms + timeout_ms * 2 / 5 ||
+                     peak_age(client, now_ms) > greater(regular_ms, usable_ms - margin_ms);
     if (plan->is_stale && lease->touched_ms + timeout_ms > plan->until_ms) {
         plan->due_ms = lesser(plan->due_ms, now_ms);
     } else if (plan->is_stale && lease->touch_count > 0) {
@@ -185,16 +192,19 @@ void zkl_client_plan_lease(const struct zkl_client *client, int64_t margin_ms, i
         .margin_max_ms = (int32_t)((int64_t)proven->timeout_ms * 2 / 3),
     };
     if (needs_proof(client)) plan_proofs(client, margin_ms, now_ms, plan);
+    plan->stop_ms = plan->until_ms - lesser(margin_ms, plan->margin_max_ms);
     plan->send_ms = send_time(client, plan);
 }
 
 /* The proof is a multi that checks the root for any version. It changes no node, counts against no
  * quota, and is committed even without the permission to read. */
-int zkl_client_renew(struct zkl_client *client, int64_t now_ms, uint64_t user, int32_t *xid)
+int zkl_client_renew(struct zkl_client *client, int64_t now_ms, const struct zkl_lease_plan *plan,
+                     uint64_t user, int32_t *xid)
 {
     struct zkl_request request = { .op = ZKL_OP_SYNC, .path = zkl_text("/") };
     uint8_t bytes[PROOF_CHROOT_MAX + 32];
     if (needs_proof(client)) {
+        client->session.work_ends_ms = plan->stop_ms + lesser(1000, plan->timeout_ms / 10);
         struct zkl_request check = { .op = ZKL_OP_CHECK, .path = request.path, .version = -1 };
         if (client->chroot.size <= PROOF_CHROOT_MAX) check.chroot = client->chroot;
         struct zkl_writer writer = { bytes, sizeof bytes, 0 };

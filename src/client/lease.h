@@ -48,6 +48,7 @@ struct zkl_work_lease {
 /* How to keep the lease for work that stops a given margin before its end. */
 struct zkl_lease_plan {
     int64_t until_ms; /* 0 without a session */
+    int64_t stop_ms;  /* the margin before it */
     int64_t renewed_ms;
     int64_t due_ms;  /* from then on a renewal is missing */
     int64_t send_ms; /* when to call zkl_client_renew, or ZKL_NEVER until a reply or a new link */
@@ -62,7 +63,8 @@ void zkl_client_trust_sync(struct zkl_client *client);
 void zkl_client_plan_lease(const struct zkl_client *client, int64_t margin_ms, int64_t now_ms,
                            struct zkl_lease_plan *plan);
 /* Submits a proof, or a sync where that is enough. Errors: those of zkl_client_submit. */
-int zkl_client_renew(struct zkl_client *client, int64_t now_ms, uint64_t user, int32_t *xid);
+int zkl_client_renew(struct zkl_client *client, int64_t now_ms, const struct zkl_lease_plan *plan,
+                     uint64_t user, int32_t *xid);
 
 /* The main link was granted the session. */
 void zkl_lease_take_grant(struct zkl_client *client);

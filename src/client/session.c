@@ -94,13 +94,21 @@ static int64_t patience(const struct zkl_session *session, int64_t most_ms)
     return others ? lesser(timeout_ms, most_ms) : timeout_ms;
 }
 
+/* The first end of a lease that is more than `lead_ms` after `now_ms`, or else the session's. */
+static int64_t lease_end(const struct zkl_session *session, int64_t now_ms, int64_t lead_ms)
+{
+    bool is_ahead = session->work_ends_ms - lead_ms > now_ms;
+    return is_ahead ? lesser(session->work_ends_ms, session->valid_until_ms)
+                    : session->valid_until_ms;
+}
+
 /* Full jitter, growing after whole failed cycles. While a session lives the steps stay an
  * order below its timeout, and below the rest of its lease: waiting must not be what ends either. */
 static int64_t pause_before_attempt(struct zkl_session *session, int64_t now_ms)
 {
     if (session->close_links > 0) return 0; /* a close has little time, and few attempts */
     int64_t eighth = session->timeout_ms / 8;
-    int64_t lease_ms = session->valid_until_ms - now_ms;
+    int64_t lease_ms = lease_end(session, now_ms, 0) - now_ms;
     if (lease_ms > 0) eighth = lesser(eighth, greater(lease_ms / 8, BACKOFF_AT_LEASE_END_MS));
     if (session->failures == 0) {
         return zkl_random_below(&session->random, lesser(JITTER_AFTER_LOSS_MS, eighth));
@@ -437,11 +445,12 @@ static int64_t silence_time(const struct zkl_session *session, const struct zkl_
 }
 
 /* An attempt that began in an outage may stay silent after it: TCP backs off, or a proxy has discarded
- * the handshake. So it is restarted for the lease's last twelfth. That happens only once, because a slow
- * server needs its time, and a paused one still processes each abandoned handshake. */
+ * the handshake. So it is restarted for the lease's last twelfth. That happens once for each lease,
+ * because a slow server needs its time, and a paused one still processes each abandoned handshake. */
 static int64_t attempt_time(const struct zkl_session *session, const struct zkl_attempt *link)
 {
-    int64_t retry_ms = session->valid_until_ms - session->timeout_ms / 12;
+    int64_t lead_ms = session->timeout_ms / 12;
+    int64_t retry_ms = lease_end(session, link->begin_ms, lead_ms) - lead_ms;
     if (session->valid_until_ms == 0 || link->begin_ms >= retry_ms) return link->deadline_ms;
     return lesser(link->deadline_ms, greater(retry_ms, link->begin_ms + CONNECT_TIMEOUT_MIN_MS));
 }

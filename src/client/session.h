@@ -107,6 +107,7 @@ struct zkl_session {
     int64_t lost_ms;      /* when the link to such a server was given up */
     int64_t refused_ms;   /* when a server first refused a session after heard_ms */
     int64_t valid_until_ms;
+    int64_t work_ends_ms; /* while a proof is missing (lease.h): just after work must stop; or 0 */
     int64_t last_zxid;
 
     struct zkl_attempt attempts[ZKL_LINK_COUNT];

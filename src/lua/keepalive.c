@@ -237,7 +237,7 @@ static int64_t renew(struct zkl_keepalive *keepalive, struct zkl_client *clone)
     zkl_client_plan_lease(clone, margin_ms, now_ms, &plan);
     if (now_ms < plan.send_ms) return lesser(plan.send_ms, now_ms + plan.interval_ms);
     int32_t xid;
-    (void)zkl_client_renew(clone, now_ms, 0, &xid);
+    (void)zkl_client_renew(clone, now_ms, &plan, 0, &xid);
     return now_ms + plan.interval_ms;
 }
 

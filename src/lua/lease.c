@@ -8,7 +8,7 @@
 static struct zkl_lease_plan read_plan(lua_State *L)
 {
     struct zkl_binding *binding = zkl_check_client(L);
-    int64_t margin_ms = zkl_arg_time_ms(L, ZKL_ARG(2, "margin"));
+    int64_t margin_ms = lua_isnoneornil(L, 2) ? 0 : zkl_arg_time_ms(L, ZKL_ARG(2, "margin"));
     luaL_argcheck(L, margin_ms >= 0 && margin_ms <= INT32_MAX, 2, "out of range");
     if (binding->keepalive != NULL) zkl_keepalive_take_lease(binding->keepalive, binding->core);
     struct zkl_lease_plan plan;
@@ -43,11 +43,10 @@ static int method_renew(lua_State *L)
 {
     struct zkl_binding *binding = zkl_check_client(L);
     int64_t now_us = zkl_system_now_us(binding->system);
-    struct zkl_lease_plan plan;
-    zkl_client_plan_lease(binding->core, 0, now_us / 1000, &plan);
+    struct zkl_lease_plan plan = read_plan(L);
     uint64_t user = zkl_metrics_tag(plan.lag_ms > 0 ? ZKL_SLOT_multi : ZKL_SLOT_sync, now_us);
     int32_t xid = 0;
-    int status = zkl_client_renew(binding->core, now_us / 1000, user, &xid);
+    int status = zkl_client_renew(binding->core, now_us / 1000, &plan, user, &xid);
     return zkl_push_submitted(L, binding, status, xid);
 }
 

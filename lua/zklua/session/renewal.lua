@@ -101,7 +101,7 @@ local function advance(self, now, was_renewed)
   if plan.send_at and now < plan.send_at then
     return math.min(self._step_ends, plan.send_at)
   end
-  local xid = plan.send_at and session.core:renew()
+  local xid = plan.send_at and session.core:renew(self._margin)
   if xid then
     session:on_reply(xid, function()
       self._wake:set()

@@ -12,7 +12,8 @@ local GRACE = 6 -- seconds that it has then, or half of the session's timeout
 ---@param options zklua.RunOptions
 ---@return string|nil output, string|nil message, string|nil code
 return function(runtime, words, held, options)
-  local grace = math.min(GRACE, select(2, held:valid_until()) / 2)
+  local plan = held._node.session.core:lease_plan(0)
+  local grace = math.min(GRACE, plan.timeout / 2, plan.margin_max)
   local results, lost = running.call(held, grace, function()
     return child.run_command(runtime, words, options)
   end, true)
