@@ -3,9 +3,7 @@
 --- When that time has come and the server is silent, the lease *lapses*. The work gets LOST, but the node stays until
 --- it is released, so no successor starts early if the session survives. When that time has come and the server has had
 --- no chance to answer, the lease is *in doubt*, and task.lua holds the work back until it is renewed or lapses.
----
---- In an ensemble, a renewal vouches only for an earlier request (src/client/lease.h). So after a wait in line or a
---- blocking call the lease can be *stale*: much shorter than it could be. Work then waits for a fresh one.
+--- So it does after a blocking call that has left the lease stale (fresh_lease.lua).
 local graces = require "zklua.client.grace"
 local handlers = require "zklua.base.handlers"
 local ignored = require "zklua.base.ignored"
@@ -29,8 +27,6 @@ Lease.__index = Lease
 
 local M = {}
 
-local START_WAIT = 2 / 3 -- of the session timeout: the longest outage that new work waits for
-
 ---@param self zklua.Lease
 local function changed(self)
   if self._changes then
@@ -38,40 +34,6 @@ local function changed(self)
       fn()
     end
   end
-end
-
---- Before work starts under `held`, waits until the lease is not stale. Waits for a shorter time if the lease is long
---- enough to start with, and not at all if the hold is lost or the task's waits must end.
----@param held zklua.Held
----@param margin number  seconds before the end of the lease at which the work must stop
----@return boolean is_uninterrupted
-function M.await_fresh(held, margin)
-  local session = held._node.session
-  if held._over or not session.alive or session:forked() or not select(2, session.core:lease(margin)) then
-    return true
-  end
-  local runtime = session.runtime
-  local began, done = runtime:now(), runtime:event()
-  local stop_renewing, renewal
-  local function finish()
-    stop_renewing() -- here, because the host may end the waiting coroutine
-    done:set()
-  end
-  stop_renewing, renewal = renewals.add(session, margin, function()
-    local plan, now = renewal.plan, runtime:now()
-    local can_start = now + math.min(margin, plan.margin_max) < plan.ends
-    local limit = began + (can_start and renewals.refresh_time(plan) or plan.timeout * START_WAIT)
-    if now < limit and select(2, session.core:lease(margin)) then
-      return limit
-    end
-    finish()
-  end)
-  renewals.wake(renewal)
-  local off = held.lost:on(finish)
-  local is_done = done:wait()
-  off()
-  stop_renewing()
-  return is_done == true
 end
 
 ---@param self zklua.Lease
@@ -85,7 +47,6 @@ local function report_shortening(self, margin)
   end
 end
 
---- May wait: see `await_fresh`.
 ---@param held zklua.Held
 ---@param grace zklua.Grace  false: it ends only with the hold
 ---@param sets_lost boolean  a lapse sets `held.lost`, and so stops all work under the hold
@@ -93,9 +54,6 @@ end
 function M.new(held, grace, sets_lost)
   local session = held._node.session
   local margin = grace and graces.margins(grace, session.timeout)
-  if margin then
-    M.await_fresh(held, margin)
-  end
   local self = setmetatable({ held = held, session = session, is_over = held._over == "released",
     _grace = grace, _sets_lost = sets_lost }, Lease)
   if held.lost.reason then

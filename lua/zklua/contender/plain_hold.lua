@@ -2,6 +2,7 @@
 ---
 --- `held.lost` is set when the grace period begins. Programs need not release a lost hold, so it is released when
 --- that period is over.
+local fresh_lease = require "zklua.contender.fresh_lease"
 local graces = require "zklua.client.grace"
 local leases = require "zklua.contender.lease"
 local reentry = require "zklua.contender.reentry"
@@ -20,7 +21,6 @@ end
 ---@param held zklua.Held
 ---@param grace zklua.Grace
 local function start_lease(held, grace)
-  graces.check_granted(held, grace)
   if rawget(held, "_plain_lease") then -- a shared hold that was acquired again
     held._plain_lease:close()
   end
@@ -33,6 +33,7 @@ local function start_lease(held, grace)
       held._client.runtime:daemon(release_after_grace, lease)
     end
   end)
+  lease:check()
 end
 
 --- Returns the method `take` of a recipe with the option `grace` added. Its default is the recipe's `_grace`.
@@ -42,10 +43,20 @@ return function(take)
   return function(recipe, options)
     local grace, others = graces.split(options)
     grace = graces.checked(recipe._client, grace, recipe._grace)
+    local deadline = grace and fresh_lease.deadline(recipe._client, others)
     local held, message, code = take(recipe, others)
     if not held then
       return held, message, code
     elseif grace ~= nil and held.lost then -- an item without a lease is no hold
+      graces.check_granted(held, grace)
+      local ok = true ---@type boolean|nil
+      if grace then
+        ok, message, code = fresh_lease.await(held, (graces.margins(grace, held._node.session.timeout)), deadline)
+      end
+      if not ok then
+        reentry.release_once(held)
+        return nil, message, code
+      end
       start_lease(held, grace)
     end
     return held

@@ -1,6 +1,7 @@
 --- Runs a function under a hold, in a scope that gives it LOST when its lease ends: see lease.lua.
 local check = require "zklua.base.check"
 local errors = require "zklua.base.errors"
+local fresh_lease = require "zklua.contender.fresh_lease"
 local graces = require "zklua.client.grace"
 local leases = require "zklua.contender.lease"
 local outage = require "zklua.contender.outage"
@@ -30,25 +31,31 @@ end
 local function call_in_scope(scope, lease, fn, ...)
   scope.lease, lease.scope = lease, scope
   scope.task:hold_back()
-  if lease:check() and not lease.held:_has_lease() then -- a cancelled task is not held back
-    lease:expire()
-  end
   if lease.reason then
     return nil, lease.reason, "LOST"
   end
   return fn(lease.held, ...)
 end
 
---- Calls `fn(held, ...)` unless the hold is lost, and does not release it.
+-- Returns nothing when the work may start, or else results as if its first wait had failed.
+---@param held zklua.Held
+---@param grace zklua.Grace
+---@param deadline number|nil
+---@return table|nil
+local function await_start(held, grace, deadline)
+  if grace then
+    local ok, message, code = fresh_lease.await(held, (graces.margins(grace, held._node.session.timeout)), deadline)
+    return not ok and { n = 4, true, nil, message, code, is_skipped = true } or nil
+  end
+end
+
 ---@param held zklua.Held
 ---@param grace zklua.Grace
 ---@param fn fun(held: zklua.Held, ...): ...
----@param is_step boolean|nil  it is one step of the work under the hold, so a lapse stops only `fn`
+---@param is_step boolean|nil
 ---@param ... any
----@return table results  those of pcall
----@return string|nil reason  the message of LOST, if the function got it
----@return boolean was_valid  at the function's end
-function M.call(held, grace, fn, is_step, ...)
+---@return table results, string|nil reason, boolean was_valid  at the function's end
+local function call(held, grace, fn, is_step, ...)
   local runtime = held._client.runtime
   local lease = leases.new(held, grace, not is_step and held._depth == 1) -- an outer hold has its own rule
   local results = pack(pcall(runtime.scope, runtime, call_in_scope, lease, fn, ...))
@@ -62,6 +69,22 @@ function M.call(held, grace, fn, is_step, ...)
     results = pack(true, nil, lease.reason, "LOST")
   end
   return results, lease.reason, was_valid
+end
+
+--- Calls `fn(held, ...)` unless the hold is lost, and does not release it.
+---@param held zklua.Held
+---@param grace zklua.Grace
+---@param fn fun(held: zklua.Held, ...): ...
+---@param is_step boolean|nil  it is one step of the work under the hold, so a lapse stops only `fn`
+---@param ... any
+---@return table results  those of pcall
+---@return string|nil reason  the message of LOST, if the function got it
+function M.call(held, grace, fn, is_step, ...)
+  local results, reason = await_start(held, grace), nil
+  if not results then
+    results, reason = call(held, grace, fn, is_step, ...)
+  end
+  return results, reason
 end
 
 -- After a blocking call at the end of a function, asks the server whether the session has survived. It does not if
@@ -87,13 +110,17 @@ end
 ---@param held zklua.Held
 ---@param grace zklua.Grace
 ---@param fn fun(held: zklua.Held): ...
+---@param deadline number|nil  for the start of `fn`
 ---@return table results  those of pcall
 ---@return string|nil reason  the message of LOST, unless the hold was kept to the end
-function M.run(held, grace, fn)
+function M.run(held, grace, fn, deadline)
   graces.check_granted(held, grace)
   held._scoped = true -- see reentry.lua
   held._scopes = (held._scopes or 0) + 1
-  local results, reason, was_valid = M.call(held, grace, call_confirmed, false, fn)
+  local results, reason, was_valid = await_start(held, grace, deadline), nil, true
+  if not results then
+    results, reason, was_valid = call(held, grace, call_confirmed, false, fn)
+  end
   held._scopes = held._scopes - 1
   if not reason and held._over ~= "released" and not was_valid then
     reason = expired(held)
@@ -120,13 +147,16 @@ function M.with(source, options, fn)
   check.value(fn, "function", "the last argument, fn,")
   local grace, wait = graces.split(options)
   grace = graces.of_function(source._client, grace, source._grace)
+  local deadline = fresh_lease.deadline(source._client, wait)
   local held, message, code = source:_acquire(wait)
   if not held then
     return nil, message, code
   end
-  local results, reason = M.run(held, grace, fn)
+  local results, reason = M.run(held, grace, fn, deadline)
   if reason then
     return nil, reason, "LOST"
+  elseif results.is_skipped then
+    return nil, results[3], results[4]
   end
   return true, unpack(results, 2, results.n)
 end

@@ -6,7 +6,7 @@
 --- That order holds for session expiry only: if the holder's node is deleted, the next holder starts at once.
 local connect_string = require "zklua.session.connect_string"
 local duration = require "zklua.cli.display.duration"
-local leases = require "zklua.contender.lease"
+local fresh_lease = require "zklua.contender.fresh_lease"
 local renewals = require "zklua.session.renewal"
 local servers = require "zklua.session.servers"
 local programs = require "zklua.cli.shell.programs"
@@ -332,7 +332,7 @@ function M.run(client, command, words, options)
   end
   local sealed = held and seal(client, command, held, options.path)
   local margin = held and select(3, times_under(held))
-  local is_stopped = held and not leases.await_fresh(held, margin) and command.asked()
+  local is_stopped = held and not fresh_lease.await(held, margin) and command.asked()
   local unmark, problem = started_file.mark(options.started_file) -- may be slow, so before the deadline is checked
   if unmark and options.started_file and select(2, command.asked()) then
     unmark() -- the caller may have seen zklua exit with the file still empty

@@ -1,0 +1,65 @@
+--- The wait for a fresh lease, before work starts under a hold.
+---
+--- In an ensemble, a renewal vouches only for an earlier request (src/client/lease.h). So after a wait in line the
+--- lease can be *stale*: much shorter than it could be, or too short for the work's grace.
+local renewals = require "zklua.session.renewal"
+
+local OUTAGE = 2 / 3 -- of the session timeout: how long work waits while the lease is too short to start with
+local ROUND_TRIP = 0.25 -- seconds; with the lag, the least time that a healthy ensemble is given
+
+local M = {}
+
+--- Returns when a call that begins now must end, if its options say so.
+---@param client zklua.Client
+---@param options any
+---@return number|nil
+function M.deadline(client, options)
+  if type(options) ~= "table" then
+    return nil
+  end
+  local deadline = type(options.deadline) == "number" and options.deadline or math.huge
+  return type(options.timeout) == "number" and math.min(deadline, client.runtime:now() + options.timeout) or deadline
+end
+
+--- Waits until the lease is not stale, or the hold is lost. In an outage it stops waiting, and leaves it to the lease
+--- to lapse. Fails if the task's waits must end, or if the lease is still too short at `deadline`.
+---@param held zklua.Held
+---@param margin number  seconds before the end of the lease at which the work must stop
+---@param deadline number|nil
+---@return true|nil, string|nil message, string|nil code
+function M.await(held, margin, deadline)
+  local session = held._node.session
+  if held._over or not session.alive or session:forked() or not select(2, session.core:lease(margin)) then
+    return true
+  end
+  local runtime = session.runtime
+  local began, done, is_late = runtime:now(), runtime:event(), false
+  local stop_renewing, renewal
+  local function finish()
+    stop_renewing() -- here, because the host may end the waiting coroutine
+    done:set()
+  end
+  stop_renewing, renewal = renewals.add(session, margin, function()
+    local plan, now = renewal.plan, runtime:now()
+    local can_start = now + math.min(margin, plan.margin_max) < plan.ends
+    local given_up = math.max(deadline or math.huge, can_start and 0 or began + plan.lag + ROUND_TRIP)
+    local limit = math.min(given_up, began + (can_start and renewals.refresh_time(plan) or plan.timeout * OUTAGE))
+    if now < limit and select(2, session.core:lease(margin)) then
+      return limit
+    end
+    is_late = not can_start and now >= given_up
+    finish()
+  end)
+  renewals.wake(renewal)
+  local off = held.lost:on(finish)
+  local ok, message, code = done:wait()
+  off()
+  stop_renewing()
+  if is_late then
+    return nil, ("TIMEOUT: %s was acquired, but its lease could not be renewed within the time limit; check the "
+      .. "servers, or raise timeout"):format(held:_name()), "TIMEOUT"
+  end
+  return ok or nil, message, code
+end
+
+return M
