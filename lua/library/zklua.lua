@@ -4157,7 +4157,8 @@ function Tasks:list(options) end
 ---   newlines are removed, as by a shell's `$(...)`. It fails if its exit status is not 0. `ZKLUA_TASK` is the task's
 ---   name, `ZKLUA_TOKEN_DECIMAL` is the fencing token, and `ZKLUA_TOKEN` is the same token in hexadecimal. In an
 ---   outage, it is stopped like a child of `zk.run` with a `grace` of 6 s, or half of the session timeout if that is
----   less. A longer `grace` stops it sooner; a shorter one or `false` has no effect on it.
+---   less; in an ensemble, a timeout below 7.5 s gives less than half. A longer `grace` stops it sooner; a shorter one
+---   or `false` has no effect on it.
 ---
 --- A failed task is retried after `pause` seconds, and dead-lettered after `tries` attempts. An attempt also counts
 --- if its worker is killed.

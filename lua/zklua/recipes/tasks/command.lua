@@ -4,6 +4,7 @@ local child = require "zklua.task.child"
 local running = require "zklua.contender.running"
 
 local GRACE = 6 -- seconds that it has then, or half of the session's timeout
+local SPARE = 1 / 6 -- of the timeout, below the longest grace; in an ensemble, a short session gives less than half
 
 --- What it has printed, without the line ends after it, as a shell's `$(...)` has it; or nil, message, code.
 --- LOST: it was told to end, for want of a connection.
@@ -13,7 +14,7 @@ local GRACE = 6 -- seconds that it has then, or half of the session's timeout
 ---@return string|nil output, string|nil message, string|nil code
 return function(runtime, words, held, options)
   local plan = held._node.session.core:lease_plan(0)
-  local grace = math.min(GRACE, plan.timeout / 2, plan.margin_max)
+  local grace = math.min(GRACE, plan.margin_max - plan.timeout * SPARE)
   local results, lost = running.call(held, grace, function()
     return child.run_command(runtime, words, options)
   end, true)
