@@ -104,6 +104,17 @@ static bool is_proof(const struct zkl_result *result)
            first.number == ZKL_CODE_NONODE || first.number == ZKL_CODE_NOAUTH;
 }
 
+static void note_backlog(struct zkl_client *client, uint32_t renewal)
+{
+    struct zkl_work_lease *lease = &client->lease;
+    uint32_t backlog = lease->renewal_count - renewal;
+    if (backlog >= lease->backlog ||
+        client->now_ms - lease->backlog_ms > lease->proven.timeout_ms / 3) {
+        lease->backlog = backlog;
+        lease->backlog_ms = client->now_ms;
+    }
+}
+
 void zkl_lease_take_reply(struct zkl_client *client, const struct zkl_pending *pending,
                           const struct zkl_result *result)
 {
@@ -118,6 +129,7 @@ void zkl_lease_take_reply(struct zkl_client *client, const struct zkl_pending *p
         proven->renewed_ms = greater(proven->renewed_ms, pending->sent_ms);
         session->valid_until_ms = greater(session->valid_until_ms, proven->until_ms);
         session->work_ends_ms = 0;
+        if (pending->renewal != 0) note_backlog(client, pending->renewal);
     }
     zkl_lease_take_touch(client, pending->sent_ms);
 }
@@ -139,24 +151,34 @@ static int64_t peak_age(const struct zkl_client *client, int64_t now_ms)
 }
 
 /* Between regular proofs, the lease's age stays below the lag and two intervals. A sixth of the timeout
- * has room for two fast intervals and an answer. Idle sessions ping at least every third of the timeout,
- * so their first write leaves a lease that is stale only for a long margin. */
+ * has room for two fast intervals and an answer. With slow disks, a proof's round trip adds to the age up
+ * to three times: for the touch, for the proof, and until the next group commit. */
+static int64_t longest_margin(const struct zkl_client *client)
+{
+    const struct zkl_work_lease *lease = &client->lease;
+    int64_t timeout_ms = lease->proven.timeout_ms, fast_ms = timeout_ms / FAST_RENEWALS_PER_TIMEOUT;
+    int64_t room_ms = greater(timeout_ms / 6, 2 * fast_ms + lesser(ANSWER_MS, timeout_ms / 4));
+    int64_t margin_ms = timeout_ms - lag(client) - room_ms;
+    if (lease->backlog < 2) return margin_ms;
+    return lesser(margin_ms, greater(timeout_ms / 3, margin_ms - 3 * fast_ms * lease->backlog));
+}
+
+/* Idle sessions ping at least every third of the timeout, so their first write leaves a lease that is
+ * stale only for a long margin. */
 static void plan_proofs(const struct zkl_client *client, int64_t margin_ms, int64_t now_ms,
                         struct zkl_lease_plan *plan)
 {
     const struct zkl_work_lease *lease = &client->lease;
-    int64_t timeout_ms = plan->timeout_ms, usable_ms = timeout_ms * 5 / 6;
+    int64_t timeout_ms = plan->timeout_ms;
     plan->lag_ms = lag(client);
-    int64_t least_ms = 2 * timeout_ms / FAST_RENEWALS_PER_TIMEOUT +
-                       lesser(ANSWER_MS, timeout_ms / 4);
-    int64_t longest_ms = lesser(usable_ms, timeout_ms - least_ms) - plan->lag_ms;
-    plan->margin_max_ms = (int32_t)lesser(plan->margin_max_ms, longest_ms);
+    plan->margin_max_ms = (int32_t)lesser(plan->margin_max_ms, longest_margin(client));
     if (margin_ms >= timeout_ms / 5) plan->interval_ms = plan->timeout_ms / FAST_RENEWALS_PER_TIMEOUT;
     plan->due_ms = plan->renewed_ms + plan->interval_ms;
+    int64_t usable_ms = timeout_ms * 5 / 6 - lesser(margin_ms, plan->margin_max_ms);
     int64_t age_ms = now_ms - (lease->proven.until_ms - timeout_ms);
     int64_t regular_ms = plan->lag_ms + 2 * (int64_t)plan->interval_ms;
     plan->is_stale = age_ms > plan->lag_ms + timeout_ms * 2 / 5 ||
-                     peak_age(client, now_ms) > greater(regular_ms, usable_ms - margin_ms);
+                     peak_age(client, now_ms) > greater(regular_ms, usable_ms);
     if (plan->is_stale && lease->touched_ms + timeout_ms > plan->until_ms) {
         plan->due_ms = lesser(plan->due_ms, now_ms);
     } else if (plan->is_stale && lease->touch_count > 0) {
@@ -216,6 +238,8 @@ int zkl_client_renew(struct zkl_client *client, int64_t now_ms, const struct zkl
     int status = zkl_client_submit(client, now_ms, &request, &options, xid);
     client->lease.asked_ms = now_ms;
     client->lease.renewal_xid = status == ZKL_OK ? *xid : 0;
-    if (status == ZKL_OK) zkl_client_set_repeatable(client, *xid);
-    return status;
+    if (status != ZKL_OK) return status;
+    zkl_pendings_find(&client->pendings, *xid)->renewal = ++client->lease.renewal_count;
+    zkl_client_set_repeatable(client, *xid);
+    return ZKL_OK;
 }

@@ -46,6 +46,7 @@ struct zkl_pending {
     int32_t code;          /* in `early` */
     uint32_t watch_kind;   /* what is reserved in `watch` */
     uint32_t path_size;    /* without the chroot */
+    uint32_t renewal;      /* its number among the renewals of lease.c, from 1; or 0 */
     int32_t operation_count; /* of a multi or multiRead */
     struct zkl_watch *watch;
     struct zkl_credential *credential;

@@ -18,6 +18,7 @@ local renewals = require "zklua.session.renewal"
 ---@field is_over boolean  the work has ended, or the hold was released
 ---@field _grace zklua.Grace
 ---@field _sets_lost boolean
+---@field _is_shortened boolean|nil  its grace, which has been reported
 ---@field scope zklua.Scope|nil  of the function that gets LOST
 ---@field _changes table|nil  see base/handlers.lua
 ---@field _renewal zklua.Renewal|nil  nil with grace = false
@@ -40,10 +41,11 @@ end
 ---@param margin number
 local function report_shortening(self, margin)
   local plan = self._renewal.plan
-  if plan.lag > 0 and margin > plan.margin_max + 0.001 then
-    local message = ("a grace of %g s is shortened to %g s, the most that a session timeout of %g s allows in an "
-      .. "ensemble; raise session_timeout"):format(margin, plan.margin_max, plan.timeout)
-    ignored.warn_once(self.held._client, message, message)
+  if plan.lag > 0 and margin > plan.margin_max + 0.001 and not self._is_shortened then
+    self._is_shortened = true
+    self.session.runtime.scheduler.daemon(ignored.warn_once, self.held._client, ("grace %g"):format(margin),
+      ("a grace of %g s is shortened to %g s, because this ensemble cannot renew a lease of %g s sooner; raise "
+        .. "session_timeout, or check for slow disks"):format(margin, plan.margin_max, plan.timeout))
   end
 end
 
@@ -64,6 +66,7 @@ function M.new(held, grace, sets_lost)
   if margin and not held._over then
     self._stop_renewing, self._renewal = renewals.add(session, margin, function(has_changed)
       if has_changed then
+        report_shortening(self, margin)
         changed(self)
       end
       local is_in_doubt = self:check()

@@ -318,6 +318,35 @@ describe("the work lease in an ensemble", function()
       assert.near(tonumber(shortenings(programs[3])[1]), left[3], 0.01)
     end)
 
+    it("shortens the longest grace while every fsync takes 2 s, and only then", function()
+      local slow_until, left = world.time + 75, {}
+      for i = 1, 12 do -- before and after the disks become slow
+        start(function(c, zk, program)
+          zk.sleep(i * 3.3)
+          own_lock(c, program, 20):with(function(held)
+            zk.run({ "sleep", "1000" })
+            left[i] = zk.now() > slow_until and held:valid_until() - zk.now()
+          end)
+        end)
+      end
+      local function set_fsync(seconds)
+        for _, member in ipairs(cluster.members) do
+          member.sync_min, member.sync_max = seconds, seconds
+        end
+      end
+      run(15)
+      set_fsync(2)
+      run(60)
+      set_fsync(0.001)
+      run(25)
+      each_member("crash")
+      run(15)
+      for i, program in ipairs(programs) do
+        assert.near(20, left[i], 0.05)
+        assert.equal(1, #shortenings(program))
+      end
+    end)
+
     it("has warned only once of a shortened grace", function()
       local program = start(function(c, zk, program)
         for _ = 1, 3 do
