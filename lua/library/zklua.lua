@@ -81,7 +81,7 @@
 --- | timeout of a call | the session timeout | `timeout` of the call or of the client |
 --- | timeout of a recipe's wait | none | `timeout` or `wait` of the call |
 --- | heartbeat (ping) interval | a third of the session timeout, at most 10 s | fixed |
---- | lease renewal interval, while a function runs under a hold | a tenth of the session timeout; in an ensemble, a 28th with a long `grace` | fixed |
+--- | lease renewal interval, while a function runs under a hold | a tenth of the session timeout; in an ensemble, more often with a `grace` of a fifth of it or more | fixed |
 --- | that function gets LOST in an outage | 1 s before the session can expire, or a tenth of the session timeout if that is less | `grace` |
 --- | silence before the client looks for another server | a sixth of the session timeout, from 0.4 s to 1 s | `failover_delay` |
 --- | time limit of a connection attempt | 2 s if the host does not respond, 4 s if the server accepts the connection but sends nothing; after the first pass through the list, each server gets its share of the timeout | fixed |
@@ -1909,8 +1909,9 @@ function Held:valid(options) end
 --- Returns the end of the session's lease: the earliest time at which the session can expire. A lapse makes `valid`
 --- false before then, but does not change this time; see `zklua.Grace`.
 ---
---- Under a function or with `grace`, only renewals of the lease move it. Otherwise it is at least one session timeout after
---- the last answered ping or sync was sent; a partitioned Apache ZooKeeper member answers those too.
+--- While a function runs under the hold, or after `acquire` with `grace`, only renewals of the lease move it. After a plain
+--- `acquire`, or with `grace = false`, it is at least one session timeout after the last answered ping or sync was sent. A
+--- partitioned Apache ZooKeeper member answers those too.
 ---@return number deadline  a time on the `zk.now()` clock; 0 once the lock is released, or its node or session is gone
 ---@return number timeout  the session timeout in seconds
 function Held:valid_until() end
@@ -4157,8 +4158,8 @@ function Tasks:list(options) end
 ---   newlines are removed, as by a shell's `$(...)`. It fails if its exit status is not 0. `ZKLUA_TASK` is the task's
 ---   name, `ZKLUA_TOKEN_DECIMAL` is the fencing token, and `ZKLUA_TOKEN` is the same token in hexadecimal. In an
 ---   outage, it is stopped like a child of `zk.run` with a `grace` of 6 s, or half of the session timeout if that is
----   less; in an ensemble, a timeout below 7.5 s gives less than half. A longer `grace` stops it sooner; a shorter one
----   or `false` has no effect on it.
+---   less. In an ensemble that is 5.25 s, and a timeout below 7.5 s gives less than half. A longer `grace` stops it
+---   sooner; a shorter one or `false` has no effect on it.
 ---
 --- A failed task is retried after `pause` seconds, and dead-lettered after `tries` attempts. An attempt also counts
 --- if its worker is killed.

@@ -9,6 +9,8 @@
 enum {
     LAG_MIN_MS = 1250, /* half of the default tick, and a quarter of that for delays */
     RENEWALS_PER_TIMEOUT = 10,
+    /* A margin is long from this share of the timeout. That of cli/verbs/hold/run.lua is just below. */
+    LONG_MARGINS_PER_TIMEOUT = 5,
     /* For a long margin. Two intervals then just exceed the usual lag, a fifteenth of the timeout. */
     FAST_RENEWALS_PER_TIMEOUT = 28,
     RETRIES_PER_TIMEOUT = 30,
@@ -172,7 +174,9 @@ static void plan_proofs(const struct zkl_client *client, int64_t margin_ms, int6
     int64_t timeout_ms = plan->timeout_ms;
     plan->lag_ms = lag(client);
     plan->margin_max_ms = (int32_t)lesser(plan->margin_max_ms, longest_margin(client));
-    if (margin_ms >= timeout_ms / 5) plan->interval_ms = plan->timeout_ms / FAST_RENEWALS_PER_TIMEOUT;
+    if (margin_ms >= timeout_ms / LONG_MARGINS_PER_TIMEOUT) {
+        plan->interval_ms = plan->timeout_ms / FAST_RENEWALS_PER_TIMEOUT;
+    }
     plan->due_ms = plan->renewed_ms + plan->interval_ms;
     int64_t usable_ms = timeout_ms * 5 / 6 - lesser(margin_ms, plan->margin_max_ms);
     int64_t age_ms = now_ms - (lease->proven.until_ms - timeout_ms);

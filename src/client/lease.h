@@ -10,7 +10,8 @@
  *
  * A touch is *ripe* when its answer is older than the *lag*, which must exceed half a tick. A handshake
  * is ripe at once, since the leader has answered it. A proof extends the lease to one timeout after the
- * sending of the newest touch that was ripe when the proof was sent. tests/model has a model of this.
+ * sending of the newest touch that was ripe when the proof was sent.
+ * tests/model/apache_lease.pml is a model of this.
  *
  * A standalone server and ClickHouse Keeper need no proof: there both leases are the same. */
 #ifndef ZKLUA_CLIENT_LEASE_H
@@ -60,7 +61,7 @@ struct zkl_lease_plan {
     int32_t timeout_ms;
     int32_t lag_ms; /* 0 where no proof is needed */
     int32_t interval_ms;
-    int32_t margin_max_ms; /* a longer margin cannot be kept */
+    int32_t margin_max_ms; /* a longer margin cannot be kept; at most that of client/grace.lua */
     bool is_stale;         /* the lease is so old that work should wait for a renewal */
 };
 

@@ -25,8 +25,8 @@ enum {
     RENEWALS_PER_TIMEOUT = 10,
     GAP_MAX_MS = 250,
     GAPS_PER_TIMEOUT = 40,
-    TAKEOVERS_PER_TIMEOUT = 8, /* this share is left for one before the work must stop */
-    RETURNS_PER_TIMEOUT = 6,   /* a program that runs for this share takes over, connected or not */
+    TAKEOVERS_PER_TIMEOUT = 16, /* this share is left for one before the work must stop */
+    RETURNS_PER_TIMEOUT = 6, /* a program that runs for this share takes over, connected or not */
     LINK_COUNT = 2,
     TEXT_COUNT = 9
 };

@@ -292,6 +292,10 @@ function Session:valid_until() end
 ---@return number
 function Session:work_until() end
 
+---@param margin number
+---@return boolean
+function Session:is_stale(margin) end
+
 ---@param fn fun(code: zklua.Code)
 ---@return fun() remove
 function Session:on_end(fn) end

@@ -1,15 +1,14 @@
 --- The wait for a fresh lease, before work starts under a hold.
 ---
---- In an ensemble, a renewal vouches only for an earlier request (src/client/lease.h). So after a wait in line the
---- lease can be *stale*: much shorter than it could be, or too short for the work's grace.
+--- In an ensemble, a renewal vouches only for an earlier request (src/client/lease.h). So a waiter's lease can be
+--- *stale*: much shorter than it could be, or too short for the work's grace.
 local renewals = require "zklua.session.renewal"
 
 local OUTAGE = 2 / 3 -- of the session timeout: how long work waits while the lease is too short to start with
-local ROUND_TRIP = 0.25 -- seconds; with the lag, the least time that a healthy ensemble is given
 
 local M = {}
 
---- Returns when a call that begins now must end, if its options say so.
+--- Returns when a call that begins now must end, by its `timeout` or `deadline`. A `wait` is only for other holders.
 ---@param client zklua.Client
 ---@param options any
 ---@return number|nil
@@ -22,14 +21,15 @@ function M.deadline(client, options)
 end
 
 --- Waits until the lease is not stale, or the hold is lost. In an outage it stops waiting, and leaves it to the lease
---- to lapse. Fails if the task's waits must end, or if the lease is still too short at `deadline`.
+--- to lapse. Fails if the task's waits must end, or if the lease is still too short at `deadline`. A healthy
+--- ensemble gets its time even beyond `deadline`.
 ---@param held zklua.Held
 ---@param margin number  seconds before the end of the lease at which the work must stop
 ---@param deadline number|nil
 ---@return true|nil, string|nil message, string|nil code
 function M.await(held, margin, deadline)
   local session = held._node.session
-  if held._over or not session.alive or session:forked() or not select(2, session.core:lease(margin)) then
+  if held._over or not session.alive or session:forked() or not session:is_stale(margin) then
     return true
   end
   local runtime = session.runtime
@@ -42,12 +42,12 @@ function M.await(held, margin, deadline)
   stop_renewing, renewal = renewals.add(session, margin, function()
     local plan, now = renewal.plan, runtime:now()
     local can_start = now + math.min(margin, plan.margin_max) < plan.ends
-    local given_up = math.max(deadline or math.huge, can_start and 0 or began + plan.lag + ROUND_TRIP)
-    local limit = math.min(given_up, began + (can_start and renewals.refresh_time(plan) or plan.timeout * OUTAGE))
-    if now < limit and select(2, session.core:lease(margin)) then
+    local longest = can_start and began or math.min(deadline or math.huge, began + plan.timeout * OUTAGE)
+    local limit = math.max(longest, began + renewals.refresh_time(plan))
+    if now < limit and session:is_stale(margin) then
       return limit
     end
-    is_late = not can_start and now >= given_up
+    is_late = not can_start and now >= (deadline or math.huge)
     finish()
   end)
   renewals.wake(renewal)
@@ -56,8 +56,8 @@ function M.await(held, margin, deadline)
   off()
   stop_renewing()
   if is_late then
-    return nil, ("TIMEOUT: %s was acquired, but its lease could not be renewed within the time limit; check the "
-      .. "servers, or raise timeout"):format(held:_name()), "TIMEOUT"
+    return nil, ("TIMEOUT: %s was acquired, but the servers did not confirm its lease within the time limit; "
+      .. "check them, or raise timeout"):format(held:_name()), "TIMEOUT"
   end
   return ok or nil, message, code
 end

@@ -106,8 +106,8 @@ function Lease:check()
   local needed = now + margin + 1e-6 -- or rounding could put a timer just before it
   if needed < renewal.plan.ends and now <= renewal.calm_until or session:forked() then
     return false
-  elseif needed < session:work_until() then
-    return now > renewal.calm_until and not renewal.is_silent and select(2, session.core:lease(margin))
+  elseif needed < session:work_until() then -- after a blocking call, leave room for another as long
+    return now > renewal.calm_until and not renewal.is_silent and session:is_stale(margin)
   elseif renewal.is_silent then
     self:expire()
   end

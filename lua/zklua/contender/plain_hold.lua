@@ -40,7 +40,7 @@ end
 ---@param take fun(recipe: table, options: any): zklua.Held|false|nil, string|nil, string|nil
 ---@return function
 return function(take)
-  return function(recipe, options)
+  local function take_with_grace(recipe, options)
     local grace, others = graces.split(options)
     grace = graces.checked(recipe._client, grace, recipe._grace)
     local deadline = grace and fresh_lease.deadline(recipe._client, others)
@@ -58,7 +58,12 @@ return function(take)
         return nil, message, code
       end
       start_lease(held, grace)
+      if held._plain_lease.has_lapsed and held._depth == 1 then -- an outage has outlasted that wait
+        reentry.release_once(held)
+        return take_with_grace(recipe, options)
+      end
     end
     return held
   end
+  return take_with_grace
 end

@@ -25,6 +25,7 @@ local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local containers = require "zklua.contender.containers"
 local errors = require "zklua.base.errors"
+local fresh_lease = require "zklua.contender.fresh_lease"
 local graces = require "zklua.client.grace"
 local outage = require "zklua.contender.outage"
 local paths = require "zklua.base.path"
@@ -287,7 +288,7 @@ function Once:run(options, fn)
   check.value(fn, "function", "the last argument, fn,")
   local grace, wait = graces.split(options)
   grace = graces.of_function(self._client, grace, self._grace)
-  local deadline = self._client:deadline(wait)
+  local deadline, start_by = self._client:deadline(wait), fresh_lease.deadline(self._client, wait)
   local runtime, call = self._client.runtime, {}
   while true do
     local held, message, code = self._lock:acquire({ deadline = deadline })
@@ -297,7 +298,7 @@ function Once:run(options, fn)
     call.delay = nil
     local results = running.run(held, grace, function()
       return attempt(self, held, call, fn)
-    end)
+    end, start_by)
     if call.delay and runtime:now() + call.delay <= deadline then
       local ok, why, reason = runtime:sleep(call.delay)
       if not ok then

@@ -10,6 +10,7 @@
 --- goes on. Cancelled: the office is given up. Costs: one request where the result is there; else three for each
 --- that waits, and one when it is there, spread over some time.
 local check = require "zklua.base.check"
+local fresh_lease = require "zklua.contender.fresh_lease"
 local graces = require "zklua.client.grace"
 local Held = require "zklua.contender.held"
 local Office = require "zklua.contender.office"
@@ -48,7 +49,7 @@ end
 
 -- One round: the result, and whether it is ours. false, message, code: fn has failed. nil: again, or a failure
 -- with message and code.
-local function try(client, path, office, deadline, grace, fn)
+local function try(client, path, office, deadline, start_by, grace, fn)
   local never = client:never()
   local data, message, code = client:get(path, { deadline = never })
   if data or code ~= "NONODE" then
@@ -59,7 +60,7 @@ local function try(client, path, office, deadline, grace, fn)
   if taken then
     local results, lost = running.run(Held.new(client, place.node, office), grace, function(held)
       return compute(client, path, held, fn)
-    end)
+    end, start_by)
     if lost and results[4] == "LOST" then
       return nil
     end
@@ -90,7 +91,8 @@ function M.new(client, path, options, fn)
   end
   local deadline = client:deadline(options)
   local office = Office.new(client, path .. "-computing", { what = "share" })
-  local data, message, code = retry.insist(client, "sharing " .. path, try, client, path, office, deadline, grace, fn)
+  local data, message, code = retry.insist(client, "sharing " .. path, try, client, path, office, deadline,
+    fresh_lease.deadline(client, options), grace, fn)
   return data or nil, message, code
 end
 

@@ -24,7 +24,8 @@ local REFRESH = 1 / 6 -- with the lag, enough for a healthy ensemble to renew a 
 ---@class zklua.Renewal
 ---@field plan zklua.core.LeasePlan  as last read
 ---@field is_silent boolean  the server has not answered in time
----@field calm_until number  after this time, the program was blocked too recently for `plan` to be trusted
+---@field calm_until number  if `run` has not come back by then, the program was blocked; -math.huge while the lease
+---  may still be stale from that
 ---@field lapsed number|nil  the value of `plan.ends` when the lease of a hold last lapsed
 ---@field _session zklua.Session
 ---@field _listeners table  of { listener, margin }; see base/handlers.lua
@@ -123,7 +124,7 @@ end
 ---@param self zklua.Renewal
 local function run(self)
   local session = self._session
-  local late_at, recovers_until = self.calm_until, -math.huge
+  local late_at, recovers_until = self.calm_until, -math.huge -- the two meanings of `calm_until`
   while session.alive and not session:forked() do
     local now, earlier = session.runtime:now(), self.plan
     self.plan = session.core:lease_plan(self._margin)

@@ -282,6 +282,13 @@ function Session:work_until()
   return self.alive and self.core:lease(0) or 0
 end
 
+--- Whether work that stops `margin` seconds before the end of that lease should wait for a renewal.
+---@param margin number
+---@return boolean
+function Session:is_stale(margin)
+  return (select(2, self.core:lease(margin)))
+end
+
 --- Whether a request can expect a prompt reply: the session is connected, and has had a reply since any lapse.
 ---@return boolean
 function Session:is_responsive()

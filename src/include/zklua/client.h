@@ -312,8 +312,10 @@ struct zkl_client_info {
                              with one zxid, following them would skip the rest after a
                              reconnection (ZOOKEEPER-4655) */
     int64_t valid_until_ms; /* send time of the last answered ping or sync (at first, of the request
-                               for a new session) plus the timeout; up to then the session cannot
-                               have expired. A reconnection does not extend it. 0 without a session */
+                               for a new session) plus the timeout; writes can extend it too. Up to
+                               then the session cannot have expired, unless a partitioned Apache
+                               ZooKeeper member gave the answer. A reconnection does not extend
+                               it. 0 without a session */
     size_t endpoint;      /* of the current link */
     size_t pending_count; /* requests without a reply */
     size_t watch_count;

@@ -252,6 +252,18 @@ describe("the work lease in an ensemble", function()
       finish()
     end)
 
+    it("with a long grace and no time to wait, after idling", function()
+      for phase = 0, 9 do
+        start(function(c, zk, program)
+          zk.sleep(10.5 + phase)
+          must(own_lock(c, program, 20):with({ timeout = 0 }, function()
+            must(must(zk.run({ "sleep", "5" })).signal == 0, "the child was stopped")
+          end))
+        end)
+      end
+      finish()
+    end)
+
     it("through long blocking calls with short waits between them", function()
       for seconds = 12, 24, 3 do
         for _, wait in ipairs({ 0.01, 0.5, 3 }) do
@@ -355,6 +367,23 @@ describe("the work lease in an ensemble", function()
       end, { session_timeout = 4 })
       finish()
       assert.equal(1, #shortenings(program))
+    end)
+
+    it("stops the child of a paused program by the work lease, which sync does not extend", function()
+      local ends
+      local program = start(function(c, zk, program)
+        zk.sleep(9)
+        own_lock(c, program):with(function(held)
+          must(c:sync("/"))
+          ends = held:valid_until()
+          zk.run({ "stubborn", "1000" })
+        end)
+      end)
+      run(10)
+      program:pause(60)
+      run(ends - world.time)
+      assert.is_true(ends < world.time + 0.001 and ends < 40)
+      assert.equal(9, program.child.signal)
     end)
 
     it("keeps a command of tasks:work for 20 s", function()
@@ -544,10 +573,22 @@ describe("the work lease in an ensemble", function()
 
     it("ends the wait of acquire at its timeout", function()
       wait_in_line(function(_, _, lock) return lock:acquire({ timeout = 45.5, grace = 2 }) end)
-      run(2.5) -- the release waits a moment for the disks
+      run(7.5) -- a healthy ensemble gets 7 s
       assert.equal("TIMEOUT", result.code)
       each_member("release_disk")
       assert.is_true(is_free())
+    end)
+
+    it("makes acquire a waiter again after a long outage", function()
+      wait_in_line(function(_, _, lock)
+        local held, message, code = lock:acquire({ grace = 2 })
+        return held and held:valid(), message, code
+      end)
+      run(22)
+      assert.is_nil(result)
+      each_member("release_disk")
+      run(45)
+      assert.is_true(result.ok)
     end)
 
     it("ends the wait of acquire at a cancellation", function()

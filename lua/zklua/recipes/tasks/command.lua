@@ -1,9 +1,12 @@
 --- A command that runs under something held: it has ended when this returns, and is told to end before our
 --- session can have ended without our knowing.
 local child = require "zklua.task.child"
+local renewals = require "zklua.session.renewal"
 local running = require "zklua.contender.running"
 
 local GRACE = 6 -- seconds that it has then, or half of the session's timeout
+-- In an ensemble, whose lease ends earlier: only the command's time from SIGTERM to SIGKILL, and the margin of that.
+local LEAST_GRACE = 5.25
 local SPARE = 1 / 6 -- of the timeout, below the longest grace; in an ensemble, a short session gives less than half
 
 --- What it has printed, without the line ends after it, as a shell's `$(...)` has it; or nil, message, code.
@@ -13,11 +16,14 @@ local SPARE = 1 / 6 -- of the timeout, below the longest grace; in an ensemble, 
 ---@param options zklua.RunOptions
 ---@return string|nil output, string|nil message, string|nil code
 return function(runtime, words, held, options)
-  local plan = held._node.session.core:lease_plan(0)
+  local session = held._node.session
+  local plan = session.core:lease_plan(0)
   local grace = math.min(GRACE, plan.margin_max - plan.timeout * SPARE)
-  local results, lost = running.call(held, grace, function()
+  local stop_renewing = renewals.add(session, grace, function() end) -- as often as the whole grace needs
+  local results, lost = running.call(held, plan.lag > 0 and math.min(grace, LEAST_GRACE) or grace, function()
     return child.run_command(runtime, words, options)
   end, true)
+  stop_renewing()
   local result, message, code = results[2], results[3], results[4]
   if not results[1] then
     error(result, 0)

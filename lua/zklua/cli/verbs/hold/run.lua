@@ -54,7 +54,8 @@ local MARGIN, GRACE = 1 / 6, 1 / 6
 --- A follower of Apache's tells the leader once in half a tick who is alive, and a tick is 2 s. Of a
 --- short timeout, a quarter.
 local MARGIN_LEAST, MARGIN_MOST = 1, 1 / 4
---- Of the session's timeout: how long before the end SIGKILL comes if the lease allows for that report itself.
+--- Of the session's timeout: how long before the end SIGKILL comes if the lease allows for that report itself. With
+--- GRACE it stays below a fifth, from which src/client/lease.c renews more often.
 local MARGIN_AFTER_LAG = 1 / 40
 --- Seconds that there are to reach a server, however short the wait for others is to be; and with a list of
 --- servers or a host name, where each hung server takes up to a second.
