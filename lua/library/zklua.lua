@@ -1867,7 +1867,7 @@ zk.layouts = {} ---@type zklua.Layout[]
 ---
 --- A hold from `acquire`, `try`, `latch`, `take`, `queue:items` or `node:hold` lapses only if the call or the recipe has
 --- `grace`. Then `held.lost` is set, and the hold is released when the grace period is over, unless the program releases
---- it sooner. Other waits and children of `zk.run` are not stopped.
+--- it sooner. Other waits and children of `zk.run` are not stopped. Like a function, such a call may wait for a renewal.
 ---@alias zklua.Grace number|false
 
 --- A hold: a lock, permit, leadership term or queue item that this client holds.
@@ -1891,10 +1891,13 @@ zk.layouts = {} ---@type zklua.Layout[]
 ---@field asked zklua.Flag  set when another client requests a release; see `lock:revoke`
 local Held = {}
 
---- Checks whether the lock is certainly still held, using only the local clock. It is valid until `valid_until()`, even
---- while the client is disconnected. The result can be false during a disconnection and true again afterwards. Once
---- `lost` is set, it stays false. A deletion of the lock's node during a disconnection or a blocking call (see
---- `max_block`) is not seen until the client is connected and has received the watch event.
+--- Checks whether the lock is certainly still held, by the local clock: `valid_until()` has not passed, and `lost` is not
+--- set. That can be so while the client is disconnected. The result can be false during a disconnection and true again
+--- afterwards. A deletion of the lock's node during a disconnection or a blocking call (see `max_block`) is not seen
+--- until the client is connected and has received the watch event.
+---
+--- It waits in one case: in an ensemble and without `max_block`, a function's blocking calls have used up the lease,
+--- although a renewal was answered within the session timeout. It then waits for the next renewal.
 ---
 --- ```lua
 --- local held = assert(c:lock("/reports"):acquire())

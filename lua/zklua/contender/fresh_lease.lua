@@ -8,16 +8,22 @@ local OUTAGE = 2 / 3 -- of the session timeout: how long work waits while the le
 
 local M = {}
 
---- Returns when a call that begins now must end, by its `timeout` or `deadline`. A `wait` is only for other holders.
+---@param value any
+---@return number
+local function limit_of(value)
+  return type(value) == "number" and value or math.huge
+end
+
+--- Returns the deadline that the options of a call give it, if any. The recipe checks them.
 ---@param client zklua.Client
 ---@param options any
 ---@return number|nil
 function M.deadline(client, options)
   if type(options) ~= "table" then
-    return nil
+    return options and client.runtime:now() + limit_of(options) or nil
   end
-  local deadline = type(options.deadline) == "number" and options.deadline or math.huge
-  return type(options.timeout) == "number" and math.min(deadline, client.runtime:now() + options.timeout) or deadline
+  return math.min(client.runtime:now() + math.min(limit_of(options.wait), limit_of(options.timeout)),
+    limit_of(options.deadline))
 end
 
 --- Waits until the lease is not stale, or the hold is lost. In an outage it stops waiting, and leaves it to the lease
@@ -57,7 +63,7 @@ function M.await(held, margin, deadline)
   stop_renewing()
   if is_late then
     return nil, ("TIMEOUT: %s was acquired, but the servers did not confirm its lease within the time limit; "
-      .. "check them, or raise timeout"):format(held:_name()), "TIMEOUT"
+      .. "check them, or allow more time"):format(held:_name()), "TIMEOUT"
   end
   return ok or nil, message, code
 end

@@ -203,6 +203,20 @@ function Held:_has_lease()
   return session:valid()
 end
 
+-- A renewal in an ensemble vouches only for the request before it, so two blocking calls can use up the lease although
+-- one was answered between them. The function then waits for the next. The thread of `max_block` has asked already.
+---@return boolean has_lease
+local function renew_after_block(held)
+  local session = held._node.session
+  local plan, runtime = has_work(held) and session.alive and session.core:lease_plan(0), session.runtime
+  if not plan or runtime:now() >= plan.renewed + plan.timeout or session.connection.options.max_block
+    or not (runtime.scheduler.waiting() and runtime:current()) then
+    return false
+  end
+  runtime:waiter("valid") -- holds back
+  return not held.lost.reason and held:_has_lease()
+end
+
 function Held:valid(options)
   local session = self._node.session
   if options ~= nil then
@@ -210,7 +224,7 @@ function Held:valid(options)
   end
   if self._over or self.lost.reason then
     return false
-  elseif not self:_has_lease() then
+  elseif not (self:_has_lease() or renew_after_block(self)) then
     self._shown_lapse = self:_lease_end() -- see running.lua
     return false
   end

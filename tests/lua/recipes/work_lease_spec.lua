@@ -264,6 +264,21 @@ describe("the work lease in an ensemble", function()
       finish()
     end)
 
+    it("through two blocking calls that add up to more than the lease, if the function checks valid()", function()
+      start(function(c, _, program)
+        must(own_lock(c, program):with(function(held)
+          for _, seconds in ipairs({ 12, 19 }) do
+            program:pause(seconds)
+            world:run(world.time + seconds - 0.001) -- all but this program
+            program.core.set_time(world.time, program:wall())
+            must(held:valid(), "the lock is not valid")
+            must(held:set("/", ""))
+          end
+        end))
+      end)
+      finish()
+    end)
+
     it("through long blocking calls with short waits between them", function()
       for seconds = 12, 24, 3 do
         for _, wait in ipairs({ 0.01, 0.5, 3 }) do
@@ -572,7 +587,7 @@ describe("the work lease in an ensemble", function()
     end)
 
     it("ends the wait of acquire at its timeout", function()
-      wait_in_line(function(_, _, lock) return lock:acquire({ timeout = 45.5, grace = 2 }) end)
+      wait_in_line(function(_, _, lock) return lock:acquire({ wait = 45.5, grace = 2 }) end)
       run(7.5) -- a healthy ensemble gets 7 s
       assert.equal("TIMEOUT", result.code)
       each_member("release_disk")

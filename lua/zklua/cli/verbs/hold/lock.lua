@@ -27,7 +27,9 @@ acquire the lock. zklua does not wait for background processes that COMMAND leav
 exits.
 
 The next holder can start before COMMAND is killed if the holder's node is deleted (`locks --break`,
-`deleteall`, `expire`), or if the whole host is paused. Protect resources with the fencing token.
+`deleteall`, `expire`), or if the whole host is paused. So it can in a network partition of an Apache
+ZooKeeper ensemble whose tickTime is too long for the session timeout (over 3.5 s by default), or with
+ZKLUA_LEASE_RENEWAL=sync. Protect resources with the fencing token.
 
 There are two more limitations. First, zklua cannot terminate a process that runs as another user, for
 example under sudo: it prints a warning, waits for the process, and keeps the lock for as long as
