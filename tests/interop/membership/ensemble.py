@@ -112,7 +112,7 @@ class Ensemble:
             elif now > revived + APACHE_PATIENCE * tick:
                 revived, attempt = now, attempt + 1
                 self.revive_apache(leader, missing, everyone=attempt % 3 == 0)
-            await asyncio.sleep(0.05)
+            await asyncio.sleep(max(0.05, tick / 4))
 
     async def prepare(self, joiners):
         """Makes the joiners follow the leader, as a reconfig requires. Returns the leader."""

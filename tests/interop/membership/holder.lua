@@ -22,7 +22,7 @@ local function wait(held)
 end
 
 local function run_child()
-  zk.run({ "sh", "tests/interop/membership/stubborn.sh", path }, { stdout = "inherit" })
+  zk.run({ "bash", "tests/interop/membership/stubborn.sh", path }, { stdout = "inherit" })
 end
 
 local work = { with = wait, campaign = wait, grace = wait, child = run_child }

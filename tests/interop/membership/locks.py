@@ -166,7 +166,7 @@ class WorkRun(Run):
 
     def __init__(self, options, folder):
         super().__init__(options, folder)
-        self.workers = workers.Workers(os.path.abspath(options.zklua), folder / "holders.log")
+        self.workers = workers.Workers(os.path.abspath(options.zklua), folder)
 
     def create_server(self, number, _, prefix, folder):
         is_apache, is_3_4 = self.options.work != "zklua", self.options.work == "apache-3.4"

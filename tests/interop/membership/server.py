@@ -88,7 +88,7 @@ class Server:
         def spawn():
             with open(self.log, "ab") as log:
                 return subprocess.Popen([*self.command, self.folder / "zoo.cfg"], stdin=subprocess.DEVNULL,
-                                        stdout=log, stderr=log, cwd=self.folder)
+                                        stdout=log, stderr=log, cwd=self.folder, start_new_session=True)
         self.process = self.disk.attach(spawn) if self.has_faults else spawn()
 
     def signal(self, number):

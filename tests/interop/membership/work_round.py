@@ -10,7 +10,7 @@ from client import Client, Lost, Refused
 from contenders import intersect, until
 from ensemble import Failure
 from lock_round import Lock, Round, inject
-from server import SESSION_MAX_MS, SYNC_LIMIT
+from server import INIT_LIMIT, SESSION_MAX_MS, SYNC_LIMIT
 from workers import KINDS
 
 STEADY, NEW = "steady", "has just taken over"
@@ -124,7 +124,7 @@ class WorkRound(Round):
             inject(self.ensemble, self.kind, self.victims)
             is_unreported = time.monotonic() < pinged + tick / 2
             await until(lambda: all(lock.changed_hands() and not lock.is_held() for lock in self.locks),
-                        4 * SYNC_LIMIT * tick + self.longest)
+                        (4 * SYNC_LIMIT + 4 * INIT_LIMIT) * tick + self.longest)  # a failed election takes initLimit
             self.end = time.monotonic()
             fault = [(self.start, self.end)]
             self.exposed = [lock for lock in self.locks if intersect(lock.beliefs(lock.holder), fault)]
