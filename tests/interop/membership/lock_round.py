@@ -93,6 +93,9 @@ class Round:
         self.timeouts = [ticks * self.tick_ms for ticks in (SHORTEST, random.choice(SHORT), random.choice(LONG))]
         self.locks, self.rivals, self.exposed, self.taken, self.start, self.end = [], {}, [], [], None, None
 
+    def must_change_hands(self, lock):
+        return lock.server in self.victims
+
     def add_holders(self):
         """The victims share one holder of each kind, and the other members a few."""
         servers = [number for number, server in self.ensemble.servers.items() if not server.is_apache]

@@ -108,7 +108,7 @@ class Run:
                 self.counts[verdict] += 1
                 print(f"  {verdict}: {lock}: from {start - played.start:.3f} to {end - played.start:.3f} s after the "
                       f"fault; stalled for {stalled:.3f} s")
-            if lock.server in played.victims and not is_brief:
+            if played.must_change_hands(lock) and not is_brief:
                 self.counts["expected", lock.library.name] += 1
                 self.counts["taken", lock.library.name] += lock in played.taken
         for lock in played.taken:

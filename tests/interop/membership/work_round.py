@@ -52,6 +52,10 @@ class WorkRound(Round):
         self.new = [lock for lock in self.locks if lock.habit == NEW]
         self.longest = max(lock.timeout_ms for lock in self.locks) / 1000
 
+    def must_change_hands(self, lock):
+        """A standby with a stale lease delays its work, and so may not have started before the fault."""
+        return lock in self.exposed
+
     def acquire(self, locks):
         self.started.append(self.workers.acquire([lock.path for lock in locks], self.others, SESSION_MAX_MS))
         return self.started[-1]
@@ -111,7 +115,8 @@ class WorkRound(Round):
             waiting = sum(lock.holder.runs() and not lock.beliefs(lock.holder) for lock in self.new)
             return waiting == 0 or 2 * waiting < len(self.new) and time.monotonic() > pinged + LATEST_FAULT * tick
 
-        await until(is_ready, PATIENCE, step=0.01)
+        if not await until(is_ready, PATIENCE, step=0.01):
+            raise Failure("most standbys did not take over; see holders.log")
         await asyncio.sleep(pinged + self.random.uniform(0, LATEST_FAULT) * tick - time.monotonic())
         return pinged
 
