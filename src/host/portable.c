@@ -22,6 +22,7 @@
 #if USE_LINUX /* ------------------------------------------------------------------------- */
 
 #include <sys/random.h>
+#include <sys/resource.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/xattr.h>
@@ -64,6 +65,12 @@ bool zkl_copy_acl(const char *path, int file)
 int zkl_extend_file(int file, int64_t size, int64_t growth)
 {
     return posix_fallocate(file, (off_t)size, (off_t)growth);
+}
+
+long zkl_thread_sleeps(void)
+{
+    struct rusage usage;
+    return getrusage(RUSAGE_THREAD, &usage) == 0 ? usage.ru_nvcsw : -1;
 }
 
 #else /* POSIX ---------------------------------------------------------------------------- */
@@ -111,6 +118,11 @@ bool zkl_copy_acl(const char *path, int file)
     (void)file;
     errno = ENOTSUP;
     return false;
+}
+
+long zkl_thread_sleeps(void)
+{
+    return -1;
 }
 
 /* macOS and OpenBSD have no posix_fallocate. */

@@ -30,6 +30,9 @@ int zkl_extend_file(int file, int64_t size, int64_t growth);
  * reach the host's own threads. */
 bool zkl_start_thread(void *(*run)(void *), void *argument);
 
+/* How often the calling thread has blocked, not counting preemption. The fallback returns -1. */
+long zkl_thread_sleeps(void);
+
 enum zkl_library { ZKL_LIBRARY_OPENSSL, ZKL_LIBRARY_GSASL, ZKL_LIBRARY_GSSAPI };
 
 /* Returns a handle for dlsym, or NULL if the library cannot be loaded. */

@@ -82,11 +82,11 @@ for name, host in pairs({ ["an interpreter"] = child.INTERPRETER, ["the executab
       end)
     end
 
-    it("counts the messages beyond 1 MiB", function()
-      start_blocked('for _ = 1, 1100 do warn(("x"):rep(1016)) end print("done")'):says("done")
-      local rest, count = pipe:finish().stderr:gsub("zklua: x+\n", "")
-      assert.equal(1024, count)
-      assert.equal("zklua: standard error was blocked; messages dropped: 76\n", rest)
+    it("drops and counts the oldest messages beyond 1 MiB", function()
+      start_blocked('for i = 1, 1100 do warn(("%04d"):format(i) .. ("x"):rep(1012)) end print("done")'):says("done")
+      local text, count = pipe:finish().stderr:gsub("zklua: (%d+)x+\n", "%1 ")
+      assert.equal(1 + 1024, count)
+      assert.matches("^0001 zklua: standard error was blocked; messages dropped: 75\n0077 [%d ]+ 1100 $", text)
     end)
 
     it("lets SIGTERM end the flush", function()
@@ -121,6 +121,20 @@ for name, host in pairs({ ["an interpreter"] = child.INTERPRETER, ["the executab
         ]]):says("done")
         local text = pipe:finish().stderr
         assert.is_true(text == "zklua: parent\nzklua: child\n" or text == "zklua: child\nzklua: parent\n", text)
+      end)
+    else
+      it("keeps the final error when the buffer is full", function()
+        start_blocked([[
+          for _ = 1, 1100 do warn(("x"):rep(1016)) end
+          zk.spawn(function() zk.sleep(60) warn("later") print("done") end)
+          error("the cause" .. ("!"):rep(2000))
+        ]]):says("done")
+        assert.matches("the cause!+\nstack traceback:.*zklua: later\n$", pipe:finish().stderr:sub(-4000))
+      end)
+
+      it("escapes the main chunk's error, and keeps its lines as they are", function()
+        local result = run([[error("usage: a\n  -b\tc\27[2J", 0)]])
+        assert.matches("zklua: usage: a\n  -b\tc\\x1B[2J\nstack traceback:\n", result.stderr, 1, true)
       end)
     end
   end)

@@ -7,6 +7,7 @@
 local api = require "zklua.base.api"
 local command_line = require("zklua.cli.runner.command_line")
 local credentials = require("zklua.cli.shell.credentials")
+local escape = require "zklua.base.escape"
 local invisible = require "zklua.cli.shell.invisible"
 local invisible_settings = require("zklua.cli.runner.invisible_settings")
 local log = require "zklua.base.log"
@@ -324,7 +325,7 @@ function Run:judge(succeeded, failure, trace)
     complain(self.runtime.unreachable)
     return statuses.UNREACHABLE
   end
-  complain(trim(trace))
+  complain(escape.text(trim(trace))) -- not indented, because it may be a usage message
   return statuses.FAILURE
 end
 
