@@ -243,7 +243,8 @@ int zkl_client_renew(struct zkl_client *client, int64_t now_ms, const struct zkl
     client->lease.asked_ms = now_ms;
     client->lease.renewal_xid = status == ZKL_OK ? *xid : 0;
     if (status != ZKL_OK) return status;
-    zkl_pendings_find(&client->pendings, *xid)->renewal = ++client->lease.renewal_count;
-    zkl_client_set_repeatable(client, *xid);
+    struct zkl_pending *pending = zkl_pendings_find(&client->pendings, *xid);
+    pending->renewal = ++client->lease.renewal_count;
+    zkl_pendings_set_repeatable(&client->pendings, pending);
     return ZKL_OK;
 }

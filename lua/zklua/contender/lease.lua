@@ -77,6 +77,14 @@ function M.new(held, grace, sets_lost)
   return self
 end
 
+--- Renews the lease of the hold's session as often as `grace` needs, without stopping any work.
+---@param held zklua.Held
+---@param grace number
+---@return fun() stop
+function M.renew_as_for(held, grace)
+  return (renewals.add(held._node.session, grace, function() end))
+end
+
 --- Returns the seconds before the end of the session's lease for LOST and SIGTERM, and those for SIGKILL.
 ---@return number|nil stop, number|nil kill  nil with grace = false
 function Lease:margins()

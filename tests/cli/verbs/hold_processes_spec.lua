@@ -115,6 +115,8 @@ describe("the processes of a command under a lock #once", function()
       local command = front:says("(%d+) begun")
       local keeper = child_of(front.pid, "zk-keeper")
       local others = { front = front.pid, keeper = keeper, guard = child_of(keeper, "zk-guard") }
+      -- The keeper waits until the guard has closed its copies of the descriptors. Only then does the guard sleep.
+      assert(zkserver.wait_for(10, function() return state_of(others.guard) == "S" end))
       others[alone] = nil
       for _, pid in pairs(others) do
         uv.kill(pid, "sigstop")

@@ -178,8 +178,8 @@ return {
   {
     name = "reads-prove-life", trial = "believer", apache = "",
     what = "a client treats any reply as proof that its session is alive",
-    { file = "src/client/replies.c",
-      from = "pending->op == ZKL_OP_SYNC && header->code", to = "header->code" },
+    { file = "src/client/lease.c",
+      from = "result != NULL && pending->op == ZKL_OP_SYNC", to = "result != NULL" },
   },
   {
     name = "decides-alone", trial = "ensemble", apache = "",

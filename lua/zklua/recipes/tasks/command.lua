@@ -1,7 +1,7 @@
 --- A command that runs under something held: it has ended when this returns, and is told to end before our
 --- session can have ended without our knowing.
 local child = require "zklua.task.child"
-local renewals = require "zklua.session.renewal"
+local leases = require "zklua.contender.lease"
 local running = require "zklua.contender.running"
 
 local GRACE = 6 -- seconds that it has then, or half of the session's timeout
@@ -16,10 +16,9 @@ local SPARE = 1 / 6 -- of the timeout, below the longest grace; in an ensemble, 
 ---@param options zklua.RunOptions
 ---@return string|nil output, string|nil message, string|nil code
 return function(runtime, words, held, options)
-  local session = held._node.session
-  local plan = session.core:lease_plan(0)
+  local plan = held._node.session.core:lease_plan(0)
   local grace = math.min(GRACE, plan.margin_max - plan.timeout * SPARE)
-  local stop_renewing = renewals.add(session, grace, function() end) -- as often as the whole grace needs
+  local stop_renewing = leases.renew_as_for(held, grace)
   local results, lost = running.call(held, plan.lag > 0 and math.min(grace, LEAST_GRACE) or grace, function()
     return child.run_command(runtime, words, options)
   end, true)
