@@ -153,12 +153,14 @@ function core.isolate_loop(of_luv) end
 ---@param leases zklua.core.ChildLease[]
 ---@return zklua.core.Guard|nil guard, integer control, integer stdin, integer stdout, integer stderr
 function core.spawn(options, argv, environment, leases) end
+--- Returns nil while the caller has to wait, then up to 64 different addresses, sorted, with the system's preferred
+--- family first. Last known addresses are followed by the state of the lookup, and by true once for each outage.
+---@alias zklua.LookupResult fun(has_session: boolean|nil): string[]|nil, "slow"|"failed"|nil, boolean|nil
+
 --- Starts a lookup of a host name on a thread that does not delay the exit of the process.
 ---@param name string
 ---@param kind "plain"|"server"|"prefetch"|nil  the last two share lookups and last known addresses: see lookup.h
----@return (fun(): string[]|nil, boolean|nil)|nil result  returns nil while the lookup runs, then up to 64 different
----  addresses, sorted, with the system's preferred family first, and whether they are from an earlier lookup; nil if no
----  thread can be started
+---@return zklua.LookupResult|nil result  nil if no thread can be started
 function core.lookup(name, kind) end
 
 --- Returns an object that reads or replaces a file once, on a thread that does not delay the exit of the process.

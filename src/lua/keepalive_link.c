@@ -27,8 +27,8 @@
 enum {
     NAME_SIZE = 4096 + 16,
     READ_SIZE = 4096,
-    REMEMBERED_DIAL_MS = 1000, /* as in session/tcp.lua */
-    BUSY_POLL_MS = 5           /* for the threads of a lookup and of Kerberos */
+    REMEMBERED_DIAL_MS = 500, /* as in session/tcp.lua */
+    BUSY_POLL_MS = 5          /* for the threads of a lookup and of Kerberos */
 };
 
 enum stage {
@@ -51,9 +51,9 @@ struct zkl_keepalive_link {
     char name[NAME_SIZE];
     const char *host; /* in `name`; NULL for local: */
     uint16_t port;
-    struct zkl_lookup *resolved;
-    size_t tried; /* of its addresses */
-    int64_t dial_ms; /* the time limit for a remembered address */
+    struct zkl_lookup *lookup;   /* until it has ended */
+    struct zkl_lookup *resolved; /* that one, or the last known addresses */
+    size_t tried;                /* of its addresses */
     int64_t dial_until_ms;
     int socket;
     struct zkl_tls *tls;
@@ -75,10 +75,11 @@ static void close_socket(struct zkl_keepalive_link *link)
 static void close_link(struct zkl_keepalive_link *link)
 {
     close_socket(link);
+    zkl_lookup_release(link->lookup);
     zkl_lookup_release(link->resolved);
     zkl_tls_free(link->tls);
     zkl_sasl_free(link->sasl);
-    link->resolved = NULL;
+    link->lookup = link->resolved = NULL;
     link->tls = NULL;
     link->sasl = NULL;
     link->is_stepping = false;
@@ -172,19 +173,36 @@ static void begin(struct zkl_keepalive_link *link, int64_t now_ms)
         link->port = (uint16_t)strtoul(colon + 1, NULL, 10);
         colon[has_brackets ? -1 : 0] = '\0';
         link->host = has_brackets ? host + 1 : host;
-        link->resolved = zkl_lookup_server(link->host, false);
+        link->lookup = zkl_lookup_server(link->host, false);
     }
     link->stage = RESOLVING;
-    if (link->resolved == NULL) fail(link, "cannot resolve host name", now_ms);
+    if (link->lookup == NULL) fail(link, "cannot resolve host name", now_ms);
 }
 
 static void finish_lookup(struct zkl_keepalive_link *link, int64_t now_ms)
 {
-    enum zkl_lookup_state state = zkl_lookup_poll(&link->resolved);
+    enum zkl_lookup_state state = zkl_lookup_poll(link->lookup, true, &link->resolved);
     if (state == ZKL_LOOKUP_PENDING) return;
-    if (state == ZKL_LOOKUP_REMEMBERED) link->dial_until_ms = now_ms + link->dial_ms;
+    if (state != ZKL_LOOKUP_SLOW) {
+        zkl_lookup_release(link->lookup);
+        link->lookup = NULL;
+    }
+    link->dial_until_ms = state == ZKL_LOOKUP_ENDED ? ZKL_NEVER : now_ms + REMEMBERED_DIAL_MS;
     link->tried = 0;
     dial_next(link, now_ms);
+}
+
+/* A lookup that was slow may have another address by now. */
+static void leave_silent_address(struct zkl_keepalive_link *link, int64_t now_ms)
+{
+    if (link->lookup == NULL) {
+        fail(link, "no response", now_ms);
+        return;
+    }
+    close_socket(link);
+    zkl_lookup_release(link->resolved);
+    link->resolved = NULL;
+    link->stage = RESOLVING;
 }
 
 static void finish_dial(struct zkl_keepalive_link *link, int64_t now_ms)
@@ -194,12 +212,9 @@ static void finish_dial(struct zkl_keepalive_link *link, int64_t now_ms)
     int error = 0;
     socklen_t size = sizeof error;
     if (poll(&writable, 1, 0) <= 0) {
-        if (now_ms < link->dial_until_ms) return;
-        link->dial_ms *= 2;
-        fail(link, "no response", now_ms);
+        if (now_ms >= link->dial_until_ms) leave_silent_address(link, now_ms);
         return;
     }
-    link->dial_ms = REMEMBERED_DIAL_MS;
     if (getsockopt(link->socket, SOL_SOCKET, SO_ERROR, &error, &size) != 0 || error != 0) {
         close_socket(link);
         dial_next(link, now_ms);
@@ -324,7 +339,6 @@ struct zkl_keepalive_link *zkl_keepalive_link_new(const struct zkl_access *acces
     link->client = client;
     link->trouble = trouble;
     link->socket = -1;
-    link->dial_ms = REMEMBERED_DIAL_MS;
     return link;
 }
 

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <time.h>
 
 #include "host/portable.h"
 #include "lua/binding.h"
@@ -25,13 +26,16 @@ enum {
     SERVERS_MAX = 1024,     /* names; the one with the oldest lookup is forgotten */
     RUNNING_MAX = 256,      /* lookups of those names */
     PREFETCHING_MAX = 64,   /* no prefetch starts while this many run */
-    WAIT_US = 200 * 1000    /* for a name that has known addresses */
+    WAIT_US = 200 * 1000,   /* for a name that has known addresses */
+    FORK_WAIT_US = 50 * 1000
 };
 
 struct zkl_lookup {
     atomic_int users; /* the thread, callers and `servers`: the last one frees it */
     atomic_bool done;
-    struct addrinfo *addresses; /* this and the next three belong to the thread until `done` */
+    atomic_bool is_reported;    /* its use after a failure has been logged */
+    struct addrinfo *addresses; /* this and the next four belong to the thread until `done` */
+    bool is_deleted;            /* the name server has answered that the name has no address */
     const struct addrinfo *sorted[ZKL_ADDRESSES_MAX];
     size_t count;
     size_t preferred_count;     /* of the first address's family */
@@ -44,6 +48,7 @@ struct server {
     struct zkl_lookup *latest;
     struct zkl_lookup *known; /* the last that succeeded, or NULL */
     bool is_running;          /* at the last harvest */
+    bool is_deleted;          /* since `known` */
 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the two below */
@@ -79,7 +84,10 @@ static void *run(void *argument)
 {
     struct zkl_lookup *lookup = argument;
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
-    if (getaddrinfo(lookup->name, NULL, &hints, &lookup->addresses) != 0) lookup->addresses = NULL;
+    int error = getaddrinfo(lookup->name, NULL, &hints, &lookup->addresses);
+    if (error != 0) lookup->addresses = NULL;
+    lookup->is_deleted = error != 0 && error != EAI_AGAIN && error != EAI_FAIL &&
+                         error != EAI_SYSTEM;
     for (const struct addrinfo *at = lookup->addresses; at != NULL; at = at->ai_next)
         insert(lookup, at);
     atomic_store(&lookup->done, true);
@@ -97,6 +105,7 @@ static struct zkl_lookup *start(const char *name)
     lookup->forks = zkl_fork_count();
     lookup->started_us = zkl_monotonic_us();
     atomic_init(&lookup->done, false);
+    atomic_init(&lookup->is_reported, false);
     atomic_init(&lookup->users, 2);
     if (zkl_start_thread(run, lookup)) return lookup;
     free(lookup);
@@ -130,9 +139,23 @@ static void unlock(void)
     pthread_mutex_unlock(&mutex);
 }
 
+/* A child inherits the resolver's locks as they are, and its own lookups would wait for them forever.
+ * So a fork waits for new lookups. An older one is waiting for the name server, without a lock. */
+static void before_fork(void)
+{
+    size_t count;
+    lock();
+    for (const struct server *server = servers; server < servers + server_count; server++) {
+        while (!zkl_lookup_result(server->latest, &count) &&
+               zkl_monotonic_us() - server->latest->started_us < FORK_WAIT_US) {
+            nanosleep(&(struct timespec) { .tv_nsec = 200 * 1000 }, NULL);
+        }
+    }
+}
+
 static void add_fork_handlers(void)
 {
-    int status = pthread_atfork(lock, unlock, unlock);
+    int status = pthread_atfork(before_fork, unlock, unlock);
     ZKL_ASSERT(status == 0);
 }
 
@@ -149,7 +172,10 @@ static size_t harvest(void)
     for (struct server *server = servers; server < servers + server_count; server++) {
         server->is_running = !zkl_lookup_result(server->latest, &count);
         running += server->is_running;
+        if (atomic_load(&server->latest->done) && server->latest->is_deleted)
+            server->is_deleted = true;
         if (count == 0 || server->known == server->latest) continue;
+        server->is_deleted = false;
         zkl_lookup_release(server->known);
         server->known = retain(server->latest);
     }
@@ -172,8 +198,9 @@ static void record(size_t at, struct zkl_lookup *lookup)
         servers[at].known = NULL;
     }
     server_count += at == server_count;
-    struct server server = { .latest = retain(lookup), .known = servers[at].known };
-    zkl_lookup_release(servers[at].latest);
+    struct server server = servers[at];
+    zkl_lookup_release(server.latest);
+    server.latest = retain(lookup);
     memmove(servers + 1, servers, at * sizeof server);
     servers[0] = server;
 }
@@ -190,28 +217,33 @@ struct zkl_lookup *zkl_lookup_server(const char *name, bool is_prefetch)
     struct zkl_lookup *lookup = may_start && !server.is_running ? start(name) : NULL;
     if (lookup != NULL) {
         record(at, lookup);
-    } else {
-        lookup = retain(server.is_running ? server.latest : server.known);
+    } else if (server.is_running) {
+        lookup = retain(server.latest);
     }
     unlock();
     return lookup;
 }
 
-enum zkl_lookup_state zkl_lookup_poll(struct zkl_lookup **lookup)
+enum zkl_lookup_state zkl_lookup_poll(struct zkl_lookup *lookup, bool has_session,
+                                      struct zkl_lookup **usable)
 {
     size_t count;
-    bool has_ended = zkl_lookup_result(*lookup, &count);
-    enum zkl_lookup_state state = has_ended ? ZKL_LOOKUP_ENDED : ZKL_LOOKUP_PENDING;
-    if (has_ended ? count > 0 : zkl_monotonic_us() - (*lookup)->started_us < WAIT_US) return state;
-    lock();
-    harvest();
-    size_t at = find((*lookup)->name);
-    struct zkl_lookup *known = at < server_count ? retain(servers[at].known) : NULL;
-    unlock();
-    if (known == NULL) return state;
-    zkl_lookup_release(*lookup);
-    *lookup = known;
-    return ZKL_LOOKUP_REMEMBERED;
+    bool has_ended = zkl_lookup_result(lookup, &count);
+    if (!has_ended && (!has_session || zkl_monotonic_us() - lookup->started_us < WAIT_US))
+        return ZKL_LOOKUP_PENDING;
+    *usable = NULL;
+    if (count == 0) {
+        lock();
+        harvest();
+        size_t at = find(lookup->name);
+        if (at < server_count && (has_session || !servers[at].is_deleted))
+            *usable = retain(servers[at].known);
+        unlock();
+    }
+    if (*usable != NULL) return has_ended ? ZKL_LOOKUP_FAILED : ZKL_LOOKUP_SLOW;
+    if (!has_ended) return ZKL_LOOKUP_PENDING;
+    *usable = retain(lookup);
+    return ZKL_LOOKUP_ENDED;
 }
 
 /* --- core.lookup ---------------------------------------------------------------------- */
@@ -224,14 +256,19 @@ static int collect(lua_State *L)
     return 0;
 }
 
-/* The function that core.lookup returns. Its upvalues hold the lookup, and whether it is a server's. */
+/* The function that core.lookup returns. Its upvalues hold the lookup, whether it is a server's, and
+ * the lookup whose addresses it has last returned. */
 static int result(lua_State *L)
 {
     struct zkl_lookup **holder = lua_touserdata(L, lua_upvalueindex(1));
+    struct zkl_lookup **usable = lua_touserdata(L, lua_upvalueindex(3));
     bool is_server = *holder != NULL && lua_toboolean(L, lua_upvalueindex(2));
-    enum zkl_lookup_state state = is_server ? zkl_lookup_poll(holder) : ZKL_LOOKUP_ENDED;
+    zkl_lookup_release(*usable);
+    *usable = NULL;
+    enum zkl_lookup_state state = is_server ? zkl_lookup_poll(*holder, lua_toboolean(L, 1), usable)
+                                            : ZKL_LOOKUP_ENDED;
     if (state == ZKL_LOOKUP_PENDING) return 0;
-    const struct zkl_lookup *lookup = *holder;
+    struct zkl_lookup *lookup = is_server ? *usable : *holder;
     size_t address_count = 0;
     if (lookup != NULL && !zkl_lookup_result(lookup, &address_count)) return 0;
     lua_newtable(L);
@@ -245,8 +282,22 @@ static int result(lua_State *L)
         lua_pushstring(L, text);
         lua_rawseti(L, -2, ++count);
     }
-    lua_pushboolean(L, state == ZKL_LOOKUP_REMEMBERED);
-    return 2;
+    if (state == ZKL_LOOKUP_ENDED) return 1;
+    lua_pushstring(L, state == ZKL_LOOKUP_SLOW ? "slow" : "failed");
+    lua_pushboolean(L, state == ZKL_LOOKUP_FAILED && !atomic_exchange(&lookup->is_reported, true));
+    return 3;
+}
+
+static struct zkl_lookup **push_holder(lua_State *L)
+{
+    struct zkl_lookup **holder = zkl_new_userdata(L, sizeof(struct zkl_lookup *));
+    *holder = NULL;
+    if (luaL_newmetatable(L, CLASS)) {
+        lua_pushcfunction(L, collect);
+        lua_setfield(L, -2, "__gc");
+    }
+    lua_setmetatable(L, -2);
+    return holder;
 }
 
 int zkl_lookup(lua_State *L)
@@ -255,15 +306,10 @@ int zkl_lookup(lua_State *L)
     static const char *const kinds[] = { "plain", "server", "prefetch", NULL };
     const char *name = luaL_checkstring(L, 1);
     int kind = luaL_checkoption(L, 2, "plain", kinds);
-    struct zkl_lookup **holder = zkl_new_userdata(L, sizeof(struct zkl_lookup *));
-    *holder = NULL;
-    if (luaL_newmetatable(L, CLASS)) {
-        lua_pushcfunction(L, collect);
-        lua_setfield(L, -2, "__gc");
-    }
-    lua_setmetatable(L, -2);
+    struct zkl_lookup **holder = push_holder(L);
     lua_pushboolean(L, kind != PLAIN);
-    lua_pushcclosure(L, result, 2);
+    push_holder(L);
+    lua_pushcclosure(L, result, 3);
     *holder = kind == PLAIN ? start(name) : zkl_lookup_server(name, kind == PREFETCH);
     return *holder != NULL;
 }

@@ -10,15 +10,22 @@ enum { ZKL_ADDRESSES_MAX = 64 };
 struct addrinfo;
 struct zkl_lookup;
 
-enum zkl_lookup_state { ZKL_LOOKUP_PENDING, ZKL_LOOKUP_ENDED, ZKL_LOOKUP_REMEMBERED };
+enum zkl_lookup_state {
+    ZKL_LOOKUP_PENDING, /* wait */
+    ZKL_LOOKUP_ENDED,   /* use its own addresses, if it has any */
+    ZKL_LOOKUP_SLOW,    /* use the last known addresses, and poll again if they are silent */
+    ZKL_LOOKUP_FAILED   /* use the last known addresses */
+};
 
-/* Starts a lookup of a server's name, or joins the one that is running in this process. If neither is
- * possible, it returns the last one that succeeded, or NULL. A prefetch starts a lookup only for a
- * name without known addresses, and leaves most threads to other callers. */
+/* Starts a lookup of a server's name, or joins the one that is running in this process. NULL: neither
+ * is possible. A prefetch starts a lookup only for a name without known addresses, and leaves most
+ * threads to other callers. */
 struct zkl_lookup *zkl_lookup_server(const char *name, bool is_prefetch);
-/* If *lookup has failed or has run for 0.2 s, replaces it with the last successful lookup of its name,
- * if there is one, and returns REMEMBERED. The replaced lookup continues, for the next caller. */
-enum zkl_lookup_state zkl_lookup_poll(struct zkl_lookup **lookup);
+/* Unless it returns PENDING, sets *usable to the lookup whose addresses to use; release that too.
+ * A caller that has a session to resume gets the last known addresses after any failure, or after
+ * 0.2 s. Others get them only after a temporary failure, and not if the name was deleted before. */
+enum zkl_lookup_state zkl_lookup_poll(struct zkl_lookup *lookup, bool has_session,
+                                      struct zkl_lookup **usable);
 /* Returns false while it runs. Then *count is the number of its addresses, at most ZKL_ADDRESSES_MAX. */
 bool zkl_lookup_result(const struct zkl_lookup *lookup, size_t *count);
 /* An address, which lives until the release; `index` wraps around. The family that the system prefers

@@ -3,7 +3,7 @@
 --- "localhost." is known everywhere. "gone..." prints "resolving NAME" to standard error and is never answered.
 --- "both" has an unreachable IPv6 address in front of its IPv4 one.
 --- A name that ends in ".test" has the addresses in the file of that name in $TEST_NAMES, or none. If the file
---- starts with "delay MILLISECONDS", the lookup takes that long.
+--- starts with "delay MILLISECONDS", the lookup takes that long. The word "servfail" is a temporary failure.
 local write = require("support.file").write
 
 local SOURCE = [[
@@ -33,6 +33,7 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
         struct addrinfo **next = found;
         while (fscanf(file, "%100s", text) == 1 && real(text, port, hints, next) == 0) next = &(*next)->ai_next;
         fclose(file);
+        if (strcmp(text, "servfail") == 0) return EAI_AGAIN;
         return next != found ? 0 : EAI_NONAME;
     }
     if (host == NULL || strcmp(host, "both") != 0) return real(host, port, hints, found);

@@ -380,7 +380,7 @@ function Task:on_end(fn) end
 ---@field stopped boolean|nil
 ---@field event fun(): zklua.SchedulerEvent
 ---@field waiting fun(): "park"|"pump"|nil, string|nil
----@field resolve fun(name: string, deadline: number|nil): zklua.Addresses|nil, string|nil, string|nil
+---@field resolve fun(name: string, deadline?: number, has_session?: boolean): zklua.Addresses?, string?, string?
 ---@field prefetch fun(name: string)|nil
 ---@field sigterm (fun(on_signal: fun(time: number), cancel_program: fun()): zklua.Sigterm)|nil
 ---@field when_readable fun(fd: integer, fn: fun())|nil
@@ -389,7 +389,9 @@ function Task:on_end(fn) end
 
 ---@class zklua.Addresses
 ---@field [integer] string
----@field is_remembered boolean|nil
+---@field is_remembered boolean|nil  they are from an earlier lookup
+---@field should_warn boolean|nil  the lookup has failed, and this outage has not been logged
+---@field poll (fun(): zklua.Addresses|nil)|nil  the lookup is still running; returns the addresses to use now
 
 ---@class zklua.SchedulerEvent
 ---@field set fun(self: zklua.SchedulerEvent)

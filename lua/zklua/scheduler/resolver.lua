@@ -3,7 +3,7 @@
 ---
 --- Each lookup runs on a thread that nothing waits for: a name server that does not answer delays neither other
 --- names nor the exit of the process. A name has one lookup at a time, however often callers give up and ask again.
---- If that fails or is slow, the name's last known addresses are returned: see src/lua/lookup.h.
+--- If that fails or is slow, the name's last known addresses may be returned: see src/lua/lookup.h.
 local core = require "zklua.core"
 
 local POLL_FIRST, POLL_MAX = 0.001, 0.05 -- seconds between checks for the result
@@ -12,6 +12,20 @@ local M = {}
 
 local function is_address(name)
   return name:find(":", 1, true) or name:find("^%d+%.%d+%.%d+%.%d+$")
+end
+
+-- Returns nil while the caller has to wait.
+---@param result zklua.LookupResult
+---@param has_session boolean|nil
+---@return zklua.Addresses|nil
+local function poll(result, has_session)
+  local addresses, state, should_warn = result(has_session)
+  ---@cast addresses zklua.Addresses|nil
+  if addresses and state then
+    addresses.is_remembered, addresses.should_warn = true, should_warn
+    addresses.poll = state == "slow" and function() return poll(result, has_session) end or nil
+  end
+  return addresses
 end
 
 --- Adds `resolve` and `prefetch` to a scheduler.
@@ -23,7 +37,7 @@ function M.attach(scheduler)
     end
   end
 
-  function scheduler.resolve(name, deadline)
+  function scheduler.resolve(name, deadline, has_session)
     if is_address(name) then
       return { name }
     end
@@ -31,21 +45,18 @@ function M.attach(scheduler)
     if not result then
       return nil, "cannot resolve host name (no thread is available for another lookup)", "UNRESOLVED"
     end
-    local addresses, is_remembered
+    local addresses
     repeat
       local left = deadline and deadline - scheduler.now() or math.huge
       if left <= 0 then
         return nil, "host name lookup timed out", "TIMEOUT"
       end
       scheduler.sleep(math.min(pause, left))
-      addresses, is_remembered = result()
-      pause = math.min(2 * pause, POLL_MAX)
+      addresses, pause = poll(result, has_session), math.min(2 * pause, POLL_MAX)
     until addresses
-    ---@cast addresses zklua.Addresses
     if not addresses[1] then
       return nil, "cannot resolve host name", "UNRESOLVED"
     end
-    addresses.is_remembered = is_remembered or nil
     return addresses
   end
 end

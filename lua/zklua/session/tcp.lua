@@ -9,9 +9,9 @@ local logins = require "zklua.session.login"
 local servers = require "zklua.session.servers"
 local tls = require "zklua.session.tls"
 
--- Seconds to connect to a remembered address. It may be silent because the server has moved, and a slow lookup may have
--- the new one by the next attempt. The time doubles with each timeout in a row, in case the network is slow too.
-local REMEMBERED_DIAL = 1.0
+-- Seconds to connect to a remembered address, which may be silent because the server has moved. After that an attempt
+-- checks its lookup again if that was slow, and otherwise fails.
+local REMEMBERED_DIAL = 0.5
 
 local Tcp = {}
 Tcp.__index = Tcp
@@ -23,7 +23,7 @@ function M.transport(runtime, endpoint, owner)
   local host, port = connect_string.split(endpoint)
   local self = setmetatable({
     runtime = runtime, scheduler = runtime.scheduler, endpoint = endpoint, host = host, port = port,
-    sasl = owner.options and owner.options.sasl, dial_seconds = REMEMBERED_DIAL,
+    sasl = owner.options and owner.options.sasl,
   }, Tcp)
   if connect_string.is_secure(endpoint) then
     self.tls = owner.options and owner.options.tls or servers.options("tls", runtime.scheduler.machine) or {}
@@ -47,23 +47,38 @@ function Tcp:pause(not_before)
   end
 end
 
-function Tcp:connect(deadline, link)
-  local context, addresses, message
-  if self.tls then -- before anybody is asked: without its files there is no use in that
-    context, message = tls.context(self.runtime, self.tls)
-    if not context then
-      return nil, message, "HOPELESS"
-    end
+-- Logs that a lookup has failed. A slow one is followed for as long as the link exists.
+---@param self table
+---@param addresses zklua.Addresses|nil
+---@param address string  the one in use
+---@param link table
+local function report(self, addresses, address, link)
+  while addresses and addresses.poll and not link.dropped do
+    self.scheduler.sleep(REMEMBERED_DIAL)
+    addresses = addresses.poll()
   end
-  addresses, message = self.scheduler.resolve(self.host, deadline)
-  if not addresses then
-    return nil, message
+  if addresses and addresses.should_warn then
+    local message = ("cannot resolve host name %s; using its last known address %s"):format(self.host, address)
+    self.runtime:log("warning", message)
   end
-  local first, stream = self.assign_address and self.assign_address(addresses) or 0, nil
-  local dial_until, code = deadline, nil
-  if addresses.is_remembered then
-    dial_until = math.min(deadline, self.scheduler.now() + self.dial_seconds)
+end
+
+-- Tries each address once.
+---@param self table
+---@param addresses zklua.Addresses
+---@param context table|nil  of TLS
+---@param deadline number
+---@param link table
+---@return table|nil stream
+---@return string|nil message
+---@return boolean|nil is_silent  an address has not accepted the connection in time
+local function dial(self, addresses, context, deadline, link)
+  local first = self.assign_address and self.assign_address(addresses) or 0
+  local dial_until = addresses.is_remembered and math.min(deadline, self.scheduler.now() + REMEMBERED_DIAL) or deadline
+  if addresses.should_warn then
+    report(self, addresses, addresses[first % #addresses + 1], link)
   end
+  local stream, message, code
   for i = first, first + #addresses - 1 do
     local address = { host = addresses[i % #addresses + 1], port = self.port }
     stream, message, code = self.scheduler.connect(address, dial_until)
@@ -73,11 +88,31 @@ function Tcp:connect(deadline, link)
     if stream and self.claim and not (link.dropped or link.is_probe) then
       self.claim(address.host)
     end
-    if stream or link.dropped or link.is_probe then -- a probe must not fall back to the server that it is to replace
+    if stream and addresses.poll then
+      self.scheduler.daemon(report, self, addresses, address.host, link)
+    end
+    -- A probe must not fall back to the server that it is to replace.
+    if stream or code == "TIMEOUT" and addresses.is_remembered or link.dropped or link.is_probe then
       break
     end
   end
-  self.dial_seconds = code == "TIMEOUT" and 2 * self.dial_seconds or REMEMBERED_DIAL
+  return stream, message, code == "TIMEOUT"
+end
+
+function Tcp:connect(deadline, link)
+  local context, addresses, stream, message, is_silent
+  if self.tls then -- before anybody is asked: without its files there is no use in that
+    context, message = tls.context(self.runtime, self.tls)
+    if not context then
+      return nil, message, "HOPELESS"
+    end
+  end
+  addresses, message = self.scheduler.resolve(self.host, deadline, link.has_session)
+  while addresses and addresses[1] do
+    stream, message, is_silent = dial(self, addresses, context, deadline, link)
+    local is_wanted = is_silent and not link.dropped and self.scheduler.now() < deadline
+    addresses = is_wanted and addresses.poll and addresses.poll() or nil
+  end
   return stream, message
 end
 

@@ -7,7 +7,8 @@ local uv = require("luv")
 local write = require("support.file").write
 local zkserver = require("support.zkserver")
 
-local SILENT, FAILING = "delay 1000000", ""
+local SILENT, FAILING, DELETED = "delay 1000000", "servfail", ""
+local WARNING = "cannot resolve host name a%.test; using its last known address 127%.0%.0%.1\n"
 
 describe("the last known addresses of a host name", function()
   local dir, library, proxies, handles, process
@@ -49,8 +50,8 @@ describe("the last known addresses of a host name", function()
       local function answer(name, text)
         require("support.file").write(os.getenv("TEST_NAMES") .. "/" .. name, text)
       end
-      local function resolve(name)
-        return table.concat(scheduler.resolve(name, scheduler.now() + 60) or { "none" }, " ")
+      local function resolve(name, is_new)
+        return table.concat(scheduler.resolve(name, scheduler.now() + 60, not is_new) or { "none" }, " ")
       end
     ]] .. code):format(...) }, { env = { LUA_PATH = package.path, LUA_CPATH = package.cpath, LD_PRELOAD = library,
       TEST_NAMES = dir, ASAN_OPTIONS = "verify_asan_link_order=0" } })
@@ -82,6 +83,37 @@ describe("the last known addresses of a host name", function()
         print(resolve("a.test"))
       end]], SILENT)
     assert.equal("none\n127.0.0.1\n127.0.0.1\n127.0.0.2 127.0.0.3\n127.0.0.2 127.0.0.3\n", output())
+  end)
+
+  it("are used for a new session only after a temporary failure, unless the name was deleted", function()
+    start([[
+      for _, text in ipairs({ "127.0.0.1", "delay 300 127.0.0.2", "servfail", "", "servfail", "127.0.0.3",
+        "servfail" }) do
+        answer("a.test", text)
+        print(resolve("a.test", true))
+      end]])
+    assert.equal("127.0.0.1\n127.0.0.2\n127.0.0.2\nnone\nnone\n127.0.0.3\n127.0.0.3\n", output())
+  end)
+
+  it("do not lead a new client to a live server that has lost the name", function()
+    start([[
+      for _, text in ipairs({ "127.0.0.1", "delay 300 127.0.0.2", "127.0.0.1", "" }) do
+        answer("a.test", text)
+        print(require("zklua").connect("a.test:%d", { timeout = text == "127.0.0.1" and 60 or 0.7 }) ~= nil)
+        resolve("a.test", true) -- ends a lookup that is still running
+      end]], proxies[1].port)
+    assert.equal("true\nfalse\ntrue\nfalse\n", output())
+  end)
+
+  it("are logged once for each outage", function()
+    start([[
+      for _, text in ipairs({ "127.0.0.1", "servfail", "servfail", "delay 300 127.0.0.1", "servfail" }) do
+        answer("a.test", text)
+        assert(require("zklua").connect("a.test:%d")):close()
+      end]], proxies[1].port)
+    local result = process:finish()
+    assert.equal(0, result.code, result.stderr)
+    assert.equal(2, select(2, result.stderr:gsub(WARNING, "")), result.stderr)
   end)
 
   it("are replaced by the result of a slow lookup", function()
@@ -135,7 +167,7 @@ describe("the last known addresses of a host name", function()
   end
 
   for _, case in ipairs({
-    { "a holder", "zklua", false, FAILING },
+    { "a holder", "zklua", false, DELETED },
     { "a holder in cqueues", "zklua.cqueues", false, SILENT },
     { "the thread of max_block", "zklua", true, SILENT },
   }) do
@@ -150,13 +182,22 @@ describe("the last known addresses of a host name", function()
     end)
   end
 
-  it("do not keep a new client at a silent address that the server has left", function()
+  it("are logged when a slow lookup fails after the client has reconnected", function()
+    hold("zklua", "a.test:" .. proxies[1].port, false)
+    answer("delay 600 " .. FAILING)
+    proxies[1]:cut()
+    assert(program.turn_until(function() return process.stderr:find(WARNING) end), process.stderr)
+    assert_holds_through(proxies[1])
+  end)
+
+  it("do not keep an attempt at a silent address that the server has left", function()
     silence("127.0.0.2", proxies[1].port)
     answer("127.0.0.2")
     start([[
       resolve("a.test")
-      answer("a.test", "delay 300 127.0.0.1")
-      assert(require("zklua").connect("a.test:%d", { failover_delay = false })):close()
+      answer("a.test", "delay 900 127.0.0.1")
+      local transport = require("zklua.session.tcp").transport({ scheduler = scheduler }, "a.test:%d", {})
+      assert(transport:connect(scheduler.now() + 60, { has_session = true })):close()
       print("connected")]], proxies[1].port)
     assert.equal("connected\n", output())
   end)
