@@ -54,6 +54,7 @@ function M.attach(scheduler)
       scheduler.sleep(math.min(pause, left))
       addresses, pause = poll(result, has_session), math.min(2 * pause, POLL_MAX)
     until addresses
+    ---@cast addresses zklua.Addresses
     if not addresses[1] then
       return nil, "cannot resolve host name", "UNRESOLVED"
     end
