@@ -387,12 +387,6 @@ function Task:on_end(fn) end
 ---@field serves_requests boolean|nil
 ---@field world table|nil  only in a simulation
 
----@class zklua.Addresses
----@field [integer] string
----@field is_remembered boolean|nil  they are from an earlier lookup
----@field should_warn boolean|nil  the lookup has failed, and this outage has not been logged
----@field poll (fun(): zklua.Addresses|nil)|nil  the lookup is still running; returns the addresses to use now
-
 ---@class zklua.SchedulerEvent
 ---@field set fun(self: zklua.SchedulerEvent)
 ---@field wait fun(self: zklua.SchedulerEvent, deadline: number|nil): boolean

@@ -43,9 +43,15 @@
 ---@field _loss_message fun(self: zklua.Held, reason: string): string
 ---@field _lose_because fun(self: zklua.Held, reason: string)
 ---@field _ignores_lease fun(self: zklua.Held): boolean
+---@field _has_lease fun(self: zklua.Held): boolean
+---@field _lease_end fun(self: zklua.Held): number
 ---@field _lapse fun(self: zklua.Held)
 ---@field _drop fun(self: zklua.Held)
 ---@field _gone fun(self: zklua.Held): nil, string, string
+
+--- task/flag.lua
+---@class zklua.Flag
+---@field on fun(self: zklua.Flag, handler: fun(reason: any)): fun()
 
 --- task/task.lua
 ---@class zklua.Scope

@@ -43,7 +43,7 @@ return function(take)
   local function take_with_grace(recipe, options)
     local grace, others = graces.split(options)
     grace = graces.checked(recipe._client, grace, recipe._grace)
-    local deadline = grace and fresh_lease.deadline(recipe._client, others)
+    local deadline = grace and fresh_lease.deadline(recipe._client, others) or nil
     local held, message, code = take(recipe, others)
     if not held then
       return held, message, code

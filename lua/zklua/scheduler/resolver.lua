@@ -8,6 +8,12 @@ local core = require "zklua.core"
 
 local POLL_FIRST, POLL_MAX = 0.001, 0.05 -- seconds between checks for the result
 
+---@class zklua.Addresses
+---@field [integer] string
+---@field is_remembered boolean|nil  they are from an earlier lookup
+---@field should_warn boolean|nil  the lookup has failed, and this outage has not been logged
+---@field poll (fun(): zklua.Addresses|nil)|nil  the lookup is still running; returns the addresses to use now
+
 local M = {}
 
 local function is_address(name)

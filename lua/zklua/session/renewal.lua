@@ -40,7 +40,7 @@ local M = {}
 
 --- Returns the option `lease_renewal` of a new client. Raises if it is invalid.
 ---@param given string|nil
----@return "write"|"sync"
+---@return string
 function M.option(given)
   local text = os.getenv(VARIABLE) or ""
   local value = given or text ~= "" and text or "write"

@@ -23,7 +23,7 @@ function M.transport(runtime, endpoint, owner)
   local host, port = connect_string.split(endpoint)
   local self = setmetatable({
     runtime = runtime, scheduler = runtime.scheduler, endpoint = endpoint, host = host, port = port,
-    sasl = owner.options and owner.options.sasl,
+    sasl = owner.options and owner.options.sasl, logger = owner.log and owner or runtime,
   }, Tcp)
   if connect_string.is_secure(endpoint) then
     self.tls = owner.options and owner.options.tls or servers.options("tls", runtime.scheduler.machine) or {}
@@ -59,7 +59,7 @@ local function report(self, addresses, address, link)
   end
   if addresses and addresses.should_warn then
     local message = ("cannot resolve host name %s; using its last known address %s"):format(self.host, address)
-    self.runtime:log("warning", message)
+    self.logger:log("warning", message)
   end
 end
 

@@ -116,6 +116,16 @@ describe("the last known addresses of a host name", function()
     assert.equal(2, select(2, result.stderr:gsub(WARNING, "")), result.stderr)
   end)
 
+  it("are logged to the client's log function", function()
+    start([[
+      local zk = require("zklua")
+      for _, text in ipairs({ "127.0.0.1", "servfail" }) do
+        answer("a.test", text)
+        assert(zk.connect("a.test:%d", { log = print })):close()
+      end]], proxies[1].port)
+    assert.matches(WARNING, output())
+  end)
+
   it("are replaced by the result of a slow lookup", function()
     start([[
       answer("a.test", "delay 300 127.0.0.1")
