@@ -5,6 +5,7 @@
 --- * The client leaves a server early only after another one has granted it a session. With a single address, that may
 ---   be the same server. With an unrepeatable write in flight, it also waits for a third of the session timeout.
 --- * The lease is at most a timeout after the sending of an answered ping or sync, or of the session's creation.
+---   An answered write also proves the connection's handshake, and what was answered a lag before the write was sent.
 local bytes = require("sim.bytes")
 
 local Wire = {}
@@ -17,6 +18,7 @@ M.PLAIN = "/plain"
 
 local NEW = "0x0"
 local SET, SYNC, PING, CLOSE = 5, 9, 11, -11
+local WRITES = { [1] = true, [2] = true, [SET] = true, [14] = true, [15] = true, [19] = true }
 local EXPIRED, MOVED = -112, -118
 local ROUNDING = 0.002 -- the client's clock counts whole milliseconds
 
@@ -46,7 +48,10 @@ local function sent(self, link, frame)
     complain(self, "sends operation %d on a probe", op)
   end
   link.is_over = link.is_over or op == CLOSE
-  table.insert(link.waiting, { xid = bytes.int(frame, 1), op = op, at = self.world.time,
+  while link.answers and link.answers[1] and link.answers[1].ripe <= self.world.time + ROUNDING do
+    link.touched = math.max(link.touched, table.remove(link.answers, 1).sent)
+  end
+  table.insert(link.waiting, { xid = bytes.int(frame, 1), op = op, at = self.world.time, touched = link.touched,
     is_plain = op == SET and bytes.string(frame, 9) == M.PLAIN })
 end
 
@@ -60,7 +65,7 @@ local function granted(self, link, frame)
     link.is_over = true
     return
   end
-  link.session = bytes.id(frame, 9)
+  link.session, link.touched, link.answers = bytes.id(frame, 9), link.began, {}
   if link.asked == NEW and not link.is_probe then
     prove(self, link, link.began)
   end
@@ -78,7 +83,11 @@ local function received(self, link, frame)
         self.served[link.server] = self.world.time
       elseif code == 0 and (request.op == PING or request.op == SYNC) then
         prove(self, link, request.at)
+      elseif code == 0 and WRITES[request.op] then
+        prove(self, link, request.touched)
       end
+      local lag = math.min(math.max(1.25, link.timeout / 15), link.timeout / 3)
+      table.insert(link.answers, { sent = request.at, ripe = self.world.time + lag })
       return table.remove(link.waiting, i)
     end
   end
