@@ -1844,6 +1844,7 @@ zk.layouts = {} ---@type zklua.Layout[]
 --- finish before a successor starts. The lease ends at `held:valid_until()`. Give `grace` to the call, to the recipe or
 --- to `zk.connect`; the first of these applies. More than two thirds of the granted session timeout raises an error.
 --- In an ensemble, a timeout below 7.5 s leaves less room, and a `grace` that does not fit is shortened with a warning.
+--- That also happens to a `grace` above a third of the timeout for as long as renewals are slow.
 ---
 --- For the function of `with`, `campaign`, `once`, `share`, the `each` of a queue, partition or journal, and a task
 --- handler:
@@ -4161,7 +4162,7 @@ function Tasks:list(options) end
 ---   newlines are removed, as by a shell's `$(...)`. It fails if its exit status is not 0. `ZKLUA_TASK` is the task's
 ---   name, `ZKLUA_TOKEN_DECIMAL` is the fencing token, and `ZKLUA_TOKEN` is the same token in hexadecimal. In an
 ---   outage, it is stopped like a child of `zk.run` with a `grace` of 6 s, or half of the session timeout if that is
----   less. In an ensemble that is 5.25 s, and a timeout below 7.5 s gives less than half. A longer `grace` stops it
+---   less. In an ensemble that is 5.25 s, and a timeout below 10 s gives less than half. A longer `grace` stops it
 ---   sooner; a shorter one or `false` has no effect on it.
 ---
 --- A failed task is retried after `pause` seconds, and dead-lettered after `tries` attempts. An attempt also counts

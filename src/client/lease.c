@@ -106,14 +106,23 @@ static bool is_proof(const struct zkl_result *result)
            first.number == ZKL_CODE_NONODE || first.number == ZKL_CODE_NOAUTH;
 }
 
-static void note_backlog(struct zkl_client *client, uint32_t renewal)
+static void take_proof(struct zkl_client *client, const struct zkl_pending *pending)
 {
+    struct zkl_session *session = &client->session;
     struct zkl_work_lease *lease = &client->lease;
-    uint32_t backlog = lease->renewal_count - renewal;
-    if (backlog >= lease->backlog ||
-        client->now_ms - lease->backlog_ms > lease->proven.timeout_ms / 3) {
-        lease->backlog = backlog;
-        lease->backlog_ms = client->now_ms;
+    struct zkl_proven *proven = &lease->proven;
+    bool was_idle = pending->sent_ms - proven->renewed_ms > proven->timeout_ms / 3;
+    proven->until_ms = greater(proven->until_ms, pending->touched_ms + proven->timeout_ms);
+    proven->renewed_ms = greater(proven->renewed_ms, pending->sent_ms);
+    session->valid_until_ms = greater(session->valid_until_ms, proven->until_ms);
+    session->work_ends_ms = 0;
+    int64_t age_ms = client->now_ms - (proven->until_ms - proven->timeout_ms);
+    bool is_prompt = client->now_ms - pending->sent_ms <
+                     proven->timeout_ms / FAST_RENEWALS_PER_TIMEOUT;
+    bool is_fresh = age_ms <= lag(client) + proven->timeout_ms / RENEWALS_PER_TIMEOUT;
+    if (was_idle || (is_prompt && is_fresh)) lease->backlog = 0;
+    if (pending->renewal != 0) {
+        lease->backlog = (uint32_t)greater(lease->backlog, lease->renewal_count - pending->renewal);
     }
 }
 
@@ -121,17 +130,12 @@ void zkl_lease_take_reply(struct zkl_client *client, const struct zkl_pending *p
                           const struct zkl_result *result)
 {
     struct zkl_session *session = &client->session;
-    struct zkl_proven *proven = &client->lease.proven;
     /* Only an ensemble has an epoch in its zxids. */
-    if (session->last_zxid > 0) proven->is_standalone = session->last_zxid >> 32 == 0;
+    if (session->last_zxid > 0) client->lease.proven.is_standalone = session->last_zxid >> 32 == 0;
     if (result != NULL && pending->op == ZKL_OP_SYNC) { /* no other read reaches the leader */
         zkl_session_answered_at(session, pending->sent_ms);
     } else if (result != NULL && needs_proof(client) && !session->readonly && is_proof(result)) {
-        proven->until_ms = greater(proven->until_ms, pending->touched_ms + proven->timeout_ms);
-        proven->renewed_ms = greater(proven->renewed_ms, pending->sent_ms);
-        session->valid_until_ms = greater(session->valid_until_ms, proven->until_ms);
-        session->work_ends_ms = 0;
-        if (pending->renewal != 0) note_backlog(client, pending->renewal);
+        take_proof(client, pending);
     }
     zkl_lease_take_touch(client, pending->sent_ms);
 }

@@ -45,10 +45,9 @@ struct zkl_work_lease {
     int32_t renewal_xid; /* of the last renewal, which was submitted at `asked_ms` */
     int64_t asked_ms;
     uint32_t renewal_count;
-    /* The most renewals that were sent while one awaited its answer, as of `backlog_ms`. Unlike a round
-     * trip, that does not grow while the program is blocked. */
+    /* The most renewals that were sent while one awaited its answer, since a prompt one left the lease
+     * fresh. Unlike a round trip, that does not grow while the program is blocked. */
     uint32_t backlog;
-    int64_t backlog_ms;
 };
 
 /* How to keep the lease for work that stops a given margin before its end. */

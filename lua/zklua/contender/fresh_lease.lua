@@ -4,8 +4,6 @@
 --- *stale*: much shorter than it could be, or too short for the work's grace.
 local renewals = require "zklua.session.renewal"
 
-local OUTAGE = 2 / 3 -- of the session timeout: how long work waits while the lease is too short to start with
-
 local M = {}
 
 ---@param value any
@@ -26,9 +24,8 @@ function M.deadline(client, options)
     limit_of(options.deadline))
 end
 
---- Waits until the lease is not stale, or the hold is lost. In an outage it stops waiting, and leaves it to the lease
---- to lapse. Fails if the task's waits must end, or if the lease is still too short at `deadline`. A healthy
---- ensemble gets its time even beyond `deadline`.
+--- Waits until the lease is not stale, or the hold is lost. After the time that a healthy ensemble needs, a lease that
+--- is long enough to start with is accepted, and otherwise `deadline` applies. Also fails if the task's waits must end.
 ---@param held zklua.Held
 ---@param margin number  seconds before the end of the lease at which the work must stop
 ---@param deadline number|nil
@@ -48,12 +45,11 @@ function M.await(held, margin, deadline)
   stop_renewing, renewal = renewals.add(session, margin, function()
     local plan, now = renewal.plan, runtime:now()
     local can_start = now + math.min(margin, plan.margin_max) < plan.ends
-    local longest = can_start and began or math.min(deadline or math.huge, began + plan.timeout * OUTAGE)
-    local limit = math.max(longest, began + renewals.refresh_time(plan))
+    local limit = math.max(can_start and began or deadline or math.huge, began + renewals.refresh_time(plan))
     if now < limit and session:is_stale(margin) then
-      return limit
+      return limit < math.huge and limit or nil
     end
-    is_late = not can_start and now >= (deadline or math.huge)
+    is_late = not can_start and now >= limit
     finish()
   end)
   renewals.wake(renewal)

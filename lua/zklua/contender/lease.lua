@@ -82,7 +82,13 @@ end
 ---@param grace number
 ---@return fun() stop
 function M.renew_as_for(held, grace)
-  return (renewals.add(held._node.session, grace, function() end))
+  local stop
+  stop = renewals.add(held._node.session, grace, function()
+    if held._over then -- the host may have ended the coroutine that would call `stop`
+      stop()
+    end
+  end)
+  return stop
 end
 
 --- Returns the seconds before the end of the session's lease for LOST and SIGTERM, and those for SIGKILL.

@@ -33,14 +33,29 @@ local function start_lease(held, grace)
       held._client.runtime:daemon(release_after_grace, lease)
     end
   end)
-  lease:check()
+end
+
+---@param held zklua.Held
+---@param grace zklua.Grace
+---@param deadline number|nil
+---@return true|nil, string|nil message, string|nil code
+local function await_start(held, grace, deadline)
+  if not grace or held.lost:is_set() then
+    return true
+  end
+  local ok, message, code = fresh_lease.await(held, (graces.margins(grace, held._node.session.timeout)), deadline)
+  if ok and held.lost:is_set() then
+    return held:_gone()
+  end
+  return ok, message, code
 end
 
 --- Returns the method `take` of a recipe with the option `grace` added. Its default is the recipe's `_grace`.
 ---@param take fun(recipe: table, options: any): zklua.Held|false|nil, string|nil, string|nil
+---@param undo fun(held: table)|nil  undoes `take` if the hold is not returned; default: releases it
 ---@return function
-return function(take)
-  local function take_with_grace(recipe, options)
+return function(take, undo)
+  return function(recipe, options)
     local grace, others = graces.split(options)
     grace = graces.checked(recipe._client, grace, recipe._grace)
     local deadline = grace and fresh_lease.deadline(recipe._client, others) or nil
@@ -49,21 +64,14 @@ return function(take)
       return held, message, code
     elseif grace ~= nil and held.lost then -- an item without a lease is no hold
       graces.check_granted(held, grace)
-      local ok = true ---@type boolean|nil
-      if grace then
-        ok, message, code = fresh_lease.await(held, (graces.margins(grace, held._node.session.timeout)), deadline)
-      end
+      local ok
+      ok, message, code = await_start(held, grace, deadline)
       if not ok then
-        reentry.release_once(held)
+        (undo or reentry.release_once)(held)
         return nil, message, code
       end
       start_lease(held, grace)
-      if held._plain_lease.has_lapsed and held._depth == 1 then -- an outage has outlasted that wait
-        reentry.release_once(held)
-        return take_with_grace(recipe, options)
-      end
     end
     return held
   end
-  return take_with_grace
 end

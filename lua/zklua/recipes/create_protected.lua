@@ -174,7 +174,7 @@ local function held_of(self)
   return self._held
 end
 
-local hold = plain_hold(held_of)
+local hold = plain_hold(held_of, function() end) -- the node is the program's to delete
 
 ---@param options { grace: zklua.Grace|nil }|nil
 ---@return zklua.Held

@@ -217,7 +217,7 @@ function Queue:_take(options)
   return nil, message, code
 end
 
-local take = plain_hold(Queue._take)
+local take = plain_hold(Queue._take, function(item) item:_release_unused() end)
 
 function Queue:take(options)
   check_grace_applies(self._lease, options)

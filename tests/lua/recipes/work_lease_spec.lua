@@ -594,7 +594,7 @@ describe("the work lease in an ensemble", function()
       assert.is_true(is_free())
     end)
 
-    it("makes acquire a waiter again after a long outage", function()
+    it("lets acquire wait through a long outage", function()
       wait_in_line(function(_, _, lock)
         local held, message, code = lock:acquire({ grace = 2 })
         return held and held:valid(), message, code

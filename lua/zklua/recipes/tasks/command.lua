@@ -7,7 +7,6 @@ local running = require "zklua.contender.running"
 local GRACE = 6 -- seconds that it has then, or half of the session's timeout
 -- In an ensemble, whose lease ends earlier: only the command's time from SIGTERM to SIGKILL, and the margin of that.
 local LEAST_GRACE = 5.25
-local SPARE = 1 / 6 -- of the timeout, below the longest grace; in an ensemble, a short session gives less than half
 
 --- What it has printed, without the line ends after it, as a shell's `$(...)` has it; or nil, message, code.
 --- LOST: it was told to end, for want of a connection.
@@ -17,7 +16,7 @@ local SPARE = 1 / 6 -- of the timeout, below the longest grace; in an ensemble, 
 ---@return string|nil output, string|nil message, string|nil code
 return function(runtime, words, held, options)
   local plan = held._node.session.core:lease_plan(0)
-  local grace = math.min(GRACE, plan.margin_max - plan.timeout * SPARE)
+  local grace = math.min(GRACE, plan.timeout / 2, (plan.timeout - 2 * plan.lag) * 2 / 3) -- the last: in short sessions
   local stop_renewing = leases.renew_as_for(held, grace)
   local results, lost = running.call(held, plan.lag > 0 and math.min(grace, LEAST_GRACE) or grace, function()
     return child.run_command(runtime, words, options)

@@ -57,6 +57,8 @@ local MARGIN_LEAST, MARGIN_MOST = 1, 1 / 4
 --- Of the session's timeout: how long before the end SIGKILL comes if the lease allows for that report itself. With
 --- GRACE it stays below a fifth, from which src/client/lease.c renews more often.
 local MARGIN_AFTER_LAG = 1 / 40
+--- Of the session's timeout: how long a command waits for a lease that is long enough to start with.
+local START_WAIT = 2 / 3
 --- Seconds that there are to reach a server, however short the wait for others is to be; and with a list of
 --- servers or a host name, where each hung server takes up to a second.
 local REACH_LEAST, REACH_LIST = 1, 3
@@ -333,7 +335,8 @@ function M.run(client, command, words, options)
   end
   local sealed = held and seal(client, command, held, options.path)
   local margin = held and select(3, times_under(held))
-  local is_stopped = held and not fresh_lease.await(held, margin) and command.asked()
+  local start_by = held and runtime:now() + held._node.session.timeout * START_WAIT
+  local is_stopped = held and not fresh_lease.await(held, margin, start_by) and command.asked()
   local unmark, problem = started_file.mark(options.started_file) -- may be slow, so before the deadline is checked
   if unmark and options.started_file and select(2, command.asked()) then
     unmark() -- the caller may have seen zklua exit with the file still empty
