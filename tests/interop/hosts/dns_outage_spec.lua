@@ -208,6 +208,7 @@ describe("the last known addresses of a host name", function()
       answer("a.test", "delay 900 127.0.0.1")
       local transport = require("zklua.session.tcp").transport({ scheduler = scheduler }, "a.test:%d", {})
       assert(transport:connect(scheduler.now() + 60, { has_session = true })):close()
+      scheduler.sleep(0) -- luv crashes at exit if a handle is still closing
       print("connected")]], proxies[1].port)
     assert.equal("connected\n", output())
   end)

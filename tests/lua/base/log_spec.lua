@@ -119,8 +119,12 @@ for name, host in pairs({ ["an interpreter"] = child.INTERPRETER, ["the executab
           warn("parent")
           if require("zklua_testing").host.split() == 0 then warn("child") print("done") os.exit(0) end
         ]]):says("done")
-        local text = pipe:finish().stderr
-        assert.is_true(text == "zklua: parent\nzklua: child\n" or text == "zklua: child\nzklua: parent\n", text)
+        local lines = {}
+        for line in pipe:finish().stderr:gmatch("zklua: [^\n]*") do -- LeakSanitizer writes there too
+          lines[#lines + 1] = line
+        end
+        table.sort(lines)
+        assert.same({ "zklua: child", "zklua: parent" }, lines)
       end)
     else
       it("keeps the final error when the buffer is full", function()
