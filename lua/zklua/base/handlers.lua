@@ -12,9 +12,9 @@ function M.new()
   return ring
 end
 
---- Returns a function that takes `fn` off; calling that again does nothing.
-function Handlers:add(fn)
-  local entry = { fn = fn, next = self, previous = self.previous }
+--- Returns a function that takes `fn` off; calling that again does nothing. `each` returns `value` after `fn`.
+function Handlers:add(fn, value)
+  local entry = { fn = fn, value = value, next = self, previous = self.previous }
   self.previous.next, self.previous = entry, entry
   return function()
     if entry.previous then
@@ -35,7 +35,7 @@ function Handlers:each()
     repeat
       entry = entry ~= last and entry.next or self
     until entry.previous
-    return entry.fn
+    return entry.fn, entry.value
   end
 end
 

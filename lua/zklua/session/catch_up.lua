@@ -43,7 +43,7 @@ end
 ---@param self zklua.CatchUp
 ---@return table|nil
 local function first_waiting(self)
-  return self._waiting:each()()
+  return (self._waiting:each()())
 end
 
 ---@param self zklua.CatchUp

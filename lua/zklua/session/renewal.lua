@@ -28,7 +28,7 @@ local REFRESH = 1 / 6 -- with the lag, enough for a healthy ensemble to renew a 
 ---  may still be stale from that
 ---@field lapsed number|nil  the value of `plan.ends` when the lease of a hold last lapsed
 ---@field _session zklua.Session
----@field _listeners table  of { listener, margin }; see base/handlers.lua
+---@field _listeners table  with their margins; see base/handlers.lua
 ---@field _margin number  the longest of the listeners
 ---@field _wake zklua.SchedulerEvent
 ---@field _steps integer  that have begun since the renewal was due
@@ -137,8 +137,8 @@ local function run(self)
     local has_changed, margin = self.plan.ends ~= earlier.ends or now > self.calm_until, 0
     late_at = wake_at + self.plan.timeout * STEP
     self.calm_until = now < recovers_until and -math.huge or late_at
-    for entry in self._listeners:each() do
-      wake_at, margin = deadlines.earlier(wake_at, entry[1](has_changed)), math.max(margin, entry[2])
+    for listener, its_margin in self._listeners:each() do
+      wake_at, margin = deadlines.earlier(wake_at, listener(has_changed)), math.max(margin, its_margin)
     end
     set_margin(self, self._listeners:empty() and self._margin or margin)
     self._wake:wait(wake_at)
@@ -169,7 +169,7 @@ function M.add(session, margin, listener)
   elseif self.is_silent then
     self._wake:set()
   end
-  return self._listeners:add({ listener, margin }), self
+  return self._listeners:add(listener, margin), self
 end
 
 --- Has the listeners called, and a renewal sent if one is due, without delay.
