@@ -1,5 +1,8 @@
 /* See hold.h. */
+#include "base/bounds.h"
 #include "server/requests/requests.h"
+
+enum { HOLD_MIN_MS = 2000 }; /* a shorter tick does not shorten an election */
 
 static struct zkl_connection *next_connection(const struct zkl_server *server,
                                               const struct zkl_connection *previous)
@@ -55,6 +58,11 @@ static bool can_keep(const struct zkl_connection *connection)
            !has_unlogged_proposal(connection->server, session);
 }
 
+static int64_t end_of_new_hold(const struct zkl_server *server)
+{
+    return server->clock.now_ms + greater(server->options.tick_time_ms, HOLD_MIN_MS);
+}
+
 void zkl_hold_begin(struct zkl_server *server)
 {
     bool keeps_any = false;
@@ -73,7 +81,15 @@ void zkl_hold_begin(struct zkl_server *server)
         return;
     }
     zkl_forwards_suspend(server);
+    if (server->holds) return; /* a role that ends before it serves gains no time */
     server->holds = true;
+    server->hold_end_ms = end_of_new_hold(server);
+}
+
+void zkl_server_end_short_leases(struct zkl_server *server, struct zkl_clock clock)
+{
+    server->clock = clock;
+    zkl_connection_end_leases(server, end_of_new_hold(server));
 }
 
 void zkl_server_end_hold(struct zkl_server *server, struct zkl_clock clock)

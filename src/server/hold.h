@@ -3,7 +3,10 @@
  * Before an election, a member applies its whole log, which may end with transactions that are never
  * committed. They fire watches and answer requests as usual, but a held connection sends none of that
  * output. It is sent only if the member serves again with the same history, which proves all of it.
- * Its lease (connections/lease.h) keeps running meanwhile. */
+ *
+ * Its lease (connections/lease.h) keeps running meanwhile, which is enough for safety. The hold also has
+ * one deadline, counted from the end of the last role that served, so that clients move to a member that
+ * does serve. */
 #ifndef ZKLUA_SERVER_HOLD_H
 #define ZKLUA_SERVER_HOLD_H
 

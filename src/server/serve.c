@@ -229,6 +229,7 @@ int64_t zkl_server_deadline(const struct zkl_server *server)
             deadline_ms = zkl_earlier(deadline_ms, next_batch_deadline(server));
         }
     }
+    if (server->holds) deadline_ms = zkl_earlier(deadline_ms, server->hold_end_ms);
     deadline_ms = zkl_earlier(deadline_ms, zkl_leases_deadline(&server->leases));
     deadline_ms = zkl_earlier(deadline_ms, zkl_connection_rest_deadline(server));
     deadline_ms = zkl_earlier(deadline_ms, zkl_read_ahead_deadline(server));
@@ -308,6 +309,7 @@ void zkl_server_tick(struct zkl_server *server, struct zkl_clock clock)
 {
     server->clock = clock;
     if (server->failed) return;
+    if (clock.now_ms >= server->hold_end_ms) zkl_server_end_hold(server, clock);
     bool judges = server->serving && zkl_judges(server);
     if (zkl_is_read_only(server)) zkl_read_only_expire(server);
     zkl_read_ahead_tick(server);

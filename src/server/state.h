@@ -112,6 +112,7 @@ struct zkl_server {
     enum zkl_role role;             /* while `serving` */
     int64_t epoch;                  /* in which it serves, or served last */
     bool holds;                     /* connections between two roles: hold.h */
+    int64_t hold_end_ms;            /* while it holds them */
     bool serving, failed;
     bool heard_password;            /* in the current feed */
     bool opening;                   /* a leader whose first transaction is not committed yet */

@@ -278,6 +278,7 @@ static void revalidate(struct zkl_following *following, struct zkl_slice data,
     }
     if (session_id == ZKL_SESSION_OF_PROBE) {
         uint8_t answer[ZKL_REVALIDATED_SIZE] = { 0 };
+        following->probes = true;
         zkl_store_i64(answer, session_id);
         zkl_channel_say(following->channel, ZKL_PACKET_REVALIDATE, -1,
                         (struct zkl_slice) { answer, sizeof answer });

@@ -17,6 +17,7 @@ bool zkl_leader_begin(struct zkl_member *member)
         .phase = ZKL_GATHERING,
         .since_ms = now_ms,
         .next_ping_ms = now_ms,
+        .isolated_ms = ZKL_NEVER,
         .before = last,
         .logged = last,
         .committed = last,
@@ -332,6 +333,14 @@ enum zkl_leader_outcome zkl_leader_tick(struct zkl_member *member)
         return ZKL_LEADER_TICKED;
     }
     advance(member);
+    if (zkl_leader_is_isolated(member)) {
+        /* The next leader's session timeouts are running, and its election is over. */
+        zkl_server_end_short_leases(member->server, member->clock);
+        zkl_member_leave(
+            member,
+            "stopped leading: a quorum does not respond, and may have elected another leader");
+        return ZKL_LEADER_HEARS_TOO_FEW;
+    }
     bool timed_out = member->clock.now_ms >= leader->next_ping_ms && ping(member);
     const char *why = find_end(member);
     if (why != NULL) {
@@ -371,7 +380,8 @@ int64_t zkl_leader_deadline(const struct zkl_member *member)
     if (leads && zkl_leader_hands_off(member)) return zkl_leader_hand_off_deadline(member);
     bool has_work = leader->eager || (leads && zkl_server_needs_round(member->server));
     if (has_work) return member->clock.now_ms;
-    return zkl_earlier(leader->next_ping_ms, zkl_pace_deadline(leader));
+    int64_t deadline_ms = zkl_earlier(leader->next_ping_ms, zkl_pace_deadline(leader));
+    return leads ? zkl_earlier(deadline_ms, leader->isolated_ms) : deadline_ms;
 }
 
 /* --- what can be asked ------------------------------------------------------------------------ */

@@ -64,6 +64,7 @@ struct zkl_following {
     int64_t reconfig;                     /* proposed to it, and its commit not yet; 0: none */
     int64_t requested;                    /* the last valid reconfig that it has forwarded */
     int64_t stored_list;                  /* the last version that it has reported; 0: none */
+    bool probes;                          /* so it takes part in early failover */
     struct zkl_patience patience;
     struct zkl_learner_pings pings;
     struct zkl_buffer answers; /* struct zkl_answer, in order */
@@ -87,6 +88,8 @@ struct zkl_leader {
     int64_t logged;   /* the last that the disk was given */
     int64_t committed;
     int64_t next_ping_ms;
+    int64_t resumed_ms;             /* when this process last continued after a pause */
+    int64_t isolated_ms;            /* when to look for a silent quorum next: isolation.c */
     int64_t paced_us;               /* when the proposals so far are paid for: pace.c */
     int64_t round, confirmed_round; /* the last that began, and that a quorum has confirmed */
     int64_t hand_off_ms;            /* when it designated a successor, or answered the reconfig */
@@ -140,6 +143,12 @@ bool zkl_leader_has_quorum(const struct zkl_member *member, enum zkl_following_s
 int64_t zkl_leader_find_decided(const struct zkl_member *member);
 /* Whether a quorum has confirmed this round or a later one. */
 bool zkl_leader_is_confirmed(const struct zkl_member *member, int64_t round);
+
+/* --- isolation.c --------------------------------------------------------------------------- */
+
+/* Each turn, before the pings: whether a quorum has been silent for so long that it may have elected
+ * another leader. Sets `isolated_ms`. */
+bool zkl_leader_is_isolated(struct zkl_member *member);
 
 /* --- pace.c -------------------------------------------------------------------------------- */
 

@@ -1,6 +1,5 @@
 /* A member keeps its clients' connections while it may rejoin with the history that it has. The server
- * holds them (zkl_server_hold) for as long as their leases last. Only the leases are needed for safety;
- * read_only.h sends the clients to other servers sooner if no leader is in sight. */
+ * holds them (zkl_server_hold), and closes them if that takes longer than a short election. */
 #ifndef ZKLUA_ENSEMBLE_KEEP_CLIENTS_H
 #define ZKLUA_ENSEMBLE_KEEP_CLIENTS_H
 

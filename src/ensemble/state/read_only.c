@@ -14,7 +14,7 @@ void zkl_read_only_restart(struct zkl_member *member)
 {
     if (member->read_only.serves) zkl_server_retire(member->server, member->clock);
     member->read_only = (struct zkl_read_only) { .begin_ms = ZKL_NEVER };
-    if (member->state == ZKL_LOOKING) schedule(member);
+    if (member->options.read_only && member->state == ZKL_LOOKING) schedule(member);
 }
 
 /* A new or wiped member would tell its clients that no node exists, and a foreign one would
@@ -28,9 +28,9 @@ static bool has_data(const struct zkl_member *member)
 void zkl_read_only_tick(struct zkl_member *member)
 {
     if (member->clock.now_ms < member->read_only.begin_ms) return;
-    zkl_server_end_hold(member->server, member->clock);
     member->read_only.begin_ms = ZKL_NEVER;
-    if (!member->options.read_only || !has_data(member)) return;
+    if (!has_data(member)) return;
+    zkl_server_end_hold(member->server, member->clock);
     if (!zkl_server_serve_read_only(member->server, member->clock)) {
         schedule(member);
         return;

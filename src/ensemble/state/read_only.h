@@ -1,7 +1,5 @@
-/* What a member does after it has looked for a leader for a grace period: it closes its held
- * connections, so that their clients try other servers. If read-only mode is enabled, it then serves
- * read-only clients until the election ends. It looks with all of its log applied, so the tree does not
- * change meanwhile. */
+/* When a member serves read-only clients: after it has looked for a leader for a grace period, until
+ * the election ends. It looks with all of its log applied, so the tree does not change meanwhile. */
 #ifndef ZKLUA_ENSEMBLE_READ_ONLY_H
 #define ZKLUA_ENSEMBLE_READ_ONLY_H
 

@@ -464,12 +464,14 @@ bool zkl_server_epoch_spent(const struct zkl_server *server);
 /* Every connection is to be closed at once; what waits on them is never answered. What next_txn
  * has given can still be committed, what it has not is forgotten. */
 void zkl_server_retire(struct zkl_server *server, struct zkl_clock clock);
-/* Like retire, but connections with a session are held while their leases last: they keep their watches, and
- * are neither read nor given new output. They continue at the next serve, which declares that every
- * transaction applied meanwhile is in the ensemble's history: otherwise call end_hold first. Requests
- * that the history does not answer are then repeated, unless they could take effect twice; in that case
- * their connection is closed. */
+/* Like retire, but connections with a session are held for a tick, and at least 2 s, if their leases last
+ * that long: they keep their watches, and are neither read nor given new output. They continue at the
+ * next serve, which declares that every transaction applied meanwhile is in the ensemble's history:
+ * otherwise call end_hold first. Requests that the history does not answer are then repeated, unless they
+ * could take effect twice; in that case their connection is closed. */
 void zkl_server_hold(struct zkl_server *server, struct zkl_clock clock);
+/* Closes the connections whose leases would not last through a hold that begins now. */
+void zkl_server_end_short_leases(struct zkl_server *server, struct zkl_clock clock);
 /* Closes the held connections at once and discards their output. Does nothing if none are held. */
 void zkl_server_end_hold(struct zkl_server *server, struct zkl_clock clock);
 

@@ -427,8 +427,8 @@ void zkl_connection_end_lease(struct zkl_connection *connection)
     struct zkl_server *server = connection->server;
     if (connection->session == NULL) {
         zkl_news(server, ZKL_NEWS_PROTOCOL, connection, 0, connection->timeout_ms,
-                 "the ensemble did not grant its session within the session timeout; check the "
-                 "members' disks and links");
+                 "the ensemble did not grant its session in time; check the members' disks and "
+                 "links");
     } else {
         zkl_news(server, ZKL_NEWS_LEASE, connection, connection->session_id, connection->timeout_ms,
                  zkl_list_empty(&connection->lease.link)
@@ -439,11 +439,16 @@ void zkl_connection_end_lease(struct zkl_connection *connection)
     zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
 }
 
-void zkl_connection_expire(struct zkl_server *server)
+void zkl_connection_end_leases(struct zkl_server *server, int64_t until_ms)
 {
-    for (struct zkl_connection *due; (due = zkl_leases_next_overdue(server)) != NULL;) {
+    for (struct zkl_connection *due; (due = zkl_leases_next_due(server, until_ms)) != NULL;) {
         zkl_connection_end_lease(due);
     }
+}
+
+void zkl_connection_expire(struct zkl_server *server)
+{
+    zkl_connection_end_leases(server, server->clock.now_ms);
     while (!zkl_list_empty(&server->handshakes)) {
         struct zkl_connection *connection =
             ZKL_LIST_ELEMENT(server->handshakes.next, struct zkl_connection, in_time);

@@ -10,7 +10,8 @@ enum {
     /* The margin is at least this part of the timeout, for the close to reach the client. */
     MARGIN_MIN_DIVISOR = 20,
     /* Without a confirmation, this part of the remaining lease is left for the client to move. */
-    MARGIN_DIVISOR = 3
+    MARGIN_DIVISOR = 3,
+    BATCH_MAX_DIVISOR = 3 /* a batch may take this part of a handshake's timeout */
 };
 
 void zkl_leases_init(struct zkl_leases *leases, const struct zkl_allocator *allocator)
@@ -54,6 +55,18 @@ static void await_since(struct zkl_connection *connection, int64_t since_ms)
                    lease->asked_ms + shortest_timeout_ms(connection) / BATCHES_PER_TIMEOUT + 1);
 }
 
+static int64_t longest_batch_ms(const struct zkl_connection *connection)
+{
+    return connection->timeout_ms / BATCH_MAX_DIVISOR;
+}
+
+/* The connection has no session yet, and a batch is in flight. */
+static void limit_handshake(struct zkl_connection *connection)
+{
+    int64_t close_ms = connection->server->leases.batch_ms + longest_batch_ms(connection);
+    schedule_close(connection, connection->lease.end_ms - close_ms);
+}
+
 /* --- one connection -------------------------------------------------------------- */
 
 bool zkl_lease_begin(struct zkl_connection *connection)
@@ -63,8 +76,18 @@ bool zkl_lease_begin(struct zkl_connection *connection)
     if (!zkl_heap_reserve(&server->leases.deadlines)) return false;
     lease->renewed_ms = lease->covered_ms = lease->asked_ms = server->clock.now_ms;
     lease->end_ms = server->clock.now_ms + connection->timeout_ms;
-    schedule_close(connection, 0);
+    /* Most handshakes end before that batch is due, and then none is needed. */
+    await_since(connection, server->clock.now_ms);
+    if (server->leases.is_in_flight) {
+        limit_handshake(connection);
+        schedule_batch(server, server->clock.now_ms); /* which sets the next limit */
+    }
     return true;
+}
+
+bool zkl_lease_is_hopeless(const struct zkl_connection *connection)
+{
+    return zkl_leases_are_stalled(connection->server, longest_batch_ms(connection));
 }
 
 void zkl_lease_forget(struct zkl_connection *connection)
@@ -150,13 +173,14 @@ void zkl_leases_begin_batch(struct zkl_server *server)
 {
     struct zkl_leases *leases = &server->leases;
     zkl_list_join(&leases->batch, &leases->waiting);
+    leases->batch_ms = server->clock.now_ms;
     for (struct zkl_list *link = leases->batch.next; link != &leases->batch; link = link->next) {
         struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection,
                                                              lease.link);
         connection->lease.covered_ms = connection->lease.renewed_ms;
         connection->pings.covered = connection->pings.unconfirmed;
+        if (connection->session == NULL) limit_handshake(connection);
     }
-    leases->batch_ms = server->clock.now_ms;
     leases->due_ms = ZKL_NEVER;
     leases->is_due = false;
     leases->is_in_flight = true;
@@ -181,9 +205,15 @@ void zkl_leases_tick(struct zkl_server *server)
     schedule_batch(server, server->leases.due_ms);
 }
 
-struct zkl_connection *zkl_leases_next_overdue(const struct zkl_server *server)
+struct zkl_connection *zkl_leases_next_due(const struct zkl_server *server, int64_t until_ms)
 {
     const struct zkl_heap_item *first = zkl_heap_first(&server->leases.deadlines);
-    if (first == NULL || first->deadline_ms > server->clock.now_ms) return NULL;
+    if (first == NULL || first->deadline_ms > until_ms) return NULL;
     return ZKL_LIST_ELEMENT(first->place, struct zkl_connection, lease.place);
+}
+
+bool zkl_leases_are_stalled(const struct zkl_server *server, int64_t limit_ms)
+{
+    const struct zkl_leases *leases = &server->leases;
+    return leases->is_in_flight && server->clock.now_ms - leases->batch_ms >= limit_ms;
 }

@@ -125,6 +125,7 @@ bool zkl_connection_may_attach(struct zkl_connection *connection, int64_t zxid_s
     bool may_catch_up = zkl_learns(server) || zxid_seen <= server->backlog_zxid;
     if (zxid_seen <= server->zxid || !may_catch_up || !server->serving) return true;
     if (server->clock.now_ms >= early_until_ms(connection)) return true;
+    if (zkl_leases_are_stalled(server, server->options.tick_time_ms)) return true;
     if (server->early_count == ZKL_EARLY_MAX) return true;
     zkl_list_push(&server->early, &connection->resting);
     server->early_count++;

@@ -75,6 +75,15 @@ static void wait_for_end(struct zkl_connection *connection, struct zkl_server_se
     zkl_list_push(&session->close_waiters, &connection->waiting);
 }
 
+/* Closes a handshake that cannot be confirmed in time, before the leader is asked: a question that
+ * arrived late would take the session away from the client's next connection. */
+static bool ends_unconfirmed(struct zkl_connection *connection)
+{
+    if (!zkl_lease_is_hopeless(connection)) return false;
+    zkl_connection_end_lease(connection);
+    return true;
+}
+
 /* The password is looked at before anything happens to the session, and whether the session
  * exists takes no part in how long that takes. */
 static void take_session(struct zkl_connection *connection,
@@ -97,6 +106,7 @@ static void take_session(struct zkl_connection *connection,
     } else if (needs_quorum) {
         /* It must not expire while it waits. A learner's question renews it at the leader. */
         if (zkl_judges(server)) zkl_server_renew(server, record->session_id, server->clock);
+        if (ends_unconfirmed(connection)) return;
         connection->phase = ZKL_CONNECTION_ATTACHING;
         zkl_list_push(&server->forwards.comers, &connection->waiting);
     } else {
@@ -249,6 +259,7 @@ void zkl_handshake_take(struct zkl_connection *connection, struct zkl_slice body
         take_session(connection, &record);
         return;
     }
+    if (ends_unconfirmed(connection)) return;
     if (make_session(connection) != ZKL_OK) {
         zkl_connection_starve(connection, "out of memory for its session");
         return;

@@ -142,13 +142,62 @@ describe("a leader that stops responding is replaced", function()
 end)
 
 describe("a partitioned leader", function()
-  it("steps down at syncLimit", function() -- lease_spec.lua tests when its clients are disconnected
+  -- lease_spec.lua tests when its clients are disconnected.
+  for _, phase in ipairs({ 0.3, 0.9 }) do
+    it(("steps down after failoverDelay and a tick, at phase %g of its pings"):format(phase), function()
+      local g = group.new(THREE)
+      g:wait(phase)
+      isolate(g, 3)
+      g:wait(2.75)
+      assert.equal("1 following, 2 leading, 3 leading", g:roles())
+      g:wait(0.3)
+      assert.equal("1 following, 2 leading", g:roles())
+      assert.matches("a quorum does not respond, and may have elected another leader", g.hosts[3]:told("lost"))
+    end)
+  end
+
+  it("takes the role of a learner that is partitioned with it", function()
+    local g = group.new(FIVE)
+    for other = 1, 3 do
+      g:cut(4, other)
+      g:cut(5, other)
+    end
+    g:wait(3.05)
+    assert.equal("1 following, 2 following, 3 leading", g:roles())
+  end)
+
+  for name, options in pairs({
+    ["early failover is off"] = { delays = { -1, -1, -1 } },
+    ["too few members know early failover"] = { old = { true } },
+  }) do
+    it("leads until syncLimit if " .. name, function()
+      local g = group.new(THREE, options)
+      isolate(g, 3)
+      g:wait(8.5)
+      assert.equal("1 following, 2 following, 3 leading", g:roles())
+    end)
+  end
+
+  it("keeps its role if the silent followers are no quorum, although it needs them", function()
     local g = group.new(THREE)
-    isolate(g, 3)
-    g:wait(8.5)
-    assert.equal("1 following, 2 leading, 3 leading", g:roles())
+    g:kill(1)
+    local resume = stop(g, 2)
+    g:wait(8)
+    resume()
+    g:wait(1)
+    assert.same({ [2] = 1, [3] = 1 }, epochs(g))
+  end)
+
+  it("does not count its own pause", function()
+    local g = group.new(THREE)
+    local resume = { stop(g, 1), stop(g, 2), stop(g, 3) }
+    g:wait(6)
+    resume[3]()
     g:wait(2.5)
-    assert.equal("1 following, 2 leading", g:roles())
+    resume[1]()
+    resume[2]()
+    g:wait(5)
+    assert.same({ 1, 1, 1 }, epochs(g))
   end)
 end)
 

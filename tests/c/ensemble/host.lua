@@ -115,13 +115,13 @@ local client = {}
 client.__index = client
 
 --- With a new session, or with the given one, which the leader has to agree to.
-function host:connect(session, password, timeout_ms)
+function host:connect(session, password, timeout_ms, zxid_seen)
   local one = setmetatable({
     host = self, number = assert(self.server:accept()), input = "", xid = 0, replies = {},
   }, client)
   self.clients[one.number] = one
-  one:write(leaders.int(0) .. leaders.long(0) .. leaders.int(timeout_ms or 10000) .. (session or leaders.long(0))
-    .. codec.str(password or ("\0"):rep(16)) .. "\0")
+  one:write(leaders.int(0) .. leaders.long(zxid_seen or 0) .. leaders.int(timeout_ms or 10000)
+    .. (session or leaders.long(0)) .. codec.str(password or ("\0"):rep(16)) .. "\0")
   return one
 end
 

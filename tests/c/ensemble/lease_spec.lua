@@ -92,8 +92,86 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
     it("with a long timeout is sent away once its member finds no leader", function()
       local client = connect(40)
       isolate()
-      expect_closed_in_time(client, 13.1, true)
+      expect_closed_in_time(client, id == LEADER and 5.1 or 13.1, true)
     end)
+
+    describe("that comes to the partitioned member", function()
+      for kind, resumes in pairs({ ["a new session"] = false, ["its session"] = true }) do
+        it("for " .. kind .. " is refused at once if a confirmation is overdue for its timeout", function()
+          local earlier, busy = resumes and connect(4), connect(40)
+          isolate()
+          busy:ask(PING, "")
+          run(busy, 1.4)
+          assert.equal("at once", connect(4, earlier).ended)
+          assert.is_nil(connect(6, earlier).ended)
+        end)
+
+        it("for " .. kind .. " waits for less than half of its timeout, also without other clients", function()
+          local earlier = resumes and all.hosts[OTHER]:connect(nil, nil, 4000)
+          all:settle()
+          isolate()
+          local waited = run(connect(4, earlier), 4)
+          assert.is_true(waited > 4 / 3 - STEP and waited < 1.9, waited)
+        end)
+
+        it("for " .. kind .. " gets it if the partition ends within a third of its timeout", function()
+          local earlier, busy = resumes and connect(4), connect(40)
+          isolate()
+          busy:ask(PING, "")
+          run(busy, 0.1)
+          local client = connect(4, earlier)
+          run(client, 0.6)
+          all.cuts = {}
+          run(client, 2)
+          assert.same({ true }, { client.session ~= nil, client.ended })
+        end)
+      end
+
+      it("with a later zxid does not wait for it if a confirmation is a tick old", function()
+        local busy = connect(40)
+        isolate()
+        busy:ask(PING, "")
+        run(busy, 2.1)
+        local client = all.hosts[id]:connect(nil, nil, 40000, 2 ^ 40)
+        all:settle()
+        assert.equal("at once", client.ended)
+      end)
+    end)
+
+    it("gets a new session from disks that take most of its timeout", function()
+      all.stalled = { true, true, true, true }
+      local client = connect(4)
+      run(client, 3)
+      all.stalled = {}
+      all:settle()
+      assert.same({ true }, { client.session ~= nil, client.ended })
+    end)
+
+    if id == LEADER then
+      it("with a short timeout is sent away as soon as its leader steps down", function()
+        local short, long = connect(6), connect(40)
+        run(short, 1, true)
+        isolate()
+        assert.near(2.9, run(short, 6, true), 0.2)
+        assert.near(2, run(long, 6), 2 * STEP)
+      end)
+    else
+      it("is sent away a tick after its member has lost its role, if that cannot join the leader", function()
+        local client = connect(40)
+        function all.dial(_, from, found)
+          if found.port == "quorum" then
+            return from.member:failed(found.number, "refuses")
+          end
+          group.dial(all, from, found)
+        end
+        for _, pipe in pairs(all.hosts[id].channels) do
+          if pipe.port == "quorum" then
+            pipe.closed, pipe.peer.closed = true, true
+          end
+        end
+        assert.near(2, run(client, 30, true), 2 * STEP)
+      end)
+    end
 
     if id ~= LEADER then
       it("with the shortest timeout stays connected while a hung leader is replaced", function()
