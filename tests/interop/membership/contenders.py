@@ -4,10 +4,12 @@ The process reads these lines, with times in milliseconds:
     open SESSION ADDRESS TIMEOUT
     acquire SESSION PATH
     read SESSION DELAY INTERVAL pipelined|blocking     until the session is closed
+    write SESSION INTERVAL                             the same, and waits for each reply
     close SESSION
     echo WORD
 It prints these, each after the time of CLOCK_MONOTONIC in nanoseconds:
     holds|lost SESSION PATH
+    wrote|expired SESSION
     stalled NANOSECONDS                                a sleeping thread woke so much too late
     echo WORD
 """
@@ -57,6 +59,7 @@ class Contenders:
     def __init__(self, name):
         self.name, self.numbers, self.process, self.listener = name, itertools.count(1), None, None
         self.beliefs, self.stalls, self.echoed = defaultdict(list), [], 0
+        self.writes, self.expiries = defaultdict(list), {}
 
     async def start(self):
         pipe = asyncio.subprocess.PIPE
@@ -77,6 +80,10 @@ class Contenders:
                 self.echoed = int(words[0])
             elif event == "stalled":
                 self.stalls.append((now - int(words[0]) / 1e9, now))
+            elif event == "wrote":
+                self.writes[words[0]].append(now)
+            elif event == "expired":
+                self.expiries.setdefault(words[0], now)
             elif event == "holds" and not self.holds(*words):
                 self.beliefs[tuple(words)].append([now, math.inf])
             elif event == "lost" and self.holds(*words):

@@ -43,10 +43,10 @@ def inject(ensemble, kind, victims):
 
 
 class Lock:
-    def __init__(self, library, server, role, timeout_ms, habit, mode):
+    def __init__(self, library, server, role, timeout_ms, habit, mode, address=None):
         self.library, self.server, self.role = library, server, role
         self.timeout_ms, self.habit, self.mode = timeout_ms, habit, mode
-        self.holder, self.rival = library.open(f"{host(server)}:{PORT}", timeout_ms), None
+        self.holder, self.rival = library.open(address or f"{host(server)}:{PORT}", timeout_ms), None
         self.path = f"/{library.name}-{self.holder}"
         library.send("acquire", self.holder, self.path)
 
@@ -139,8 +139,12 @@ class Round:
             await until(lambda: all(lock.changed_hands() and not lock.is_held() for lock in self.exposed),
                         4 * SYNC_LIMIT * tick + longest)
         self.taken = [lock for lock in self.exposed if lock.changed_hands()]
+        await self.finish()
+
+    async def finish(self):
+        """Ends the fault, and then the sessions."""
         await self.ensemble.settle()
-        await asyncio.sleep(tick)  # holders reconnect, and must not resume a session that has expired
+        await asyncio.sleep(self.tick_ms / 1000)  # holders reconnect, and must not resume a session that has expired
 
         self.end = time.monotonic()
         for library in self.libraries:
@@ -149,3 +153,6 @@ class Round:
             lock.library.send("close", lock.holder)
         for (library, _), session in self.rivals.items():
             library.send("close", session)
+
+    def summary(self):
+        return f"{len(self.taken)} of {len(self.exposed)} locks changed hands"

@@ -1,8 +1,9 @@
 """Checks that no lock has two holders while members of real ensembles fail: no kazoo Lock or Curator LeaderLatch, or
-with --work, no lock under which zklua runs a function or a command.
+with --work, no lock under which zklua runs a function or a command. With --sessions, also checks that a client that
+can reach a quorum keeps its session, and that its wait is bounded.
 
-Exits with status 1 if one had, if too few locks changed hands, or if an ensemble did not recover. It then keeps the
-servers' files.
+Exits with status 1 if a check failed, if too few locks changed hands, or if an ensemble did not recover. It then keeps
+the servers' files.
 """
 import argparse
 import asyncio
@@ -11,12 +12,14 @@ import math
 import os
 import random
 import re
+import subprocess
 import sys
 import time
 from collections import Counter, defaultdict
 from pathlib import Path
 
 import network
+import session_round
 import workers
 from contenders import COMMANDS, Contenders
 from ensemble import Ensemble, StaticEnsemble
@@ -24,36 +27,61 @@ from lock_round import KINDS, TARGETS, Round
 from main import execute
 from members import Member
 from server import Server, StaticServer, apache_command
+from session_round import SessionRound
 from work_round import WorkRound
 
 TICK_MIN = 600  # kazoo may wait 400 ms for each ping, which must be at most a third of the shortest session
 WORK_TICK_MIN = 200
+SESSION_TICK = 1000 * session_round.TICK
+
+
+def old_executable(text):
+    """The executable of a release, which is built if necessary, or the one at a path."""
+    listed = Path("tests/package/releases/list.lua").read_text()
+    commit = dict(re.findall(r'version = "([^"]+)", commit = "(\w+)"', listed)).get(text)
+    if commit and subprocess.run(["tools/build_release", commit]).returncode == 0:
+        return os.path.abspath(f"build/releases/{commit}/source/build/zklua")
+    if not os.path.isfile(text) or not os.access(text, os.X_OK):
+        raise argparse.ArgumentTypeError(f"{text} is neither an executable nor a release that can be built")
+    return os.path.abspath(text)
 
 
 def parse_options():
     parser = argparse.ArgumentParser(prog="tools/lock_faults", description=__doc__)
     add = parser.add_argument
-    add("faults", type=int, nargs="?", default=len(KINDS) * len(TARGETS),
-        help="the number of faults (default %(default)s, one of each)")
+    add("faults", type=int, nargs="?", help="the number of faults (default: one of each)")
     add("--only", type=re.compile, default="", metavar="REGEX", help="inject only the faults whose name matches; a "
-        f"name is KIND-TARGET, with the kinds {', '.join(KINDS)} and the targets {', '.join(TARGETS)}")
+        f"name is KIND-TARGET, with the kinds {', '.join(KINDS)} and the targets {', '.join(TARGETS)}; --sessions adds "
+        f"{', '.join(session_round.KINDS[len(KINDS):])}, and has no minority")
     add("--ensembles", type=int, default=6, metavar="N", help="the number that run in parallel (default 6)")
-    add("--tick", type=int, default=TICK_MIN, metavar="MS",
-        help=f"tickTime (default and minimum %(default)s; with --work, at least {WORK_TICK_MIN})")
+    add("--tick", type=int, metavar="MS", help=f"tickTime (default and minimum {TICK_MIN}; with --work, at least "
+        f"{WORK_TICK_MIN}; with --sessions, always {SESSION_TICK})")
     servers = parser.add_mutually_exclusive_group().add_argument
     servers("--apache-leader", action="store_true", help="run Apache ZooKeeper on all voters except one follower")
     servers("--work", choices=("apache", "apache-3.4", "zklua"),
             help="judge the running work of zklua's holders, on ensembles of these servers")
+    servers("--sessions", action="store_true", help="also judge whether clients keep their sessions, and their waits")
+    add("--old", type=old_executable, metavar="RELEASE",
+        help="run this release, such as 0.6, or the executable at this path, on every second member")
     add("--seed", type=int, default=random.randrange(10 ** 6), help="selects faults and clients, but not their timing")
     add("--zklua", default="build/release/zklua", metavar="PATH", help="the executable (default %(default)s)")
     add("--keep", action="store_true", help="keep the servers' files and logs")
     options = parser.parse_args()
-    options.only = [fault for fault in itertools.product(KINDS, TARGETS) if options.only.search("-".join(fault))]
+    names = (session_round.KINDS, session_round.TARGETS) if options.sessions else (KINDS, TARGETS)
+    options.only = [fault for fault in itertools.product(*names) if options.only.search("-".join(fault))]
+    if not options.only:
+        parser.error("--only matches no fault; --help lists their names")
+    if options.faults is None:
+        options.faults = len(options.only)
+    if options.tick is None:
+        options.tick = SESSION_TICK if options.sessions else TICK_MIN
     tick_min = WORK_TICK_MIN if options.work else TICK_MIN
     if options.faults < 1 or options.tick < tick_min or not 1 <= options.ensembles <= 20:
         parser.error(f"faults must be positive, --tick at least {tick_min}, and --ensembles between 1 and 20")
-    if not options.only:
-        parser.error("--only matches no fault; --help lists their names")
+    if options.sessions and options.tick != SESSION_TICK:
+        parser.error(f"--sessions needs --tick {SESSION_TICK}")
+    if options.old and options.work:
+        parser.error("--old cannot be combined with --work")
     if not os.access(options.zklua, os.X_OK):
         parser.error(f"{options.zklua} is not an executable; run tools/build")
     if not network.is_isolated():
@@ -84,8 +112,10 @@ class Run:
 
     def create_server(self, number, is_later_voter, prefix, folder):
         is_apache = self.options.apache_leader and is_later_voter
-        command = apache_command(True) if is_apache else [os.path.abspath(self.options.zklua), "server"]
-        return Server(number, is_apache, prefix + command, folder, self.options.tick, has_faults=False)
+        old = (number + number // 20) % 2 == 0 and self.options.old  # the odd IDs in every second pair of ensembles
+        command = apache_command(True) if is_apache else [old or os.path.abspath(self.options.zklua), "server"]
+        return Server(number, is_apache, prefix + command, folder, self.options.tick, has_faults=False,
+                      is_old=bool(old))
 
     async def record_stalls(self):
         """Records when a server waited for a CPU."""
@@ -128,8 +158,7 @@ class Run:
             played = self.ROUND(ensemble, libraries, choices, leader, kind, target)
             await played.play(is_brief)
             print(f"{time.strftime('%T')} {number:4}  {'brief ' * is_brief}{kind}-{target} {played.victims}, "
-                  f"{played.end - played.start:.1f} s ago: {len(played.taken)} of {len(played.exposed)} locks "
-                  "changed hands", flush=True)
+                  f"{played.end - played.start:.1f} s ago: {played.summary()}", flush=True)
             self.judge(played, target, is_brief)
 
     async def run(self):
@@ -148,7 +177,8 @@ class Run:
         """Prints the results. Returns whether all checks passed."""
         counts = self.counts
         print(f"\n{self.options.faults} faults and {counts['locks']} locks in {time.monotonic() - self.began:.0f} s")
-        print("locks that changed hands during a fault, their overlaps, and the shortest time without a holder:")
+        if self.gaps:
+            print("locks that changed hands during a fault, their overlaps, and the shortest time without a holder:")
         for (_, group), gaps in sorted(self.gaps.items()):
             print(f"  {group:22} {len(gaps):5} {sum(gap < 0 for gap in gaps):5} {1000 * min(gaps):7.0f} ms")
         checks = {f"{counts['two holders']} times two holders; {counts['inconclusive']} inconclusive":
@@ -159,6 +189,55 @@ class Run:
         for text, passed in checks.items():
             print(f"{'ok' if passed else 'FAILED'}: {text}")
         return all(checks.values())
+
+
+class SessionRun(Run):
+    ROUND, HOLDERS, BRIEF_EVERY = SessionRound, (), math.inf
+
+    def __init__(self, options, folder):
+        super().__init__(options, folder)
+        self.outcomes, self.folder, self.own_stalls = defaultdict(lambda: defaultdict(list)), folder, []
+
+    async def record_own_stalls(self):
+        """Records when the servers' disk was slow, or this process, which has the balancers."""
+        with open(self.folder / "probe", "wb", buffering=0) as probe:
+            while True:
+                due = time.monotonic() + 0.1
+                await asyncio.sleep(0.1)
+                await asyncio.to_thread(lambda: probe.write(b".") and os.fsync(probe))
+                if time.monotonic() > due + 0.2:  # on a busy machine, most fsyncs take a little longer
+                    self.own_stalls.append((due, time.monotonic()))
+
+    async def record_stalls(self):
+        await asyncio.gather(super().record_stalls(), self.record_own_stalls())
+
+    def judge(self, played, target, is_brief):
+        super().judge(played, target, is_brief)
+        stalls = self.own_stalls + [stall for number in played.ensemble.servers for stall in self.stalls[number]]
+        for session in played.locks:
+            groups = [(math.inf, "not judged")]
+            if played.is_covered(session):
+                groups = enumerate(("all", f"timeout {session.timeout:2} s", session.route, f"kind {played.kind}",
+                                    f"target {target}"))
+                self.counts["judged"] += 1
+                for text, is_explained in played.misses(session, stalls):
+                    verdict = "inconclusive miss" if is_explained else "miss"
+                    self.counts[verdict] += 1
+                    print(f"  {verdict}: {session}: {text}")
+            start, end = session.longest_wait(played.start, played.healed)
+            for group in groups:
+                self.outcomes[group][session.library.name].append((session.expired() < played.end, end - start))
+
+    def report(self):
+        print(f"\nsessions, lost sessions, and the longest wait, for {' and for '.join(COMMANDS)}:")
+        for (_, group), outcomes in sorted(self.outcomes.items()):
+            columns = (f"{len(each):8} {sum(lost for lost, _ in each):4} {max([0, *(wait for _, wait in each)]):5.1f} s"
+                       for each in (outcomes[name] for name in COMMANDS))
+            print(f"  {group:24}", *columns)
+        is_safe, counts = super().report(), self.counts
+        print(f"{'FAILED' if counts['miss'] else 'ok'}: {counts['miss']} lost sessions or long waits among "
+              f"{counts['judged']} clients; {counts['inconclusive miss']} inconclusive")
+        return is_safe and not counts["miss"]
 
 
 class WorkRun(Run):
@@ -187,4 +266,4 @@ class WorkRun(Run):
 
 if __name__ == "__main__":
     chosen = parse_options()
-    sys.exit(execute(WorkRun if chosen.work else Run, chosen))
+    sys.exit(execute(WorkRun if chosen.work else SessionRun if chosen.sessions else Run, chosen))

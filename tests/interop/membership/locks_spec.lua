@@ -9,11 +9,19 @@ local function assert_no_overlap(arguments)
   local text = pipe:read("*a")
   assert.is_true(pipe:close(), text)
   assert.matches("\nok: 0 times two holders", text)
+  return text
 end
 
 describe("kazoo's Lock and Curator's LeaderLatch #slow #once", function()
   capabilities.guard("user_network")("never have two holders when a member is partitioned", function()
     assert_no_overlap("3 --only 'silent-(follower|observer)|mute-leader'")
+  end)
+end)
+
+describe("kazoo and Curator clients that can reach a quorum #slow #once", function()
+  capabilities.guard("user_network")("keep their sessions, and wait no longer than the bound", function()
+    local text = assert_no_overlap("2 --sessions --only 'silent-leader|quorum_reset-follower'")
+    assert.matches("\nok: 0 lost sessions or long waits among [1-9]", text)
   end)
 end)
 

@@ -6,7 +6,7 @@ import struct
 import subprocess
 import time
 
-ETH_P_ALL, QUORUM_PORT, LEADER_PING = 3, 2888, 5
+ETH_P_ALL, QUORUM_PORT, ELECTION_PORT, LEADER_PING = 3, 2888, 3888, 5
 
 
 def host(number):
@@ -34,7 +34,7 @@ def is_leader_ping(packet):
 
 class Network:
     def __init__(self, numbers):
-        self.holders, self.rules, self.routes = {}, [], []
+        self.holders, self.changes = {}, []
         ip("link set lo up")
         with open("/proc/sys/net/ipv4/ip_forward", "w") as file:
             file.write("1")
@@ -54,18 +54,30 @@ class Network:
         """The prefix of a command that runs in a server's namespace."""
         return ["nsenter", f"--net=/proc/{self.holders[number].pid}/ns/net"]
 
-    def drop(self, pairs):
+    def add(self, kind, entries, prefix=()):
+        """Adds rules or routes, until heal()."""
+        ip(*(f"{kind} add {entry}" for entry in entries), prefix=prefix)
+        self.changes.append((kind, entries, prefix))
+
+    def drop(self, pairs, selector=""):
         """Silently drops the packets from the first server of each pair to the second."""
-        rules = [f"from {host(sender)} to {host(receiver)} blackhole" for sender, receiver in pairs]
-        ip(*(f"rule add {rule}" for rule in rules))
-        self.rules += rules
+        self.add("rule", [f"from {host(one)} to {host(other)} {selector} blackhole" for one, other in pairs])
 
     def reject(self, numbers, peers):
         """Makes the servers' attempts to connect to the peers fail immediately."""
         for number in numbers:
-            routes = [f"unreachable {host(peer)}" for peer in peers]
-            ip(*(f"route add {route}" for route in routes), prefix=self.enter(number))
-            self.routes.append((number, routes))
+            self.add("route", [f"unreachable {host(peer)}" for peer in peers], self.enter(number))
+
+    def block_port(self, number, peers, port, resets):
+        """Drops the packets of one port between a server and its peers, whichever of them listens. With `resets`, the
+        connections are also aborted, and new ones fail immediately."""
+        pairs = [pair for peer in peers for pair in ((number, peer), (peer, number))]
+        for end in "sport", "dport":
+            self.drop(pairs, f"ipproto tcp {end} {port}")
+        for one, others in [(number, peers), *((peer, [number]) for peer in peers)] if resets else ():
+            self.add("rule", [f"to {host(other)} ipproto tcp dport {port} unreachable" for other in others],
+                     self.enter(one))
+            self.abort(one, others, f"and ( sport = {port} or dport = {port} )")
 
     async def next_ping(self, number, seconds):
         """Waits up to `seconds` for a leader's ping on a server's link. Returns its time, or -inf."""
@@ -81,15 +93,13 @@ class Network:
                 return -math.inf
             return time.monotonic()
 
-    def abort(self, number, peers):
+    def abort(self, number, peers, condition=""):
         """Aborts a server's connections to the peers. Returns whether there were any, and the kernel can do that."""
-        selection = " or ".join(f"dst {host(peer)}" for peer in peers)
+        selection = "( " + " or ".join(f"dst {host(peer)}" for peer in peers) + " ) " + condition
         command = [*self.enter(number), "ss", "--kill", "--tcp", "--numeric", "--no-header", selection]
         return bool(subprocess.run(command, capture_output=True, check=True).stdout)
 
     def heal(self):
-        if self.rules:
-            ip(*(f"rule del {rule}" for rule in self.rules))
-        for number, routes in self.routes:
-            ip(*(f"route del {route}" for route in routes), prefix=self.enter(number))
-        self.rules, self.routes = [], []
+        for kind, entries, prefix in self.changes:
+            ip(*(f"{kind} del {entry}" for entry in entries), prefix=prefix)
+        self.changes = []

@@ -33,10 +33,10 @@ def apache_command(impatient, is_3_4=False):
 
 
 class Server:
-    def __init__(self, number, is_apache, command, folder, tick_ms, has_faults):
+    def __init__(self, number, is_apache, command, folder, tick_ms, has_faults, is_old=False):
         self.number, self.is_apache, self.command, self.tick_ms = number, is_apache, command, tick_ms
         self.folder, self.log = folder / str(number), folder / f"{number}.log"
-        self.process, self.disk, self.has_faults = None, Disk(), has_faults
+        self.process, self.disk, self.has_faults, self.is_old = None, Disk(), has_faults, is_old
 
     def erase(self):
         shutil.rmtree(self.folder, ignore_errors=True)

@@ -15,6 +15,7 @@ import org.apache.curator.framework.recipes.leader.LeaderLatch;
 import org.apache.curator.framework.recipes.leader.LeaderLatchListener;
 import org.apache.curator.framework.state.ConnectionState;
 import org.apache.curator.retry.RetryForever;
+import org.apache.zookeeper.KeeperException;
 
 public class CuratorContenders {
     static final long STEP_MS = 20, MS = 1000000;
@@ -39,6 +40,7 @@ public class CuratorContenders {
         // (CURATOR-696). No server can prevent that, so a latch ends with its session.
         c.getConnectionStateListenable().addListener((client, state) -> {
             if (state != ConnectionState.LOST || latch.getState() != LeaderLatch.State.STARTED) return;
+            report("expired " + name);
             try {
                 latch.close(LeaderLatch.CloseMode.NOTIFY_LEADER);
             } catch (IOException error) {
@@ -55,6 +57,18 @@ public class CuratorContenders {
                 inFlight.incrementAndGet();
                 c.getZookeeperClient().getZooKeeper()
                     .exists("/", false, (code, path, context, stat) -> inFlight.decrementAndGet(), null);
+            }
+        }
+        return null;
+    }
+
+    static Void write(CuratorFramework c, String name, long interval) throws Exception {
+        for (; c.getState() == CuratorFrameworkState.STARTED; Thread.sleep(interval)) {
+            try {
+                c.getZookeeperClient().getZooKeeper().setData("/", new byte[0], -1);
+                report("wrote " + name);
+            } catch (KeeperException error) {
+                // The next write shows when the client is served again.
             }
         }
         return null;
@@ -91,6 +105,7 @@ public class CuratorContenders {
                 case "acquire" -> acquire(c, name, words[2]);
                 case "read" -> threads.submit(
                     () -> read(c, Long.parseLong(words[2]), Long.parseLong(words[3]), words[4].equals("pipelined")));
+                case "write" -> threads.submit(() -> write(c, name, Long.parseLong(words[2])));
                 case "close" -> threads.execute(sessions.remove(name)::close);
                 case "echo" -> report("echo " + name);
                 default -> throw new IllegalArgumentException(line);

@@ -1,4 +1,5 @@
 """Many kazoo sessions that contend for locks. membership/contenders.py describes the input and the output."""
+import contextlib
 import logging
 import sys
 import threading
@@ -38,6 +39,7 @@ class Session:
                 report("holds" if state == KazooState.CONNECTED else "lost", self.name, path)
             if state == KazooState.LOST:
                 self.held, self.losses = [], self.losses + 1
+                report("expired", self.name)
 
     def acquire(self, path):
         self.connected.wait(60)
@@ -59,6 +61,13 @@ class Session:
             if self.zk.connected and (mode == "pipelined" or reply is None or reply.ready()):
                 reply = self.zk.exists_async("/")
             pause = int(interval_ms)
+
+    def write(self, interval_ms):
+        while not self.closed.is_set():
+            with contextlib.suppress(KazooException):
+                self.zk.set("/", b"")
+                report("wrote", self.name)
+            self.closed.wait(int(interval_ms) / 1000)
 
     def close(self):
         del sessions[self.name]
