@@ -165,6 +165,7 @@ struct zkl_server {
     size_t connection_count, outstanding;
     size_t deferred_bytes;
     uint64_t expected_bytes;        /* of the replies to deferred reads */
+    uint64_t at_risk;               /* requests/reply_size.c: what they may take of a burst */
     uint64_t output_bytes;          /* that wait to be sent, of all connections */
     size_t burst;                   /* output of connections above ZKL_OUTPUT_CLOSE */
     struct zkl_list stopped;        /* connections that are not read before what waits is less */

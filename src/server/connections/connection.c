@@ -338,6 +338,7 @@ void zkl_deferred_free(struct zkl_connection *connection, struct zkl_deferred *d
     zkl_list_remove(&deferred->link);
     server->deferred_bytes -= deferred->size;
     server->expected_bytes -= deferred->expected;
+    server->at_risk -= deferred->at_risk;
     zkl_release(&server->buffers_account.hook, deferred, sizeof *deferred + deferred->size);
 }
 

@@ -43,6 +43,10 @@ struct zkl_deferred {
     enum zkl_ending ending;     /* of the connection, once this is answered */
     uint64_t reserved;          /* bytes of output that its reply may need */
     uint64_t expected;          /* of these, what it will probably need */
+    uint64_t margin;            /* beyond `reserved`, for writes that a learner lacks */
+    uint64_t margins_before;    /* a running total of `margin` along the list */
+    uint64_t at_risk;           /* its part of server->at_risk */
+    int64_t sync_turn;          /* of the latest sync that began to cover input, or 0 */
     size_t size;
     uint8_t bytes[];
 };
@@ -122,7 +126,8 @@ struct zkl_connection {
     struct zkl_list stopped;       /* in server->stopped, or in server->blocked */
     struct zkl_list resting;       /* in server->resting, ->early, ->rotation or ->pressure */
     struct zkl_lease lease;
-    size_t outstanding;            /* requests that are not answered: proposals and deferred */
+    uint32_t outstanding; /* requests that are not answered: proposals and deferred */
+    uint32_t covered;     /* requests/order.c: bytes of input that a sync covers */
     struct zkl_flow flow;
     struct zkl_buffer input;       /* the beginning of a frame; frames while reading is stopped */
     struct zkl_read_ahead read_ahead;

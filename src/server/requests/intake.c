@@ -299,6 +299,8 @@ static size_t take_frames(struct zkl_connection *connection, const uint8_t *byte
             take_request(connection, body);
         }
         taken += LENGTH_SIZE + (size_t)body_size;
+        zkl_order_note_frame(connection, zkl_request_op(body), LENGTH_SIZE + body.size,
+                             size - taken);
     }
     return taken;
 }

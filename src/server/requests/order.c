@@ -8,7 +8,8 @@
  *
  * A deferred read must run before its connection's next write is applied, even if the output is full
  * by then. So it reserves room for its reply (reply_size.c), and a connection that has no more room
- * is blocked until all its requests are answered.
+ * is blocked until all its requests are answered. At a learner, a write is taken only if there is
+ * also room for the margins of the reads before it.
  *
  * What is waited for has a turn, a number that grows, and turns are over in that order. Prep gives
  * one to each proposal. A learner gives one to what it forwards, long before there is a zxid. */
@@ -18,6 +19,12 @@
 #include "server/connections/replies.h"
 #include "server/requests/reads.h"
 #include "server/requests/requests.h"
+
+static struct zkl_deferred *first_deferred(const struct zkl_connection *connection)
+{
+    if (zkl_list_empty(&connection->deferred)) return NULL;
+    return ZKL_LIST_ELEMENT(connection->deferred.next, struct zkl_deferred, link);
+}
 
 static struct zkl_deferred *last_deferred(const struct zkl_connection *connection)
 {
@@ -64,9 +71,8 @@ static bool must_wait(const struct zkl_connection *connection, int32_t op, struc
 /* To be looked at when the first deferred one's proposal is applied. */
 static void wait_for_first(struct zkl_connection *connection)
 {
-    if (zkl_list_empty(&connection->deferred)) return;
-    struct zkl_deferred *first =
-        ZKL_LIST_ELEMENT(connection->deferred.next, struct zkl_deferred, link);
+    struct zkl_deferred *first = first_deferred(connection);
+    if (first == NULL) return;
     if (first->after_turn <= connection->server->turn) return; /* waits for room or time */
     if (zkl_list_empty(&connection->waiting)) {
         zkl_list_push(&first->after->waiters, &connection->waiting);
@@ -84,20 +90,22 @@ static struct zkl_deferred *defer(struct zkl_connection *connection, const struc
         zkl_connection_starve(connection, "out of memory for its request");
         return NULL;
     }
+    const struct zkl_deferred *last = last_deferred(connection);
     *deferred = (struct zkl_deferred) {
         .kind = kind,
         .after_turn = turn->number,
         .after = turn->after,
         .asked_ms = server->clock.now_ms,
+        .margins_before = last != NULL ? last->margins_before + last->margin : 0,
+        .sync_turn = last != NULL ? last->sync_turn : 0,
         .size = bytes.size,
     };
-    if (kind == ZKL_DEFERRED_REQUEST) {
-        deferred->reserved = zkl_reply_size_reserve(connection, bytes, &deferred->expected);
-    }
+    if (kind == ZKL_DEFERRED_REQUEST) zkl_reply_size_reserve(connection, bytes, deferred);
     if (bytes.size > 0) memcpy(deferred->bytes, bytes.base, bytes.size);
     zkl_list_push(&connection->deferred, &deferred->link);
     server->deferred_bytes += bytes.size;
     server->expected_bytes += deferred->expected;
+    server->at_risk += deferred->at_risk;
     connection->reserved += deferred->reserved;
     if (zkl_connection_waiting(connection) + connection->reserved > ZKL_OUTPUT_STOP) {
         zkl_connection_block(connection);
@@ -189,8 +197,7 @@ void zkl_order_resume(struct zkl_connection *connection)
     struct zkl_server *server = connection->server;
     while (connection->phase == ZKL_CONNECTION_OPEN && !zkl_list_empty(&connection->deferred) &&
            !waits_for_room(connection)) {
-        struct zkl_deferred *deferred =
-            ZKL_LIST_ELEMENT(connection->deferred.next, struct zkl_deferred, link);
+        struct zkl_deferred *deferred = first_deferred(connection);
         if (deferred->after_turn > server->turn || !answer_in_budget(connection, deferred)) break;
     }
     if (connection->phase == ZKL_CONNECTION_OPEN) wait_for_first(connection);
@@ -236,16 +243,30 @@ void zkl_order_read(struct zkl_connection *connection, int32_t op, struct zkl_sl
     }
 }
 
+/* A sync covers all requests that have arrived when it is taken, including later syncs: once it is
+ * answered, this server has every write that was committed before the client sent them. */
+void zkl_order_note_frame(struct zkl_connection *connection, int32_t op, size_t size, size_t left)
+{
+    struct zkl_deferred *last = last_deferred(connection);
+    if (connection->covered > 0) {
+        connection->covered -= size < connection->covered ? (uint32_t)size : connection->covered;
+    } else if (op == ZKL_OP_SYNC && last != NULL) {
+        last->sync_turn = last->after_turn;
+        connection->covered = (uint32_t)left;
+    }
+}
+
 static bool must_follow_reads(const struct zkl_connection *connection, int32_t op)
 {
-    const struct zkl_list *deferred = &connection->deferred;
-    if (zkl_list_empty(deferred)) return false;
+    const struct zkl_deferred *first = first_deferred(connection);
+    if (first == NULL) return false;
     if (op == ZKL_OP_AUTH || op == ZKL_OP_SASL)
         return true; /* they must not use the new identity */
-    /* Reads behind a sync ask for what a learner lacks, so it cannot predict their replies. */
     bool writes = zkl_operation_of(op)->kind == ZKL_WRITES || op == ZKL_OP_CLOSE_SESSION;
-    bool has_several = deferred->next != deferred->previous;
-    return writes && connection->defers_sync && has_several && zkl_learns(connection->server);
+    const struct zkl_deferred *last = last_deferred(connection);
+    uint64_t margins = last->margins_before + last->margin - first->margins_before;
+    return writes &&
+           zkl_connection_waiting(connection) + connection->reserved + margins > ZKL_OUTPUT_STOP;
 }
 
 bool zkl_order_may_take(struct zkl_connection *connection, int32_t op)

@@ -11,9 +11,9 @@ enum {
     FIXED_SIZE = 128,
     PATH_SIZE = 256, /* of a typical ephemeral node */
     UNKNOWN_SIZE = ZKL_OUTPUT_STOP,
-    /* A learner lags, so any node may be larger than it knows. With this size, it admits only as many
-     * reads as ZKL_BURST_MAX has room for at 1 MiB each. */
-    LEARNER_EXTRA_SIZE = 64 * 1024
+    /* A learner lags, so any node may be larger than it knows. With this margin, a write follows only
+     * as many reads as ZKL_BURST_MAX has room for at 1 MiB each. */
+    LEARNER_MARGIN = 64 * 1024
 };
 
 void zkl_reply_size_note_write(struct zkl_connection *connection, size_t size)
@@ -46,9 +46,14 @@ static uint64_t content_size(const struct zkl_connection *connection,
     return own.total + 4 * (uint64_t)zkl_node_children_count(node) + zkl_node_names_size(node);
 }
 
-/* The likely size. `*extra` grows by what the reply may have beyond that. */
+struct uncertainty {
+    uint64_t extra;      /* what the reply may have beyond its likely size */
+    uint64_t node_count; /* whose content it has */
+};
+
+/* The likely size. */
 static uint64_t predict(const struct zkl_connection *connection, struct zkl_slice body,
-                        uint64_t *extra)
+                        struct uncertainty *uncertainty)
 {
     struct zkl_reader reader = { body.base, body.base + body.size, false };
     struct zkl_request_header header;
@@ -56,18 +61,17 @@ static uint64_t predict(const struct zkl_connection *connection, struct zkl_slic
     zkl_request_header_read(&reader, &header);
     zkl_request_read(&reader, header.op, &request);
     uint64_t size = FIXED_SIZE + body.size;
-    uint64_t node_extra = zkl_learns(connection->server) ? LEARNER_EXTRA_SIZE : 0;
     if (reader.failed) return size;
     switch (header.op) {
     case ZKL_OP_GET_DATA:
     case ZKL_OP_GET_ACL:
     case ZKL_OP_GET_CHILDREN:
     case ZKL_OP_GET_CHILDREN2:
-        *extra += node_extra;
+        uncertainty->node_count++;
         return size + content_size(connection, &request);
     case ZKL_OP_MULTI_READ:
         while (zkl_multi_next_operation(&request.operations, &part)) {
-            *extra += node_extra;
+            uncertainty->node_count++;
             size += FIXED_SIZE + content_size(connection, &part);
         }
         return size;
@@ -84,7 +88,7 @@ static uint64_t predict(const struct zkl_connection *connection, struct zkl_slic
     default:
         /* This blocks the connection. The limit on getEphemerals (own.c) relies on that, because it
          * charges a call only when it runs. */
-        *extra += UNKNOWN_SIZE;
+        uncertainty->extra = UNKNOWN_SIZE;
         return size +
                (header.op == ZKL_OP_GET_EPHEMERALS ? zkl_owned_count(connection) * PATH_SIZE : 0);
     }
@@ -92,15 +96,37 @@ static uint64_t predict(const struct zkl_connection *connection, struct zkl_slic
 
 uint64_t zkl_request_size_predict(const struct zkl_connection *connection, struct zkl_slice body)
 {
-    uint64_t extra = 0;
+    struct uncertainty uncertainty = { 0 };
     if (zkl_operation_of(zkl_request_op(body))->kind != ZKL_READS) return body.size;
-    return predict(connection, body, &extra);
+    return predict(connection, body, &uncertainty);
 }
 
-uint64_t zkl_reply_size_reserve(const struct zkl_connection *connection, struct zkl_slice body,
-                                uint64_t *expected)
+/* A client syncs to read what a learner lacks, so behind a sync any node may have the largest size.
+ * Once the learner has caught up, that is unlikely, and the reply may count on the room for bursts. */
+static uint64_t margin_of(const struct zkl_connection *connection, struct zkl_deferred *deferred,
+                          uint64_t node_count)
 {
-    uint64_t extra = 0;
-    *expected = predict(connection, body, &extra);
-    return *expected + extra;
+    const struct zkl_server *server = connection->server;
+    if (!connection->defers_sync) return node_count * LEARNER_MARGIN;
+    int64_t largest = greater((int64_t)server->options.frame_size_max,
+                              ZKL_REQUEST_SIZE_MAX_DEFAULT);
+    uint64_t worst = node_count * (uint64_t)largest, at_risk = server->at_risk + worst;
+    if (deferred->sync_turn > server->turn || !zkl_memory_has_room(server, at_risk)) return worst;
+    if (server->burst + at_risk > ZKL_BURST_MAX) {
+        return server->options.memory_max != 0 ? worst
+                                               : worst / (ZKL_OUTPUT_CLOSE / ZKL_OUTPUT_STOP);
+    }
+    deferred->at_risk = worst;
+    return node_count * LEARNER_MARGIN;
+}
+
+void zkl_reply_size_reserve(const struct zkl_connection *connection, struct zkl_slice body,
+                            struct zkl_deferred *deferred)
+{
+    struct uncertainty uncertainty = { 0 };
+    deferred->expected = predict(connection, body, &uncertainty);
+    deferred->reserved = deferred->expected + uncertainty.extra;
+    if (zkl_learns(connection->server)) {
+        deferred->margin = margin_of(connection, deferred, uncertainty.node_count);
+    }
 }

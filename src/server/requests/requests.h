@@ -140,13 +140,15 @@ void zkl_request_keep(struct zkl_connection *connection, int32_t op, struct zkl_
 void zkl_reply_size_note_write(struct zkl_connection *connection, size_t size);
 /* The bytes of any request and, if it is a read, of its reply. `body` is its header and record. */
 uint64_t zkl_request_size_predict(const struct zkl_connection *connection, struct zkl_slice body);
-/* The room in its connection's output that a deferred read reserves; `*expected` is the likely part. */
-uint64_t zkl_reply_size_reserve(const struct zkl_connection *connection, struct zkl_slice body,
-                                uint64_t *expected);
+/* Sets `expected`, `reserved` and `margin` of a deferred read. */
+void zkl_reply_size_reserve(const struct zkl_connection *connection, struct zkl_slice body,
+                            struct zkl_deferred *deferred);
 
 /* order.c */
 /* false: the connection is blocked until its deferred reads have run. */
 bool zkl_order_may_take(struct zkl_connection *connection, int32_t op);
+/* A frame of `size` bytes was taken, and `left` bytes have arrived behind it. */
+void zkl_order_note_frame(struct zkl_connection *connection, int32_t op, size_t size, size_t left);
 /* A request without a transaction: now, or in its turn. */
 void zkl_order_read(struct zkl_connection *connection, int32_t op, struct zkl_slice body);
 /* An answer that is a code alone, in its turn; `ending` is the connection's, behind it. */

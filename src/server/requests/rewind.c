@@ -89,6 +89,7 @@ bool zkl_rewind(struct zkl_connection *connection, bool is_later_epoch)
     struct zkl_buffer frames, *input = &connection->input;
     if (connection->outstanding == 0) return true;
     zkl_list_remove(&connection->waiting);
+    connection->covered = 0; /* that sync may be unanswered */
     zkl_buffer_init(&frames, &input->allocator);
     size_t input_size = zkl_buffer_size(input);
     if (!put_requests(connection, &frames, is_later_epoch) ||

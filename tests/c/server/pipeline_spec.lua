@@ -187,3 +187,153 @@ for _, role in ipairs({ "standalone server", "leader", "follower" }) do
     end)
   end)
 end
+
+describe("a pipeline with syncs at a learner", function()
+  local all, h, learner, c, other
+
+  local function start(options)
+    all = ensemble.new(1, options)
+    h, learner = all.members[2], all.learners[1]
+    c, other = all:attach(h), all:attach(all.leader)
+    other:create("/x")
+    other:create("/big")
+    all:settle()
+  end
+
+  before_each(start)
+
+  after_each(function()
+    all:free()
+  end)
+
+  --- The leader answers what the learner has forwarded so far.
+  local function exchange()
+    all:forward(learner)
+    while all:answer(learner) do end
+    all:propose()
+    all:commit()
+    while all:hear(learner) do end
+    all:sync(learner)
+  end
+
+  local FIELDS = {
+    create = { path = "/new", data = "", flags = 2, acl = host.OPEN_ACL },
+    multi = { operations = { { op = host.op.set, path = "/x", data = "", version = -1 } } },
+    multi_read = { operations = { { op = host.op.get, path = "/x" } } },
+    set = { path = "/x", data = "value", version = -1 },
+  }
+
+  --- Sends the named requests `count` times. Like a socket, it passes on several at once.
+  local function send(count, names, path)
+    local frames = {}
+    for _ = 1, count do
+      for name in names:gmatch("%S+") do
+        c.xid = c.xid + 1
+        c:expect(c.xid, host.op[name])
+        frames[#frames + 1] = host.request_frame(c.xid, host.op[name], FIELDS[name] or { path = path or "/x" })
+      end
+    end
+    c:feed(table.concat(frames))
+  end
+
+  local function expect_replies(first)
+    local replies = c:receive()
+    assert.are.equal(c.xid - first + 1, #replies)
+    for i, reply in ipairs(replies) do
+      assert.are.equal(first + i - 1, reply.xid)
+    end
+    return replies
+  end
+
+  for _, case in ipairs({
+    { "sync get set", 1, exchanges = 1 },
+    { "sync get set", 200, exchanges = 5 },
+    { "sync get create", 200, exchanges = 5, path = "/missing" },
+    { "sync get_children multi", 200, exchanges = 5 },
+    { "sync multi_read set", 200, exchanges = 5 },
+    { "sync exists set", 200, exchanges = 1 },
+    { "sync set", 200, exchanges = 1 },
+    { "sync get", 200, exchanges = 1 },
+  }) do
+    it(("answers %d times %s by round trip %d"):format(case[2], case[1], case.exchanges), function()
+      send(case[2], case[1], case.path)
+      for _ = 1, case.exchanges do
+        exchange()
+      end
+      expect_replies(1)
+    end)
+  end
+
+  it("needs few more if the requests arrive one by one, and each read sees the write before it", function()
+    for _ = 1, 200 do
+      send(1, "sync")
+      send(1, "get")
+      send(1, "set")
+    end
+    for _ = 1, 6 do
+      exchange()
+    end
+    local replies = expect_replies(1)
+    for i = 1, 200 do
+      assert.are.equal(i - 1, replies[3 * i - 1].result.stat.version or 0)
+    end
+  end)
+
+  local function expect_bounded_output()
+    c.stuck = true
+    all:settle()
+    assert.is_true(h.server:count().memory_bytes < 16 * MIB)
+    c.stuck = false
+    for _ = 1, 10 do
+      c:take_output()
+      all:settle()
+    end
+    assert.are.equal(#LARGE, #expect_replies(1)[c.xid - 1].result.data)
+  end
+
+  it("has bounded output if the learner lacks a large value", function()
+    other:set("/big", LARGE)
+    send(60, "sync get set", "/big")
+    expect_bounded_output()
+  end)
+
+  it("has bounded output if the value became large after an earlier sync", function()
+    send(10, "sync get set")
+    all:forward(learner)
+    while all:answer(learner) do end
+    all:propose()
+    all:commit()
+    other:set("/big", LARGE)
+    send(60, "sync get set", "/big")
+    while all:hear(learner) do end
+    all:sync(learner)
+    expect_bounded_output()
+  end)
+
+  for name, case in pairs({
+    ["several clients"] = { count = 6 },
+    ["a client under a memory limit"] = { count = 1, options = { memory_max = 16 * MIB } },
+  }) do
+    it("does not disconnect " .. name .. " if the value becomes large while it runs", function()
+      all:free()
+      start(case.options)
+      local clients = {}
+      for i = 1, case.count do
+        clients[i] = all:attach(h)
+      end
+      for _, client in ipairs(clients) do
+        c, client.stuck = client, true
+        send(70, "sync get set", "/big")
+      end
+      all:forward(learner)
+      while all:answer(learner) do end
+      all:propose()
+      all:commit()
+      other:set("/big", LARGE)
+      while all:hear(learner) do end
+      all:sync(learner)
+      all:settle()
+      assert.are.equal(1 + case.count, h.server:count().connections)
+    end)
+  end
+end)
