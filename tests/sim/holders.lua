@@ -22,7 +22,9 @@ local function worker(trial, enter)
       local patience = world:random(name) < 0.5 and 0.5 + world:random(name) * 6 or nil
       patience = world:random(name .. " tries") < 0.15 and 0 or patience
       local ok, inside, code = enter(trial, c, name, patience)
-      assert(ok or MAY_FAIL[code], inside)
+      -- In an ensemble, the time limit also ends the wait for a fresh lease.
+      local lacks_lease = patience and code == "TIMEOUT" and inside:find("did not confirm its lease", 1, true)
+      assert(ok or MAY_FAIL[code] or lacks_lease, inside)
       turns = turns + (ok and inside and 1 or 0)
       zk.sleep(world:random(name) * 0.3)
     end
