@@ -230,14 +230,16 @@ static bool needs_answer(const struct zkl_member *member, struct zkl_contact *co
 }
 
 /* Whether a notification of this learner's leader counts for suspicion.c. Connecting to a quorum port
- * can be slow, with TLS and SASL above all, so each failed attempt doubles the time for it. */
+ * can be slow, with TLS and SASL above all, so each failed attempt doubles the time for it. Following
+ * the same leader again does not restart that time: its port may refuse every connection. */
 static bool shows_life(const struct zkl_member *member, const struct zkl_contact *leader,
                        const struct zkl_notice *notice)
 {
     const struct zkl_suspicion *suspicion = &member->election->suspicion;
     int64_t gather_ms = (int64_t)member->options.failover_delay_ms * (1 << suspicion->misses);
     if (member->served || notice->state != ZKL_VOTER_LEADING) return false;
-    return !leader->health.lacks_leader || member->clock.now_ms <= suspicion->joined_ms + gather_ms;
+    return !leader->health.lacks_leader ||
+           member->clock.now_ms - gather_ms <= member->first_join_ms;
 }
 
 static void hear(struct zkl_member *member, struct zkl_contact *contact,

@@ -93,6 +93,7 @@ static void abandon(struct zkl_member *member)
     zkl_contact_hang_up(member, zkl_contact_find(election, member->leader_id));
     zkl_voting_shun(&election->voting, member->leader_id, member->clock.now_ms);
     election->suspicion.abandoned = member->leader_id;
+    member->first_join_ms = ZKL_NEVER;
     if (!member->served && election->suspicion.misses < MISSES_MAX) election->suspicion.misses++;
     zkl_member_leave(member, "a quorum has had no response from it within failoverDelay");
 }

@@ -45,6 +45,8 @@ static int64_t pause_ms(struct zkl_member *member)
     if (member->joined != member->leader_id) member->joins = 0;
     member->joined = member->leader_id;
     int joins = member->joins++;
+    if (joins == 0 || member->first_join_ms == ZKL_NEVER)
+        member->first_join_ms = member->clock.now_ms;
     if (joins == 0) return 0;
     int64_t longest_ms = zkl_member_ticks(member, member->options.init_limit) / PAUSE_SHARE;
     return zkl_earlier(longest_ms, PAUSE_MS << (joins > PAUSES ? PAUSES : joins));

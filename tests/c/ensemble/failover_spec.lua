@@ -19,6 +19,15 @@ local function isolate(g, id)
   end
 end
 
+local function close_quorum_connections(g, id)
+  for _, pipe in pairs(g.hosts[id].channels) do
+    if pipe.peer.port == "quorum" then
+      pipe.closed, pipe.peer.closed = true, true
+      pipe.peer.feed = function() end
+    end
+  end
+end
+
 local function epochs(g)
   local all = {}
   for id in pairs(g.hosts) do
@@ -221,6 +230,24 @@ describe("an election succeeds", function()
         end
       end
       assert.matches("leading", g:roles())
+    end)
+  end
+
+  for name, refuse in pairs({
+    refuses = function(_, from, found) from.member:failed(found.number, "refuses") end,
+    closes = function(g, from, found)
+      group.dial(g, from, found)
+      close_quorum_connections(g, found.id)
+    end,
+  }) do
+    it(("within 3 s, although the old leader has the best vote and its quorum port %s all"):format(name), function()
+      local g = group.new(THREE)
+      function g.dial(_, from, found)
+        return (found.port == "quorum" and found.id == 3 and refuse or group.dial)(g, from, found)
+      end
+      close_quorum_connections(g, 3)
+      g:wait(3)
+      assert.matches("^1 following, 2 leading", g:roles())
     end)
   end
 
