@@ -58,11 +58,6 @@ static bool can_keep(const struct zkl_connection *connection)
            !has_unlogged_proposal(connection->server, session);
 }
 
-static int64_t end_of_new_hold(const struct zkl_server *server)
-{
-    return server->clock.now_ms + greater(server->options.tick_time_ms, HOLD_MIN_MS);
-}
-
 void zkl_hold_begin(struct zkl_server *server)
 {
     bool keeps_any = false;
@@ -83,13 +78,17 @@ void zkl_hold_begin(struct zkl_server *server)
     zkl_forwards_suspend(server);
     if (server->holds) return; /* a role that ends before it serves gains no time */
     server->holds = true;
-    server->hold_end_ms = end_of_new_hold(server);
+    server->hold_end_ms = server->clock.now_ms + greater(server->options.tick_time_ms, HOLD_MIN_MS);
 }
 
-void zkl_server_end_short_leases(struct zkl_server *server, struct zkl_clock clock)
+void zkl_server_lacks_quorum(struct zkl_server *server, int64_t silent_ms, struct zkl_clock clock)
 {
     server->clock = clock;
-    zkl_connection_end_leases(server, end_of_new_hold(server));
+    for (struct zkl_connection *each = NULL; (each = next_connection(server, each));) {
+        if (!zkl_lease_applies(each) || silent_ms < zkl_lease_patience_ms(each)) continue;
+        zkl_lease_await(each); /* so that the log does not blame an idle client */
+        zkl_connection_end_lease(each);
+    }
 }
 
 void zkl_server_end_hold(struct zkl_server *server, struct zkl_clock clock)

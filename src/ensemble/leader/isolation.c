@@ -3,32 +3,44 @@
  *
  * Its own clients are safe without this, because of their leases. But they could not write until
  * syncLimit, and a learner of release 0.5 has no leases: it answers reads for as long as it has a
- * leader, although the next leader's session timeouts are running. */
+ * leader.
+ *
+ * The next leader's session timeouts can run from the start of that silence. So clients with short
+ * timeouts are sent away half a tick earlier, and are not held through the election. */
 #include "base/bounds.h"
 #include "base/moment.h"
 #include "ensemble/leader/leader.h"
 
-bool zkl_leader_is_isolated(struct zkl_member *member)
+/* Whether a quorum has been silent for `limit_ms`. Moves `isolated_ms` up to when that can change. */
+static bool is_quorum_silent(struct zkl_member *member, int64_t limit_ms)
 {
     struct zkl_leader *leader = member->leader;
-    const struct zkl_member_options *options = &member->options;
-    int64_t now_ms = member->clock.now_ms;
-    if (now_ms < zkl_earlier(leader->isolated_ms, leader->next_ping_ms)) return false;
-    /* The followers may have been paused, too. */
-    if (now_ms - leader->next_ping_ms > options->tick_time_ms / 2) leader->resumed_ms = now_ms;
-    leader->isolated_ms = ZKL_NEVER;
-    if (options->failover_delay_ms == ZKL_FAILOVER_OFF) return false;
     struct zkl_ids silent;
     zkl_ids_clear(&silent);
     for (struct zkl_following *each = NULL; (each = zkl_next_of(leader, each));) {
         if (!each->probes) continue;
-        int64_t due_ms = greater(each->channel->heard_ms, leader->resumed_ms) +
-                         options->failover_delay_ms + options->tick_time_ms;
-        if (due_ms <= now_ms) {
+        int64_t due_ms = greater(each->channel->heard_ms, leader->resumed_ms) + limit_ms;
+        if (due_ms <= member->clock.now_ms) {
             zkl_ids_add(&silent, each->channel->id);
         } else {
             leader->isolated_ms = zkl_earlier(leader->isolated_ms, due_ms);
         }
     }
     return silent.count > 0 && zkl_config_is_quorum(member->config, &silent);
+}
+
+bool zkl_leader_is_isolated(struct zkl_member *member)
+{
+    struct zkl_leader *leader = member->leader;
+    int64_t now_ms = member->clock.now_ms, delay_ms = member->options.failover_delay_ms;
+    int64_t tick_ms = member->options.tick_time_ms;
+    if (now_ms < zkl_earlier(leader->isolated_ms, leader->next_ping_ms)) return false;
+    /* The followers may have been paused, too. */
+    if (now_ms - leader->next_ping_ms > tick_ms / 2) leader->resumed_ms = now_ms;
+    leader->isolated_ms = ZKL_NEVER;
+    int64_t first_ms = delay_ms + tick_ms / 2, last_ms = delay_ms + tick_ms;
+    if (delay_ms == ZKL_FAILOVER_OFF || !is_quorum_silent(member, first_ms)) return false;
+    bool is_isolated = is_quorum_silent(member, last_ms);
+    zkl_server_lacks_quorum(member->server, is_isolated ? last_ms : first_ms, member->clock);
+    return is_isolated;
 }

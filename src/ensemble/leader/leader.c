@@ -334,8 +334,6 @@ enum zkl_leader_outcome zkl_leader_tick(struct zkl_member *member)
     }
     advance(member);
     if (zkl_leader_is_isolated(member)) {
-        /* The next leader's session timeouts are running, and its election is over. */
-        zkl_server_end_short_leases(member->server, member->clock);
         zkl_member_leave(
             member,
             "stopped leading: a quorum does not respond, and may have elected another leader");

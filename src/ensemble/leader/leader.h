@@ -147,7 +147,7 @@ bool zkl_leader_is_confirmed(const struct zkl_member *member, int64_t round);
 /* --- isolation.c --------------------------------------------------------------------------- */
 
 /* Each turn, before the pings: whether a quorum has been silent for so long that it may have elected
- * another leader. Sets `isolated_ms`. */
+ * another leader. Sets `isolated_ms`, and closes the connections that cannot wait longer. */
 bool zkl_leader_is_isolated(struct zkl_member *member);
 
 /* --- pace.c -------------------------------------------------------------------------------- */

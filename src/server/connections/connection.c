@@ -440,16 +440,11 @@ void zkl_connection_end_lease(struct zkl_connection *connection)
     zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
 }
 
-void zkl_connection_end_leases(struct zkl_server *server, int64_t until_ms)
-{
-    for (struct zkl_connection *due; (due = zkl_leases_next_due(server, until_ms)) != NULL;) {
-        zkl_connection_end_lease(due);
-    }
-}
-
 void zkl_connection_expire(struct zkl_server *server)
 {
-    zkl_connection_end_leases(server, server->clock.now_ms);
+    for (struct zkl_connection *due; (due = zkl_leases_next_overdue(server)) != NULL;) {
+        zkl_connection_end_lease(due);
+    }
     while (!zkl_list_empty(&server->handshakes)) {
         struct zkl_connection *connection =
             ZKL_LIST_ELEMENT(server->handshakes.next, struct zkl_connection, in_time);

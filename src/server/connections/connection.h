@@ -173,8 +173,6 @@ void zkl_connection_refuse(struct zkl_connection *connection, int64_t number, co
 void zkl_connection_starve(struct zkl_connection *connection, const char *detail);
 /* Ends it at once, because its session may expire soon (lease.h). */
 void zkl_connection_end_lease(struct zkl_connection *connection);
-/* The same for each connection that its lease would end by `until_ms`. */
-void zkl_connection_end_leases(struct zkl_server *server, int64_t until_ms);
 /* It is answered, or there is nobody left to answer. */
 void zkl_connection_forget_login(struct zkl_connection *connection);
 /* Those that took too long: before a session, to extend their lease, or to take their last output. */

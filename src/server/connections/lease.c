@@ -11,7 +11,7 @@ enum {
     MARGIN_MIN_DIVISOR = 20,
     /* Without a confirmation, this part of the remaining lease is left for the client to move. */
     MARGIN_DIVISOR = 3,
-    BATCH_MAX_DIVISOR = 3 /* a batch may take this part of a handshake's timeout */
+    PATIENCE_DIVISOR = 3
 };
 
 void zkl_leases_init(struct zkl_leases *leases, const struct zkl_allocator *allocator)
@@ -55,15 +55,15 @@ static void await_since(struct zkl_connection *connection, int64_t since_ms)
                    lease->asked_ms + shortest_timeout_ms(connection) / BATCHES_PER_TIMEOUT + 1);
 }
 
-static int64_t longest_batch_ms(const struct zkl_connection *connection)
+int64_t zkl_lease_patience_ms(const struct zkl_connection *connection)
 {
-    return connection->timeout_ms / BATCH_MAX_DIVISOR;
+    return shortest_timeout_ms(connection) / PATIENCE_DIVISOR;
 }
 
 /* The connection has no session yet, and a batch is in flight. */
 static void limit_handshake(struct zkl_connection *connection)
 {
-    int64_t close_ms = connection->server->leases.batch_ms + longest_batch_ms(connection);
+    int64_t close_ms = connection->server->leases.batch_ms + zkl_lease_patience_ms(connection);
     schedule_close(connection, connection->lease.end_ms - close_ms);
 }
 
@@ -83,11 +83,6 @@ bool zkl_lease_begin(struct zkl_connection *connection)
         schedule_batch(server, server->clock.now_ms); /* which sets the next limit */
     }
     return true;
-}
-
-bool zkl_lease_is_hopeless(const struct zkl_connection *connection)
-{
-    return zkl_leases_are_stalled(connection->server, longest_batch_ms(connection));
 }
 
 void zkl_lease_forget(struct zkl_connection *connection)
@@ -205,10 +200,10 @@ void zkl_leases_tick(struct zkl_server *server)
     schedule_batch(server, server->leases.due_ms);
 }
 
-struct zkl_connection *zkl_leases_next_due(const struct zkl_server *server, int64_t until_ms)
+struct zkl_connection *zkl_leases_next_overdue(const struct zkl_server *server)
 {
     const struct zkl_heap_item *first = zkl_heap_first(&server->leases.deadlines);
-    if (first == NULL || first->deadline_ms > until_ms) return NULL;
+    if (first == NULL || first->deadline_ms > server->clock.now_ms) return NULL;
     return ZKL_LIST_ELEMENT(first->place, struct zkl_connection, lease.place);
 }
 

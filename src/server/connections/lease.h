@@ -41,8 +41,8 @@ void zkl_leases_init(struct zkl_leases *leases, const struct zkl_allocator *allo
 
 /* A ConnectRequest has arrived at a member. false: out of memory. */
 bool zkl_lease_begin(struct zkl_connection *connection);
-/* Whether the batch in flight is already too old for its handshake. */
-bool zkl_lease_is_hopeless(const struct zkl_connection *connection);
+/* The longest time that a batch may take for this connection. */
+int64_t zkl_lease_patience_ms(const struct zkl_connection *connection);
 void zkl_lease_forget(struct zkl_connection *connection);
 bool zkl_lease_applies(const struct zkl_connection *connection);
 /* The client is alive: renews its session, and has that confirmed soon. Also for connections
@@ -65,8 +65,8 @@ void zkl_leases_cancel_batch(struct zkl_leases *leases);
 int64_t zkl_leases_deadline(const struct zkl_leases *leases);
 /* Makes the next batch due when its time has come. */
 void zkl_leases_tick(struct zkl_server *server);
-/* A connection that must be closed by `until_ms`, or NULL. */
-struct zkl_connection *zkl_leases_next_due(const struct zkl_server *server, int64_t until_ms);
+/* A connection that must be closed now, or NULL. */
+struct zkl_connection *zkl_leases_next_overdue(const struct zkl_server *server);
 /* Whether the batch in flight has been unconfirmed for `limit_ms`. */
 bool zkl_leases_are_stalled(const struct zkl_server *server, int64_t limit_ms);
 

@@ -79,7 +79,8 @@ static void wait_for_end(struct zkl_connection *connection, struct zkl_server_se
  * arrived late would take the session away from the client's next connection. */
 static bool ends_unconfirmed(struct zkl_connection *connection)
 {
-    if (!zkl_lease_is_hopeless(connection)) return false;
+    if (!zkl_leases_are_stalled(connection->server, zkl_lease_patience_ms(connection)))
+        return false;
     zkl_connection_end_lease(connection);
     return true;
 }

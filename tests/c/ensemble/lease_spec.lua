@@ -148,11 +148,11 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
     end)
 
     if id == LEADER then
-      it("with a short timeout is sent away as soon as its leader steps down", function()
-        local short, long = connect(6), connect(40)
-        run(short, 1, true)
+      it("is sent away 2, 3 or 5 s after its leader is partitioned, by its timeout", function()
+        local short, medium, long = connect(6), connect(9), connect(10)
         isolate()
-        assert.near(2.9, run(short, 6, true), 0.2)
+        assert.near(1.9, run(short, 6), 0.2)
+        assert.near(1, run(medium, 6), 2 * STEP)
         assert.near(2, run(long, 6), 2 * STEP)
       end)
     else
