@@ -29,6 +29,9 @@ enum { CHILDREN_CACHE_DIVISOR = 64 };
 enum { BUFFER_FACTOR = 3, ROOM_FRAMES_MIN = 2 * BUFFER_FACTOR };
 /* A write queues behind at most so much. Their number has a limit too: options.outstanding_max. */
 #define PENDING_MAX (16 * 1024 * 1024)
+/* The default keeps one connection's input in a buffer of 128 MiB. A higher memory limit raises the
+ * budget only so far, because the loop pauses while a buffer is copied to a larger one. */
+enum { READ_AHEAD_DEFAULT = 224 * 1024 * 1024, READ_AHEAD_MAX = 1024 * 1024 * 1024 };
 
 /* --- counting ------------------------------------------------------------------- */
 
@@ -253,6 +256,13 @@ uint64_t zkl_memory_pending_max(const struct zkl_server *server)
     if (server->options.memory_max == 0) return PENDING_MAX;
     uint64_t share = pending_share(server);
     return share < PENDING_MAX ? share : PENDING_MAX;
+}
+
+uint64_t zkl_memory_read_ahead_max(const struct zkl_server *server)
+{
+    if (server->options.memory_max == 0) return READ_AHEAD_DEFAULT;
+    uint64_t share = room(server) / BUFFER_FACTOR;
+    return share < READ_AHEAD_MAX ? share : READ_AHEAD_MAX;
 }
 
 bool zkl_memory_admits_multi(struct zkl_server *server, size_t count)

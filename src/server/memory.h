@@ -70,5 +70,7 @@ bool zkl_memory_is_exceeded(const struct zkl_server *server);
 uint64_t zkl_memory_fair_share(const struct zkl_server *server);
 /* Of the requests that wait for the disk or the leader, all together. */
 uint64_t zkl_memory_pending_max(const struct zkl_server *server);
+/* Of the requests that wait for their clients to read replies, all together. */
+uint64_t zkl_memory_read_ahead_max(const struct zkl_server *server);
 
 #endif

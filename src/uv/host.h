@@ -72,6 +72,8 @@ struct zkl_host {
     struct zkl_list connections; /* that are served */
     struct zkl_list draining;    /* to be closed when the output is sent, oldest first */
     struct zkl_list lingering;   /* that the peer is to close, oldest first */
+    struct zkl_list backlogs;    /* served ones whose socket may hold unsent output */
+    int64_t backlogs_at_ms;      /* of their next check */
     size_t open_count;           /* sockets, until the loop has closed them */
     size_t open_max;
     size_t lingering_count;
@@ -132,6 +134,8 @@ int64_t zkl_host_accept_again(struct zkl_host *host, int64_t now_ms);
 bool zkl_host_flush(struct zkl_host *host);
 /* Cuts off those whose time to hang up is over; when the next one's is, or ZKL_NEVER. */
 int64_t zkl_host_linger(struct zkl_host *host, int64_t now_ms);
+/* Tells the core of the sockets that have drained since the last check, if one is due. */
+void zkl_host_check_backlogs(struct zkl_host *host, struct zkl_clock clock);
 /* For secure.h: a step of this connection's handshake is done; there are too many. */
 void zkl_host_shook_hands(void *connection);
 void zkl_host_crowded(void *connection);

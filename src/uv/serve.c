@@ -461,6 +461,7 @@ int zkl_serve(const struct zkl_serve_options *options)
     zkl_list_init(&host->connections);
     zkl_list_init(&host->draining);
     zkl_list_init(&host->lingering);
+    zkl_list_init(&host->backlogs);
     uv_check_init(&host->loop, &host->pump);
     uv_idle_init(&host->loop, &host->busy);
     uv_timer_init(&host->loop, &host->alarm);

@@ -192,6 +192,7 @@ static void turn(struct zkl_host *host)
     if (host->quorum_handshakes != NULL) {
         zkl_handshakes_settle(host->quorum_handshakes, clock.wall_ms);
     }
+    zkl_host_check_backlogs(host, clock);
     if (works && !host->stopping && zkl_host_has_server(host) &&
         clock.now_ms >= zkl_server_deadline(host->server)) {
         zkl_server_tick(host->server, clock);
@@ -238,6 +239,7 @@ void zkl_host_pump(uv_check_t *check)
     }
     int64_t now_ms = zkl_host_clock().now_ms;
     int64_t next = zkl_host_linger(host, now_ms);
+    if (!zkl_list_empty(&host->backlogs)) next = zkl_earlier(next, host->backlogs_at_ms);
     if (is_busy(host)) {
         uv_idle_start(&host->busy, on_busy);
     } else {

@@ -291,10 +291,7 @@ uint8_t *zkl_connection_room(struct zkl_connection *connection, size_t size)
     }
     if (waiting > ZKL_OUTPUT_CLOSE + (size_t)connection->large_reply &&
         !may_burst(connection, size)) {
-        connection->server->tally.cut_off++;
-        zkl_news(connection->server, ZKL_NEWS_SLOW, connection, connection->session_id,
-                 (int64_t)waiting, "the client does not read its replies");
-        zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
+        zkl_connection_end_unread(connection);
         return NULL;
     }
     bool grows = size > connection->output.capacity - connection->output.end;
@@ -420,6 +417,14 @@ void zkl_connection_starve(struct zkl_connection *connection, const char *detail
     if (connection->server->refusal != NULL) detail = zkl_server_shortage(connection->server);
     connection->server->tally.cut_off++;
     zkl_news(connection->server, ZKL_NEWS_NOMEM, connection, connection->session_id, 0, detail);
+    zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
+}
+
+void zkl_connection_end_unread(struct zkl_connection *connection)
+{
+    connection->server->tally.cut_off++;
+    zkl_news(connection->server, ZKL_NEWS_SLOW, connection, connection->session_id,
+             (int64_t)zkl_connection_waiting(connection), "the client does not read its replies");
     zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
 }
 

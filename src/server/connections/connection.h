@@ -73,9 +73,10 @@ struct zkl_pings {
 
 /* requests/read_ahead.c: the early pings in the input of a stopped connection. */
 struct zkl_read_ahead {
-    uint32_t allowance; /* bytes that are read beyond the first frame; 0: none */
+    uint32_t allowance; /* bytes that are read beyond the first frame */
     uint32_t pings;     /* the first so many in `input` were taken already */
     uint32_t unscanned; /* bytes at the end of `input`, from the start of a frame */
+    bool is_active;     /* from a check until frames are taken */
     bool has_room;      /* for more input, as of the last scan */
     bool peer_closed;
 };
@@ -171,6 +172,8 @@ void zkl_connection_end_all(struct zkl_server *server);
 /* For bytes that are not ZooKeeper's, or because memory is refused. */
 void zkl_connection_refuse(struct zkl_connection *connection, int64_t number, const char *detail);
 void zkl_connection_starve(struct zkl_connection *connection, const char *detail);
+/* Ends it at once, because its client does not read its output. */
+void zkl_connection_end_unread(struct zkl_connection *connection);
 /* Ends it at once, because its session may expire soon (lease.h). */
 void zkl_connection_end_lease(struct zkl_connection *connection);
 /* It is answered, or there is nobody left to answer. */

@@ -505,6 +505,13 @@ void zkl_connection_sent(struct zkl_connection *connection, size_t size)
     zkl_intake_wake(connection->server); /* what was held up may be what others wait for */
 }
 
+void zkl_connection_drained(struct zkl_connection *connection, size_t size, struct zkl_clock clock)
+{
+    connection->server->clock = clock;
+    connection->flow.moved += (uint32_t)size;
+    if (!connection->held) zkl_renew_session(connection);
+}
+
 void zkl_server_closed(struct zkl_connection *connection, struct zkl_clock clock)
 {
     struct zkl_server *server = connection->server;

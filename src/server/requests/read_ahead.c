@@ -5,8 +5,13 @@
  * input buffer, up to a limit, which renews their sessions. Early pings in it (pings.c) are taken ahead
  * of the other requests. The frames stay where they are, and are skipped in their turn.
  *
+ * A client whose full output does not move may be blocked in a send, or read so slowly that only its
+ * pings show it. Its limit grows at each check, while it has less than remains of a shared budget.
+ *
  * At the limit, the server cannot tell whether the client is alive, so it renews the session, unless
- * the client is the cause because it does not read its replies. */
+ * the client is the cause because it does not read its replies. That one is disconnected in time to
+ * resume its session. */
+#include "base/bounds.h"
 #include "base/moment.h"
 #include "server/requests/requests.h"
 
@@ -17,6 +22,7 @@ enum {
     CHECKS_PER_TIMEOUT = 8,            /* at least, for the shortest session timeout */
     ALLOWANCE_MAX = 1024 * 1024,       /* of one connection */
     ALLOWANCES_MAX = 64 * 1024 * 1024, /* of all, in equal shares */
+    GROWTH_MAX = 8 * 1024 * 1024,      /* of one allowance at one check */
     READ_SIZE = 64 * 1024              /* what a driver feeds at a time */
 };
 
@@ -81,7 +87,7 @@ static void scan(struct zkl_connection *connection)
 void zkl_read_ahead_appended(struct zkl_connection *connection, size_t size)
 {
     connection->read_ahead.unscanned += (uint32_t)size;
-    if (connection->read_ahead.allowance == 0 || !zkl_connection_is_paused(connection)) return;
+    if (!connection->read_ahead.is_active || !zkl_connection_is_paused(connection)) return;
     zkl_renew_session(connection);
     scan(connection);
 }
@@ -91,7 +97,8 @@ void zkl_read_ahead_consumed(struct zkl_connection *connection)
     struct zkl_read_ahead *ahead = &connection->read_ahead;
     size_t size = zkl_buffer_size(&connection->input);
     if (ahead->unscanned > size) ahead->unscanned = (uint32_t)size;
-    ahead->allowance = 0;
+    if (size < ALLOWANCE_MAX) ahead->allowance = 0;
+    ahead->is_active = false;
     ahead->has_room = false;
 }
 
@@ -113,11 +120,35 @@ bool zkl_connection_defer_close(struct zkl_connection *connection)
 
 /* --- the periodic check ---------------------------------------------------------- */
 
-static uint32_t count_of(const struct zkl_list *list)
+/* What the connections that wait share at one check. */
+struct shares {
+    int64_t count;
+    int64_t unused; /* bytes of the budget; negative if it has shrunk */
+};
+
+static void count_stopped(struct shares *shares, struct zkl_list *list)
 {
-    uint32_t count = 0;
-    for (const struct zkl_list *link = list->next; link != list; link = link->next) count++;
-    return count;
+    for (struct zkl_list *link = list->next; link != list; link = link->next) {
+        struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection, stopped);
+        shares->count++;
+        shares->unused -= (int64_t)zkl_buffer_size(&connection->input);
+    }
+}
+
+static void set_allowance(struct zkl_connection *connection, struct shares shares)
+{
+    struct zkl_read_ahead *ahead = &connection->read_ahead;
+    int64_t count = greater(shares.count, 1), size = (int64_t)zkl_buffer_size(&connection->input);
+    uint32_t unmoved_ms = (uint32_t)connection->server->clock.now_ms - connection->flow.sent_ms;
+    if (zkl_connection_is_full(connection) && unmoved_ms >= INTERVAL_MAX_MS &&
+        size < shares.unused) {
+        ahead->allowance = (uint32_t)(size + lesser(GROWTH_MAX, shares.unused / count));
+    } else if (size < ahead->allowance) {
+        /* Only half as fast as the input, or the client's send would block until that is gone. */
+        ahead->allowance -= (ahead->allowance - (uint32_t)size) / 2;
+    }
+    int64_t share = lesser(ALLOWANCE_MAX, ALLOWANCES_MAX / count);
+    ahead->allowance = (uint32_t)greater(share, ahead->allowance);
 }
 
 int64_t zkl_read_ahead_deadline(const struct zkl_server *server)
@@ -128,18 +159,24 @@ int64_t zkl_read_ahead_deadline(const struct zkl_server *server)
     return is_idle ? ZKL_NEVER : server->read_ahead_ms;
 }
 
-static void check(struct zkl_connection *connection, uint32_t allowance)
+static void check(struct zkl_connection *connection, struct shares shares)
 {
     struct zkl_read_ahead *ahead = &connection->read_ahead;
-    ahead->allowance = allowance;
+    ahead->is_active = true;
+    set_allowance(connection, shares);
     scan(connection);
-    /* With a full output, the client shows that it is alive by reading or sending. */
-    if (!ahead->has_room && !ahead->peer_closed && !zkl_connection_is_full(connection))
-        zkl_renew_session(connection);
+    if (!ahead->has_room && !ahead->peer_closed) {
+        int64_t silent_ms = connection->server->clock.now_ms - connection->lease.renewed_ms;
+        if (!zkl_connection_is_full(connection)) {
+            zkl_renew_session(connection);
+        } else if (silent_ms > (int64_t)connection->timeout_ms * 2 / 3) {
+            zkl_connection_end_unread(connection);
+        }
+    }
     zkl_connection_update(connection);
 }
 
-static void check_stopped(struct zkl_list *list, uint32_t allowance)
+static void check_stopped(struct zkl_list *list, struct shares shares)
 {
     for (struct zkl_list *next, *link = list->next; link != list; link = next) {
         struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection, stopped);
@@ -149,18 +186,18 @@ static void check_stopped(struct zkl_list *list, uint32_t allowance)
             connection->flow.was_full = false; /* others have made room */
             zkl_connection_soon(connection);
         } else {
-            check(connection, allowance);
+            check(connection, shares);
         }
     }
 }
 
 /* Most of these are served often enough, and reading ahead would only cost memory. */
-static void check_resting(struct zkl_list *list, uint32_t allowance, int64_t since_ms)
+static void check_resting(struct zkl_list *list, struct shares shares, int64_t since_ms)
 {
     for (struct zkl_list *next, *link = list->next; link != list; link = next) {
         struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection, resting);
         next = link->next;
-        if (connection->lease.renewed_ms < since_ms) check(connection, allowance);
+        if (connection->lease.renewed_ms < since_ms) check(connection, shares);
     }
 }
 
@@ -170,15 +207,17 @@ void zkl_read_ahead_tick(struct zkl_server *server)
     int64_t interval_ms = server->options.session_timeout_min_ms / CHECKS_PER_TIMEOUT + 1;
     interval_ms = zkl_earlier(interval_ms, INTERVAL_MAX_MS);
     server->read_ahead_ms = server->clock.now_ms + interval_ms;
-    uint32_t count = count_of(&server->stopped) + count_of(&server->blocked) +
-                     count_of(&server->rotation);
-    uint32_t allowance = count > ALLOWANCES_MAX / ALLOWANCE_MAX ? ALLOWANCES_MAX / count
-                                                                : ALLOWANCE_MAX;
-    check_stopped(&server->stopped, allowance);
-    check_stopped(&server->blocked, allowance);
+    struct shares shares = { .unused = (int64_t)zkl_memory_read_ahead_max(server) };
+    count_stopped(&shares, &server->stopped);
+    count_stopped(&shares, &server->blocked);
+    const struct zkl_list *rotation = &server->rotation;
+    for (struct zkl_list *link = rotation->next; link != rotation; link = link->next)
+        shares.count++;
+    check_stopped(&server->stopped, shares);
+    check_stopped(&server->blocked, shares);
     int64_t since_ms = server->clock.now_ms - 2 * interval_ms;
-    check_resting(&server->rotation, allowance, since_ms);
+    check_resting(&server->rotation, shares, since_ms);
     for (int i = 0; i < ZKL_DIRECTIONS; i++) {
-        check_resting(&server->pressure.queues[i].waiting, allowance, since_ms);
+        check_resting(&server->pressure.queues[i].waiting, shares, since_ms);
     }
 }

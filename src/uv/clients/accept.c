@@ -137,6 +137,7 @@ static int accept_one(struct zkl_host *host, struct zkl_listener *listener)
     connection->host = host;
     connection->socket.handle.data = connection;
     zkl_list_init(&connection->link);
+    zkl_list_init(&connection->backlog);
     host->open_count++;
     if (init_socket(connection, accepted, zkl_listener_is_unix(listener)) == 0) {
         begin(connection, zkl_listener_is_secure(listener));

@@ -34,6 +34,8 @@ bool zkl_host_describe_peer(const struct connection *connection, struct zkl_peer
 }
 
 #define WRITE_MAX (256 * 1024) /* in one request to libuv: what is sent is told in pieces */
+#define BACKLOG_MIN (16 * 1024) /* less output fits into any peer's receive buffer */
+#define BACKLOG_CHECK_MS 100
 
 /* --- the end ------------------------------------------------------------------ */
 
@@ -64,6 +66,7 @@ static void leave_core(struct connection *connection, struct zkl_clock clock)
 {
     if (connection->login != NULL) zkl_exchange_leave(connection->login);
     connection->login = NULL;
+    zkl_list_remove(&connection->backlog);
     zkl_server_closed(connection->core, clock);
     connection->core = NULL;
 }
@@ -301,6 +304,9 @@ static void write_output(struct connection *connection, struct zkl_connection *c
         uv_buf_t bytes = { .base = (char *)(uintptr_t)output.base,
                            .len = output.size < INT32_MAX ? output.size : INT32_MAX };
         int sent = uv_try_write(&connection->socket.stream, &bytes, 1);
+        connection->written += sent > 0 ? (size_t)sent : bytes.len;
+        if (connection->written >= BACKLOG_MIN && zkl_list_empty(&connection->backlog))
+            zkl_list_push(&connection->host->backlogs, &connection->backlog);
         if (sent > 0) {
             note_sent(connection, (size_t)sent);
         } else if (sent == UV_EAGAIN) {
@@ -318,16 +324,45 @@ static void go_on_reading(struct connection *connection)
                              (connection->secure == NULL || zkl_secure_reads(connection->secure)));
 }
 
+/* Bytes in the socket that wait for the peer. Those in flight do not count: the kernel of a stopped
+ * process acknowledges them too. */
+static int count_unsent(const struct connection *connection)
+{
+    enum { UNSENT_BYTES = 0x894B }; /* SIOCOUTQNSD, which musl's headers lack */
+    const uv_handle_t *handle = &connection->socket.handle;
+    uv_os_fd_t descriptor;
+    int unsent = 0;
+    if (uv_fileno(handle, &descriptor) != 0) return 0;
+    return ioctl(descriptor, handle->type == UV_TCP ? UNSENT_BYTES : TIOCOUTQ, &unsent) ? 0
+                                                                                        : unsent;
+}
+
+/* A socket becomes writable only when a third of its buffer is free, which can take a slow reader
+ * longer than its session timeout. */
+void zkl_host_check_backlogs(struct zkl_host *host, struct zkl_clock clock)
+{
+    if (clock.now_ms < host->backlogs_at_ms) return;
+    host->backlogs_at_ms = clock.now_ms + BACKLOG_CHECK_MS;
+    for (struct zkl_list *next, *link = host->backlogs.next; link != &host->backlogs; link = next) {
+        struct connection *connection = ZKL_LIST_ELEMENT(link, struct connection, backlog);
+        next = link->next;
+        int unsent = count_unsent(connection);
+        if (unsent < connection->unsent)
+            zkl_connection_drained(connection->core, (size_t)(connection->unsent - unsent), clock);
+        connection->unsent = unsent;
+        if (unsent > 0 || connection->write_size > 0) continue;
+        connection->written = 0;
+        zkl_list_remove(link);
+    }
+}
+
 /* A close would wait behind the replies that the kernel has not sent, and a slow reader would take them
  * for proof of its session. A reset discards them. */
 static void discard_unsent(struct connection *connection)
 {
-    enum { UNSENT_BYTES = 0x894B }; /* SIOCOUTQNSD, which musl's headers lack */
     const struct linger reset = { .l_onoff = 1, .l_linger = 0 };
     uv_os_fd_t descriptor;
-    int unsent = 0;
-    if (uv_fileno(&connection->socket.handle, &descriptor) == 0 &&
-        ioctl(descriptor, UNSENT_BYTES, &unsent) == 0 && unsent > 0) {
+    if (count_unsent(connection) > 0 && uv_fileno(&connection->socket.handle, &descriptor) == 0) {
         setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
     }
 }

@@ -28,6 +28,9 @@ struct connection {
     bool may_be_plain;    /* its port is for both */
     bool reading;
     bool unheard;      /* the peer takes nothing more; what it said before still counts */
+    struct zkl_list backlog; /* in host->backlogs */
+    size_t written;          /* bytes since its socket was last found empty */
+    int unsent;              /* bytes in its socket at the last check */
     size_t write_size; /* under way in `request`, 0: nothing */
     union {
         uv_write_t write;

@@ -1,4 +1,5 @@
--- Pings and sessions of connections that the server has stopped because its disk hangs.
+-- Pings and sessions of connections that the server has stopped because its disk hangs, or because
+-- their clients do not read.
 local ensemble = require("c.server.ensemble")
 local host = require("c.server.host")
 
@@ -134,6 +135,108 @@ describe("a stopped connection", function()
     h:settle()
     assert.are.equal("after output", c.gone)
     assert.are.equal("1 OK", c:brief()[1])
+  end)
+end)
+
+describe("a connection whose client does not read", function()
+  local MIB = 1024 * 1024
+  local h, new = host.for_each(after_each)
+
+  local function attach_with_full_output()
+    local c = h:attach()
+    c:ask("create", { path = "/large", data = LARGE, acl = host.OPEN_ACL })
+    c.stuck = true
+    for _ = 1, 10 do
+      c:get("/large")
+    end
+    return c
+  end
+
+  --- Sends writes as a client does that blocks in each send. Returns how many the server has read.
+  local function send_writes(c, count)
+    for sent = 0, count - 1 do
+      if not h.server:reads(c.number) then
+        hang(h, 200)
+      end
+      if not h.server:reads(c.number) then
+        return sent
+      end
+      c:set("/large", LARGE)
+    end
+    return count
+  end
+
+  it("is read on, and has all requests answered in order later", function()
+    new()
+    local c = attach_with_full_output()
+    assert.are.equal(30, send_writes(c, 30))
+    c.stuck = false
+    c:take_output()
+    h:settle()
+    local replies = c:receive()
+    assert.are.equal(40, #replies)
+    for i, reply in ipairs(replies) do
+      assert.are.same({ i + 1, 0 }, { reply.xid, reply.code })
+    end
+  end)
+
+  it("is still read while those requests wait for a slow disk", function()
+    new({ outstanding_max = 2 })
+    local c = attach_with_full_output()
+    send_writes(c, 30)
+    c.stuck = false
+    c:take_output()
+    send_writes(c, 30)
+    h:log()
+    h:commit()
+    assert.are.equal(1, send_writes(c, 1))
+  end)
+
+  it("keeps its session by pings behind a long pipeline, and no longer", function()
+    new()
+    local c = attach_with_full_output()
+    send_writes(c, 5)
+    for _ = 1, 5 do
+      hang(h, 8000)
+      assert.is_true(h.server:reads(c.number))
+      c:send("ping")
+    end
+    assert.is_nil(c.gone)
+    h:after(12001)
+    assert.are.equal(0, h.server:count().sessions)
+  end)
+
+  it("is read only 1 MiB ahead while its output moves", function()
+    new()
+    local c = attach_with_full_output()
+    for _ = 1, 20 do
+      h.server:sent(c.number, 1)
+      hang(h, 50)
+      if h.server:reads(c.number) then
+        c:set("/large", LARGE)
+      end
+    end
+    assert.are.equal(1 + 10 + 2, c.xid)
+  end)
+
+  it("leaves a part of the budget to the next one, within the memory limit", function()
+    new({ memory_max = 128 * MIB })
+    local first = send_writes(attach_with_full_output(), 200) * #LARGE
+    local second = send_writes(attach_with_full_output(), 200) * #LARGE
+    assert.is_true(first > 16 * MIB and second > 4 * MIB, first .. " " .. second)
+    assert.is_true(h.server:count().memory_bytes < 96 * MIB)
+    assert.are.equal("OK", h:attach():code("get", { path = "/large" }))
+  end)
+
+  it("is closed at the end of the budget, in time to resume its session", function()
+    new({ memory_max = 32 * MIB })
+    local c = attach_with_full_output()
+    assert.is_true(send_writes(c, 200) < 200)
+    h:after(6000)
+    assert.is_nil(c.gone)
+    h:after(1000)
+    assert.are.equal("at once", c.gone)
+    assert.are.equal(c.session, h:attach({ session_id = c.session, password = c.password }).session)
   end)
 end)
 
