@@ -50,6 +50,20 @@ describe("a lasting fault", function()
     assert.is_string(reply)
   end)
 
+  for _, how in ipairs({ "dropped", "refused", "reset" }) do
+    it(("has one peer's connections to one port %s"):format(how), function()
+      local other = trial.server.members[2]
+      local undo = impairments.blocked_port(trial, leader, "quorum", how, { follower })
+      pass(1)
+      assert.equal(how == "dropped", follower:status().phase == "serving")
+      pass(15)
+      assert.same({ false, "serving" }, { follower:status().phase == "serving", other:status().phase })
+      undo()
+      pass(30)
+      assert.same({ "serving", leader }, { follower:status().phase, trial.server:leader() })
+    end)
+  end
+
   it("hides a restart from a peer behind a partition until the network heals", function()
     local heal, losses = impairments.block(trial, follower, { leader }, "both"), 0
     function leader.on_event(_, kind)

@@ -29,6 +29,7 @@ local FAILURES = { UNRESOLVED = "does not resolve", CONNECT = "refuses", TIMEOUT
 ---@class zklua.sim.member.Options
 ---@field id integer
 ---@field ensemble table[]  { id=, observer= } of all members; see M.lines
+---@field module table|nil  the zklua.core that it runs, such as an earlier release's; default: the current one
 ---@field tick_time number|nil  seconds; default 2
 ---@field container_interval number|nil  seconds between two checks for empty containers; default 60
 ---@field init_limit integer|nil, sync_limit integer|nil  ticks; default 10 and 5
@@ -74,6 +75,7 @@ function M.new(world, options)
     id = id,
     name = "zk" .. id,
     lines = options.ensemble,
+    module = options.module or core,
     step_time_us = options.step_time_us,
     tick_time = options.tick_time or 2,
     container_interval = options.container_interval,
@@ -99,6 +101,7 @@ function M.new(world, options)
     on_job = nil, -- (member, job): one that the disk is given
     on_turn = nil, -- (member): behind each turn
     on_event = nil, -- (member, kind, state, id, number, detail): its news
+    dialer = nil, -- (endpoint, deadline): replaces scheduler.connect for its connections to other members
     tap = nil, -- (member, port, dialled): who listens to a channel, see sockets.lua
   }, Member)
   nets.of(world).names[self.name] = { M.address(id) }
@@ -174,6 +177,7 @@ local function serve(self)
 end
 
 local function add_channel(self, channel, stream, port, dialled)
+  stream.link.port = port
   self.channels:add(channel, stream, self.tap and self:tap(port, dialled))
 end
 
@@ -182,7 +186,7 @@ local function dial(self, call)
   local addresses
   addresses, message, code = scheduler.resolve(call.host)
   if addresses then
-    stream, message, code = scheduler.connect({ host = addresses[1], port = call.port_number },
+    stream, message, code = (self.dialer or scheduler.connect)({ host = addresses[1], port = call.port_number },
       call.give_up / self.rate)
   end
   set_clocks(self)
@@ -390,7 +394,7 @@ function Member:start()
   end
   local world = self.world
   self.starts, self.still_until = self.starts + 1, 0
-  self.system = core.simulate({
+  self.system = self.module.simulate({
     seed = core.mix(world.seed, self.name, self.starts), hostname = self.name, pid = PID,
   })
   self.scheduler = schedulers.new({

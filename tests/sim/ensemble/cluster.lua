@@ -11,6 +11,7 @@ local M = {}
 ---@field voters integer, observers integer|nil
 ---@field lines table[]|nil  the member list; default: that many voters and observers, without groups
 ---@field member table|nil  options of each, see sim/member.lua
+---@field modules table|nil  by id, the zklua.core of each member that runs another release
 
 ---@param options sim.ensemble.Options
 function M.new(world, options)
@@ -19,6 +20,7 @@ function M.new(world, options)
     voters = options.voters,
     members = {},
     member_options = options.member or {},
+    modules = options.modules or {},
     sync_max = 0.002,
     running = true, -- all of them
     expired = {}, -- sessions that were ended on purpose
@@ -42,6 +44,7 @@ end
 --- Starts a server with the next id, configured with these lines, and returns it.
 function Cluster:add(lines)
   local own = { id = #self.members + 1, ensemble = lines }
+  own.module = self.modules[own.id]
   for name, value in pairs(self.member_options) do
     own[name] = value
   end

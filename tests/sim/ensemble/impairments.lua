@@ -1,5 +1,7 @@
 --- Faults of one member that last until they are undone. Each is a function(trial, member) that returns a function
 --- which undoes it. They use only `trial.world`, `trial.network` and the cluster, `trial.server`.
+local members = require("zklua.sim.member")
+
 local M = {}
 
 local CHANCE = "impairments"
@@ -113,6 +115,52 @@ function M.broken_links(trial, member)
     end
   end)
   return function() end
+end
+
+-- What a new connection to a blocked port gets. Each returns what scheduler.connect does.
+local BLOCKED = {
+  dropped = function(scheduler, _, deadline)
+    scheduler.event():wait(deadline)
+    return nil, "no response", "TIMEOUT"
+  end,
+  refused = function(scheduler, endpoint, deadline)
+    return scheduler.connect({ host = endpoint.host, port = 0 }, deadline)
+  end,
+  reset = function(scheduler, endpoint, deadline) -- by a proxy, which accepts it first
+    local stream, message, code = scheduler.connect(endpoint, deadline)
+    if stream then
+      stream.link:cut()
+    end
+    return stream, message, code
+  end,
+}
+
+--- A firewall blocks one port of `member`, also for open connections. A peer meets one such fault at a time.
+---@param port "quorum"|"election"
+---@param how "dropped"|"refused"|"reset"
+---@param peers table[]|nil  the members that it is blocked for; default: all
+function M.blocked_port(trial, member, port, how, peers)
+  local host, number = members.address(member.id), member.lines[member.id][port .. "_port"]
+  peers = peers or peers_of(trial, member)
+  for _, peer in ipairs(peers) do
+    trial.world:trace(member.name, ("%s port blocked (%s): %s"):format(port, how, peer.name))
+    M.each_link(trial, peer, function(link, own, far)
+      if link.port == port and link.from == own and far.owner == member.name then
+        link[how == "dropped" and "die" or "cut"](link)
+      end
+    end)
+    function peer.dialer(endpoint, deadline)
+      if endpoint.host == host and endpoint.port == number then
+        return BLOCKED[how](peer.scheduler, endpoint, deadline)
+      end
+      return peer.scheduler.connect(endpoint, deadline)
+    end
+  end
+  return function()
+    for _, peer in ipairs(peers) do
+      peer.dialer = nil
+    end
+  end
 end
 
 --- All its packets take 100 ms longer. If both ends of a link have this fault, the delays add up.
