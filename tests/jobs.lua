@@ -246,6 +246,7 @@ local FILES = {
   { "sim", "outage", "core search" },
   { "sim", "bugs closing matrix overlap", "simulation" },
   { "sim", "bugs_text", "source" },
+  { "sim", "upgrade", "releases search" },
   { "sim", "determinism", "simulation", "luajit" },
   { "support", "*", "core" },
   { "support", "raw", "core apache" },

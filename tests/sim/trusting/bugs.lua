@@ -1,4 +1,5 @@
---- Seeded bugs in a connection's lease and in the order of replies. The fields are those of ../bugs.lua.
+--- Seeded bugs in a connection's lease, the order of replies, and how a member releases its clients.
+--- The fields are those of ../bugs.lua.
 return {
   {
     name = "unconfirmed-extends", trial = "trusting",
@@ -22,5 +23,41 @@ return {
     what = "a ping is answered before an earlier write, although its client did not ask for that",
     { file = "src/server/requests/order.c",
       from = "op == ZKL_OP_PING && connection->pings.are_early", to = "op == ZKL_OP_PING" },
+  },
+  {
+    name = "isolated-leader-stays", trial = "trusting",
+    what = "a leader that hears no quorum keeps its role until syncLimit",
+    { file = "src/ensemble/leader/leader.c",
+      from = "if (zkl_leader_is_isolated(member)) {", to = "if (zkl_leader_is_isolated(member) && false) {" },
+  },
+  {
+    name = "short-sessions-held", trial = "trusting",
+    what = "a leader that may have been replaced keeps short sessions for as long as others",
+    { file = "src/server/hold.c",
+      from = "silent_ms < zkl_lease_patience_ms(each)", to = "silent_ms < INT64_MAX" },
+  },
+  {
+    name = "handshake-kept", trial = "trusting",
+    what = "a member keeps a handshake that it cannot confirm for the whole session timeout",
+    { file = "src/server/connections/lease.c",
+      from = "leases.batch_ms + zkl_lease_patience_ms(connection);", to = "leases.batch_ms + INT32_MAX;" },
+    { file = "src/server/requests/handshake.c",
+      from = "zkl_lease_patience_ms(connection)", to = "INT32_MAX" },
+  },
+  {
+    name = "blocked-winner-again", trial = "trusting",
+    what = "each attempt to join a leader with a blocked port gives it more time to gather a quorum",
+    { file = "src/ensemble/election/election.c",
+      from = "<= member->first_join_ms", to = "<= suspicion->joined_ms" },
+  },
+  {
+    name = "hold-without-end", trial = "trusting",
+    what = "a member without a role holds its connections for as long as their leases last",
+    { file = "src/server/hold.c", from = "HOLD_MIN_MS = 2000", to = "HOLD_MIN_MS = INT32_MAX" },
+  },
+  {
+    name = "hold-starts-again", trial = "trusting",
+    what = "each failed attempt to join a leader starts the hold again",
+    { file = "src/server/hold.c", from = "    if (server->holds) return; /* a role", to = "    /* a role" },
   },
 }

@@ -98,13 +98,14 @@ end
 
 local function keep_alive(self, stream)
   local now, third = self.world.time, self.timeout / 3
-  if stream.closed or now >= self.heard_at + 2 * third then
+  local limit = not self.member and self.route and self.timeout / #self.route.addresses or 2 * third
+  if stream.closed or now >= self.heard_at + limit then
     return stream:close()
   elseif now >= self.sent_at + third then
     self:send(M.PING)
     self.sent_at = now
   end
-  self.world:at(math.min(self.sent_at + third, self.heard_at + 2 * third), keep_alive, self, stream)
+  self.world:at(math.min(self.sent_at + third, self.heard_at + limit), keep_alive, self, stream)
 end
 
 local function converse(self, member, stream)
@@ -116,6 +117,7 @@ local function converse(self, member, stream)
     else
       take_session(self, member, frame)
     end
+    self.served_at = self.member and world.time or self.served_at
   end
   self.stream, self.waiting, self.heard_at, self.sent_at = stream, {}, world.time, world.time
   stream:write(frames.frame(i32(0) .. frames.i64(self.zxid) .. i32(math.floor(self.timeout * 1000 + 0.5))
@@ -139,14 +141,21 @@ local function keep_connecting(self)
     if stream then
       converse(self, member, stream)
     end
-    if self.timeout == timeout then
-      self.scheduler.sleep(math.max(0, began + self.retry - world.time))
+    if self.route then
+      self.is_pausing = true
+      self.scheduler.sleep(self.route:advance(self.served_at >= began))
+      self.is_pausing, member = false, self.route:member()
+    else
+      if self.timeout == timeout then
+        self.scheduler.sleep(math.max(0, began + self.retry - world.time))
+      end
+      member = self.servers[world:pick(self.name, 1, #self.servers)]
     end
-    member = self.servers[world:pick(self.name, 1, #self.servers)]
   end
 end
 
---- Starts a client. It stops when its session has expired, unless it `is_rival`.
+--- Starts a client. It stops when its session has expired, unless it `is_rival`. It tries one of its `servers` every
+--- `retry` seconds, until it is given a `route` (routes.lua).
 ---@param self { name: string, servers: table[], locks: string[], timeout: number, retry: number, is_rival: true|nil }
 function M.start(run, self)
   self.run, self.world, self.xid, self.zxid, self.held = run, run.world, 0, 0, {}

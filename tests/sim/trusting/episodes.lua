@@ -1,11 +1,15 @@
 --- The faults of the trusting trial. An episode is a function(run) that also places the clients.
 local clients = require("sim.trusting.client")
 local impairments = require("sim.ensemble.impairments")
+local liveness = require("sim.trusting.liveness")
+local routes = require("sim.trusting.routes")
 
 local M = {}
 
 local ORDINARY = 6 -- seconds: the shortest timeout that must outlast a short election
 local SHORT_ELECTION = 2 -- seconds from the fault until all other members serve
+local FIRST_PROBE = 0.25 -- seconds; a leader's timer counts only followers that have probed it
+local TIMEOUTS = { 6, 6, 6, 6, 6, 10, 30 } -- seconds; with the long ones, only the member ends a wait in time
 
 local function without(list, absent)
   local rest = {}
@@ -185,6 +189,61 @@ function M.move(run)
   move_all(others)
   heal()
   run:pass(run.longest)
+end
+
+local function cut_off(run, member)
+  impairments.cut_off(run, member)
+end
+
+local function closed_at_far_end(run, member)
+  part(run, { member }, without(run.server.members, member), { way = "both", far = true })
+end
+
+local function quorum_port(how)
+  return function(run, member)
+    local leader = run.server:leader()
+    impairments.blocked_port(run, leader, "quorum", how, member ~= leader and { member } or nil)
+  end
+end
+
+local function election_port(how) -- it matters only in an election
+  return function(run, member)
+    impairments.blocked_port(run, member, "election", how)
+    run:pass(run:up_to(1))
+    impairments.restart(run, run.server:leader())
+  end
+end
+
+-- Faults of one member. The fields are those of sim.trusting.Fault; any fault of a leader `elects`.
+local FAULTS = {
+  { "is partitioned", cut_off, is_silent = true },
+  { "is partitioned", cut_off, is_silent = true },
+  { "is partitioned, and only the others notice", closed_at_far_end, is_silent = true },
+  { "is killed", impairments.killed },
+  { "has its quorum connections dropped", quorum_port("dropped"), is_silent = true, may_win = true },
+  { "has its quorum connections refused", quorum_port("refused"), may_win = true },
+  { "has its quorum connections reset", quorum_port("reset"), may_win = true },
+  { "has its quorum connections reset", quorum_port("reset"), may_win = true },
+  { "has its election port dropped", election_port("dropped"), may_win = true, elects = true, isolates = true },
+  { "has its election port reset", election_port("reset"), may_win = true, elects = true, isolates = true },
+}
+
+--- One member has a lasting fault, and its clients reach the other members too.
+function M.escape(run)
+  local near, _, role = divide(run)
+  local faulty, fault = near[1], run:one_of(FAULTS)
+  local healthy = without(run.server.members, faulty)
+  run:populate({ faulty, faulty, faulty, run:one_of(healthy) }, healthy, { timeouts = TIMEOUTS })
+  run:pass(FIRST_PROBE)
+  allow_disconnections(run)
+  for _, holder in ipairs(run.holders) do
+    holder.route = routes.new(run, holder, faulty)
+  end
+  run:begin(("the %s %s %s"):format(role, faulty.name, fault[1]))
+  run:count("faults that clients can escape")
+  fault[2](run, faulty)
+  liveness.check(run, faulty, healthy, { is_silent = fault.is_silent, elects = fault.elects or role == "leader",
+    may_win = fault.may_win, isolates = fault.isolates })
 end
 
 --- No client is disconnected, whatever its timeout.

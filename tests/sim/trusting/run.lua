@@ -124,15 +124,16 @@ end
 
 --- Starts the holders at the members `near`, each with its own lock, and a rival for all locks at the members `far`.
 --- Some holders resume their sessions with another timeout. Sets `longest`, the longest timeout of a holder.
----@param options { timeout_min: number|nil, never_longer: boolean|nil }
+---@param options { timeout_min: number|nil, never_longer: boolean|nil, timeouts: number[]|nil }
+--- `timeouts` are the only ones to choose from, and no session changes its own.
 function Run:populate(near, far, options)
   local least, locks = options.timeout_min or self.timeout_min, {}
-  local middle = draw_timeout(self, least, TIMEOUT_MAX * self.tick)
+  local middle = options.timeouts and options.timeouts[1] or draw_timeout(self, least, TIMEOUT_MAX * self.tick)
   local function draw() -- similar ones, because the longest sets a seed's duration and the shortest its traffic
     return draw_timeout(self, math.max(least, middle / 3), middle)
   end
   for i = 1, HOLDERS do
-    local timeout = draw()
+    local timeout = options.timeouts and self:one_of(options.timeouts) or draw()
     locks[i] = "/lock-" .. i
     self.holders[i] = clients.start(self, { name = "holder-" .. i, servers = { near[(i - 1) % #near + 1] },
       locks = { locks[i] }, timeout = timeout, first_timeout = timeout, retry = middle / 4 + self:up_to(middle / 2),
@@ -149,7 +150,8 @@ function Run:populate(near, far, options)
   for _, holder in ipairs(self.holders) do
     local other = self:chance(0.7) and draw() or draw_timeout(self, least, TIMEOUT_MAX * self.tick)
     holder.servers = near
-    if self:chance(0.25) and (other < holder.timeout or other > holder.timeout and not options.never_longer) then
+    local may_change = other < holder.timeout or other > holder.timeout and not options.never_longer
+    if self:chance(0.25) and may_change and not options.timeouts then
       self:count("sessions with a changed timeout")
       holder:resume_with(other)
     end
@@ -160,21 +162,36 @@ function Run:populate(near, far, options)
   self:pass(STEP + self:up_to(middle / 2))
 end
 
+-- Gives `release` to some of the members, but not to all.
+local function draw_modules(self, count, release)
+  local modules, first = {}, self.world:pick("releases", 1, count)
+  for i = 1, release and self.world:pick("releases", 1, count - 1) or 0 do
+    local id = (first + i) % count + 1
+    modules[id] = release
+    self.world:note("settings", ("zk%d runs release %s"):format(id, release._VERSION))
+  end
+  return modules
+end
+
 --- An ensemble whose members all serve.
----@param ticks number[]  the values of tickTime to choose from, in seconds
-function M.new(world, ticks)
+---@param ticks number[]|nil  the values of tickTime to choose from, in seconds; nil: all settings are the defaults
+---@param release table|nil  the zklua.core of an earlier release, which some members run
+function M.new(world, ticks, release)
   local self = setmetatable({ world = world, episode = "without a fault", counts = {} }, Run)
   self.holders, self.holder_of = {}, {} -- a list, and by lock
   self.network = nets.of(world, { delay_max = 0.0003 * 10 ^ self:up_to(1), pieces = 0.02 })
-  self.tick, self.sync_limit = self:one_of(ticks), self:one_of({ 2, 5, 5, 5, 20 })
-  self.timeout_min = self.tick >= 1 and self:chance(0.3) and 1 or 2 * self.tick
+  self.tick, self.sync_limit = self:one_of(ticks or { 2 }), ticks and self:one_of({ 2, 5, 5, 5, 20 }) or 5
+  self.timeout_min = ticks and self.tick >= 1 and self:chance(0.3) and 1 or 2 * self.tick
   world:note("settings", ("tickTime %g s, syncLimit %d"):format(self.tick, self.sync_limit))
-  self.server = clusters.new(world, { voters = self:one_of({ 3, 3, 5 }), observers = self:one_of({ 0, 0, 1 }),
+  local voters, observers = self:one_of({ 3, 3, 5 }), self:one_of({ 0, 0, 1 })
+  self.server = clusters.new(world, { voters = voters, observers = observers,
+    modules = draw_modules(self, voters + observers, release),
     member = { tick_time = self.tick, init_limit = INIT_LIMIT, sync_limit = self.sync_limit,
       session_timeout_min = self.timeout_min } })
   for _, member in ipairs(self.server.members) do
     function member.on_event(_, kind)
       member.serves = kind == "serves" or member.serves and kind ~= "state"
+      member.serves_since = kind == "serves" and world.time or member.serves_since
     end
   end
   self:await(self.server.members, "serve", function(member)

@@ -1,0 +1,15 @@
+-- The trusting trial during a rolling upgrade: some members run the last release. That release's own zklua.core is
+-- built from git history, and loaded beside the current one.
+local releases = require("package.releases.list")
+local trusting = require("sim.trusting_trial")
+
+local commit = releases[#releases].commit
+local build = ("build/releases/%s/source/build"):format(commit)
+local BUILD = "tools/build_release %s && flock build/releases/%s.lock cmake --build %s --target binding_lua >/dev/null"
+assert(os.execute(BUILD:format(commit, commit, build)), "cannot build the Lua module in " .. build)
+local module = assert(package.loadlib(build .. "/lua5.4/zklua/core.so", "luaopen_zklua_core"))()
+
+--- One seed: true, or nil and what went wrong; and the run.
+return function(seed, lines)
+  return trusting(seed, lines, module)
+end
