@@ -81,13 +81,13 @@ void zkl_hold_begin(struct zkl_server *server)
     server->hold_end_ms = server->clock.now_ms + greater(server->options.tick_time_ms, HOLD_MIN_MS);
 }
 
-void zkl_server_lacks_quorum(struct zkl_server *server, int64_t silent_ms, struct zkl_clock clock)
+void zkl_server_close_short_sessions(struct zkl_server *server, int64_t silent_ms,
+                                     struct zkl_clock clock)
 {
     server->clock = clock;
     for (struct zkl_connection *each = NULL; (each = next_connection(server, each));) {
-        if (!zkl_lease_applies(each) || silent_ms < zkl_lease_patience_ms(each)) continue;
-        zkl_lease_await(each); /* so that the log does not blame an idle client */
-        zkl_connection_end_lease(each);
+        if (!zkl_lease_applies(each) || silent_ms < zkl_lease_stall_max_ms(each)) continue;
+        zkl_connection_end_early(each, "a quorum does not respond to this leader");
     }
 }
 
@@ -100,6 +100,15 @@ void zkl_server_end_hold(struct zkl_server *server, struct zkl_clock clock)
         zkl_connection_end(each, ZKL_CLOSE_AT_ONCE);
     }
     zkl_forwards_forget(server);
+}
+
+void zkl_hold_tick(struct zkl_server *server)
+{
+    if (!server->holds || server->clock.now_ms < server->hold_end_ms) return;
+    for (struct zkl_connection *each = NULL; (each = next_held(server, each));) {
+        zkl_connection_end_early(each, "this server has not rejoined a quorum in time");
+    }
+    zkl_server_end_hold(server, server->clock);
 }
 
 /* --- when the next role begins --------------------------------------------------------- */

@@ -6,7 +6,7 @@
  *
  * Its lease (connections/lease.h) keeps running meanwhile, which is enough for safety. The hold also has
  * one deadline, counted from the end of the last role that served, so that clients move to a member that
- * does serve. */
+ * does serve. Sessions that are too short for a hold leave earlier: zkl_server_close_short_sessions. */
 #ifndef ZKLUA_SERVER_HOLD_H
 #define ZKLUA_SERVER_HOLD_H
 
@@ -14,6 +14,8 @@
 
 /* When a role ends. Closes the connections that cannot be kept. */
 void zkl_hold_begin(struct zkl_server *server);
+/* Ends the hold at its deadline. */
+void zkl_hold_tick(struct zkl_server *server);
 /* When the next role begins, before server->epoch changes: makes the unanswered requests input again. */
 void zkl_hold_rejoin(struct zkl_server *server, int64_t epoch);
 /* Once clients are let in: sends the output, and takes input again. Does nothing without a hold. */

@@ -309,7 +309,7 @@ void zkl_server_tick(struct zkl_server *server, struct zkl_clock clock)
 {
     server->clock = clock;
     if (server->failed) return;
-    if (clock.now_ms >= server->hold_end_ms) zkl_server_end_hold(server, clock);
+    zkl_hold_tick(server);
     bool judges = server->serving && zkl_judges(server);
     if (zkl_is_read_only(server)) zkl_read_only_expire(server);
     zkl_read_ahead_tick(server);

@@ -52,6 +52,7 @@ void zkl_leader_closed(struct zkl_channel *channel)
                                  : "closed by peer");
     }
     zkl_following_departs(following);
+    zkl_leader_note_departure(following);
     channel->part = NULL;
     zkl_following_free(following);
 }

@@ -17,7 +17,7 @@ bool zkl_leader_begin(struct zkl_member *member)
         .phase = ZKL_GATHERING,
         .since_ms = now_ms,
         .next_ping_ms = now_ms,
-        .isolated_ms = ZKL_NEVER,
+        .isolation_check_ms = ZKL_NEVER,
         .before = last,
         .logged = last,
         .committed = last,
@@ -333,7 +333,7 @@ enum zkl_leader_outcome zkl_leader_tick(struct zkl_member *member)
         return ZKL_LEADER_TICKED;
     }
     advance(member);
-    if (zkl_leader_is_isolated(member)) {
+    if (zkl_leader_check_isolation(member)) {
         zkl_member_leave(
             member,
             "stopped leading: a quorum does not respond, and may have elected another leader");
@@ -379,7 +379,7 @@ int64_t zkl_leader_deadline(const struct zkl_member *member)
     bool has_work = leader->eager || (leads && zkl_server_needs_round(member->server));
     if (has_work) return member->clock.now_ms;
     int64_t deadline_ms = zkl_earlier(leader->next_ping_ms, zkl_pace_deadline(leader));
-    return leads ? zkl_earlier(deadline_ms, leader->isolated_ms) : deadline_ms;
+    return leads ? zkl_earlier(deadline_ms, leader->isolation_check_ms) : deadline_ms;
 }
 
 /* --- what can be asked ------------------------------------------------------------------------ */

@@ -64,7 +64,7 @@ struct zkl_following {
     int64_t reconfig;                     /* proposed to it, and its commit not yet; 0: none */
     int64_t requested;                    /* the last valid reconfig that it has forwarded */
     int64_t stored_list;                  /* the last version that it has reported; 0: none */
-    bool probes;                          /* so it takes part in early failover */
+    bool probes;                          /* it has sent a probe, so it can fail over early */
     struct zkl_patience patience;
     struct zkl_learner_pings pings;
     struct zkl_buffer answers; /* struct zkl_answer, in order */
@@ -89,7 +89,9 @@ struct zkl_leader {
     int64_t committed;
     int64_t next_ping_ms;
     int64_t resumed_ms;             /* when this process last continued after a pause */
-    int64_t isolated_ms;            /* when to look for a silent quorum next: isolation.c */
+    int64_t isolation_check_ms;     /* when to look for a silent quorum next: isolation.c */
+    struct zkl_ids departed;        /* followers that probed, and whose connections have ended */
+    int64_t departed_ms;            /* when the latest of those ended */
     int64_t paced_us;               /* when the proposals so far are paid for: pace.c */
     int64_t round, confirmed_round; /* the last that began, and that a quorum has confirmed */
     int64_t hand_off_ms;            /* when it designated a successor, or answered the reconfig */
@@ -146,9 +148,11 @@ bool zkl_leader_is_confirmed(const struct zkl_member *member, int64_t round);
 
 /* --- isolation.c --------------------------------------------------------------------------- */
 
-/* Each turn, before the pings: whether a quorum has been silent for so long that it may have elected
- * another leader. Sets `isolated_ms`, and closes the connections that cannot wait longer. */
-bool zkl_leader_is_isolated(struct zkl_member *member);
+/* Each turn, before the pings. While a quorum is silent, closes the connections with short sessions.
+ * Returns whether the leader must step down. */
+bool zkl_leader_check_isolation(struct zkl_member *member);
+/* Its connection has ended. */
+void zkl_leader_note_departure(const struct zkl_following *following);
 
 /* --- pace.c -------------------------------------------------------------------------------- */
 

@@ -108,6 +108,12 @@ static inline void zkl_ids_add(struct zkl_ids *set, int64_t id)
 {
     if (set->count < sizeof set->ids / sizeof set->ids[0]) set->ids[set->count++] = id;
 }
+static inline void zkl_ids_remove(struct zkl_ids *set, int64_t id)
+{
+    for (size_t i = set->count; i-- > 0;) {
+        if (set->ids[i] == id) set->ids[i] = set->ids[--set->count];
+    }
+}
 /* The size of a quorum of a list without groups. */
 static inline size_t zkl_config_majority(const struct zkl_config *config)
 {

@@ -474,7 +474,8 @@ void zkl_server_retire(struct zkl_server *server, struct zkl_clock clock);
 void zkl_server_hold(struct zkl_server *server, struct zkl_clock clock);
 /* A quorum has been silent for this long, and may have another leader. Closes each connection for which
  * that is a third of the session timeout, so that its client has time to move. */
-void zkl_server_lacks_quorum(struct zkl_server *server, int64_t silent_ms, struct zkl_clock clock);
+void zkl_server_close_short_sessions(struct zkl_server *server, int64_t silent_ms,
+                                     struct zkl_clock clock);
 /* Closes the held connections at once and discards their output. Does nothing if none are held. */
 void zkl_server_end_hold(struct zkl_server *server, struct zkl_clock clock);
 

@@ -428,7 +428,7 @@ void zkl_connection_end_unread(struct zkl_connection *connection)
     zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
 }
 
-void zkl_connection_end_lease(struct zkl_connection *connection)
+void zkl_connection_end_early(struct zkl_connection *connection, const char *why)
 {
     struct zkl_server *server = connection->server;
     if (connection->session == NULL) {
@@ -437,12 +437,18 @@ void zkl_connection_end_lease(struct zkl_connection *connection)
                  "links");
     } else {
         zkl_news(server, ZKL_NEWS_LEASE, connection, connection->session_id, connection->timeout_ms,
-                 zkl_list_empty(&connection->lease.link)
-                     ? "this server has read no request or heartbeat from the client"
-                     : "no leader with a quorum has renewed it in time; check for a partition or "
-                       "replication lag");
+                 why);
     }
     zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
+}
+
+void zkl_connection_end_lease(struct zkl_connection *connection)
+{
+    zkl_connection_end_early(connection,
+                             zkl_list_empty(&connection->lease.link)
+                                 ? "this server has read no request or heartbeat from the client"
+                                 : "no leader with a quorum has renewed it in time; check for a "
+                                   "partition or replication lag");
 }
 
 void zkl_connection_expire(struct zkl_server *server)

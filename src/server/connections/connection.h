@@ -174,7 +174,9 @@ void zkl_connection_refuse(struct zkl_connection *connection, int64_t number, co
 void zkl_connection_starve(struct zkl_connection *connection, const char *detail);
 /* Ends it at once, because its client does not read its output. */
 void zkl_connection_end_unread(struct zkl_connection *connection);
-/* Ends it at once, because its session may expire soon (lease.h). */
+/* Ends it at once, so that its client can move before the session expires. */
+void zkl_connection_end_early(struct zkl_connection *connection, const char *why);
+/* The same, because its lease is nearly over (lease.h). */
 void zkl_connection_end_lease(struct zkl_connection *connection);
 /* It is answered, or there is nobody left to answer. */
 void zkl_connection_forget_login(struct zkl_connection *connection);

@@ -11,7 +11,8 @@ enum {
     MARGIN_MIN_DIVISOR = 20,
     /* Without a confirmation, this part of the remaining lease is left for the client to move. */
     MARGIN_DIVISOR = 3,
-    PATIENCE_DIVISOR = 3
+    /* A batch that takes this part of a timeout leaves no time for the next one. */
+    STALL_DIVISOR = 3
 };
 
 void zkl_leases_init(struct zkl_leases *leases, const struct zkl_allocator *allocator)
@@ -55,15 +56,15 @@ static void await_since(struct zkl_connection *connection, int64_t since_ms)
                    lease->asked_ms + shortest_timeout_ms(connection) / BATCHES_PER_TIMEOUT + 1);
 }
 
-int64_t zkl_lease_patience_ms(const struct zkl_connection *connection)
+int64_t zkl_lease_stall_max_ms(const struct zkl_connection *connection)
 {
-    return shortest_timeout_ms(connection) / PATIENCE_DIVISOR;
+    return shortest_timeout_ms(connection) / STALL_DIVISOR;
 }
 
-/* The connection has no session yet, and a batch is in flight. */
+/* Schedules the close of a handshake for when the batch in flight has taken too long. */
 static void limit_handshake(struct zkl_connection *connection)
 {
-    int64_t close_ms = connection->server->leases.batch_ms + zkl_lease_patience_ms(connection);
+    int64_t close_ms = connection->server->leases.batch_ms + zkl_lease_stall_max_ms(connection);
     schedule_close(connection, connection->lease.end_ms - close_ms);
 }
 
@@ -76,7 +77,7 @@ bool zkl_lease_begin(struct zkl_connection *connection)
     if (!zkl_heap_reserve(&server->leases.deadlines)) return false;
     lease->renewed_ms = lease->covered_ms = lease->asked_ms = server->clock.now_ms;
     lease->end_ms = server->clock.now_ms + connection->timeout_ms;
-    /* Most handshakes end before that batch is due, and then none is needed. */
+    /* Asks for a batch, to notice a stall. Most handshakes end before it is due, and cancel it. */
     await_since(connection, server->clock.now_ms);
     if (server->leases.is_in_flight) {
         limit_handshake(connection);

@@ -42,7 +42,7 @@ void zkl_leases_init(struct zkl_leases *leases, const struct zkl_allocator *allo
 /* A ConnectRequest has arrived at a member. false: out of memory. */
 bool zkl_lease_begin(struct zkl_connection *connection);
 /* The longest time that a batch may take for this connection. */
-int64_t zkl_lease_patience_ms(const struct zkl_connection *connection);
+int64_t zkl_lease_stall_max_ms(const struct zkl_connection *connection);
 void zkl_lease_forget(struct zkl_connection *connection);
 bool zkl_lease_applies(const struct zkl_connection *connection);
 /* The client is alive: renews its session, and has that confirmed soon. Also for connections

@@ -75,11 +75,11 @@ static void wait_for_end(struct zkl_connection *connection, struct zkl_server_se
     zkl_list_push(&session->close_waiters, &connection->waiting);
 }
 
-/* Closes a handshake that cannot be confirmed in time, before the leader is asked: a question that
+/* Closes a handshake that cannot be confirmed in time, before the leader is asked: a REVALIDATE that
  * arrived late would take the session away from the client's next connection. */
 static bool ends_unconfirmed(struct zkl_connection *connection)
 {
-    if (!zkl_leases_are_stalled(connection->server, zkl_lease_patience_ms(connection)))
+    if (!zkl_leases_are_stalled(connection->server, zkl_lease_stall_max_ms(connection)))
         return false;
     zkl_connection_end_lease(connection);
     return true;
@@ -201,6 +201,10 @@ void zkl_handshake_session_gone(struct zkl_connection *connection)
 static void turn_away(struct zkl_connection *connection, const struct zkl_connect_request *record)
 {
     struct zkl_server *server = connection->server;
+    if (zkl_leases_are_stalled(server, server->options.tick_time_ms)) {
+        zkl_connection_end_lease(connection); /* the data is old because the leader is away */
+        return;
+    }
     zkl_connection_end(connection, ZKL_CLOSE_AT_ONCE);
     if (server->clock.now_ms < server->ahead_ms) return;
     server->ahead_ms = server->clock.now_ms + ZKL_TOLD_EVERY_MS;

@@ -187,14 +187,36 @@ describe("a partitioned leader", function()
     end)
   end
 
-  it("keeps its role if the silent followers are no quorum, although it needs them", function()
+  it("steps down as soon if it sees one follower's connection close", function()
+    local g = group.new(THREE)
+    for _, pipe in pairs(g.hosts[3].channels) do
+      pipe.closed = pipe.peer.from == 1
+    end
+    g:settle()
+    isolate(g, 3)
+    g:wait(3.05)
+    assert.equal("1 following, 2 leading", g:roles())
+  end)
+
+  it("keeps its role if one follower has been down for long and the other pauses", function()
     local g = group.new(THREE)
     g:kill(1)
+    g:wait(10)
     local resume = stop(g, 2)
     g:wait(8)
     resume()
     g:wait(1)
     assert.same({ [2] = 1, [3] = 1 }, epochs(g))
+  end)
+
+  it("keeps its role if one follower has restarted and the other pauses", function()
+    local g = group.new(THREE)
+    g:kill(1)
+    g:start(1)
+    g:wait(1)
+    stop(g, 2)
+    g:wait(8)
+    assert.same({ [1] = 1, [3] = 1 }, epochs(g))
   end)
 
   it("does not count its own pause", function()
