@@ -243,8 +243,9 @@ void zkl_order_read(struct zkl_connection *connection, int32_t op, struct zkl_sl
     }
 }
 
-/* A sync covers all requests that have arrived when it is taken, including later syncs: once it is
- * answered, this server has every write that was committed before the client sent them. */
+/* For the margins, a sync covers all requests that have arrived when it is taken: once it is answered,
+ * this server has every write that was committed before the client sent them. Later syncs are still
+ * forwarded. */
 void zkl_order_note_frame(struct zkl_connection *connection, int32_t op, size_t size, size_t left)
 {
     struct zkl_deferred *last = last_deferred(connection);

@@ -102,22 +102,24 @@ uint64_t zkl_request_size_predict(const struct zkl_connection *connection, struc
 }
 
 /* A client syncs to read what a learner lacks, so behind a sync any node may have the largest size.
- * Once the learner has caught up, that is unlikely, and the reply may count on the room for bursts. */
-static uint64_t margin_of(const struct zkl_connection *connection, struct zkl_deferred *deferred,
-                          uint64_t node_count)
+ * Once the learner has caught up, that is unlikely. If there is memory for the worst case, the output
+ * may then reach ZKL_OUTPUT_CLOSE instead of ZKL_OUTPUT_STOP. */
+static void set_margin(const struct zkl_connection *connection, struct zkl_deferred *deferred,
+                       uint64_t node_count)
 {
     const struct zkl_server *server = connection->server;
-    if (!connection->defers_sync) return node_count * LEARNER_MARGIN;
     int64_t largest = greater((int64_t)server->options.frame_size_max,
                               ZKL_REQUEST_SIZE_MAX_DEFAULT);
-    uint64_t worst = node_count * (uint64_t)largest, at_risk = server->at_risk + worst;
-    if (deferred->sync_turn > server->turn || !zkl_memory_has_room(server, at_risk)) return worst;
-    if (server->burst + at_risk > ZKL_BURST_MAX) {
-        return server->options.memory_max != 0 ? worst
-                                               : worst / (ZKL_OUTPUT_CLOSE / ZKL_OUTPUT_STOP);
+    uint64_t worst = node_count * (uint64_t)largest;
+    if (!connection->defers_sync) {
+        deferred->margin = node_count * LEARNER_MARGIN;
+    } else if (deferred->sync_turn > server->turn ||
+               !zkl_memory_has_room(server, server->at_risk + worst)) {
+        deferred->margin = worst;
+    } else {
+        deferred->at_risk = worst;
+        deferred->margin = worst / (ZKL_OUTPUT_CLOSE / ZKL_OUTPUT_STOP);
     }
-    deferred->at_risk = worst;
-    return node_count * LEARNER_MARGIN;
 }
 
 void zkl_reply_size_reserve(const struct zkl_connection *connection, struct zkl_slice body,
@@ -126,7 +128,5 @@ void zkl_reply_size_reserve(const struct zkl_connection *connection, struct zkl_
     struct uncertainty uncertainty = { 0 };
     deferred->expected = predict(connection, body, &uncertainty);
     deferred->reserved = deferred->expected + uncertainty.extra;
-    if (zkl_learns(connection->server)) {
-        deferred->margin = margin_of(connection, deferred, uncertainty.node_count);
-    }
+    if (zkl_learns(connection->server)) set_margin(connection, deferred, uncertainty.node_count);
 }

@@ -140,7 +140,7 @@ void zkl_request_keep(struct zkl_connection *connection, int32_t op, struct zkl_
 void zkl_reply_size_note_write(struct zkl_connection *connection, size_t size);
 /* The bytes of any request and, if it is a read, of its reply. `body` is its header and record. */
 uint64_t zkl_request_size_predict(const struct zkl_connection *connection, struct zkl_slice body);
-/* Sets `expected`, `reserved` and `margin` of a deferred read. */
+/* Sets `expected`, `reserved`, `margin` and `at_risk` of a deferred read. */
 void zkl_reply_size_reserve(const struct zkl_connection *connection, struct zkl_slice body,
                             struct zkl_deferred *deferred);
 

@@ -247,10 +247,10 @@ describe("a pipeline with syncs at a learner", function()
 
   for _, case in ipairs({
     { "sync get set", 1, exchanges = 1 },
-    { "sync get set", 200, exchanges = 5 },
-    { "sync get create", 200, exchanges = 5, path = "/missing" },
-    { "sync get_children multi", 200, exchanges = 5 },
-    { "sync multi_read set", 200, exchanges = 5 },
+    { "sync get set", 200, exchanges = 14 },
+    { "sync get create", 200, exchanges = 14, path = "/missing" },
+    { "sync get_children multi", 200, exchanges = 14 },
+    { "sync multi_read set", 200, exchanges = 14 },
     { "sync exists set", 200, exchanges = 1 },
     { "sync set", 200, exchanges = 1 },
     { "sync get", 200, exchanges = 1 },
@@ -264,13 +264,13 @@ describe("a pipeline with syncs at a learner", function()
     end)
   end
 
-  it("needs few more if the requests arrive one by one, and each read sees the write before it", function()
+  it("needs a few more if the requests arrive one by one, and each read sees the write before it", function()
     for _ = 1, 200 do
       send(1, "sync")
       send(1, "get")
       send(1, "set")
     end
-    for _ = 1, 6 do
+    for _ = 1, 20 do
       exchange()
     end
     local replies = expect_replies(1)
@@ -311,6 +311,7 @@ describe("a pipeline with syncs at a learner", function()
   end)
 
   for name, case in pairs({
+    ["one client"] = { count = 1 },
     ["several clients"] = { count = 6 },
     ["a client under a memory limit"] = { count = 1, options = { memory_max = 16 * MIB } },
   }) do
@@ -334,6 +335,8 @@ describe("a pipeline with syncs at a learner", function()
       all:sync(learner)
       all:settle()
       assert.are.equal(1 + case.count, h.server:count().connections)
+      -- Beyond 16 MiB, an event would close a connection once the time for bursts is over.
+      assert.is_true(h.server:count().memory_bytes < case.count * 16 * MIB)
     end)
   end
 end)
