@@ -16,7 +16,12 @@ void zkl_learner_probe(struct zkl_member *member)
         zkl_server_ask_leader(member->server);
         return;
     }
-    if (member->learner->probe_pending) return;
+    if (member->learner->probe_pending) {
+        /* The answer may wait behind a large proposal, and the leader must not take that for silence. */
+        if (member->clock.now_ms - member->leader_alive_ms < member->options.failover_delay_ms)
+            zkl_learner_show_life(member);
+        return;
+    }
     member->learner->probe_pending = true;
     zkl_learner_send(member, &probe);
 }

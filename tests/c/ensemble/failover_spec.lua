@@ -321,6 +321,28 @@ describe("a follower that restarts", function()
 end)
 
 describe("no election is caused by", function()
+  it("a large write that takes 5 s to reach the followers", function()
+    local g = group.new(THREE)
+    local client, links = g:client(3), {}
+    for id = 1, 2 do
+      for _, pipe in pairs(g.hosts[id].channels) do
+        if pipe.port == "quorum" then
+          local link = { to = pipe, bytes = "" }
+          links[id], pipe.peer.feed = link, function(_, bytes) link.bytes = link.bytes .. bytes end
+        end
+      end
+    end
+    client:ask(5, "\0\0\0\1/\0\15\0\0" .. ("x"):rep(15 * 65536) .. ("\255"):rep(4))
+    for _ = 1, 60 do
+      g:wait(0.1)
+      for _, link in ipairs(links) do
+        link.to.input, link.bytes = link.to.input .. link.bytes:sub(1, 20000), link.bytes:sub(20001)
+      end
+    end
+    assert.same({ 1, 1, 1 }, epochs(g))
+    assert.same({ 0 }, group.codes(client))
+  end)
+
   it("a follower with a bad link", function()
     local g = group.new(THREE)
     local before = epochs(g)
