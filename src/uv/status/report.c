@@ -79,7 +79,7 @@ struct zkl_slice zkl_host_waits(struct zkl_host *host)
                         "%sLOOKING for a leader: ", status.read_only ? "read-only, " : "");
         break;
     case ZKL_LEADING:
-        size = snprintf(text, capacity, "LEADING: %s", status.phase);
+        size = snprintf(text, capacity, "LEADING: %s%s", status.phase, why_size > 0 ? "; " : "");
         break;
     case ZKL_FOLLOWING:
     case ZKL_OBSERVING:
