@@ -264,7 +264,10 @@ struct zkl_connection *zkl_server_next_connection(struct zkl_server *server);
  * what is new after next_connection has given the connection. size 0: nothing. */
 struct zkl_slice zkl_connection_output(const struct zkl_connection *connection);
 void zkl_connection_sent(struct zkl_connection *connection, size_t size);
-/* The peer has taken `size` bytes that had to wait for it in the socket, so it is alive. */
+/* A write has failed. The requests that have arrived still run, but no longer renew the session. */
+void zkl_connection_peer_gone(struct zkl_connection *connection);
+/* The peer has read `size` bytes that had to wait for it in the socket, so it is alive. A driver with
+ * large socket buffers must report that, or a slow reader can expire. */
 void zkl_connection_drained(struct zkl_connection *connection, size_t size, struct zkl_clock clock);
 /* false: feed nothing for now. What is fed all the same is kept, and worked on later. */
 bool zkl_connection_reads(const struct zkl_connection *connection);

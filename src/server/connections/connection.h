@@ -71,7 +71,7 @@ struct zkl_pings {
     uint8_t covered;     /* of these, by the batch in flight */
 };
 
-/* requests/read_ahead.c: the early pings in the input of a stopped connection. */
+/* requests/read_ahead.c: the input of a stopped connection, and the early pings in it. */
 struct zkl_read_ahead {
     uint32_t allowance; /* bytes that are read beyond the first frame */
     uint32_t pings;     /* the first so many in `input` were taken already */
@@ -79,6 +79,7 @@ struct zkl_read_ahead {
     bool is_active;     /* from a check until frames are taken */
     bool has_room;      /* for more input, as of the last scan */
     bool peer_closed;
+    bool peer_gone; /* it takes no output either */
 };
 
 /* requests/reply_size.c: the sizes of a connection's writes since it last had none pending. */

@@ -116,6 +116,7 @@ static void touch(struct zkl_connection *connection)
 void zkl_renew_session(struct zkl_connection *connection)
 {
     if (connection->session == NULL || connection->session->closing) return;
+    if (connection->read_ahead.peer_gone) return;
     touch(connection);
     zkl_lease_await(connection);
 }

@@ -6,11 +6,12 @@
  * of the other requests. The frames stay where they are, and are skipped in their turn.
  *
  * A client whose full output does not move may be blocked in a send, or read so slowly that only its
- * pings show it. Its limit grows at each check, while it has less than remains of a shared budget.
+ * pings show it. Its limit grows at each check, until its input is as large as the unused part of
+ * a shared budget.
  *
  * At the limit, the server cannot tell whether the client is alive, so it renews the session, unless
- * the client is the cause because it does not read its replies. That one is disconnected in time to
- * resume its session. */
+ * the client is the cause because it does not read its replies. That one is disconnected shortly
+ * before its session expires, so that it can resume it if it is blocked in a send. */
 #include "base/bounds.h"
 #include "base/moment.h"
 #include "server/requests/requests.h"
@@ -19,6 +20,7 @@ enum {
     LENGTH_SIZE = 4,
     OP_AT = 4, /* in a request's header */
     INTERVAL_MAX_MS = 100,
+    UNMOVED_MS = 100,                  /* after which full output counts as stuck */
     CHECKS_PER_TIMEOUT = 8,            /* at least, for the shortest session timeout */
     ALLOWANCE_MAX = 1024 * 1024,       /* of one connection */
     ALLOWANCES_MAX = 64 * 1024 * 1024, /* of all, in equal shares */
@@ -118,6 +120,11 @@ bool zkl_connection_defer_close(struct zkl_connection *connection)
     return true;
 }
 
+void zkl_connection_peer_gone(struct zkl_connection *connection)
+{
+    connection->read_ahead.peer_gone = true;
+}
+
 /* --- the periodic check ---------------------------------------------------------- */
 
 /* What the connections that wait share at one check. */
@@ -126,13 +133,16 @@ struct shares {
     int64_t unused; /* bytes of the budget; negative if it has shrunk */
 };
 
+static void count_input(struct shares *shares, const struct zkl_connection *connection)
+{
+    shares->count++;
+    shares->unused -= (int64_t)zkl_buffer_size(&connection->input);
+}
+
 static void count_stopped(struct shares *shares, struct zkl_list *list)
 {
-    for (struct zkl_list *link = list->next; link != list; link = link->next) {
-        struct zkl_connection *connection = ZKL_LIST_ELEMENT(link, struct zkl_connection, stopped);
-        shares->count++;
-        shares->unused -= (int64_t)zkl_buffer_size(&connection->input);
-    }
+    for (struct zkl_list *link = list->next; link != list; link = link->next)
+        count_input(shares, ZKL_LIST_ELEMENT(link, struct zkl_connection, stopped));
 }
 
 static void set_allowance(struct zkl_connection *connection, struct shares shares)
@@ -140,11 +150,10 @@ static void set_allowance(struct zkl_connection *connection, struct shares share
     struct zkl_read_ahead *ahead = &connection->read_ahead;
     int64_t count = greater(shares.count, 1), size = (int64_t)zkl_buffer_size(&connection->input);
     uint32_t unmoved_ms = (uint32_t)connection->server->clock.now_ms - connection->flow.sent_ms;
-    if (zkl_connection_is_full(connection) && unmoved_ms >= INTERVAL_MAX_MS &&
-        size < shares.unused) {
+    if (zkl_connection_is_full(connection) && unmoved_ms >= UNMOVED_MS && size < shares.unused) {
         ahead->allowance = (uint32_t)(size + lesser(GROWTH_MAX, shares.unused / count));
     } else if (size < ahead->allowance) {
-        /* Only half as fast as the input, or the client's send would block until that is gone. */
+        /* Shrinks more slowly than the input, or a send would block until all of that has run. */
         ahead->allowance -= (ahead->allowance - (uint32_t)size) / 2;
     }
     int64_t share = lesser(ALLOWANCE_MAX, ALLOWANCES_MAX / count);
@@ -169,7 +178,7 @@ static void check(struct zkl_connection *connection, struct shares shares)
         int64_t silent_ms = connection->server->clock.now_ms - connection->lease.renewed_ms;
         if (!zkl_connection_is_full(connection)) {
             zkl_renew_session(connection);
-        } else if (silent_ms > (int64_t)connection->timeout_ms * 2 / 3) {
+        } else if (silent_ms > (int64_t)connection->timeout_ms * 5 / 6) {
             zkl_connection_end_unread(connection);
         }
     }
@@ -212,7 +221,7 @@ void zkl_read_ahead_tick(struct zkl_server *server)
     count_stopped(&shares, &server->blocked);
     const struct zkl_list *rotation = &server->rotation;
     for (struct zkl_list *link = rotation->next; link != rotation; link = link->next)
-        shares.count++;
+        count_input(&shares, ZKL_LIST_ELEMENT(link, struct zkl_connection, resting));
     check_stopped(&server->stopped, shares);
     check_stopped(&server->blocked, shares);
     int64_t since_ms = server->clock.now_ms - 2 * interval_ms;

@@ -297,6 +297,7 @@ static void write_output(struct connection *connection, struct zkl_connection *c
         struct zkl_slice output = next_output(connection, core);
         if (output.size == 0) return;
         if (connection->unheard) {
+            zkl_connection_peer_gone(core);
             note_sent(connection, output.size);
             continue;
         }
@@ -324,21 +325,23 @@ static void go_on_reading(struct connection *connection)
                              (connection->secure == NULL || zkl_secure_reads(connection->secure)));
 }
 
-/* Bytes in the socket that wait for the peer. Those in flight do not count: the kernel of a stopped
- * process acknowledges them too. */
-static int count_unsent(const struct connection *connection)
+/* The output that the socket holds, with or without the bytes in flight. */
+static int count_queued(const struct connection *connection, bool with_sent)
 {
     enum { UNSENT_BYTES = 0x894B }; /* SIOCOUTQNSD, which musl's headers lack */
     const uv_handle_t *handle = &connection->socket.handle;
     uv_os_fd_t descriptor;
-    int unsent = 0;
+    int size = 0;
     if (uv_fileno(handle, &descriptor) != 0) return 0;
-    return ioctl(descriptor, handle->type == UV_TCP ? UNSENT_BYTES : TIOCOUTQ, &unsent) ? 0
-                                                                                        : unsent;
+    bool counts_all = with_sent || handle->type != UV_TCP;
+    return ioctl(descriptor, counts_all ? TIOCOUTQ : UNSENT_BYTES, &size) == 0 ? size : 0;
 }
 
 /* A socket becomes writable only when a third of its buffer is free, which can take a slow reader
- * longer than its session timeout. */
+ * longer than its session timeout.
+ *
+ * Bytes count only if they waited with none in flight, so for the peer's receive window. Others waited
+ * for the link, and the kernel of a stopped process takes them too. */
 void zkl_host_check_backlogs(struct zkl_host *host, struct zkl_clock clock)
 {
     if (clock.now_ms < host->backlogs_at_ms) return;
@@ -346,10 +349,10 @@ void zkl_host_check_backlogs(struct zkl_host *host, struct zkl_clock clock)
     for (struct zkl_list *next, *link = host->backlogs.next; link != &host->backlogs; link = next) {
         struct connection *connection = ZKL_LIST_ELEMENT(link, struct connection, backlog);
         next = link->next;
-        int unsent = count_unsent(connection);
+        int unsent = count_queued(connection, false);
         if (unsent < connection->unsent)
             zkl_connection_drained(connection->core, (size_t)(connection->unsent - unsent), clock);
-        connection->unsent = unsent;
+        connection->unsent = unsent == count_queued(connection, true) ? unsent : 0;
         if (unsent > 0 || connection->write_size > 0) continue;
         connection->written = 0;
         zkl_list_remove(link);
@@ -362,7 +365,8 @@ static void discard_unsent(struct connection *connection)
 {
     const struct linger reset = { .l_onoff = 1, .l_linger = 0 };
     uv_os_fd_t descriptor;
-    if (count_unsent(connection) > 0 && uv_fileno(&connection->socket.handle, &descriptor) == 0) {
+    if (count_queued(connection, false) > 0 &&
+        uv_fileno(&connection->socket.handle, &descriptor) == 0) {
         setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
     }
 }

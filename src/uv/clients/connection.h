@@ -29,8 +29,8 @@ struct connection {
     bool reading;
     bool unheard;      /* the peer takes nothing more; what it said before still counts */
     struct zkl_list backlog; /* in host->backlogs */
-    size_t written;          /* bytes since its socket was last found empty */
-    int unsent;              /* bytes in its socket at the last check */
+    size_t written;          /* bytes offered to its socket since that was last found empty */
+    int unsent;              /* bytes that waited for the peer to read, at the last check */
     size_t write_size; /* under way in `request`, 0: nothing */
     union {
         uv_write_t write;
