@@ -396,6 +396,9 @@ void zkl_member_tick(struct zkl_member *member, struct zkl_clock clock)
     if (member->relay != NULL) zkl_relay_tick(member);
     if (member->leader != NULL) tick_leader(member);
     finish(member);
+    bool is_joining = member->learner != NULL ? zkl_learner_is_connected(member)
+                                              : member->leader != NULL && !member->lacks_quorum;
+    if (!zkl_member_busy(member)) zkl_server_set_joining(member->server, is_joining);
 }
 
 bool zkl_member_interrupt(struct zkl_member *member, int64_t silent_ms)

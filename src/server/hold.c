@@ -1,5 +1,6 @@
 /* See hold.h. */
 #include "base/bounds.h"
+#include "base/moment.h"
 #include "server/requests/requests.h"
 
 enum { HOLD_MIN_MS = 2000 }; /* a shorter tick does not shorten an election */
@@ -78,7 +79,8 @@ void zkl_hold_begin(struct zkl_server *server)
     zkl_forwards_suspend(server);
     if (server->holds) return; /* a role that ends before it serves gains no time */
     server->holds = true;
-    server->hold_end_ms = server->clock.now_ms + greater(server->options.tick_time_ms, HOLD_MIN_MS);
+    server->is_joining = false;
+    server->hold_began_ms = server->clock.now_ms;
 }
 
 void zkl_server_close_short_sessions(struct zkl_server *server, int64_t silent_ms,
@@ -102,9 +104,22 @@ void zkl_server_end_hold(struct zkl_server *server, struct zkl_clock clock)
     zkl_forwards_forget(server);
 }
 
+void zkl_server_set_joining(struct zkl_server *server, bool is_joining)
+{
+    server->is_joining = is_joining;
+}
+
+/* With slow disks or much data, the others do not serve sooner, so moving would gain nothing. */
+int64_t zkl_hold_deadline(const struct zkl_server *server)
+{
+    if (!server->holds) return ZKL_NEVER;
+    int64_t limit_ms = greater(server->options.tick_time_ms, HOLD_MIN_MS);
+    return server->hold_began_ms + (server->is_joining ? limit_ms * 5 / 2 : limit_ms);
+}
+
 void zkl_hold_tick(struct zkl_server *server)
 {
-    if (!server->holds || server->clock.now_ms < server->hold_end_ms) return;
+    if (server->clock.now_ms < zkl_hold_deadline(server)) return;
     for (struct zkl_connection *each = NULL; (each = next_held(server, each));) {
         zkl_connection_end_early(each, "this server has not rejoined a quorum in time");
     }

@@ -14,6 +14,7 @@
 
 /* When a role ends. Closes the connections that cannot be kept. */
 void zkl_hold_begin(struct zkl_server *server);
+int64_t zkl_hold_deadline(const struct zkl_server *server);
 /* Ends the hold at its deadline. */
 void zkl_hold_tick(struct zkl_server *server);
 /* When the next role begins, before server->epoch changes: makes the unanswered requests input again. */

@@ -229,7 +229,7 @@ int64_t zkl_server_deadline(const struct zkl_server *server)
             deadline_ms = zkl_earlier(deadline_ms, next_batch_deadline(server));
         }
     }
-    if (server->holds) deadline_ms = zkl_earlier(deadline_ms, server->hold_end_ms);
+    deadline_ms = zkl_earlier(deadline_ms, zkl_hold_deadline(server));
     deadline_ms = zkl_earlier(deadline_ms, zkl_leases_deadline(&server->leases));
     deadline_ms = zkl_earlier(deadline_ms, zkl_connection_rest_deadline(server));
     deadline_ms = zkl_earlier(deadline_ms, zkl_read_ahead_deadline(server));

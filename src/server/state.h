@@ -112,7 +112,8 @@ struct zkl_server {
     enum zkl_role role;             /* while `serving` */
     int64_t epoch;                  /* in which it serves, or served last */
     bool holds;                     /* connections between two roles: hold.h */
-    int64_t hold_end_ms;            /* while it holds them */
+    bool is_joining;                /* zkl_server_set_joining */
+    int64_t hold_began_ms;
     bool serving, failed;
     bool heard_password;            /* in the current feed */
     bool opening;                   /* a leader whose first transaction is not committed yet */
@@ -165,7 +166,7 @@ struct zkl_server {
     size_t connection_count, outstanding;
     size_t deferred_bytes;
     uint64_t expected_bytes;        /* of the replies to deferred reads */
-    uint64_t at_risk;               /* requests/reply_size.c: what they may take of a burst */
+    uint64_t at_risk; /* their largest possible size, where memory must allow for it */
     uint64_t output_bytes;          /* that wait to be sent, of all connections */
     size_t burst;                   /* output of connections above ZKL_OUTPUT_CLOSE */
     struct zkl_list stopped;        /* connections that are not read before what waits is less */

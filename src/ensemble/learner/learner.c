@@ -121,6 +121,11 @@ bool zkl_learner_connected(struct zkl_channel *channel)
     return true;
 }
 
+bool zkl_learner_is_connected(const struct zkl_member *member)
+{
+    return member->learner->channel != NULL;
+}
+
 /* A leader that dies does so, too, but not twice. */
 void zkl_learner_closed(struct zkl_channel *channel)
 {

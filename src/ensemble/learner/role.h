@@ -8,6 +8,7 @@
 bool zkl_learner_begin(struct zkl_member *member);
 void zkl_learner_free(struct zkl_member *member);
 bool zkl_learner_connected(struct zkl_channel *channel);
+bool zkl_learner_is_connected(const struct zkl_member *member);
 void zkl_learner_failed(struct zkl_member *member, const char *why);
 size_t zkl_learner_take(struct zkl_channel *channel, const uint8_t *bytes, size_t size);
 void zkl_learner_closed(struct zkl_channel *channel);

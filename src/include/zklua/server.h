@@ -475,6 +475,8 @@ void zkl_server_retire(struct zkl_server *server, struct zkl_clock clock);
  * otherwise call end_hold first. Requests that the history does not answer are then repeated, unless they
  * could take effect twice; in that case their connection is closed. */
 void zkl_server_hold(struct zkl_server *server, struct zkl_clock clock);
+/* While the member is connected to its next leader, or leads a quorum, a hold may last 2.5 times as long. */
+void zkl_server_set_joining(struct zkl_server *server, bool is_joining);
 /* A quorum has been silent for this long, and may have another leader. Closes each connection for which
  * that is a third of the session timeout, so that its client has time to move. */
 void zkl_server_close_short_sessions(struct zkl_server *server, int64_t silent_ms,

@@ -174,6 +174,19 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
     end
 
     if id ~= LEADER then
+      for seconds, ended in pairs({ [4.5] = false, [5.5] = "at once" }) do
+        it(("is %s through an election that waits %g s for the disks"):format(ended and "not kept" or "kept", seconds),
+          function()
+            local client = connect(40)
+            all:kill(LEADER)
+            all.stalled = { true, true, nil, true }
+            run(client, seconds)
+            all.stalled = {}
+            run(client, 1, true)
+            assert.equal(ended, client.ended or false)
+          end)
+      end
+
       it("with the shortest timeout stays connected while a hung leader is replaced", function()
         local client = connect(4)
         run(client, 1, true)
