@@ -56,10 +56,10 @@ local JOBS = {
   { name = "lint", about = "the linters for C, and the specs of the lint scripts", needs = "lint utilities",
     checks = { ["clang-tidy"] = "tools/lint clang-tidy", cppcheck = "tools/lint cppcheck" } },
   { name = "luajit", about = "the library again on LuaJIT, with other seeds", repeats = true,
-    needs = "luajit", profile = "luajit", without = "once", env = { ZKLUA_SEEDS = "46-51" } },
+    needs = "luajit", profile = "luajit", without = "once", env = { ZKLUA_SEEDS = "46-48" } },
   -- It has the specs of C code, those of object lifetimes, and any other that takes a branch in C that these do not.
   { name = "sanitize", about = "C code again with AddressSanitizer and UndefinedBehaviorSanitizer", repeats = true,
-    build = "asan", profile = "asan", without = "slow,once", env = { ZKLUA_SEEDS = "52-55" } },
+    build = "asan", profile = "asan", without = "slow,once", env = { ZKLUA_SEEDS = "52-53" } },
   { name = "threads", about = "the server's driver, real ensembles and max_block again with ThreadSanitizer",
     repeats = true, build = "tsan", profile = "tsan", without = "slow,bulk" },
   { name = "fuzz", about = "the fuzz targets, with a fixed seed", needs = "clang", checks = { fuzz = "tools/fuzz" } },

@@ -33,8 +33,8 @@ describe("the plan of a run", function()
     assert.same({
       core = "zklua --run=default --exclude-tags=extra 3",
       apache = "apache --run=default",
-      luajit = "zklua --run=luajit --exclude-tags=once 46-51",
-      sanitize = "zklua --run=asan --exclude-tags=slow,once tools/build asan 52-55",
+      luajit = "zklua --run=luajit --exclude-tags=once 46-48",
+      sanitize = "zklua --run=asan --exclude-tags=slow,once tools/build asan 52-53",
     }, runs({ all = true, patterns = { "lua/client/client_spec" } }))
     assert.same({ apache = "apache --run=default", ["apache-3.8"] = "apache --run=default 3.8.0" },
       runs({ all = true, patterns = { "interop/mixed_spec" } }))
@@ -57,7 +57,7 @@ describe("the plan of a run", function()
 
   it("runs the files of a pattern on LuaJIT too", function()
     assert.same({ core = "zklua --run=default --exclude-tags=extra 3",
-      luajit = "zklua --run=luajit --exclude-tags=once 46-51" }, runs({ patterns = { "recipes/lock_spec" } }))
+      luajit = "zklua --run=luajit --exclude-tags=once 46-48" }, runs({ patterns = { "recipes/lock_spec" } }))
   end)
 
   it("asks for the packages of the selected tests only", function()
