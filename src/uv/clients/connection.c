@@ -297,7 +297,7 @@ static void write_output(struct connection *connection, struct zkl_connection *c
         struct zkl_slice output = next_output(connection, core);
         if (output.size == 0) return;
         if (connection->unheard) {
-            zkl_connection_peer_gone(core);
+            zkl_connection_peer_gone(connection->core);
             note_sent(connection, output.size);
             continue;
         }
