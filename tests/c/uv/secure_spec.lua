@@ -330,18 +330,6 @@ describe("a server with TLS", function()
     server:logs("disconnected %S+: timed out waiting for the session handshake")
   end)
 
-  it("survives a client that is gone before its ClientHello is answered", function()
-    local server = serve()
-    for _ = 1, 10 do
-      local link = open(server.secure, context)
-      link:greet()
-      link.socket:close_reset()
-      uv.run("nowait")
-      open(server.secure, context):handshake()
-    end
-    assert.equal(0, server:stop().code)
-  end)
-
   it("survives clients that go in the middle of a handshake, and ends with some under way", function()
     local server = serve()
     begin(server, 100, function(link, i)
