@@ -32,11 +32,14 @@ static void report(int file, int reason)
     (void)written;
 }
 
-_Noreturn static void be_command(const struct zkl_front *front, const struct zkl_guarded *what,
+_Noreturn static void be_command(struct zkl_front *front, const struct zkl_guarded *what,
                                  pid_t guard, int report_file)
 {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != guard) _exit(ZKL_FRONT_LOST);
+    /* The command can run, and be signalled through the front, before the guard has stored this. */
+    int starting = ZKL_FRONT_STARTING;
+    atomic_compare_exchange_strong(&front->command, &starting, getpid());
     setpgid(0, front->group);
     restore(front);
     if (what->input >= 0) dup2(what->input, STDIN_FILENO);

@@ -396,6 +396,23 @@ describe("a command under a lock #once", function()
     end
   end)
 
+  it("gets a signal that arrives before its parent has returned from fork", function()
+    file.write(dir .. "/slow_fork.c", [[
+      #define _GNU_SOURCE
+      #include <dlfcn.h>
+      #include <unistd.h>
+      pid_t fork(void) {
+        pid_t child = ((pid_t (*)(void))dlsym(RTLD_NEXT, "fork"))();
+        if (child > 0) usleep(300000);
+        return child;
+      }]])
+    assert.equal(0, program.run({ "cc", "-shared", "-fPIC", "-o", dir .. "/slow_fork.so", dir .. "/slow_fork.c" },
+      { env = { LD_PRELOAD = false } }).code)
+    local script = "trap 'exit 5' HUP; kill -HUP ${ZKLUA_HOLDER##*/}; while :; do sleep 0.02; done"
+    local result = run({ "lock", path, "--", "sh", "-c", script }, { env = { LD_PRELOAD = dir .. "/slow_fork.so" } })
+    assert.same({ 5, 0 }, { result.code, result.signal })
+  end)
+
   it("leads again after another has, but not when it has ended by itself", function()
     local proxy = proxies.start(server)
     local child = start({ "elect", path, "--", "sh", "-c",
