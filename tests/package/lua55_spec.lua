@@ -72,8 +72,9 @@ describe("Lua 5.5 #once", function()
       assert.equal("Lua 5.5 2", result.stdout, result.stderr)
     end)
 
-    -- The trace covers every request, reply and fault. The omitted trials take seconds and run no further recipe.
-    local OMITTED = { believer = true, failover = true, fairness = true, quorum = true }
+    -- The trace covers every request, reply and fault. The omitted trials take seconds and run no further recipe,
+    -- or load an earlier release's module for Lua 5.4.
+    local OMITTED = { believer = true, failover = true, fairness = true, quorum = true, upgrade = true }
     for name in io.popen("ls tests/sim"):read("*a"):gmatch("([%w_]+)_trial%.lua") do
       if not OMITTED[name] then
         test(("passes the %s trial, with the same trace as Lua 5.4"):format(name), function()
