@@ -118,8 +118,8 @@ struct zkl_member {
     size_t news_start, news_count;
     int64_t joined; /* the last leader that was to be, */
     int joins;      /* and how often, without a serving under it */
-    int64_t
-        first_join_ms; /* when the first of these attempts began; abandoning it sets ZKL_NEVER */
+    /* When the first of these attempts began. Abandoning that leader sets ZKL_NEVER. */
+    int64_t first_join_ms;
     int failed_terms; /* elections won in a row without serving afterwards */
     int64_t snapshot_epoch; /* of the last leader that sent this process a snapshot; 0: none */
     int64_t repair_epoch;   /* the same, for a snapshot that replaced suspect data */

@@ -187,6 +187,21 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
           end)
       end
 
+      it("gets a session from slow disks although it arrived at the end of a short partition", function()
+        local busy = connect(40)
+        isolate()
+        busy:ask(PING, "")
+        run(busy, 1.1)
+        all.stalled = { true, true, true, true }
+        local client = connect(4)
+        run(client, 0.1)
+        all.cuts = {}
+        run(client, 1)
+        all.stalled = {}
+        all:settle()
+        assert.same({ true }, { client.session ~= nil, client.ended })
+      end)
+
       it("with the shortest timeout stays connected while a hung leader is replaced", function()
         local client = connect(4)
         run(client, 1, true)
