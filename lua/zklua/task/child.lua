@@ -15,6 +15,7 @@
 local api = require "zklua.base.api"
 local deadlines = require "zklua.task.deadline"
 local check = require "zklua.base.check"
+local escape = require "zklua.base.escape"
 local ignored = require "zklua.base.ignored"
 local readable = require "zklua.base.readable"
 local tasks = require "zklua.task.task"
@@ -23,6 +24,7 @@ local wrong = require "zklua.base.wrong"
 local M = {}
 
 local OUTPUT_MAX = 64 * 1024 * 1024 -- bytes kept of each output; more is read and dropped
+local QUOTED_MAX = 300 -- bytes of stderr in the message of `check`
 local KILL_AFTER = 5 -- seconds from SIGTERM to SIGKILL, unless the grace gives more
 local STEP_DOWN_SHARE = 1 / 6 -- of the grace; it is left for the code after zk.run
 local BURST_MAX = 0.005 -- seconds of starting children, after which the loop must poll
@@ -30,8 +32,26 @@ local BURST_PAUSE = 0.0005 -- seconds for each task that waits for that, so that
 
 local OPTIONS = {
   stdin = "string", stdout = "string", stderr = "string", env = "table", cwd = "string",
-  timeout = "seconds", limit = "limit", keep_daemons = "boolean",
+  timeout = "seconds", limit = "limit", keep_daemons = "boolean", check = "boolean",
 }
+
+-- Returns the options, and a table with the keys of `argv` that are not used. Only a list with `check` can have
+-- options: release 0.6 ignores them there.
+local function gather_options(argv, options)
+  options = check.options(options or nil, OPTIONS)
+  if type(argv) ~= "table" or type(rawget(argv, "check")) ~= "boolean" then
+    return options, argv
+  end
+  local all, unused = setmetatable({}, { __index = options }), {}
+  for name, value in next, argv do
+    if OPTIONS[name] and (options[name] == nil or options[name] == value) then
+      all[name] = value
+    else
+      unused[name] = value
+    end
+  end
+  return all, unused
+end
 
 local function check_arguments(argv, options)
   if type(argv) ~= "table" or type(argv[1]) ~= "string" then
@@ -156,10 +176,20 @@ local function stop(task, child)
   end)
 end
 
-local function run(runtime, argv, options, shares_grace)
-  options = options or {}
+-- The message names only the program, because its arguments may contain secrets.
+local function describe_failure(program, result)
+  local how = result.signal ~= 0 and ("was killed by signal %d"):format(result.signal)
+    or ("exited with status %d"):format(result.code)
+  local stderr = result.stderr or ""
+  local tail = stderr:sub(-QUOTED_MAX):match("^[\128-\191]*(.*%S)") -- without the rest of a cut character
+  return ("COMMANDFAILED: %s %s (run)%s"):format(escape.line(program), how,
+    tail and "; stderr: " .. (#stderr > QUOTED_MAX and "..." or "") .. escape.line(tail) or "")
+end
+
+local function run(runtime, argv, given, shares_grace)
+  local options, unused = gather_options(argv, given)
   check_arguments(argv, options)
-  ignored.in_list(runtime, "zk.run", argv)
+  ignored.in_list(runtime, "zk.run", unused)
   if options.limit and options.stdout == "inherit" and options.stderr ~= "capture" then
     ignored.option(runtime, "zk.run", "limit", "because no output is captured")
   end
@@ -204,6 +234,9 @@ local function run(runtime, argv, options, shares_grace)
   local result = child.result
   if result.signal ~= 0 then
     result.code = 128 + result.signal
+  end
+  if options.check and result.code ~= 0 then
+    return nil, describe_failure(argv[1], result), "COMMANDFAILED"
   end
   return readable.record(result)
 end

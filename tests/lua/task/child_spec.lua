@@ -29,6 +29,52 @@ describe("zk.run", function()
     assert.equal("ENOENT", select(3, zk.run({ "true" }, { cwd = fixture.dir .. "/missing" })))
   end)
 
+  describe("with check", function()
+    local function failure(script, options)
+      local result, message, code = zk.run({ "sh", "-c", script, check = true }, options)
+      assert.same({ nil, "COMMANDFAILED" }, { result, code })
+      return message
+    end
+
+    it("fails when the command does, with the option in either table", function()
+      local failed = { nil, "COMMANDFAILED: false exited with status 1 (run)", "COMMANDFAILED" }
+      assert.same(failed, { zk.run({ "false", check = true }) })
+      assert.same(failed, { zk.run({ "false" }, { check = true }) })
+      assert.equal("COMMANDFAILED: sh was killed by signal 9 (run)", failure("kill -9 $$"))
+      assert.equal("a\n", zk.run({ "echo", "a", check = true }).stdout)
+      assert.equal(1, zk.run({ "false", check = false }).code)
+      assert.equal("ENOENT", select(3, zk.run({ "zklua-no-such-program", check = true })))
+    end)
+
+    it("quotes the end of captured stderr on one line", function()
+      local exited = "COMMANDFAILED: sh exited with status 3 (run)"
+      local function quoted(text)
+        return failure("cat >&2; exit 3", { stdin = text, stderr = "capture" })
+      end
+      assert.equal(exited, quoted(" \n"))
+      assert.equal(exited .. "; stderr: a\\n\\x1B[0m 100%", quoted("a\n\27[0m 100%\n"))
+      assert.equal(exited .. "; stderr: ..." .. ("é"):rep(148) .. "end", quoted(("é"):rep(5000) .. "end"))
+    end)
+
+    it("takes the other options from the list too, and changes neither table", function()
+      local argv, options = { "sh", "-c", "cat; pwd", check = true, stdin = "a" }, { cwd = "/" }
+      assert.equal("a/\n", zk.run(argv, options).stdout)
+      assert.same({ { "sh", "-c", "cat; pwd", check = true, stdin = "a" }, { cwd = "/" } }, { argv, options })
+      assert.equal("TIMEOUT", select(3, zk.run({ "sleep", "300", check = true, timeout = 0.01 })))
+      assert.error_matches(function() zk.run({ "true", check = true, timeout = "1" }) end, "timeout must be")
+    end)
+
+    it("warns about each key of the list that it does not use", function()
+      local result = program.run({ child.INTERPRETER, "-e", [[local zk = require "zklua"
+        io.write(zk.run({ "cat", stdin = "a" }).stdout)
+        io.write(zk.run({ "cat", check = true, stdin = "b", tiemout = 1 }, { stdin = "c" }).stdout)
+        io.write(zk.run({ "false", check = "yes" }).code)]] },
+        { env = { LUA_PATH = package.path, LUA_CPATH = package.cpath } })
+      assert.equal("c1", result.stdout)
+      assert.matches("list: stdin\n.*list: stdin, tiemout\n.*list: check\n", result.stderr)
+    end)
+  end)
+
   it("searches the PATH of env, and passes cwd and stdin on", function()
     uv.fs_chmod(file.write(fixture.dir .. "/mine", '#!/bin/sh\nread line; echo "$line $1 $PWD"'), tonumber("755", 8))
     assert.equal("a 1 /\n", zk.run({ "mine", 1 }, { env = { PATH = fixture.dir }, cwd = "/", stdin = "a\n" }).stdout)
