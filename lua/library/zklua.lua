@@ -187,6 +187,7 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---| "TOOLARGE" # the reply to `read_many`, or a node of a cache or live value, exceeds `reply_max`
 ---| "LIMIT" # a limit of the client was reached and nothing was sent, or a recipe's sequence counter is
 ---  exhausted
+---| "COMMANDFAILED" # `zk.run` with `check`: the command exited with a non-zero status, or was killed by a signal
 
 -- Connecting -----------------------------------------------------------------------------------
 
@@ -582,6 +583,8 @@ function Channel:close() end
 
 --- Options of `zk.run`.
 ---@class zklua.RunOptions
+---@field check boolean|nil  true: the call fails unless the exit status is 0. The message has the status or signal, and
+---  the last 300 bytes of captured standard error. With `check`, the options may also be written inside `argv`
 ---@field stdin string|nil  written to the child's standard input, which is then closed; default: no input
 ---@field stdout "capture"|"inherit"|nil  what to do with standard output; default "capture"
 ---@field stderr "capture"|"inherit"|nil  what to do with standard error; default "inherit"
@@ -602,7 +605,8 @@ function Channel:close() end
 
 --- Runs a child process while sessions keep sending heartbeats. Use it instead of `os.execute` and `io.popen`, which
 --- block the heartbeats and, without `max_block`, can cause a lock to be lost. A non-zero exit status is a result,
---- not a failure. The call returns when the child has exited and its captured outputs are closed.
+--- not a failure, unless `check` is set. The call returns when the child has exited and its captured outputs are
+--- closed.
 ---
 --- On a timeout, cancellation or LOST, the child and its descendants get SIGTERM, and then SIGKILL. They have
 --- exited when the call returns. In a function that a recipe runs under a hold, they are also gone by the end of the
@@ -615,10 +619,12 @@ function Channel:close() end
 --- ```lua
 --- local result = assert(zk.run({ "tr", "a-z", "A-Z" }, { stdin = "hello" }))
 --- print(result.code, result.stdout) --> 0 HELLO
+--- print(zk.run({ "false", check = true })) --> nil COMMANDFAILED: false exited with status 1 (run) COMMANDFAILED
 --- ```
 ---
---- Errors: CANCELLED, LOST, TIMEOUT, or a system error name such as "ENOENT" if the program cannot be started.
----@param argv string[]  the program and its arguments; no shell is used
+--- Errors: CANCELLED, COMMANDFAILED, LOST, TIMEOUT, or a system error name such as "ENOENT" if the program cannot be
+--- started.
+---@param argv string[]|zklua.RunOptions  the program and its arguments; no shell is used
 ---@param options zklua.RunOptions|nil  input, output, environment and time limit
 ---@return zklua.RunResult|nil result  exit status and captured output
 ---@return string|nil message  error message

@@ -10,7 +10,7 @@ local M = {}
 --- Codes that no server sends and the core does not know.
 local OURS = {
   "TIMEOUT", "CANCELLED", "CLOSED", "NOTCONNECTED", "BUSY", "LOST", "EMPTY", "FULL", "FOREIGN",
-  "BADDATA", "LIMIT", "EXHAUSTED",
+  "BADDATA", "LIMIT", "EXHAUSTED", "COMMANDFAILED",
 }
 
 --- After these the connection comes back by itself, and the same can be asked again, here or of the

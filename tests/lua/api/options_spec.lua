@@ -26,6 +26,7 @@ local SAMPLES_OF = {
   ConnectOptions = { wait = false },
   ElectionOptions = { data = "10.0.0.1:80" },
   QueueOptions = { dialect = { prefix = "item-" } },
+  RunOptions = { check = true },
 }
 local REQUIRED = { CreateOptions = { parents = true }, SetOptions = { create = true },
   UpdateOptions = { create = true }, BarrierOptions = { parties = 1 }, CountdownOptions = { count = 1 },
