@@ -19,6 +19,7 @@
 --- (the run has exceeded `timeout`), LOST (the lock went while it ran, or before its success was noted), and a call's.
 --- Cancelled while waiting: nothing was done. While it runs: a run that has failed, whatever fn says, for
 --- it may not have looked. When it has ended: done, and noted.
+local attempt = require "zklua.recipes.attempt"
 local bookkeeping = require "zklua.contender.bookkeeping"
 local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
@@ -217,27 +218,8 @@ local function begin(self, held)
   return path, message, code
 end
 
-local function pack(...)
-  return { n = select("#", ...), ... }
-end
-
--- Calls `fn(held)` within the time limit, and returns its results.
----@param held zklua.Held
----@param fn fun(held: zklua.Held): ...
----@return any ...
-local function call_in_time(self, held, fn)
-  if not self._timeout then
-    return fn(held)
-  end
-  local results = pack(self._client.runtime:timeout(self._timeout, fn, held))
-  if not results[1] then
-    return nil, ("TIMEOUT: the run exceeded its time limit of %g s"):format(self._timeout), "TIMEOUT"
-  end
-  return unpack(results, 2, results.n)
-end
-
 -- With the lock: as `run`, but for who has raised.
-local function attempt(self, held, call, fn)
+local function run_if_due(self, held, call, fn)
   local stat, message, code = self._client:exists(held._node.path)
   if not stat then
     return nil, message, stat == false and "LOST" or code
@@ -252,9 +234,7 @@ local function attempt(self, held, call, fn)
     return nil, why, reason
   end
   call.has_started = true
-  local results = pack(pcall(call_in_time, self, held, fn))
-  local failure = not results[1] and tostring(results[2])
-    or results[2] == nil and results[3] ~= nil and tostring(results[3]) or nil
+  local results, failure = attempt(held, fn, self._timeout)
   local task = self._client.runtime:current()
   why, reason = task:cut_short()
   if failure or reason then
@@ -297,7 +277,7 @@ function Once:run(options, fn)
     end
     call.delay = nil
     local results = running.run(held, grace, function()
-      return attempt(self, held, call, fn)
+      return run_if_due(self, held, call, fn)
     end, start_by)
     if call.delay and runtime:now() + call.delay <= deadline then
       local ok, why, reason = runtime:sleep(call.delay)

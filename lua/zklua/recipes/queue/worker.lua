@@ -3,6 +3,7 @@
 --- A try is counted before it begins, beside the item, since the worker may die of it. One that was
 --- stopped from outside, or by a lapse of its lease, takes its count back: the item had no part in that.
 local admit = require "zklua.recipes.queue.admit"
+local attempt = require "zklua.recipes.attempt"
 local bookkeeping = require "zklua.contender.bookkeeping"
 local counts = require "zklua.recipes.queue.tries"
 local graces = require "zklua.client.grace"
@@ -38,22 +39,6 @@ local function put_aside(item, why)
     settle(item, item.release)
   end
   return ok, message, code
-end
-
--- Why fn(item) has failed, and a traceback if it has raised; nil: it has not.
-local function attempt(item, fn, grace)
-  local runtime = item._client.runtime
-  local task = runtime:current()
-  local results = item.lost and running.call(item, grace, fn) or { pcall(runtime.scope, runtime, function()
-    return fn(item)
-  end) }
-  local why = results[2]
-  if not results[1] then
-    return tostring(why), task.trace_of == why and task.trace or tostring(why)
-  elseif why == nil and results[3] ~= nil then -- as a call that has failed
-    return tostring(results[3])
-  end
-  return task:cut_short() or item.lost and item.lost.reason -- it may not have looked
 end
 
 -- Whether the failure `why` belongs to a lapse of the item's lease, or of a hold inside the function.
@@ -105,7 +90,8 @@ local function work(queue, item, fn, options)
       return nil, message, code
     end
   end
-  local why, trace = attempt(item, fn, options.grace)
+  local results, why, trace = attempt(item, fn, nil, item.lost and options)
+  why = why or client.runtime:current():cut_short() or item.lost and item.lost.reason -- it may not have looked
   local stopped = client.runtime:current():interrupted()
   if not why then
     return settle(item, item.done)
@@ -116,7 +102,7 @@ local function work(queue, item, fn, options)
   if options.backoff then -- each retry has another path
     told = ("attempt %d%s: %s"):format(before + 1, tries and (" of %d"):format(tries) or "", told)
   end
-  if trace and not stopped then
+  if not results[1] and not stopped then
     client.connection:report(why, told)
   else
     client.connection:log("warning", told)

@@ -7,6 +7,7 @@
 ---
 --- A task that is deleted and created again under the same name is another task. ZooKeeper cannot make a delete depend
 --- on a node's czxid, so that is read before each attempt to delete the task.
+local attempt = require "zklua.recipes.attempt"
 local bookkeeping = require "zklua.contender.bookkeeping"
 local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
@@ -132,10 +133,10 @@ local function shielded(self, fn, ...)
 end
 
 -- The result; or nil, why it has failed, and a code.
-local function attempt(self, handler)
+local function call_handler(self, handler)
   local runtime, connection = self._client.runtime, self._client.connection
   local task, began = runtime:current(), runtime:now()
-  local ok, result, message, code = pcall(runtime.scope, runtime, function()
+  local results, why, trace = attempt(self.held, function()
     if type(handler) == "table" then
       return command(runtime, handler, self.held, { stdin = self.data,
         env = { ZKLUA_TASK = self.name, ZKLUA_TOKEN = self.held.token_text,
@@ -143,14 +144,14 @@ local function attempt(self, handler)
     end
     return handler(self)
   end)
-  if ok and (result ~= nil or message == nil) then
+  local ok, result = results[1], results[2]
+  if not why then
     result = (type(result) == "string" or type(result) == "number") and tostring(result) or ""
     if #result <= math.max(RESULT_MAX, connection.request_max - OVERHEAD) then
       return result
     end
-    result, message = nil, ("its result of %d bytes does not fit into a node; see request_max"):format(#result)
+    why = ("its result of %d bytes does not fit into a node; see request_max"):format(#result)
   end
-  local why = tostring(ok and message or result)
   if outage.lapse_behind(self.held, why, began) then
     return nil, why, "LOST"
   elseif not task:interrupted() then
@@ -158,10 +159,10 @@ local function attempt(self, handler)
     if ok then
       connection:log("warning", told)
     else
-      connection:report(why, task.trace_of == result and task.trace or told)
+      connection:report(why, trace or told)
     end
   end
-  return nil, why, ok and code or nil
+  return nil, why, results[4]
 end
 
 -- Notes an end, or a pause, whatever is cancelled. true: look at it again. false: it is over here. nil,
@@ -193,7 +194,7 @@ local function try(self, handler)
   end
   local result, why, cut
   if not runtime:current():interrupted() then
-    result, why, cut = attempt(self, handler)
+    result, why, cut = call_handler(self, handler)
   end
   if runtime:current():cut_short() or cut == "LOST" then -- it had no part in that, and may not have looked
     return conclude(self, "waiting", before, reason, self.progress)
