@@ -194,7 +194,7 @@ local FILES = {
   { "lua", "ending", "core apache luajit sanitize" },
   { "lua", "garbage", "core luajit sanitize" },
   { "lua/api", "*", "core apache luajit sanitize" },
-  { "lua/api", "added_arguments api_0_4 codes ended examples functions ignored options printing restored",
+  { "lua/api", "added_arguments api_0_4 codes ended examples functions ignored options printing restored returned",
     "core luajit sanitize" },
   { "lua/base", "*", "core luajit" },
   { "lua/base", "file", "core system luajit sanitize" },

@@ -15,14 +15,16 @@ local LINKS = { "_client", "_runtime", "_state", "_queue", "_cache", "_read", "_
 
 local ignored = {}
 
--- Returns the runtime of `owner`, and its connection if it has one. Returns nil for a value of the program's.
-local function find_log(owner)
+--- Returns the runtime of `owner`, and its connection if it has one. Returns nil for a value of the program's.
+---@param owner any
+---@return zklua.Runtime|nil runtime, any connection
+function ignored.find_log(owner)
   if type(owner) ~= "table" then
     return nil
   end
   for _, link in ipairs(LINKS) do
     if owner[link] then
-      return find_log(owner[link])
+      return ignored.find_log(owner[link])
     end
   end
   return owner.runtime or owner, not owner.connects_on_use and owner.connection
@@ -33,7 +35,7 @@ end
 ---@param key string
 ---@param message string
 function ignored.warn_once(owner, key, message)
-  local runtime, connection = find_log(owner) ---@type zklua.Runtime|nil, any
+  local runtime, connection = ignored.find_log(owner)
   local warned = runtime and runtime.warned
   if not warned or warned.keys[key] or warned.count > WARNINGS_MAX then
     return

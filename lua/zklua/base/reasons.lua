@@ -12,6 +12,7 @@ return {
   IN_TIMEOUT = "(zk.timeout)",
   NOT_HELD = "is no longer held",
   LAPSED = "its lease could not be renewed in time", -- `once` stores this one: do not reword it
+  RAN = "was already run by",
   OTHER_DIALECT = "is a contender in the dialect",
   SAME_DIALECT = "the same dialect in all clients",
 }

@@ -2,6 +2,7 @@
 --- to read one, too: `for value in stream do`, `stream:each(fn)` and `local stream <close>`.
 local check = require "zklua.base.check"
 local closing = require "zklua.base.closing"
+local returned = require "zklua.base.returned"
 
 local unpack = table.unpack or unpack
 
@@ -11,7 +12,7 @@ local function each(stream, fn)
     if value == nil then
       return nil, message, code
     end
-    local results = { fn(value) }
+    local results = { returned.check(stream, "each", fn, stream, fn(value)) }
     if results[1] ~= nil then
       return unpack(results)
     end

@@ -4,6 +4,7 @@ local colon = require "zklua.base.colon"
 local mirrors = require "zklua.client.mirror"
 local check = require "zklua.base.check"
 local readable = require "zklua.base.readable"
+local returned = require "zklua.base.returned"
 local same = require "zklua.client.same"
 local streams = require "zklua.client.stream"
 
@@ -105,7 +106,7 @@ function Live:each(fn)
   value.refresh()
   while true do
     local seen = value.revision
-    local results = { fn(hand_out(value)) }
+    local results = { returned.check(self, "each", fn, self, fn(hand_out(value))) }
     if results[1] ~= nil then
       return unpack(results)
     end

@@ -235,7 +235,7 @@ function M.open(client, path, options)
   if not ok then
     return nil, message, code
   end
-  local stream = setmetatable({ path = path, _queue = queue }, Stream)
+  local stream = setmetatable({ path = path, _queue = queue, _client = client }, Stream)
   stream._guard = connection.runtime:when_dropped(abandon)
   local task = connection.runtime:current()
   if task and task ~= connection.runtime.main then

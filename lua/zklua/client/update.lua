@@ -7,6 +7,7 @@ local check = require "zklua.base.check"
 local contentions = require "zklua.client.contention"
 local nodes = require "zklua.client.nodes"
 local repeatable = require "zklua.client.repeatable"
+local returned = require "zklua.base.returned"
 local versions = require "zklua.client.versions"
 
 local STALE = 0.01 -- seconds after which a read is checked again before the write
@@ -134,17 +135,18 @@ end
 -- c:update -------------------------------------------------------------------
 
 -- Returns what `fn` returns, and whether other tasks or much time have come in between.
----@param runtime zklua.Runtime
+---@param self zklua.Update
 ---@param fn function
 ---@param data string
 ---@param stat zklua.Stat|nil
 ---@return string|nil changed, boolean is_stale
-local function apply(runtime, fn, data, stat)
+local function apply(self, fn, data, stat)
+  local runtime = self._client.runtime
   local began, has_waited = runtime:now(), false
   runtime.scheduler.daemon(function()
     has_waited = true
   end)
-  local changed = fn(data, stat)
+  local changed = returned.check(self, "update", fn, self._path, fn(data, stat))
   return changed, has_waited or runtime:now() - began > STALE
 end
 
@@ -164,7 +166,7 @@ local function attempt(self, fn, version, once)
       path, stat.version, version), "BADVERSION"
   end
   ---@cast stat -string
-  local changed, is_stale = apply(client.runtime, fn, data, stat)
+  local changed, is_stale = apply(self, fn, data, stat)
   if changed == nil then
     return data, stat
   end

@@ -34,6 +34,7 @@ local readable = require "zklua.base.readable"
 local reasons = require "zklua.base.reasons"
 local records = require "zklua.recipes.once.records"
 local retry = require "zklua.contender.retry"
+local returned = require "zklua.base.returned"
 local running = require "zklua.contender.running"
 local seat = require "zklua.contender.seat"
 local wrong = require "zklua.base.wrong"
@@ -146,7 +147,7 @@ local function look(self, held, call, joined)
     held:delete(run.path, { missing_ok = true, repeatable = by_caller })
   end
   if period.is_done and not self._force then
-    return false, ("%s was already run by %s"):format(self._path, readable.words(period.success.id))
+    return false, ("%s %s %s"):format(self._path, reasons.RAN, readable.words(period.success.id))
   elseif not runs[1] then
     local ok, why, reason = self._client:ensure(self._runs)
     if not ok then
@@ -247,6 +248,7 @@ local function run_if_due(self, held, call, fn)
     end
     return nil, why, reason
   end
+  returned.check(self, "once", fn, self._path, unpack(results, 2, results.n))
   local noted
   noted, why, reason = note(self, held, record, "ok")
   if not noted and task:interrupted() then

@@ -19,6 +19,7 @@ local colon = require "zklua.base.colon"
 local followers = require "zklua.recipes.settings.follower"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
+local returned = require "zklua.base.returned"
 local wrong = require "zklua.base.wrong"
 
 local OPTIONS = { check = "function", file = "string" }
@@ -46,8 +47,9 @@ function Settings:_judge(data)
   if not self._check then
     return data
   end
-  local ok, value, why = pcall(self._check, data)
+  local ok, value, why, detail = pcall(self._check, data)
   if ok and value then
+    returned.check(self, "check", self._check, self._path, value, why, detail)
     return value == true and data or value
   end
   return nil, tostring(not ok and value or why or "rejected by the check function")

@@ -9,6 +9,7 @@ local handlers = require "zklua.base.handlers"
 local ignored = require "zklua.base.ignored"
 local jitter = require "zklua.base.jitter"
 local request_max = require "zklua.session.request_max"
+local returned = require "zklua.base.returned"
 local sessions = require "zklua.session.session"
 local metrics = require "zklua.session.metrics"
 local sorted_keys = require "zklua.base.sorted_keys"
@@ -306,12 +307,12 @@ end
 
 -- An error in a handler is the client's error news, else the runtime's.
 local function run_handler(self, event, fn, ...)
-  local ok, failure = xpcall(fn, function(message)
+  local ok, failure, why, code = xpcall(fn, function(message)
     local text = self.runtime.explain and self.runtime.explain(message)
     return { message, debug.traceback(text or tostring(message), 2) }
   end, ...)
   if ok then
-    return
+    return returned.check(self.session, "callback", fn, "a handler of c:on", failure, why, code)
   end
   self:report(failure[1], failure[2], event == "error")
 end

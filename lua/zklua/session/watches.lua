@@ -6,6 +6,7 @@
 local emulated_watch = require "zklua.session.emulated_watch"
 local readable = require "zklua.base.readable"
 local paths = require "zklua.base.path"
+local returned = require "zklua.base.returned"
 local sequential_watch = require "zklua.session.sequential_watch"
 local sorted_keys = require "zklua.base.sorted_keys"
 local wrong = require "zklua.base.wrong"
@@ -123,7 +124,9 @@ local function call(self, watcher, event)
   elseif type(target) == "function" then
     local copy = { type = event.type, zxid = event.zxid, code = event.code }
     copy.path = relative(event.path, watcher.prefix)
-    self.runtime:spawn(target, readable.event(copy))
+    self.runtime:spawn(function(given)
+      returned.check(self, "callback", target, "a watch function", target(given))
+    end, readable.event(copy)).fn = target -- which names the task
   else
     target:set()
   end

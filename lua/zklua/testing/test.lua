@@ -5,6 +5,7 @@
 --- that ends with it, and an error in a task that nobody waits for is the test's.
 local in_order = require "zklua.base.in_order"
 local check = require "zklua.base.check"
+local returned = require "zklua.base.returned"
 
 local M = {}
 
@@ -120,6 +121,8 @@ function M.new(runtime, fn, given)
     elseif late then
       error(("the test did not finish within %g s%s"):format(timeout,
         place and "; it is waiting at " .. place or ""), 2)
+    elseif result then
+      returned.check(runtime, "callback", fn, "a test", select(2, task:wait()))
     end
   end
 end

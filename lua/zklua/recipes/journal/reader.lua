@@ -6,6 +6,7 @@ local bookkeeping = require "zklua.contender.bookkeeping"
 local closing = require "zklua.base.closing"
 local core = require "zklua.core"
 local retry = require "zklua.contender.retry"
+local returned = require "zklua.base.returned"
 local stored = require "zklua.base.stored"
 
 local unpack = table.unpack or unpack
@@ -18,6 +19,10 @@ local M = { AT_ONCE = 50 }
 
 local Reader = {}
 Reader.__index = Reader
+
+function Reader:__tostring()
+  return ("entry %d of reader %s"):format(self.number, self.path)
+end
 
 --- What a reader's node says; -1 where that is no number of an entry.
 function M.parse(data)
@@ -59,6 +64,7 @@ function Reader:take(entries)
       return { nil, message, code } -- fn may not have looked, and have done nothing with it
     end
     self.number = entry.number
+    returned.check(self.client, "entry", self.fn, self, unpack(results, 1, 6))
     if results[1] ~= nil then
       return results
     elseif core.now() >= self.saved_at + SAVED then

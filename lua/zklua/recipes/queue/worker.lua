@@ -9,8 +9,10 @@ local counts = require "zklua.recipes.queue.tries"
 local graces = require "zklua.client.grace"
 local outage = require "zklua.contender.outage"
 local retry = require "zklua.contender.retry"
+local returned = require "zklua.base.returned"
 local running = require "zklua.contender.running"
 
+local unpack = table.unpack or unpack
 local PAUSE = 1 -- seconds; an item that fails at once would else be tried all the time
 local BACKOFF_MAX, JITTER = 3600, 0.25 -- seconds, and the share of a delay that is added at random
 local ISOLATE = 300 -- seconds; see admit.lua
@@ -94,6 +96,9 @@ local function work(queue, item, fn, options)
   why = why or client.runtime:current():cut_short() or item.lost and item.lost.reason -- it may not have looked
   local stopped = client.runtime:current():interrupted()
   if not why then
+    if not item._over then -- otherwise the function has decided what becomes of it
+      returned.check(client, "item", fn, item._path, unpack(results, 2, results.n))
+    end
     return settle(item, item.done)
   elseif item.lost and (stopped or has_lapsed(item, why, options.grace)) then
     return uncount(item, before)

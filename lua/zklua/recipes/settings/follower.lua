@@ -5,6 +5,7 @@
 local closing = require "zklua.base.closing"
 local file = require "zklua.base.file"
 local retry = require "zklua.contender.retry"
+local returned = require "zklua.base.returned"
 
 local unpack = table.unpack or unpack
 local PATIENCE = 1 -- seconds that a server has for an answer before the file is taken
@@ -57,7 +58,7 @@ function Follower:take(data, stat)
   end
   if value ~= nil then
     self.begun = true
-    return self:keep(data, self.fn(value, stat))
+    return self:keep(data, returned.check(self.settings, "each", self.fn, self.settings, self.fn(value, stat)))
   end
 end
 

@@ -17,8 +17,10 @@ local command = require "zklua.recipes.tasks.command"
 local outage = require "zklua.contender.outage"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
+local returned = require "zklua.base.returned"
 local status = require "zklua.recipes.tasks.status"
 
+local unpack = table.unpack or unpack
 local RESULT_MAX = 1000000 -- bytes, unless request_max is raised
 local OVERHEAD = 48575 -- bytes of request_max that are left for the rest of the request
 
@@ -146,6 +148,7 @@ local function call_handler(self, handler)
   end)
   local ok, result = results[1], results[2]
   if not why then
+    returned.check(self, "task", handler, self.name, unpack(results, 2, results.n))
     result = (type(result) == "string" or type(result) == "number") and tostring(result) or ""
     if #result <= math.max(RESULT_MAX, connection.request_max - OVERHEAD) then
       return result
