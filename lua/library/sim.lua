@@ -5,14 +5,16 @@
 ---
 --- Restrictions on simulated programs:
 ---
---- * Each process has its own globals, and its own copy of each module. Modules must be Lua files on `package.path`.
+--- * Each process has its own globals, and its own copy of each module. Modules must be Lua files on `package.path`,
+---   `cjson` or `cjson.safe`.
 --- * `os.time`, `os.date` and `os.clock` use virtual time, in UTC. `math.random` is derived from the seed, `print` and
 ---   `io.write` go to `run:text(name)`, and `os.getenv` returns nil. A `main` function keeps its caller's globals
 ---   instead, so `math.random` there makes a seed unrepeatable.
---- * Files, pipes, child processes, C modules and `debug` hooks raise an error.
+--- * Files, pipes, child processes, other C modules and `debug` hooks raise an error.
 --- * A program that never lets time pass is stopped with an error. Call `zk.pause()` in long computations.
 --- * Effects of garbage collection happen only when the program calls `collectgarbage()`.
---- * The order of `pairs` can differ between runs. If it decides the order of requests, sort the keys first.
+--- * The order of `pairs`, and of the keys in `cjson.encode`, can differ between runs. If it decides the order of
+---   requests, sort the keys first.
 ---
 --- A node that is deleted and created again has the same path, but its version and its children's sequence numbers
 --- start again at 0. Two options show whether a program mistakes it for the old node:
@@ -74,7 +76,7 @@ function sim.run(options) end
 ---@field operator string[]|nil  paths at and below which an operator deletes random nodes while faults are injected.
 ---  It cannot be combined with `faults = false`
 ---@field check (fun(c: zklua.Client): boolean|nil, string|nil)|nil  the invariant check, called when all processes have
----  exited. It returns true, or nil and a message
+---  exited. It passes only if it returns true. To fail, it raises an error, or returns nil and a message
 
 --- A fault that the simulator can inject.
 ---@alias zklua.sim.Fault

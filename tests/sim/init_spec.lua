@@ -1,4 +1,6 @@
 -- sim.run, as users call it.
+local file = require("support.file")
+local program = require("support.program")
 local sim = require("zklua.sim")
 
 describe("sim.run", function()
@@ -40,6 +42,21 @@ describe("sim.run", function()
     assert.is_nil(ok)
     assert.equal("seed 1: 1 nodes", message)
   end)
+
+  for name, case in pairs({
+    ["returns nothing"] = { function() end, "^seed 7: check returned nil or nothing; .*`return true`" },
+    ["returns false"] = { function() return false end, "^seed 7: check returned false$" },
+    ["raises"] = { function(c) assert(c:get("/none")) end, "^seed 7: check: .*NONODE.*init_spec" },
+    ["never returns"] = { function(c) c:queue("/q"):take() end, "^seed 7: check: it did not return" },
+  }) do
+    it("fails with the seed, the reason and the trace if the check " .. name, function()
+      local ok, message, run = sim.run({ seed = 7, processes = 1, faults = false, main = function() end,
+        check = case[1] })
+      assert.falsy(ok)
+      assert.matches(case[2], message)
+      assert.matches("process%-1 +start", run:story())
+    end)
+  end
 
   it("removes empty containers at the interval given, and by default after a minute", function()
     local function is_left(interval)
@@ -109,6 +126,55 @@ describe("sim.run", function()
       assert.error_matches(function() sim.run(case[1]) end, case[2])
     end)
   end
+
+  describe("with a file", function()
+    local name
+
+    before_each(function()
+      name = os.tmpname()
+    end)
+
+    after_each(function()
+      os.remove(name)
+    end)
+
+    local function run(text, arguments)
+      return sim.run({ file = file.write(name, text), arguments = arguments, seeds = 2, faults = false })
+    end
+
+    it("gives each process a cjson with its own settings", function()
+      assert(run([[
+        local cjson, safe = require "cjson", require "cjson.safe"
+        local c = assert(require("zklua").connect())
+        local path = assert(c:create("/n", cjson.encode({ 1.23456, cjson.null }), { sequential = true }))
+        assert(c:get(path) == "[1.23456,null]" and safe.decode((c:get(path)))[2] == cjson.null)
+        assert(safe.decode("{") == nil and not pcall(cjson.decode, "{") and not cjson.marker)
+        cjson.encode_number_precision(2)
+        cjson.marker = true
+        assert(require("cjson").encode(1.23456) == "1.2" and safe.encode(1.23456) == "1.23456")]]))
+      assert.equal("1.23456", require("cjson").encode(1.23456))
+    end)
+
+    it("has the modules of the executable, without any file #once", function()
+      file.write(name, [[
+        package.path = ""
+        local parser = require("argparse")()
+        parser:argument("word")
+        print(require("cjson").encode(parser:parse()))]])
+      local result = program.run({ program.zklua(), "-e", ([[package.cpath = ""
+        local _, message, run = require("zklua.sim").run({ file = %q, arguments = { "a" }, faults = false })
+        print(message or run:text("process-3"))]]):format(name) })
+      assert.equal('{"word":"a"}\n\n', result.stdout, result.stderr)
+    end)
+
+    it("gives each process its own arg", function()
+      assert(run(([[assert(arg[0] == %q and table.remove(arg, 1) == "a")]]):format(name), { "a" }))
+    end)
+
+    it("reports the exit status 1", function()
+      assert.equal("seed 1: process-1: exited with status 1", (select(2, run("os.exit(1)"))))
+    end)
+  end)
 
   it("says that the file is not there", function()
     assert.error_matches(function() sim.run({ file = "/none.lua" }) end, "/none.lua: No such file")

@@ -1,6 +1,7 @@
 --- The global variables of a simulated process: the standard library, without what would reach out
 --- of the simulation. Time is the process's, chance the world's, and output goes to the process.
 local code = require "zklua.sim.code"
+local core = require "zklua.core"
 
 local M = {}
 
@@ -14,6 +15,8 @@ local LIBRARIES = { "string", "table", "math", "utf8", "bit" }
 local LOOKS = { "traceback", "getinfo", "getlocal" }
 
 local FILES = "keep the data in tables or nodes instead of files"
+local MODULES = "it is not a Lua file on package.path, and C modules could access the real machine; add its directory "
+  .. "to package.path, or put a Lua replacement in package.preload"
 local NO_INPUT = "a simulated process has no standard input; pass arguments instead"
 
 local function copy(from)
@@ -60,6 +63,23 @@ local function add_loading(env)
   end
 end
 
+-- Returns the loader of a module, or nil and a message.
+local function find_module(name, env)
+  local ours, is_json = name:find("^zklua%."), name == "cjson" or name == "cjson.safe"
+  local file = not ours and package.searchpath(name, env.package.path)
+  if file then
+    return code.load_file(file, env)
+  elseif ours or core.library and core.library(name) then
+    return code.load_library(name, env.package.path, env)
+  elseif is_json and pcall(require, name) then
+    return function()
+      return require(name).new() -- it does no I/O, and each instance has its own settings
+    end
+  end
+  return nil, ("module '%s' is not available in a simulation: %s"):format(name,
+    is_json and "install lua-cjson, or use the zklua executable" or MODULES)
+end
+
 -- `preload` are modules that are given; others are files found on the real path.
 local function add_require(env, preload)
   local loaded = {}
@@ -76,18 +96,8 @@ local function add_require(env, preload)
     end
     local loader = preload[name]
     if not loader then
-      local ours = name:find("^zklua%.")
-      local file = ours or package.searchpath(name, env.package.path)
-      if not file then
-        error(("module '%s' is not available in a simulation: only Lua files on package.path can be loaded, because C "
-          .. "modules could access the real machine"):format(name), 2)
-      end
       local message
-      if ours then
-        loader, message = code.load_library(name, env.package.path, env)
-      else
-        loader, message = code.load_file(file, env)
-      end
+      loader, message = find_module(name, env)
       if not loader then
         error(message, 2)
       end

@@ -99,6 +99,16 @@ local function new_log()
   end }
 end
 
+-- No result is a failure too: `if is_right then return true end` must not pass in silence.
+local function run_check(trial, fn)
+  local returned, ok, message = pcall(trial.look, trial, fn)
+  if not returned then
+    return nil, "check: " .. tostring(ok)
+  end
+  return ok, message or ok == false and "check returned false"
+    or "check returned nil or nothing; to pass, it must end with `return true`"
+end
+
 local function run_seed(options, seed, lines)
   local faults = options.faults
   local trial = trials.new({
@@ -119,7 +129,7 @@ local function run_seed(options, seed, lines)
   end
   local ok, message = trial:run(function()
     if options.check then
-      return trial:look(options.check)
+      return run_check(trial, options.check)
     end
     return true
   end)

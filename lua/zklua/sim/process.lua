@@ -135,7 +135,10 @@ function M.start(world, options)
     end,
   })
   self.zk = require_here("zklua.facade").new(self.runtime, self.env.ZKLUA_API or os.getenv("ZKLUA_API"))
-  self.globals.arg = options.arguments or {}
+  self.globals.arg = { [0] = options.file }
+  for key, value in pairs(options.arguments or {}) do
+    self.globals.arg[key] = value
+  end
   local program = load_program(self, options)
   self.main = self.runtime:spawn(run, self, program, options.arguments or {})
   self.main.name = "main"

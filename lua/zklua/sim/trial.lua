@@ -340,7 +340,7 @@ local function verdict(self)
       return nil, ("%s had not finished %g s after the last fault was healed"):format(process.name,
         self.patience)
     elseif process.status == 1 then
-      return nil, ("%s: %s"):format(process.name, process.failure)
+      return nil, ("%s: %s"):format(process.name, process.failure or "exited with status 1")
     elseif process.errors[1] then
       return nil, ("%s: %s"):format(process.name, process.errors[1])
     end
@@ -456,7 +456,9 @@ function Trial:look(look)
     end,
   })
   self.world:run(self.world.time + 5)
-  assert(process.status == 0, process.failure or "the audit did not finish")
+  if process.status ~= 0 then
+    error(process.failure or "it did not return within 5 s of virtual time", 0)
+  end
   return (table.unpack or unpack)(results)
 end
 
