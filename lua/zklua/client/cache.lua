@@ -216,6 +216,10 @@ end
 
 -- Parents have a turn of their own: one of them shows whether any child has come or gone.
 local function sample(cache)
+  local chosen = cache.hook and cache.hook.sample()
+  if chosen then
+    return chosen
+  end
   local set = { [cache.path] = true }
   for _, path in ipairs(take_turn(cache, "nodes", SAMPLE_MAX, take_turn(cache, "parents", SAMPLE_MAX, {}))) do
     set[outside(cache, path)] = true
@@ -225,7 +229,9 @@ end
 
 local function compare(cache, path, stat)
   local node = cache.nodes[inside(cache, path)]
-  if not node or not stat then
+  if cache.hook and cache.hook.compare and cache.hook.compare(path, stat) then
+    return
+  elseif not node or not stat then
     if node or stat ~= false then
       cache:read_again(path, "subtree")
     end
@@ -247,6 +253,30 @@ function M.open(client, path, options)
   cache.pace = cache.runtime.scheduler.serves_requests and pace.new(cache.runtime)
   cache:start(update, true)
   return cached.handle(cache)
+end
+
+--- Lets a recipe postpone the reads of a cache. None of the functions may wait.
+---@class zklua.CacheHook
+---@field receive (fun(event: table): boolean)|nil  true: the hook keeps this watch event, and delivers it later
+---@field sample fun(): string[]|false  the paths of the next recheck; false: the cache chooses them
+---@field compare (fun(path: string, stat: zklua.Stat|false|nil): boolean)|nil  true: the cache ignores this recheck
+
+--- Sets the one hook of a cache. Returns the function that delivers an event which the hook has kept.
+---@param handle table  a zklua.Cache
+---@param hook zklua.CacheHook
+---@return fun(event: table)
+function M.set_hook(handle, hook)
+  local cache = handle._state
+  local queue, receive = cache.queue, cache.queue.receive
+  cache.hook = hook
+  function queue.receive(_, event)
+    if not (hook.receive and hook.receive(event)) then
+      receive(queue, event)
+    end
+  end
+  return function(event)
+    receive(queue, event)
+  end
 end
 
 return M

@@ -7,6 +7,7 @@
 ---
 --- The caches get the events when the count exceeds the rank, when the workers change, after a gap, and when there are
 --- enough to fill a request. The worker then decides as if it had read all along, so other workers see no difference.
+local caches = require "zklua.client.cache"
 local paths = require "zklua.base.path"
 local shares = require "zklua.contender.shares"
 local sorted_keys = require "zklua.base.sorted_keys"
@@ -16,7 +17,7 @@ local NODE_EVENTS = { created = true, changed = true, deleted = true }
 
 ---@class zklua.StandbyCache
 ---@field state table  see client/cache.lua
----@field receive function  passes an event to the state's queue
+---@field deliver fun(event: table)
 ---@field held table<string, table>  the last event that was held back, by path
 ---@field size integer  of `held`
 
@@ -82,7 +83,7 @@ end
 local function resume(self)
   for _, cache in ipairs(self.count and { self.locks, self.tasks } or {}) do
     for _, path in ipairs(sorted_keys(cache.held)) do
-      cache.receive(cache.state.queue, cache.held[path])
+      cache.deliver(cache.held[path])
     end
     cache.held, cache.size = {}, 0
   end
@@ -104,15 +105,14 @@ end
 
 --- Puts the standby between a cache and its watch.
 ---@param self zklua.Standby
----@param state table
+---@param handle table  a zklua.Cache
 ---@return zklua.StandbyCache
-local function intercept(self, state)
-  local cache = { state = state, receive = state.queue.receive, held = {}, size = 0 }
-  local sample, compare = state.sample, state.compare
-  state.queue.receive = function(queue, event)
+local function intercept(self, handle)
+  local cache, hook = { state = handle._state, held = {}, size = 0 }, {}
+  function hook.receive(event)
     if not (NODE_EVENTS[event.type] and is_standby(self)) then
       resume(self)
-      return cache.receive(queue, event)
+      return false
     end
     self.count = self.count + (cache == self.tasks and count_change(cache, event) or 0)
     cache.size = cache.size + (cache.held[event.path] and 0 or 1)
@@ -120,19 +120,19 @@ local function intercept(self, state)
     if self.count > self.rank or cache.size >= HELD_MAX then
       resume(self)
     end
+    return true
   end
   -- An ACL can hide an event (see client/recheck.lua). On standby, only the number of tasks has to be right.
-  state.sample = function(_)
-    return is_standby(self) and { cache == self.tasks and state.path or nil } or sample(state)
+  function hook.sample()
+    return is_standby(self) and { cache == self.tasks and self.options.items or nil }
   end
-  state.compare = function(_, path, stat)
+  function hook.compare(path, stat)
     if path == self.options.items and not (stat and stat.children_count == self.count) then
       resume(self)
     end
-    if not self.count then
-      compare(state, path, stat)
-    end
+    return self.count ~= nil
   end
+  cache.deliver = caches.set_hook(handle, hook)
   return cache
 end
 
@@ -148,18 +148,16 @@ function M.new(client, options)
   end
   local function open_cache(_, path)
     local cache = client:cache(path)
-    local state = rawget(cache, "_state")
     if path == options.members then
-      local sample = state.sample
-      state.sample = function(_) -- on standby, the parent's stat is enough to show a hidden departure
-        return is_standby(self) and { state.path } or sample(state)
-      end
+      caches.set_hook(cache, { sample = function() -- on standby, the parent's stat is enough to show a hidden departure
+        return is_standby(self) and { path }
+      end })
       self.workers = cache
-      table.insert(state.trackers, { note = workers_changed })
+      table.insert(rawget(cache, "_state").trackers, { note = workers_changed })
     elseif path == options.locks then
-      self.locks = intercept(self, state)
+      self.locks = intercept(self, cache)
     elseif path == options.items then
-      self.tasks = intercept(self, state)
+      self.tasks = intercept(self, cache)
     end
     return cache
   end
