@@ -11,7 +11,7 @@ local WARNINGS_MAX = 1000 -- different ones for each runtime
 local NAMES_MAX, NAME_MAX = 8, 40 -- options in one warning, and bytes of each
 
 -- The fields that lead from a public object towards its client or runtime.
-local LINKS = { "_client", "_runtime", "_state", "_queue", "_cache", "_read", "_held", "_inner", "client" }
+local LINKS = { "_client", "_runtime", "_state", "_cache", "_queue", "_read", "_held", "_inner", "client" }
 
 local ignored = {}
 
