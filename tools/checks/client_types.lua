@@ -340,6 +340,7 @@ function Watches:fire(session, type, path, kinds, zxid) end
 ---@field code zklua.Code|false  why its waits end
 ---@field message string|nil
 ---@field trace string|nil
+---@field trace_of any|nil  the error that `trace` belongs to
 ---@field kept_clients table|nil  see api_0_1.lua
 ---@field runtime zklua.Runtime
 ---@field background boolean|nil  it does not keep the program alive
@@ -348,6 +349,9 @@ local Task = {}
 
 ---@return number|nil
 function Task:limit_of_scopes() end
+
+---@return string|nil message, zklua.Code|nil code
+function Task:cut_short() end
 
 ---@param is_optional boolean|nil
 ---@return string|nil message, zklua.Code|nil

@@ -17,7 +17,7 @@ local ignored = {}
 
 --- Returns the runtime of `owner`, and its connection if it has one. Returns nil for a value of the program's.
 ---@param owner any
----@return zklua.Runtime|nil runtime, any connection
+---@return zklua.Runtime|nil runtime, zklua.Connection|false|nil connection
 function ignored.find_log(owner)
   if type(owner) ~= "table" then
     return nil

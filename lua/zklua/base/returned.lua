@@ -90,7 +90,8 @@ local function warn(owner, fn, what, effect, name)
   if not runtime or task and task:cut_short() or info.source:sub(1, #LIBRARY) == LIBRARY then
     return -- it was asked to stop, or is not the program's function
   end
-  local log, place = connection or runtime, ("%s:%d"):format(words(info.short_src), info.linedefined)
+  local log = connection or runtime ---@type any
+  local place = ("%s:%d"):format(words(info.short_src), info.linedefined)
   local period = log.result_warnings or start_period(runtime, log)
   local message = ("%s: the function returned %s, but %s"):format(place, what, effect:format(words(name)))
   if period.keys[place .. effect] or period.size == WARNINGS_MAX then
