@@ -32,8 +32,8 @@ describe("a countdown", function()
     assert.equal("web-1", names[2])
     assert.equal("bob", (c:get("/start/reports/web-1")))
     local passed, message, code = countdown:wait(0.01)
-    assert.same({ nil, "TIMEOUT: fewer than 3 reports reached countdown /start before the timeout", "TIMEOUT" },
-      { passed, message, code })
+    assert.same({ nil, "TIMEOUT" }, { passed, code })
+    assert.matches("TIMEOUT: fewer than 3 reports reached countdown /start before the timeout", message, 1, true)
   end))
 
   it("counts a report once, whatever is lost and whatever session it comes by", served(function(server, c)

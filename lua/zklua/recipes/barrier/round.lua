@@ -8,10 +8,12 @@
 --- parties died before they could take it away: it is replaced, and nodes that old are not counted.
 --- Whoever takes it away writes once more to the nodes that came in between: they may look when it
 --- has gone, and know of nothing but its coming.
+local arrivals = require "zklua.recipes.barrier.arrivals"
 local by_caller = require "zklua.base.by_caller"
 local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.exhausted"
 local layouts = require "zklua.layouts.layouts"
+local name_list = require "zklua.base.name_list"
 local retry = require "zklua.contender.retry"
 local stored = require "zklua.base.stored"
 local parents = require "zklua.contender.parents"
@@ -19,10 +21,8 @@ local paths = require "zklua.base.path"
 local sequence = require "zklua.base.sequence"
 local sorted_keys = require "zklua.base.sorted_keys"
 local stats = require "zklua.contender.stats"
-local uuid = require "zklua.base.uuid"
 
-local FEW = 100 -- nodes that are cheap enough to read for an exact count in a message
-local PATIENCE = 0.5 -- seconds for that count
+local CHECK_AFTER = 1 -- seconds until a waiting party checks the others: if they disagree, none may ever count
 local DEFER, DEFER_EACH = 0.05, 0.005 -- seconds that the last to arrive has to count: at least, and at most per party
 
 local GUARD_STEM = "-_c_" -- after the name of a static election's node, in that of its guard
@@ -49,14 +49,15 @@ Round.__index = Round
 
 local M = {}
 
-function M.join(client, path, parties, data, deadline)
-  local node, message, code = ephemeral.make(client, { parent = path, id = uuid(true),
-    suffix = "", sequential = false, data = data }, deadline)
+function M.join(client, path, parties, own, deadline)
+  local node, message, code = ephemeral.make(client, { parent = path, id = arrivals.name(own),
+    suffix = "", sequential = false, data = own.id }, deadline)
   if not node then
     return nil, message, code
   end
   return setmetatable({ _client = client, _node = node, _path = path, _parties = parties,
     _ready = paths.child(path, "ready"), _event = client.runtime:event(),
+    _own = own, _check_at = client.runtime:now() + CHECK_AFTER,
     _seen = nil, -- the zxid of a `ready` that we were told of and have not looked at
     _watching = false, -- whether the watch on `ready` is set and has not fired
     _deferred = false, -- whether we have left the count to a later party once
@@ -81,30 +82,71 @@ local function counted(self, deadline)
   end
 end
 
--- Returns the number of parties that came after transaction `upto`, and the zxid since which that is so.
-local function count_parties(self, upto, deadline)
-  local listing, parent, code = self._client:listing(self._path, { deadline = deadline })
+-- Returns the names of the children that may be parties, and the stat of their parent.
+local function list_parties(self, limit)
+  local listing, parent, code = self._client:listing(self._path, limit)
   if not listing then
     return nil, parent, code
   end
-  local list, known, count = {}, {}, 0
+  local names = {}
   for _, name in ipairs(listing:names()) do
-    list[#list + 1] = may_be_party(name, listing) and paths.child(self._path, name) or nil
+    names[#names + 1] = may_be_party(name, listing) and name or nil
   end
   listing:release()
+  return names, parent
+end
+
+-- Returns a test for the nodes of the parties that came after transaction `upto`, and not after `last`.
+local function came_between(upto, last)
+  return function(name, stat)
+    local czxid = stat and stat.czxid -- nil for a node that may not be read
+    return (not stat or stat.ephemeral_owner) and (czxid or is_party_name(name))
+      and (not upto or (czxid or 0) > upto) and (not last or (czxid or 0) <= last)
+  end
+end
+
+-- Logs the warnings about this round. Once `ready` has come, some of the names may be of the next.
+local function check(self, names, upto, limit)
+  self._check_at = math.huge
+  if names and not self._seen then
+    arrivals.check(self._own, names, came_between(upto), limit)
+  end
+end
+
+-- Returns the number of parties that came after transaction `upto`, and the zxid since which that is so.
+local function count_parties(self, upto, deadline)
+  local names, parent, code = list_parties(self, { deadline = deadline })
+  if not names then
+    return nil, parent, code
+  end
+  local list, known, count, counts = {}, {}, 0, came_between(upto)
+  for i, name in ipairs(names) do
+    list[i] = paths.child(self._path, name)
+  end
   local ok, message
   ok, message, code = stats.read(self._client, list, known, deadline)
   if not ok then
     return nil, message, code
   end
   for path, stat in pairs(known) do
-    -- A node that may not be read has no czxid here.
-    if stat and stat.ephemeral_owner and (stat.czxid or is_party_name(paths.name(path)))
-      and (not upto or (stat.czxid or 0) > upto) then
-      count = count + 1
-    end
+    count = count + (stat and counts(paths.name(path), stat) and 1 or 0)
   end
+  check(self, names, upto, { deadline = deadline })
   return count, parent.pzxid
+end
+
+-- `count` is what the last look has found, for the case that the server does not answer now.
+local function not_entered(self, count, upto)
+  local limit = arrivals.patience(self._client)
+  local names = limit and list_parties(self, limit)
+  local ids, _, present
+  if names then
+    ids, _, present = arrivals.read(self._own, names, came_between(upto), limit)
+    check(self, names, upto, limit)
+  end
+  return nil, ("TIMEOUT: only %d of %d parties reached barrier %s before the timeout%s"):format(
+    math.min(ids and present or count, self._parties - 1), self._parties, self._path,
+    ids and ids[1] and ": " .. name_list(ids, present) or ""), "TIMEOUT"
 end
 
 local function deleted(self)
@@ -213,11 +255,13 @@ local function look(self, deadline)
   elseif not ours then
     return nil, message, code
   end
-  local woken, why, what = self._event:wait_until(wake)
+  local woken, why, what = self._event:wait_until(math.min(wake, self._check_at))
+  if woken == false and self._check_at < wake then
+    check(self, list_parties(self, { deadline = wake }), upto, { deadline = wake })
+    woken, why, what = self._event:wait_until(wake)
+  end
   if woken == false and wake == deadline then
-    count = not zxid and count <= FEW and count_parties(self, upto, client.runtime:now() + PATIENCE) or count
-    return nil, ("TIMEOUT: only %d of %d parties reached barrier %s before the timeout"):format(
-      math.min(count, self._parties - 1), self._parties, self._path), "TIMEOUT"
+    return not_entered(self, count, upto)
   end
   return nil, why, what
 end
@@ -252,6 +296,17 @@ function Round:wait_open(deadline)
   return ok, message, code
 end
 
+local function not_left(self)
+  local limit, inside = arrivals.patience(self._client), {}
+  local names = limit and list_parties(self, limit)
+  for _, name in ipairs(names or {}) do
+    inside[#inside + 1] = name ~= self._node.name and self._known:contains(name) and name or nil
+  end
+  local ids, _, count = arrivals.read(self._own, inside, came_between(nil, self._opened), limit)
+  return ("TIMEOUT: not all parties have left barrier %s%s"):format(self._path,
+    ids and ids[1] and ("; %d still inside: %s"):format(count, name_list(ids, count)) or "")
+end
+
 -- Waits until the node `name` is gone, or something about it has changed; or strikes it off: made
 -- after our round was opened it is of the next one, and waits for us. What goes with no session never does.
 local function wait_for(self, name, deadline)
@@ -271,7 +326,7 @@ local function wait_for(self, name, deadline)
   local woken, why, what = self._event:wait_until(deadline)
   if not woken then
     self._client:unwatch(path, "data", self._event)
-    return nil, why or "TIMEOUT: not all parties have left barrier " .. self._path, what or "TIMEOUT"
+    return nil, why or not_left(self), what or "TIMEOUT"
   end
 end
 
