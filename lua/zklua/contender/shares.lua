@@ -26,6 +26,7 @@ local trackers = require "zklua.client.tracker"
 local wrong = require "zklua.base.wrong"
 
 local SPREAD = 0.02 -- seconds in which changes are gathered before a look at them
+local COMPARE = 0.5 -- seconds between comparisons of the members' items, while things change
 local REFUSED = 5 -- seconds until an item is tried again that the server refuses
 
 local Shares = {}
@@ -37,11 +38,13 @@ local M = {}
 ---@field members string    the folder of those who are there
 ---@field locks string      the folder of the items' locks
 ---@field id string         our name among the members
----@field data string       what our node says; see `describe`
+---@field data string|nil   what our node says; see `describe`
+---@field agreement zklua.Agreement|nil  gives that data instead, and compares the members' items
 ---@field settle number     seconds
 ---@field items string|fun(): string[]  the folder whose children they are, or what gives them: the same table
 ---  until they change
----@field describe fun(data: string): table  a member from its data: at least `weight`
+---@field describe fun(data: string): table  a member from its data: at least `weight`. With `terms`, only a
+---  change of that makes the members wait for `settle`
 ---@field place (fun(item: { name: string, owner: string|nil }, members: table[]): string|nil)|nil
 ---  whose it should be, nil: as it is; default: `fewest`
 ---@field prepare (fun(): true|nil, string|nil, string|nil)|nil  runs before the member joins; `close` ends its waits
@@ -67,6 +70,7 @@ function M.new(client, options)
     _options = options,
     _caches = {},
     _wake = client.runtime:event(),
+    _looked = client.runtime:event(),
     _mine = {}, -- item -> the task that has it, wants it, or is about to let it go
     _leaving = {}, -- item -> true: told to
     _held = {}, -- item -> what its lock has given
@@ -116,13 +120,13 @@ local function children_source(cache)
   end
 end
 
--- What `items` returns, which is the same table until it changes.
-local function list_source(items)
-  local last
+-- What the function `items` returns, which is the same table until it changes.
+local function list_source(self)
+  self._list = nil
   return function(wanted, dirty)
-    local list, listed = items(), {}
-    if list ~= last then
-      last = list
+    local list, listed = self._options.items(), {}
+    if list ~= self._list then
+      self._list = list
       for _, name in ipairs(list) do
         dirty[name] = dirty[name] or not wanted[name] or nil
         listed[name], wanted[name] = true, -1
@@ -145,7 +149,7 @@ local function members_of(self)
     if stat.ephemeral_owner then
       local member = self._options.describe(data)
       member.name = name
-      members[#members + 1], words[#words + 1] = member, name .. " " .. data
+      members[#members + 1], words[#words + 1] = member, name .. " " .. (member.terms or data)
     end
   end
   return members, table.concat(words, "\n")
@@ -240,6 +244,7 @@ local function look(self, group, fn)
     let_go(self, name)
   end
   local members, words = members_of(self)
+  self._looked:set()
   if words ~= self._known then
     self._known = words
     self._settled = self._settled or runtime:now() + self._options.settle
@@ -263,13 +268,28 @@ end
 
 -- The run ------------------------------------------------------------------------------------------
 
+-- Keeps the fingerprint of our items current in our node, and compares it with those of the others.
+local function compare(self, published)
+  local client, agreement = self._client, self._options.agreement
+  while self._looked:wait() and client.runtime:sleep(COMPARE) do
+    local data = agreement:data(self._list, self._folder)
+    if data ~= published then
+      published = self._member:set(data, { deadline = client:never() }) and data
+    end
+    if agreement:compare(members_of(self), self._list, self._folder) then
+      self._looked:set()
+    end
+  end
+end
+
 -- Becomes a member. One of the same name who is there still, our own past mostly, is waited out.
 local function join(self)
   local client, options = self._client, self._options
   local path, told = paths.child(options.members, options.id), false
+  local data = options.data or options.agreement:data(not self._folder and options.items() or nil, self._folder)
   local member, message, code
   repeat
-    member, message, code = client:member(path, options.data)
+    member, message, code = client:member(path, data)
     local taken = code == "NODEEXISTS"
     if taken and not told then
       client.connection:log("warning", ("%s already exists; waiting until it is deleted"):format(path))
@@ -285,6 +305,9 @@ local function join(self)
   end
   self._ended = self._ended or not member and { message, code } or nil
   self._wake:set()
+  if member and options.agreement and not self._stopped then
+    compare(self, data)
+  end
 end
 
 -- The caches that we decide by; nil, message, code: there is no session to follow with.
@@ -301,11 +324,10 @@ local function follow_all(self, group)
     self._locks, message, code = follow(self, group, options.locks)
   end
   if self._locks and type(options.items) == "string" then
-    local cache
-    cache, message, code = follow(self, group, options.items, true)
-    self._source = cache and children_source(cache)
+    self._folder, message, code = follow(self, group, options.items, true)
+    self._source = self._folder and children_source(self._folder)
   else
-    self._source = list_source(options.items)
+    self._source = list_source(self)
   end
   self._lock_tracker = self._locks and trackers.new(self._locks)
   self._wanted, self._dirty = {}, {}

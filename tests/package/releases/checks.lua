@@ -8,6 +8,7 @@ local capabilities = require("support.capabilities")
 local command_lines = require("package.releases.command_lines")
 local comparison = require("package.releases.comparison")
 local files = require("support.file")
+local mixed_recipes = require("package.releases.mixed_recipes")
 local nginx = require("support.nginx")
 local nginx_cache = require("package.releases.nginx_cache")
 local program = require("support.program")
@@ -445,6 +446,12 @@ local function define_tests(release)
         members:leader({ 1, 2, 3 })
         assert.equal("kept\n", members:run(id, "get", "/a").stdout)
       end
+    end)
+  end
+
+  if release.version == "0.6" then
+    it("its running programs share a barrier, a countdown and a partition with today's", function()
+      mixed_recipes(old, serve_memory().connect_string, processes)
     end)
   end
 
