@@ -19,6 +19,7 @@ local ignored = require "zklua.base.ignored"
 local outage = require "zklua.contender.outage"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
+local returned = require "zklua.base.returned"
 local shares = require "zklua.contender.shares"
 local stored = require "zklua.base.stored"
 local wrong = require "zklua.base.wrong"
@@ -100,7 +101,10 @@ function Partition:each(fn, options)
   options = added_argument.options(self._client, "partition:each", options, { grace = "any" }, 2, fn)
   return self._shares:run(function(item, held)
     local has_returned = outage.call(held, function()
-      fn(item, held)
+      local function report(...)
+        return held.lost:is_set() or returned.check(self._client, "shard", fn, item, ...)
+      end
+      report(fn(item, held))
     end, "the item is released and assigned again")
     held:sleep(has_returned and math.huge or outage.PAUSE) -- it is ours until it goes
   end, graces.of_function(self._client, options.grace, self._grace))

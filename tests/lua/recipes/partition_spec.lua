@@ -140,6 +140,32 @@ describe("a partition", function()
     assert.same({}, assert(server:client():children("/parts/members")))
   end)
 
+  it_can("keep an item whose function returns a failure, with a warning unless the item was taken away", function()
+    local warnings = {}
+    local c = server:client({ log = function(level, message)
+      warnings[#warnings + 1] = level == "warning" and message or nil
+    end })
+    local ann = { partition = c:partition("/parts", { "failed", "done", "lost", "moved" }, { settle = 0 }) }
+    local task = zk.spawn(ann.partition.each, ann.partition, function(item, held)
+      if item == "failed" then
+        return nil, "no database"
+      elseif item == "lost" then
+        held.lost:wait()
+        return nil, "it is gone"
+      end
+      return item == "done" or held:sleep(math.huge)
+    end)
+    have(ann, { 4 })
+    assert(c:delete("/parts/locks/lost", { recursive = true }))
+    eventually(function() return (c:children("/parts/locks/lost") or {})[1] end)
+    have(ann, { 4 })
+    ann.partition:close()
+    assert(task:wait())
+    c:close()
+    assert.equal(1, #warnings, table.concat(warnings, "\n"))
+    assert.matches('partition_spec.lua:%d+: .*nil, "no database", but this member keeps item failed ', warnings[1])
+  end)
+
   it_can("end with its client, or its task", function()
     local ann, bob = member("ann"), member("bob")
     have(ann, bob, { 3, 3 })
