@@ -113,6 +113,7 @@ local CLASSES = {
   Tasks = "zklua.recipes.tasks",
   TaskInHand = "zklua.recipes.tasks.errand",
   ProtectedNode = "zklua.recipes.create_protected",
+  Reader = "zklua.recipes.wait_until",
 }
 
 --- Classes whose file has another name for them.

@@ -20,7 +20,8 @@
 ---   `zk.timeout`, `zk.shield`) returns `true` followed by the callback's results, or its own `nil, message, code`.
 ---   `assert` therefore works whatever the callback returns. An error raised in the callback is raised again. The
 ---   exception is an error that only reports an interrupted wait, as `assert(call())` raises it: that error is returned
----   as TIMEOUT, LOST or CANCELLED. `update`, `campaign` and the `each` methods document their own results.
+---   as TIMEOUT, LOST or CANCELLED. The manual has one table for all callbacks, and says which results log a warning:
+---   docs/developing/basics.md#what-a-callback-returns.
 --- * **Following changes.** Live values, settings and journals pass each value to a callback with `each(fn)`. Caches,
 ---   groups, elections and service discovery return a stream of states from `changes()`.
 --- * **Invalid arguments** and other programming errors raise an error at the caller's line. Examples are a wrong type,
@@ -1874,7 +1875,8 @@ zk.layouts = {} ---@type zklua.Layout[]
 ---
 --- A hold from `acquire`, `try`, `latch`, `take`, `queue:items` or `node:hold` lapses only if the call or the recipe has
 --- `grace`. Then `held.lost` is set, and the hold is released when the grace period is over, unless the program releases
---- it sooner. Other waits and children of `zk.run` are not stopped. Like a function, such a call may wait for a renewal.
+--- it sooner. Other waits and children of `zk.run` are not stopped: use `held:with` for that. Like a function, such a
+--- call may wait for a renewal.
 ---@alias zklua.Grace number|false
 
 --- A hold: a lock, permit, leadership term or queue item that this client holds.
@@ -1983,6 +1985,28 @@ function Held:delete(path, options) end
 --- ```
 ---@return zklua.Transaction transaction  an empty transaction that commits only while the lock is held
 function Held:transaction() end
+
+--- Runs `fn(held)` under the hold's lease and releases it, as `lock:with` does after acquiring: if the lease lapses,
+--- the waits in `fn` fail with LOST and its child processes are stopped. Use it on the result of `acquire`, `try`,
+--- `latch` or `node:hold`. An error in `fn` is raised again after the release.
+---
+--- ```lua
+--- local held = assert(c:lock("/locks/reports"):try())
+--- print(held:with(function() return "written" end)) --> true written
+--- print(held:valid()) --> false
+--- ```
+---
+--- `fn` is not called if the hold is already lost or released, or the task was cancelled. The call raises an error on a
+--- hold that another `with`, a campaign or a multilock will release, and on a queue item: use `queue:each` there.
+---
+--- Errors: LOST.
+---@param options zklua.AcquireOptions|number|nil  `grace` defaults to that of the hold. A time limit applies only to
+---  the wait for a renewal before `fn` starts; may be omitted
+---@param fn fun(held: zklua.Held): ...  runs while the lock is held
+---@return true|nil ok  true if the lock was held until `fn` returned
+---@return any ...  the results of `fn`; on failure, the error message and code
+---@overload fun(self: zklua.Held, fn: fun(held: zklua.Held): ...): true|nil, ...
+function Held:with(options, fn) end
 
 --- Releases the lock. The call cannot be cancelled. If the client is disconnected, the lock is released when it
 --- reconnects or its session expires. Releasing twice is harmless. In Lua 5.4,
@@ -2832,6 +2856,7 @@ function Queue:peek(options) end
 --- logged. The item is then requeued for any consumer, or dead-lettered after `tries` attempts; see `queue:failed`. An
 --- item that is too large to dead-letter stays in the queue, and this is logged. If `fn` has raised an error, the zklua
 --- executable exits with status 1, even if a later attempt succeeded. Returning nil and a message does not cause that.
+--- For other results, see docs/developing/basics.md#what-a-callback-returns.
 ---
 --- With `tries` or `backoff`, an attempt is counted when it starts, across all consumers, and `item.tries` is its
 --- number. It counts if `fn` releases the item itself, also with a delay, and if the consumer is killed or loses its
@@ -2976,6 +3001,11 @@ function Item:retry(options) end
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
 function Item:fail(reason) end
+
+--- Raises an error: the release at the end of `held:with` would requeue an item that was processed. `queue:each` runs a
+--- function under each item's lease.
+---@param ... any  not used
+function Item:with(...) end
 
 -- Barrier --------------------------------------------------------------------------------------
 
@@ -3353,7 +3383,7 @@ local Once = {}
 
 --- Runs `fn(held)` unless the job has already succeeded in this period. If another run is in progress, waits for its
 --- outcome first. A run fails if `fn` raises an error (which is raised again) or returns nil and a message. It also
---- fails if one of its waits was interrupted, whatever `fn` returns.
+--- fails if one of its waits was interrupted. For other results, see docs/developing/basics.md#what-a-callback-returns.
 ---
 --- ```lua
 --- local backup = c:once("/jobs/backup", { every = 72000 })
@@ -3757,7 +3787,7 @@ function Journal:read(number, options) end
 --- Calls `fn(entry)` for each entry and waits for new ones, until `fn` returns a non-nil value. Reading starts after
 --- the last entry that any program processed under the name `reader`. A new name starts at the oldest entry. An entry
 --- counts as processed when `fn` returns. If `fn` raises an error or one of its waits is interrupted, the entry is
---- delivered again.
+--- delivered again; returning nil and a message does not do that. See docs/developing/basics.md#what-a-callback-returns.
 ---
 --- Only one program at a time reads under a name. Another one waits, and takes over when the first stops or dies.
 ---
@@ -4163,7 +4193,8 @@ function Tasks:list(options) end
 --- for its kind. A node can never specify the code to run.
 ---
 --- * **A function** runs in a separate task. If it returns a string or number, that is the result. It fails if it
----   raises an error, which is sent to `on_error`, or returns nil and a message, which is logged.
+---   raises an error, which is sent to `on_error`, or returns nil and a message, which is logged. For other results,
+---   see docs/developing/basics.md#what-a-callback-returns.
 --- * **A command** reads the task's data from standard input and writes the result to standard output. Trailing
 ---   newlines are removed, as by a shell's `$(...)`. It fails if its exit status is not 0. `ZKLUA_TASK` is the task's
 ---   name, `ZKLUA_TOKEN_DECIMAL` is the fencing token, and `ZKLUA_TOKEN` is the same token in hexadecimal. In an
@@ -4227,6 +4258,88 @@ local TaskInHand = {}
 function TaskInHand:report(text) end
 
 -- Building blocks for your own recipes ---------------------------------------------------------
+
+--- Calls `fn(...)` until it returns something other than `nil, message` and a transient code, and returns that. `fn`
+--- must be idempotent: a write that has failed may have been applied. An error in `fn` is raised, not retried.
+---
+--- ```lua
+--- print((c:retry(30, c.set, c, "/mode", "fast", { create = true })).data_length) --> 4
+--- ```
+---
+--- These codes are transient, and each is followed by a random pause of up to 0.05 s:
+---
+--- * CONNECTIONLOSS, SESSIONMOVED, THROTTLEDOP, REQUESTTIMEOUT and NOTREADONLY.
+--- * SESSIONEXPIRED, once for each new session, so never with `on_expire = "stop"`.
+--- * With `limits`: TIMEOUT and NOTCONNECTED, if the client was disconnected during the attempt. Without `limits`, the
+---   request's own timeout ends the call in a long outage. Pass `math.huge` to outlast any outage.
+---
+--- At the time limit the waits in `fn` fail, as in `zk.timeout`. With no time left, there is one attempt, which is not
+--- interrupted. Cancellation and LOST end the call too.
+---
+--- Errors: TIMEOUT (the message has the last error), and those of `fn`.
+---@param limits zklua.WaitOptions|number|nil  time limit of all attempts; may be omitted
+---@param fn fun(...): ...  the step
+---@param ... any  arguments of `fn`
+---@return any ...  the last results of `fn`
+---@overload fun(self: zklua.Client, fn: (fun(...): ...), ...): ...
+function Client:retry(limits, fn, ...) end
+
+--- Waits for a condition on nodes. It calls `fn(read)` now, and again after each change of a node that the last call
+--- read through `read`. Several changes may lead to one call. All its watches are removed when it returns.
+---
+--- ```lua
+--- zk.spawn(c.create, c, "/workers/a", "", { parents = true })
+--- local names = assert(c:wait_until(30, function(read)
+---   local names = read:children("/workers") -- nil while the node is missing
+---   return names and #names >= 1 and names
+--- end))
+--- print(names[1]) --> a
+--- ```
+---
+--- A true value of `fn` ends the wait, and so does `nil, message` unless its code is transient; `false` and a plain
+--- `nil` keep waiting. Transient codes, session expiry and the time limit are handled as by `c:retry`. An error in `fn`
+--- is raised.
+---
+--- Errors: TIMEOUT, NOAUTH, and those of `fn`.
+---@param limits zklua.WaitOptions|number|nil  time limit of the wait; 0 checks once; may be omitted
+---@param fn fun(read: zklua.Reader): ...  the condition
+---@return any ...  the last results of `fn`
+---@overload fun(self: zklua.Client, fn: fun(read: zklua.Reader): ...): ...
+function Client:wait_until(limits, fn) end
+
+--- The argument of the function of `c:wait_until`, usable until that returns. Its reads set watches, also on a missing
+--- node, and wait through an outage. If one fails with another code than NONODE, that failure replaces whatever the
+--- function returns or raises. So `not read:exists(path)` is a safe condition.
+---@class zklua.Reader
+local Reader = {}
+
+--- As `c:get`, and watches the node's data, creation and deletion.
+---
+--- Errors: NONODE, NOAUTH.
+---@param path string  path of the node
+---@param options { fresh: boolean|nil }|nil  as for `c:get`
+---@return string|nil data  the node's data
+---@return zklua.Stat|string|nil stat  the node's stat; on failure, the error message
+---@return zklua.Code|nil code  error code
+function Reader:get(path, options) end
+
+--- As `c:exists`, and watches the node's data, creation and deletion.
+---@param path string  path of the node
+---@param options { fresh: boolean|nil }|nil  as for `c:exists`
+---@return zklua.Stat|false|nil stat  the node's stat, or false if it is missing
+---@return string|nil message  error message
+---@return zklua.Code|nil code  error code
+function Reader:exists(path, options) end
+
+--- As `c:children`, and watches the list of children and the node's creation and deletion.
+---
+--- Errors: NONODE, NOAUTH.
+---@param path string  path of the node
+---@param options { fresh: boolean|nil }|nil  as for `c:children`
+---@return string[]|nil names  names of the children, sorted
+---@return zklua.Stat|string|nil stat  stat of the parent node; on failure, the error message
+---@return zklua.Code|nil code  error code
+function Reader:children(path, options) end
 
 --- Options of `c:create_protected`.
 ---@class zklua.ProtectedOptions: zklua.CallOptions
@@ -4303,15 +4416,15 @@ function ProtectedNode:wait_for(name, options) end
 
 --- Returns the node as a `zklua.Held`, with fenced writes and a `lost` flag. It does not check the predecessors: your
 --- recipe decides when the node holds the lock. The fencing token is the node's `czxid`, so it is greater than that of
---- every predecessor. `held:release()` deletes the node. Calling `hold` again returns the same object; calling it after
---- `node:delete()` or `held:release()` raises an error.
+--- every predecessor. Do the work in `held:with`, whose end deletes the node, as `held:release()` does. Calling `hold`
+--- again returns the same object; calling it after the node was deleted in that way raises an error.
 ---
 --- ```lua
 --- local node = assert(c:create_protected("/locks/a/lock-"))
 --- if #assert(node:predecessors()) == 0 then
----   local held = node:hold()
----   assert(held:create("/report", "written under token " .. held.token_text))
----   held:release()
+---   assert(node:hold():with(function(held)
+---     assert(held:create("/report", "written under token " .. held.token_text))
+---   end))
 --- end
 --- ```
 ---@param options { grace: zklua.Grace|nil }|nil  as for `lock:acquire`

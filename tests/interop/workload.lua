@@ -28,6 +28,12 @@ workload.RECIPES = {
     assert(node:predecessors())
     assert(node:hold():release())
   end,
+  retry = function(c, path)
+    assert(c:retry(c.ensure, c, path))
+  end,
+  wait_until = function(c, path)
+    assert(c:wait_until(function(read) return not read:children(path .. "/missing") end))
+  end,
   lock = function(c, path)
     for _, dialect in ipairs({ "curator", "kazoo", "apache" }) do
       hold(c:lock(path .. "/" .. dialect, { dialect = dialect }), path)

@@ -46,7 +46,7 @@ local CONNECT = {
 local RECIPES = {
   "lock", "rwlock", "semaphore", "multilock", "election", "queue", "barrier", "gate", "countdown",
   "counter", "member", "group", "discovery", "settings", "share", "tasks", "once", "journal",
-  "partition", "ids", "inspect", "create_protected",
+  "partition", "ids", "inspect", "create_protected", "retry", "wait_until",
 }
 
 -- Making ---------------------------------------------------------------------

@@ -16,6 +16,7 @@ local fenced = require "zklua.contender.fenced"
 local follow_soon = require "zklua.contender.node_watch"
 local reasons = require "zklua.base.reasons"
 local reentry = require "zklua.contender.reentry"
+local running = require "zklua.contender.running"
 local times = require "zklua.contender.times"
 local wrong = require "zklua.base.wrong"
 
@@ -306,9 +307,11 @@ function Held:release()
   return self:_drop()
 end
 
+Held.with = running.with_held
+
 --- What is no longer ours, lost or released: nil, message, "LOST".
 function Held:_gone()
-  if not self.lost.reason and self._over == "released" then
+  if not self.lost.reason and (self._over == "released" or self._released) then
     return nil, "LOST: " .. self:_name() .. " was released", "LOST"
   end
   return nil, self.lost.reason, "LOST"

@@ -6,6 +6,7 @@ local graces = require "zklua.client.grace"
 local leases = require "zklua.contender.lease"
 local outage = require "zklua.contender.outage"
 local reentry = require "zklua.contender.reentry"
+local wrong = require "zklua.base.wrong"
 
 local unpack = table.unpack or unpack
 
@@ -135,6 +136,22 @@ function M.run(held, grace, fn, deadline)
   return results, reason
 end
 
+-- `run`, with the results of `with`.
+---@param held zklua.Held
+---@param grace zklua.Grace
+---@param fn fun(held: zklua.Held): ...
+---@param deadline number|nil
+---@return true|nil, any, any ...
+local function run_with(held, grace, fn, deadline)
+  local results, reason = M.run(held, grace, fn, deadline)
+  if reason then
+    return nil, reason, "LOST"
+  elseif results.is_skipped then
+    return nil, results[3], results[4]
+  end
+  return true, unpack(results, 2, results.n)
+end
+
 --- The method `with` of a recipe: acquires, runs `fn` and releases.
 ---@param source { _client: zklua.Client, _grace: zklua.Grace|nil, _acquire: function }
 ---@param options any
@@ -152,13 +169,50 @@ function M.with(source, options, fn)
   if not held then
     return nil, message, code
   end
-  local results, reason = M.run(held, grace, fn, deadline)
-  if reason then
-    return nil, reason, "LOST"
-  elseif results.is_skipped then
-    return nil, results[3], results[4]
+  return run_with(held, grace, fn, deadline)
+end
+
+-- Raises if `held:with` cannot be called like that.
+---@param held zklua.Held
+---@param options any
+---@param fn any
+---@return zklua.Grace grace, number|nil deadline, string|nil message, string|nil code  if the task's waits must end
+local function check_with(held, options, fn)
+  check.value(fn, "function", "the last argument, fn,")
+  local client, plain = held._client, rawget(held, "_plain_lease")
+  local grace, wait = graces.split(options)
+  client:deadline(wait)
+  return graces.of_function(client, grace, plain and plain._grace), fresh_lease.deadline(client, wait),
+    select(2, client.runtime:waiter("with"))
+end
+
+--- `held:with`: runs `fn` under a hold that the program has acquired. It releases the hold even if `fn` cannot start,
+--- since the program may have kept no reference to it.
+---@param held zklua.Held
+---@param options any
+---@param fn any
+---@return true|nil, any, any ...
+function M.with_held(held, options, fn)
+  if fn == nil then
+    options, fn = nil, options
   end
-  return true, unpack(results, 2, results.n)
+  local is_released = held._released or held._over == "released"
+  if held._scoped and not (is_released or held._is_shared) then -- it would be released under the other's work
+    wrong(("%s already belongs to a function or multilock that will release it: call fn directly"):format(held:_name()))
+  end
+  local is_valid, grace, deadline, message, code = pcall(check_with, held, options, fn)
+  if not is_valid or code then
+    reentry.release_once(held)
+    if not is_valid then
+      error(grace, 0)
+    end
+    return nil, message, code
+  elseif is_released then
+    return held:_gone()
+  elseif rawget(held, "_plain_lease") then -- it would release the hold while `fn` is still running
+    held._plain_lease:close()
+  end
+  return run_with(held, grace, fn, deadline)
 end
 
 return M

@@ -47,7 +47,11 @@ local SUCCEED = [[
   for _, name in ipairs(assert(node:predecessors({ timeout = 30 }))) do
     assert(node:wait_for(name, 30))
   end
-  ngx.say((assert(node:hold():create("/own/proof", "", { timeout = 30 }))))
+  local c = zk.client()
+  assert(node:hold():with(function(held)
+    ngx.say((assert(c:retry(30, held.create, held, "/own/proof", "", { timeout = 30 }))))
+  end))
+  assert(c:wait_until(30, function(read) return not read:exists(node.path) end))
 ]]
 
 -- The first item that a partition assigns, of the children of a node.

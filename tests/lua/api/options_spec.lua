@@ -139,6 +139,7 @@ local CALLS = {
     assert(first:delete())
     return assert(second:wait_for(first.name, options))
   end,
+  ["Held:with"] = function(c, options) return assert(c:lock("/l"):acquire():with(options, function() end)) end,
   ["Once:run"] = function(c, options) return assert(c:once("/o"):run(options, function() end)) end,
   ["FailedItem:done"] = function(c, options) return assert(failed_item(c):done(options)) end,
   ["FailedItem:release"] = function(c, options) return assert(failed_item(c):release(options)) end,

@@ -1,4 +1,4 @@
--- The public building blocks of recipes. scripts/textbook_spec.lua runs them under simulated faults.
+-- The public building blocks of recipes. tests/sim/examples.lua runs them under simulated faults.
 local patience = require("support.patience")
 local zk = require("zklua")
 

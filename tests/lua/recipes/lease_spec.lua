@@ -9,6 +9,12 @@ end
 -- Each runs fn(held) with the option `grace`. Only the `first` client adds work.
 local RECIPES = {
   lock = function(c, grace, fn) return c:lock("/x", { grace = grace }):with(fn) end,
+  ["held:with"] = function(c, grace, fn) return must(c:lock("/x", { grace = grace }):acquire()):with(fn) end,
+  ["a protected node"] = function(c, grace, fn)
+    local node = must(c:create_protected("/x/n-"))
+    local before = must(node:predecessors())
+    return (not before[1] or node:wait_for(before[1])) and node:hold():with({ grace = grace }, fn)
+  end,
   rwlock = function(c, grace, fn) return c:rwlock("/x"):write():with({ grace = grace }, fn) end,
   semaphore = function(c, grace, fn)
     return c:semaphore("/x", { permits = 2, grace = grace }):with({ count = 2 }, fn)

@@ -186,6 +186,8 @@ function Item:fail(reason)
   end, on_conflict = function() aside.rename(self) end })
 end
 
+Item.with = taken_items.refuse_with
+
 colon(Item, "item")
 
 return M

@@ -9,6 +9,7 @@ local ignored = require "zklua.base.ignored"
 local items = require "zklua.recipes.queue.items"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
+local wrong = require "zklua.base.wrong"
 
 local OUTAGE = { NOTCONNECTED = true, TIMEOUT = true, SESSIONEXPIRED = true }
 
@@ -116,6 +117,13 @@ function Taken:fail(reason)
     return ok, message, code
   end)
 end
+
+--- Replaces `held:with`, whose release would requeue an item that was processed.
+function M.refuse_with()
+  wrong("a queue item has no method with: use queue:each, which runs a function under each item's lease")
+end
+
+Taken.with = M.refuse_with
 
 colon(Taken, "item")
 

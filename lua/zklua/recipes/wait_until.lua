@@ -1,0 +1,137 @@
+--- `c:wait_until`: calls a program's condition again whenever a node that it has read changes.
+---
+--- Each call of the condition has its own reader and event. Its watches are removed after the next call has set new
+--- ones, so the server sees no removal for a node that stays watched.
+local check = require "zklua.base.check"
+local colon = require "zklua.base.colon"
+local ignored = require "zklua.base.ignored"
+local retry = require "zklua.contender.retry"
+local retrying = require "zklua.recipes.retry"
+local tasks = require "zklua.task.task"
+local wrong = require "zklua.base.wrong"
+
+local unpack = table.unpack or unpack
+
+local OPTIONS = { fresh = "boolean" }
+
+---@class zklua.wait.Reader: zklua.Reader
+---@field _client zklua.Client
+---@field _deadline number|nil  of its requests
+---@field _changed zklua.Event
+---@field _off fun()  stops setting `_changed` at the end of the session
+---@field _paths string[]  one entry for each watch that it has asked for
+---@field _failure table|nil  the results of the first read that has failed
+---@field _is_over boolean|nil  the condition has returned
+local Reader = {}
+Reader.__index = Reader
+
+local M = {}
+
+---@param ... any
+---@return table
+local function pack(...)
+  return { n = select("#", ...), ... }
+end
+
+---@param self zklua.wait.Reader|nil
+local function unwatch(self)
+  if self then
+    self._off()
+    while self._paths[1] do
+      self._client:unwatch(table.remove(self._paths), self._changed)
+    end
+  end
+end
+
+---@param self zklua.wait.Reader
+---@param op "get"|"exists"|"children"
+---@param path string
+---@param options table|nil
+---@return any ...
+local function read(self, op, path, options)
+  local fresh = check.options(options, OPTIONS).fresh
+  if self._is_over then
+    wrong(("read:%s works only until the function of c:wait_until returns; use c:%s"):format(op, op))
+  end
+  local client = self._client
+  local results = pack(client[op](client, path, { watch = self._changed, deadline = self._deadline, fresh = fresh }))
+  table.insert(self._paths, path)
+  if results[1] == nil and results[3] ~= "NONODE" then
+    self._failure = self._failure or results
+  elseif self._is_over then -- in a task that has outlived the condition
+    unwatch(self)
+  elseif results[1] == nil and read(self, "exists", path) then -- only `exists` watches a missing node
+    self._changed:set()
+  end
+  return unpack(results, 1, results.n)
+end
+
+for _, op in ipairs({ "get", "exists", "children" }) do
+  Reader[op] = function(self, path, options)
+    return read(self, op, path, options)
+  end
+end
+
+colon(Reader, "read")
+
+-- Calls the condition until it returns a value or an error. `readers` has those that may have watches.
+---@param call zklua.Retrying
+---@param fn fun(read: zklua.Reader): ...
+---@param readers { last: zklua.wait.Reader|nil, current: zklua.wait.Reader|nil }
+---@return any ...
+local function wait(call, fn, readers)
+  local client = call.client
+  while true do
+    local session, changed = client:present_session(), client.runtime:event()
+    local reader = setmetatable({ _client = client, _changed = changed, _paths = {},
+      _deadline = call.scope.limit and client:never(), _off = session:on_end(function() changed:set() end) }, Reader)
+    readers.last, readers.current = readers.current, reader
+    local results = pack(xpcall(fn, tasks.keep_trace(call.scope.task), reader))
+    reader._is_over = true
+    unwatch(readers.last)
+    if reader._failure then -- so `not read:exists(path)` cannot turn a failure into a success
+      return unpack(reader._failure, 1, 3)
+    elseif not results[1] then
+      error(results[2], 0)
+    elseif results[2] or results[2] == nil and (results[3] ~= nil or results[4] ~= nil) then
+      return unpack(results, 2, results.n)
+    elseif not reader._paths[1] then
+      ignored.warn_once(client, "wait_until", "the function of c:wait_until read nothing through its argument, so no "
+        .. "change can end the wait: use read:get, read:exists or read:children")
+    end
+    local has_changed, message, code = changed:wait_until(call.deadline)
+    if not has_changed or client.runtime:now() >= call.deadline then
+      return nil, message or call.timed_out, code or "TIMEOUT"
+    elseif not session.alive then
+      return retry.ended(session, "during c:wait_until")
+    end
+  end
+end
+
+--- `c:wait_until([limits,] fn)`.
+---@param client zklua.Client
+---@param limits any
+---@param fn any
+---@return any ...
+function M.new(client, limits, fn)
+  if fn == nil then
+    limits, fn = nil, limits
+  end
+  local call, readers = retrying.begin(client, "wait_until", limits, fn), {}
+  local function unwatch_all()
+    unwatch(readers.last)
+    unwatch(readers.current)
+  end
+  local off = client.runtime:if_gone(unwatch_all)
+  local results = pack(pcall(retrying.run, call, wait, call, fn, readers))
+  unwatch_all()
+  if off then
+    off()
+  end
+  if not results[1] then
+    error(results[2], 0)
+  end
+  return unpack(results, 2, results.n)
+end
+
+return M
