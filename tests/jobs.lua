@@ -243,7 +243,7 @@ local FILES = {
   { "sim", "behind endless ensemble process quorums read_only reconfig", "core luajit sanitize" },
   { "sim", "core patterns standstill", "core simulation luajit sanitize search" },
   { "sim", "answers epochs", "core" },
-  { "sim", "outage", "core search" },
+  { "sim", "examples outage", "core search" },
   { "sim", "bugs closing matrix overlap", "simulation" },
   { "sim", "bugs_text", "source" },
   { "sim", "upgrade", "releases search" },

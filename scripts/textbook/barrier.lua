@@ -7,27 +7,19 @@
 -- rejoining after session expiry.
 local zk = require "zklua"
 
----@type fun(c: zklua.Client, path: string, node: zklua.ProtectedNode, parties: number, deadline: number): ...
-local function enter(c, path, node, parties, deadline)
+---@type fun(c: zklua.Client, path: string, node: zklua.ProtectedNode, parties: number, seconds: number): ...
+local function enter(c, path, node, parties, seconds)
   local before, message = node:predecessors()
   if not before then
     return nil, message
   elseif #before + 1 >= parties then
-    return c:ensure(path .. "/ready") -- persistent, so that a slow party still sees it
+    return c:retry(c.ensure, c, path .. "/ready") -- persistent, so that a slow party still sees it
   end
   print(("%d of %d parties have arrived"):format(#before + 1, parties))
-  local changed = zk.event()
-  repeat
-    local ready, why = c:exists(path .. "/ready", { watch = changed }) -- watches a missing node too
-    if ready ~= false then
-      return ready, why
-    end
-    local woken, cancelled = changed:wait_until(deadline)
-    if woken == nil then
-      return nil, cancelled
-    end
-  until not woken
-  return nil, "gave up waiting for the other parties"
+  local ready, why, code = c:wait_until(seconds, function(read)
+    return read:exists(path .. "/ready")
+  end)
+  return ready, code == "TIMEOUT" and "gave up waiting for the other parties" or why
 end
 
 local path = "/textbook/barrier/" .. (arg[1] or "first")
@@ -37,7 +29,7 @@ local c = assert(zk.connect({ session_timeout = 6, timeout = 60 }))
 local node, message = c:create_protected(path .. "/party-")
 local passed
 if node then
-  passed, message = enter(c, path, node, parties, zk.now() + seconds)
+  passed, message = enter(c, path, node, parties, seconds)
   node:delete()
 end
 print(passed and ("passed: %s is open"):format(path) or message)

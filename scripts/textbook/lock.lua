@@ -29,20 +29,19 @@ end
 
 local seconds, turns = tonumber(arg[1]) or 1, tonumber(arg[2]) or 5
 local c = assert(zk.connect({ session_timeout = 6, timeout = 60 }))
+
+local function increment(held)
+  local data, message, code = c:get("/textbook/counter")
+  if not data and code ~= "NONODE" then return message end
+  local count = (tonumber(data) or 0) + 1
+  assert(zk.sleep(seconds)) -- the work: waits and zk.run are stopped before another process gets the lock
+  local stat, why = held:set("/textbook/counter", tostring(count), { create = true }) -- a fenced write
+  return stat and ("counter %d, fencing token %d"):format(count, held.token) or why
+end
+
 for _ = 1, turns do
   local held, message = acquire(c, "/textbook/lock")
-  if held then
-    local data, why, code = c:get("/textbook/counter") ---@type string|zklua.Stat|nil
-    local count = (tonumber(data) or 0) + 1
-    held:sleep(seconds) -- the work; it may outlast the lock, so its only effect is the write below
-    if data or code == "NONODE" then
-      -- A fenced write: the server rejects it if this process has lost the lock.
-      data, why = held:set("/textbook/counter", tostring(count), { create = true })
-    end
-    message = data and ("counter %d, fencing token %d"):format(count, held.token) or why
-    held:release()
-  end
-  print(message)
+  print(held and select(2, held:with(increment)) or message) -- `with` releases the lock
   assert(zk.sleep(0.1)) -- ends the program after Ctrl-C
 end
 c:close()

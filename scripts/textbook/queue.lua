@@ -13,10 +13,13 @@ end
 
 ---@type fun(c: zklua.Client, path: string, seconds: number): string|nil, ...
 local function take(c, path, seconds)
-  local changed, deadline = zk.event(), zk.now() + seconds
-  repeat
-    local names, message = c:children(path, { watch = changed }) -- sorted, so the oldest item is first
-    if not names then return nil, message end
+  local limits = { deadline = zk.now() + seconds }
+  while true do
+    local names, message, failure = c:wait_until(limits, function(read)
+      local names = read:children(path) -- sorted, so the oldest item is first
+      return names and #names > 0 and names
+    end)
+    if not names then return nil, failure == "TIMEOUT" and "no more items" or message end
     for _, name in ipairs(names) do
       local deleted
       local data, why, code = c:get(path .. "/" .. name)
@@ -26,16 +29,13 @@ local function take(c, path, seconds)
       if deleted then return data, name end
       if code ~= "NONODE" then return nil, why end -- NONODE: another consumer was faster
     end
-    local woken, why = changed:wait_until(deadline)
-    if woken == nil then return nil, why end -- cancelled, as by Ctrl-C
-  until not woken
-  return nil, "no more items"
+  end
 end
 
 local role, count = arg[1] or "both", tonumber(arg[2]) or 3
 assert(role == "put" or role == "take" or role == "both", "the first argument must be put, take or both")
 local c = assert(zk.connect({ session_timeout = 6, timeout = 60 }))
-assert(c:ensure("/textbook/queue"))
+assert(c:retry(c.ensure, c, "/textbook/queue"))
 for i = 1, role == "take" and 0 or count do
   local data = ("job %d of %s"):format(i, c:session().id)
   local path, message = put(c, "/textbook/queue", data)

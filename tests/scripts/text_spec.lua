@@ -1,7 +1,9 @@
--- The text of the scripts: its length, its first comment, and the API that the textbook recipes use.
+-- The text of the scripts: its length, its first comment, and the API that the example recipes use.
 local check = dofile("tools/check_docs.lua")
 
 local LINES_MAX = 59
+local LONGER = { ["scripts/redis_sidecar.lua"] = 85, ["scripts/recipes/ordered_jobs.lua"] = 70 }
+local KIT = { create_protected = true, retry = true, wait_until = true }
 
 -- Programs; what nginx runs is tried by nginx_spec.lua.
 local function files()
@@ -17,7 +19,7 @@ for name in files() do
     for line in io.lines(name) do
       lines[#lines + 1] = line
     end
-    assert.is_true(#lines <= (name == "scripts/redis_sidecar.lua" and 85 or LINES_MAX), #lines .. " lines")
+    assert.is_true(#lines <= (LONGER[name] or LINES_MAX), #lines .. " lines")
     assert.matches("^%-%- %u.*[.:]?$", lines[1])
     assert.matches("^%-%-", lines[2])
     assert.matches("^%-%- ", lines[3])
@@ -38,36 +40,33 @@ it("scripts/README.md names them all", function()
   end
 end)
 
-local function path_of(name)
-  return "scripts/textbook/" .. name .. ".lua"
-end
-
-for _, name in ipairs({ "lock", "election", "queue", "barrier" }) do
-  describe(path_of(name), function()
-    local text = check.read_file(path_of(name))
-    local code = text:gsub("%-%-[ -][^\n]*", "")
-
-    it("has under 50 lines, and says what it leaves out", function()
+for name in files() do
+  local folder, recipe = name:match("^scripts/(%a+)/([%a_]+)")
+  local text = (folder == "textbook" or folder == "recipes") and check.read_file(name)
+  if folder == "textbook" then
+    it(name .. " has under 50 lines, and says what it leaves out", function()
       assert.is_true(select(2, text:gsub("\n", "")) < 50)
-      assert.matches("Left out, and handled by c:" .. name .. ":", text, 1, true)
+      assert.matches("Left out, and handled by c:" .. recipe .. ":", text, 1, true)
     end)
-
-    it("uses the public API alone, and no library recipe", function()
+  end
+  if text then
+    local code = text:gsub("%-%-[ -][^\n]*", "")
+    it(name .. " uses the public API alone, and no library recipe", function()
       local api = check.read_file("lua/library/zklua.lua")
       local declared = check.declarations(api)
-      local classes = { c = "Client", node = "ProtectedNode", held = "Held", term = "Held", changed = "Event" }
+      local classes = { c = "Client", node = "ProtectedNode", held = "Held", term = "Held", read = "Reader",
+        group = "Group", clock = "Stat" }
       assert.equal(1, select(2, code:gsub("require", "")))
       assert.matches('require "zklua"\n', code, 1, true)
-      for object, method in code:gmatch("([%w_]+):([%w_]+)%(") do
-        assert(declared[tostring(classes[object]) .. ":" .. method], object .. ":" .. method .. " is not public")
-        assert(object ~= "c" or method == "create_protected" or not io.open("lua/zklua/recipes/" .. method .. ".lua"),
+      for object, method in code:gmatch("([%w_]+)[:.]([%a_]+)") do
+        local class = classes[object]
+        local fields = api:match("@class zklua%." .. tostring(class) .. "\n(.-)\n\n") or ""
+        assert(not class and object ~= "zk" or declared[class and class .. ":" .. method or "zk." .. method]
+          or fields:find("@field " .. method .. " ", 1, true), object .. "." .. method .. " is not public")
+        assert(method:sub(1, 1) ~= "_", method .. " is private")
+        assert(object ~= "c" or KIT[method] or not io.open("lua/zklua/recipes/" .. method .. ".lua"),
           method .. " is a library recipe")
       end
-      for object, field in code:gmatch("([%a_]+)%.([%a_]+)") do
-        local fields = api:match("@class zklua%." .. tostring(classes[object]) .. "\n(.-)local ") or ""
-        assert(object == "math" or declared[object .. "." .. field] or fields:find("@field " .. field .. " ", 1, true),
-          object .. "." .. field .. " is not public")
-      end
     end)
-  end)
+  end
 end
