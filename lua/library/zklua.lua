@@ -3036,6 +3036,10 @@ function Item:with(...) end
 --- cancelled or times out while entering is withdrawn. If its node or `path` is deleted while it waits in `enter`, it
 --- enters again.
 ---
+--- A warning is logged if the parties disagree about `parties`, or if an `id` counts twice, as after a restart. Tasks
+--- of one program may share the client's `id`. Parties of Curator, kazoo and zklua before 0.7 are not compared. The
+--- message of a TIMEOUT names up to 20 parties; reading them can take 0.5 s more.
+---
 --- Every ephemeral child of `path` is a party, unless it is named like the node of another recipe, such as a lock's.
 --- Curator, kazoo and zklua 0.4 count every child, so keep other nodes out of a path that you share with them.
 ---@param path string  root node of the barrier
@@ -3151,6 +3155,9 @@ function Gate:wait(options) end
 --- remain until you delete the path with `c:delete(path, { recursive = true })`, which resets the countdown. The
 --- reporters may no longer be running; use a barrier if they must be. After a reset, waiters wait for `count` new
 --- reports.
+---
+--- A restarted program's report counts again unless it has a name. With the option `id` and a `count` up to 1,000, that
+--- logs a warning. The message of a TIMEOUT counts the reports and names up to 20; reading them can take 0.5 s more.
 ---@param path string  parent node of the reports
 ---@param options zklua.CountdownOptions  number of reports and reporter ID
 ---@return zklua.Countdown countdown  the countdown
@@ -4003,8 +4010,8 @@ function Ids:next(options) end
 --- end))
 --- ```
 ---@param path string  root node of the group
----@param items string[]|string|fun(): string[]  the item names, which must be the same for all members; or a function
----  that returns them, called at each change and after `refresh`; or a path whose children are the items
+---@param items string[]|string|fun(): string[]  the item names; or a function that returns them, called at each change
+---  and after `refresh`; or a path whose children are the items. Members whose items differ for 2 s log a warning
 ---@param options zklua.PartitionOptions|nil  member name, weight and rebalancing delay
 ---@return zklua.Partition partition  a handle for this member, which joins when `each` is called
 function Client:partition(path, items, options) end
@@ -4018,9 +4025,9 @@ local Partition = {}
 --- for it to leave.
 ---
 --- When an item must move, the waits inside `fn` fail with CANCELLED or LOST, and the item is released when `fn`
---- returns. Put cleanup that needs to wait in `zk.shield`. If `fn` returns earlier, the member keeps the item. An error
---- in `fn` releases all items and is raised here, unless it is caused by an outage, as in `election:campaign`. Then
---- it is logged, and the item is assigned again.
+--- returns. Put cleanup that needs to wait in `zk.shield`. If `fn` returns earlier, the member keeps the item, and
+--- logs a warning if the result is a failure. An error in `fn` releases all items and is raised here, unless it is
+--- caused by an outage, as in `election:campaign`. Then it is logged, and the item is assigned again.
 ---
 --- Errors: CANCELLED, CLOSED, SESSIONEXPIRED (if the session is not renewed).
 ---@param fn fun(item: string, held: zklua.Held): any  works on one item; `held` is the item's lock
