@@ -35,12 +35,12 @@ local function restart(held)
 
   -- Record a failure first: a host that dies cannot report it, and its lock passes to the next host.
   assert(held:set(rollout, host .. " began its restart and has not finished (killed, or session lost?)"))
-  local result, message = zk.run(command, { timeout = timeout, stdout = "inherit" })
-  if result and result.code == 0 then
+  local result, message = zk.run(command, { check = true, timeout = timeout, stdout = "inherit" })
+  if result then
     assert(held:transaction():create(rollout .. "/" .. host):set(rollout, ""):commit())
     return nil
   end
-  failure = ("%s failed: %s"):format(host, result and ("exit status " .. result.code) or message)
+  failure = ("%s failed: %s"):format(host, message)
   zk.shield(held.set, held, rollout, failure) -- also after Ctrl-C; without the lock, the first record stays
   return failure
 end

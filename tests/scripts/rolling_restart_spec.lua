@@ -76,7 +76,7 @@ describe("a rolling restart #once", function()
 
   local UNFINISHED = "web2 began its restart and has not finished"
   local FAILURES = {
-    { "its command fails", "web2 failed: exit status 3", command = "sigusr1" },
+    { "its command fails", "web2 failed: COMMANDFAILED: sh exited with status 3", command = "sigusr1" },
     { "it gets SIGTERM", "web2 failed: CANCELLED", host = "sigterm" },
     { "it is killed", UNFINISHED, host = "sigkill", session = "4000" },
     { "it hangs until its session expires", UNFINISHED, host = "sigstop", session = "4000" },

@@ -107,6 +107,16 @@ local CALLS = {
     return arrival(pcall(live.wait, live, fn, 0))
   end,
   ["lock:with"] = function(c, _, fn) return arrival(pcall(function() return c:lock("/l"):with(fn) end)) end,
+  ["held:with"] = function(c, _, fn) return arrival(pcall(function() return c:lock("/l"):acquire():with(fn) end)) end,
+  ["c:retry"] = function(c, _, fn) return arrival(pcall(c.retry, c, fn)) end,
+  ["c:wait_until"] = function(c, _, fn) return arrival(pcall(c.wait_until, c, { timeout = 0.01 }, fn)) end,
+  ["partition:each"] = function(c, zk, fn)
+    local partition = c:partition("/p", { "a" }, { settle = 0 })
+    return arrival(pcall(partition.each, partition, function()
+      zk.spawn(partition.close, partition)
+      return fn()
+    end))
+  end,
   ["election:campaign"] = function(c, _, fn)
     return arrival(pcall(function() return c:election("/e"):campaign(fn) end))
   end,
@@ -181,6 +191,43 @@ local HEALTHY = {
   ["io.write"] = function() return io.stdout:write("") end,
   ["a silent command"] = function(_, zk) return zk.run({ "true" }) end,
 }
+
+describe("the manual's table", function()
+  local file = assert(io.open("docs/developing/basics.md"))
+  local section = file:read("*a"):match("## What a callback returns\n(.-)\n## ")
+  file:close()
+  local COLUMNS = { down, function() return false, "down" end, function() error("down") end }
+  local listed = {}
+
+  for names, cells in section:gmatch("\n| ([^|]*`[^|]*) (|[^\n]*)") do
+    for call in names:gsub("`check` of", ""):gmatch("`(.-)`") do
+      listed[call] = CALLS[call]
+      it("is true for " .. call, function()
+        local next_cell = cells:gmatch("| ([^|;]*[^|; ])")
+        for _, results in ipairs(COLUMNS) do
+          local warnings, outcome = try(call, results)
+          assert.equal(next_cell(), outcome .. (" †"):rep(#warnings))
+        end
+      end)
+    end
+  end
+
+  it("lists every call", function()
+    assert.same(CALLS, listed)
+  end)
+
+  it("is true for a transient code", function()
+    for _, call in ipairs({ "retry", "wait_until" }) do
+      warnings_of(function(c)
+        local count = 0
+        assert.equal("done", (c[call](c, function()
+          count = count + 1
+          return count > 1 and "done" or nil, "down", "CONNECTIONLOSS"
+        end)))
+      end)
+    end
+  end)
+end)
 
 describe("a failure that passes for success", function()
   for call, job in pairs({ ["queue:each"] = "item /q/", ["once:run"] = "the run of /job", ["tasks:work"] = "task k-",
