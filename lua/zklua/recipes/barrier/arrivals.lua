@@ -4,10 +4,10 @@
 --- and one listing shows whether any node is worth reading. RRRRRRRR-RRRR-TTTT-HHHH-HMMMMMMPPPPP has random digits, a
 --- tag, a hash of the id, MARK, and the number of parties. Nodes with the same tag may share an id.
 local checksum = require "zklua.base.checksum"
-local core = require "zklua.core"
 local name_list = require "zklua.base.name_list"
 local paths = require "zklua.base.path"
 local sorted_keys = require "zklua.base.sorted_keys"
+local uuid = require "zklua.base.uuid"
 
 local MARK = "ba221e"
 local FIELDS = "^%x+%-%x+%-(%x+)%-(%x+%-%x)" .. MARK .. "(%x%x%x%x%x)$"
@@ -33,9 +33,10 @@ local M = {}
 ---@return string
 function M.name(own)
   local runtime, hash = own.client.runtime, ("%05x"):format(checksum(own.id) % 0x100000)
-  runtime.arrival_tag = runtime.arrival_tag or core.random_hex(2)
-  return ("%s-%s-%s-%s-%s%s%05x"):format(core.random_hex(4), core.random_hex(2),
-    own.shares_id and runtime.arrival_tag or core.random_hex(2), hash:sub(1, 4), hash:sub(5), MARK, own.parties)
+  local random, tag = uuid(true):match("^(%x+%-%x+)%-(%x+)")
+  runtime.arrival_tag = runtime.arrival_tag or tag
+  return ("%s-%s-%s-%s%s%05x"):format(random, own.shares_id and runtime.arrival_tag or tag, hash:sub(1, 4), hash:sub(5),
+    MARK, own.parties)
 end
 
 --- Returns the limit of reads that only a message needs, or nil if the server is not answering.
