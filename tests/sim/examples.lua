@@ -232,7 +232,7 @@ function M.run(name, seed, lines, text)
       local process = trial:start("last", function()
         run_program(trial, "last", text, example.finally)
       end)
-      trial.world:run(trial.world.time + 30)
+      trial.world:run(trial.world.time + 100)
       process:kill()
       trial.world:run(trial.world.time + 2 * trial.session_timeout)
     end
