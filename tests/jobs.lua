@@ -1,7 +1,7 @@
 --- The jobs of tools/test, and the jobs that run each spec file. tools/testing/catalog.lua describes the fields.
 local SEED = ... -- the first seed of the search job
 
-local CORE_SEEDS = 3 -- simulation has the same interpreter and build, so it starts after these
+local CORE_SEEDS = 3 -- simulation and trials start after these
 local CORE_ENV = { ZKLUA_SEEDS = tostring(CORE_SEEDS) }
 local CORE_CHECKS = { docs = "lua5.4 tools/check_docs.lua", layers = "lua5.4 tools/check_layers.lua" }
 
@@ -38,8 +38,12 @@ local JOBS = {
     replaces = "core", needs = "chroot", checks = { bookworm = "tools/test_clean bookworm" } },
   { name = "system", about = "TLS, SASL, terminals, and other cases that need a privilege or a further package",
     needs = "utilities" },
-  { name = "simulation", about = "simulations (more seeds, every fault at every wait, seeded bugs), the Spin models",
+  { name = "simulation", about = "more seeds for the C cores, equal traces on each interpreter, the Spin models",
     env = { ZKLUA_SPECS_FIRST_SEED = tostring(CORE_SEEDS + 1) } },
+  -- A seed has the same trace on each interpreter, and LuaJIT without its compiler needs half the time of Lua 5.4.
+  { name = "trials", about = "the simulator's long runs: more seeds, every fault at every wait, seeded bugs",
+    needs = "luajit", profile = "luajit",
+    env = { ZKLUA_SPECS_FIRST_SEED = tostring(CORE_SEEDS + 1), LUA_INIT = "if jit then jit.off() end" } },
   { name = "apache", about = "Apache ZooKeeper, Curator and kazoo as peers, and the client against Apache ZooKeeper",
     needs = "apache utilities" },
   { name = "apache-3.8", about = "storage and mixed ensembles again, with the oldest supported Apache ZooKeeper",
@@ -241,10 +245,11 @@ local FILES = {
   { "scripts", "redis_sidecar", "system", "redis" },
   { "sim", "*", "core luajit" },
   { "sim", "behind endless ensemble process quorums read_only reconfig", "core luajit sanitize" },
-  { "sim", "core patterns standstill", "core simulation luajit sanitize search" },
+  { "sim", "core patterns standstill", "core trials luajit sanitize search" },
   { "sim", "answers epochs", "core" },
   { "sim", "examples outage", "core search" },
-  { "sim", "bugs closing matrix overlap", "simulation" },
+  { "sim", "bugs overlap", "trials" },
+  { "sim", "closing matrix", "trials search" },
   { "sim", "bugs_text", "source" },
   { "sim", "upgrade", "releases search" },
   { "sim", "determinism", "simulation", "luajit" },

@@ -6,8 +6,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix: # the jobs of `tools/test --all`, in the order of tests/jobs.lua
-        job: [source, consistency, types, clean, system, simulation, apache, apache-3.8, hosts, web, docs, package,
-              releases, tools, lint, luajit, sanitize, threads, fuzz]
+        job: [source, consistency, types, clean, system, simulation, trials, apache, apache-3.8, hosts, web, docs,
+              package, releases, tools, lint, luajit, sanitize, threads, fuzz]
     uses: ./.github/workflows/job.yml
     with:
       job: ${{ matrix.job }}

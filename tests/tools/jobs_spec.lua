@@ -40,6 +40,7 @@ describe("the plan of a run", function()
       runs({ all = true, patterns = { "interop/mixed_spec" } }))
     assert.same({ threads = "zklua --run=tsan --exclude-tags=slow,bulk tools/build tsan" },
       runs({ jobs = { "threads" }, patterns = { "uv/standby_spec" } }))
+    assert.same({ trials = "zklua --run=luajit" }, runs({ all = true, patterns = { "sim/matrix_spec" } }))
     assert.same({ search = "zklua --run=default 5000-5099" },
       runs({ jobs = { "search" }, patterns = { "sim/patterns_spec" } }))
   end)
