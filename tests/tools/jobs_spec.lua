@@ -115,6 +115,33 @@ describe("the plan of a run", function()
   end
 end)
 
+describe("a nested run", function()
+  it("has only the builds of the sanitizers beside it", function()
+    local fillers = {}
+    for _, task in ipairs(planned({ all = true }).tasks) do
+      fillers[#fillers + 1] = task.is_filler and task.name or nil
+    end
+    assert.same({ "tools/build asan", "tools/build tsan" }, fillers)
+  end)
+
+  it("lets those run at the lowest priority, and other tasks after it", function()
+    local log = os.tmpname()
+    finally(function() os.execute(("rm -f %s*"):format(log)) end)
+    local function task(name, script, fields)
+      fields.argv, fields.env, fields.after, fields.log = { "sh", "-c", script, log }, {}, {}, log .. name
+      return fields
+    end
+    local statuses = {}
+    require("testing.pool").run({
+      task("nested", 'until [ -s "$0" ]; do sleep 0.01; done; echo nested >>"$0"', { nested = true }),
+      task("other", 'echo other >>"$0"', {}),
+      task("filler", 'nice >>"$0"', { is_filler = true }),
+    }, 60, function(_, outcome) statuses[#statuses + 1] = outcome.status end)
+    assert.same({ 0, 0, 0 }, statuses)
+    assert.equal("19\nnested\nother\n", require("support.file").read(log))
+  end)
+end)
+
 describe("a task with a time limit", function()
   it("is stopped at that limit", function()
     local log, outcomes = os.tmpname(), {}

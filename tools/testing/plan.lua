@@ -24,7 +24,8 @@ local LOG_NAME_MAX = 200 -- bytes; the name of a build has its directory
 ---@field log string
 ---@field limit integer|nil        seconds
 ---@field spec testing.Spec|nil
----@field nested boolean|nil        it is a whole run of tools/test: it runs alone, and reports its own counts
+---@field nested boolean|nil        it is a whole run of tools/test: it runs first, and reports its own counts
+---@field is_filler boolean|nil     it may run beside a nested run, on the CPU time which that leaves unused
 ---@field succeeded boolean|nil     nil until it has ended
 ---@field patterns string[]|nil     a nested run gets them as arguments, and then runs only those files and checks
 ---@field only_extra boolean|nil    it runs only the file's #extra cases
@@ -247,7 +248,10 @@ function plan.make(catalog, options, logs, only)
         task.argv[3] = task.argv[3] .. " " .. quote(pattern)
       end
       task.after = (task.nested or job.build == false) and {} or { step(task.stage, table.unpack(build)) }
-      task.after[2] = task.spec and job.build and step(task.stage, "tools/build", job.build) or nil
+      if task.spec and job.build then
+        task.after[2] = step(task.stage, "tools/build", job.build)
+        task.after[2].is_filler = true
+      end
       -- For a few files, the archive costs more than it saves.
       if (" " .. needs .. " "):find(" apache ") and not options.patterns[1] then
         task.after[#task.after + 1] = step(task.stage, "tools/java_archive")

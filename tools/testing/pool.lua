@@ -80,12 +80,15 @@ end
 function pool.run(tasks, seconds, ended)
   local waiting, running, count = table.move(tasks, 1, #tasks, 1, {}), {}, 0
   local deadline, halted = now() + seconds, nil
+  local nested ---@type testing.Task|nil
 
   ---@param task testing.Task
   local function start(task)
     local process = { started = now() }
-    process.handle, process.pid = assert(uv.spawn("nice", { -- builds and checks have no timeouts to meet
-      args = { (task.spec or task.nested) and "-n0" or "-n3", "setpriv", "--pdeathsig", "TERM",
+    local niceness = (task.spec or task.nested) and 0 or nested and 19 or 3 -- only specs have timeouts to meet
+    nested = task.nested and task or nested
+    process.handle, process.pid = assert(uv.spawn("nice", {
+      args = { "-n" .. niceness, "setpriv", "--pdeathsig", "TERM",
         "timeout", "--kill-after=" .. GRACE, tostring(task.limit or 0),
         "sh", "-c", WRAPPER, task.log, table.unpack(task.argv) },
       env = environment(task),
@@ -99,17 +102,18 @@ function pool.run(tasks, seconds, ended)
       end
       local status = signal == 0 and code or 128 + signal
       running[task], count, task.succeeded = nil, count - 1, status == 0 and not process.stopped
+      nested = nested ~= task and nested or nil
       ended(task, { status = status, stopped = process.stopped, seconds = now() - process.started,
         cpu_seconds = cpu_seconds(task) })
     end))
     running[task], count = process, count + 1
   end
 
-  --- Returns whether a task may start now, or else why it never will.
+  --- Returns whether a task may start now, or else why it never will. A nested run needs all cores.
   ---@param task testing.Task
   ---@return boolean, string|nil
   local function is_ready(task)
-    local ready = true
+    local ready = not nested or task.is_filler == true
     for _, other in ipairs(task.after) do
       if other.succeeded == false then
         return false, halted or other.name .. " failed"
@@ -119,11 +123,10 @@ function pool.run(tasks, seconds, ended)
     return ready and not halted, halted
   end
 
-  --- A nested run starts first, and uses all cores by itself.
   ---@param slots integer
   local function fill(slots)
     local i = 1
-    while waiting[i] and (count < slots and not (next(running) or {}).nested or halted) do
+    while waiting[i] and (count < slots or halted) do
       local task = waiting[i]
       local ready, never = is_ready(task)
       if ready then
