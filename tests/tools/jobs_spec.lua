@@ -71,6 +71,13 @@ describe("the plan of a run", function()
     assert.same({ "busted", "clang" }, planned({ jobs = { "fuzz" } }).groups)
   end)
 
+  it("starts the long files that are small in the first half of --all", function()
+    local tasks = planned({ all = true }).tasks
+    for i, task in ipairs(tasks) do
+      assert(i < #tasks / 2 or not (task.name:find("sim/patterns") or task.name:find("/release_")), task.key)
+    end
+  end)
+
   it("has each file once in --quick", function()
     local seen = {}
     for _, task in ipairs(planned({ quick = true }).tasks) do

@@ -12,6 +12,7 @@ local catalog = {}
 ---@field stage integer|nil    1 or 2; the default is 3. A stage starts when the one before it has ended, and leaves out
 ---                            what earlier stages ran with the same command and variables. Stage 1 does not wait for
 ---                            the others' packages
+---@field slow boolean|nil     its files start early, like those with #slow cases
 ---@field quick boolean|nil    --quick runs it
 ---@field without string|nil   the tags of the cases that it leaves out, separated by commas
 ---@field env table<string, string>|nil
@@ -27,7 +28,7 @@ local catalog = {}
 ---@field jobs table<string, boolean>  by name
 ---@field needs string   package groups; in the core job's files, only the cases tagged #extra need them
 ---@field extra boolean  it has cases tagged #extra
----@field slow boolean   it has cases tagged #slow
+---@field slow boolean   it has cases tagged #slow, or is in a slow job
 ---@field size integer
 
 ---@class testing.Catalog
@@ -127,6 +128,7 @@ function catalog.load(root, seed)
       extra = text:find("#extra") ~= nil, slow = text:find("#slow") ~= nil }
     for name in (row[3] or ""):gmatch("%S+") do
       specs[i].jobs[name] = true
+      specs[i].slow = specs[i].slow or (by_name[name] or {}).slow == true
     end
     local problem = gap(specs[i], by_name)
     problems[#problems + 1] = problem and path .. " " .. problem
