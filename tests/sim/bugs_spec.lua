@@ -45,7 +45,8 @@ describe("a seeded bug #once #slow", function()
       end)
     elseif bug.spec and not apply.is_c(bug) then
       it("is found: " .. bug.what, function()
-        assert.is_true(os.execute("tools/bugs " .. bug.name .. " >/dev/null") == true, bug.spec)
+        local status = os.execute("tools/bugs " .. bug.name .. " >/dev/null")
+        assert.is_true(status == true or status == 0, bug.spec) -- LuaJIT returns a number
       end)
     end
   end
