@@ -44,7 +44,7 @@ end
 ---@param call zklua.Retrying
 ---@param step function
 ---@param ... any
----@return any ...
+---@return any, any, any ...
 local function repeat_step(call, step, ...)
   local client, runtime = call.client, call.client.runtime
   local ok, message, code = client.connection:enter(call.name)
