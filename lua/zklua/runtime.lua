@@ -313,6 +313,7 @@ end
 
 --- Calls fn(...) when the host ends the coroutine that runs here; it must not wait. Returns what
 --- takes it off, or nil where that cannot happen: our own tasks run to their end.
+--- nginx resets the stack of that coroutine, so no closure that outlives it may use the locals of a waiting function.
 function Runtime:if_gone(fn, ...)
   local task = self:current()
   if task and task.is_hosts then

@@ -210,6 +210,14 @@ function M.listen(queue, client, path, options)
   return nil, message, code
 end
 
+-- See Runtime:if_gone.
+local function abandoning(queue)
+  return function()
+    queue.closed = true
+    stop_listening(queue)
+  end
+end
+
 --- c:watch(path, options).
 function M.open(client, path, options)
   local call, given = client:limits(options, OPTIONS), options or {}
@@ -223,10 +231,7 @@ function M.open(client, path, options)
   queue.recursive = given.recursive or false
   queue.without_data = given.data == false
   queue.without_children = given.children == false
-  local function abandon()
-    queue.closed = true
-    stop_listening(queue)
-  end
+  local abandon = abandoning(queue)
   local off = connection.runtime:if_gone(abandon)
   local ok, message, code = M.listen(queue, client, path, call)
   if off then

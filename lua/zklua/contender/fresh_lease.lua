@@ -24,19 +24,16 @@ function M.deadline(client, options)
     limit_of(options.deadline))
 end
 
---- Waits until the lease is not stale, or the hold is lost. After the time that a healthy ensemble needs, a lease that
---- is long enough to start with is accepted, and otherwise `deadline` applies. Also fails if the task's waits must end.
+-- Sets `done` when the wait is over. The closures are made here, since the host may reset the waiting coroutine.
 ---@param held zklua.Held
----@param margin number  seconds before the end of the lease at which the work must stop
+---@param margin number
 ---@param deadline number|nil
----@return true|nil, string|nil message, string|nil code
-function M.await(held, margin, deadline)
+---@param done zklua.Event
+---@return fun(): boolean stop  returns whether the deadline has ended the wait
+local function start(held, margin, deadline, done)
   local session = held._node.session
-  if held._over or not session.alive or session:forked() or not session:is_stale(margin) then
-    return true
-  end
   local runtime = session.runtime
-  local began, done, is_late = runtime:now(), runtime:event(), false
+  local began, is_late = runtime:now(), false
   local stop_renewing, renewal
   local function finish()
     stop_renewing() -- here, because the host may end the waiting coroutine
@@ -54,10 +51,28 @@ function M.await(held, margin, deadline)
   end)
   renewals.wake(renewal)
   local off = held.lost:on(finish)
+  return function()
+    off()
+    stop_renewing()
+    return is_late
+  end
+end
+
+--- Waits until the lease is not stale, or the hold is lost. After the time that a healthy ensemble needs, a lease that
+--- is long enough to start with is accepted, and otherwise `deadline` applies. Also fails if the task's waits must end.
+---@param held zklua.Held
+---@param margin number  seconds before the end of the lease at which the work must stop
+---@param deadline number|nil
+---@return true|nil, string|nil message, string|nil code
+function M.await(held, margin, deadline)
+  local session = held._node.session
+  if held._over or not session.alive or session:forked() or not session:is_stale(margin) then
+    return true
+  end
+  local done = session.runtime:event()
+  local stop = start(held, margin, deadline, done)
   local ok, message, code = done:wait()
-  off()
-  stop_renewing()
-  if is_late then
+  if stop() then
     return nil, ("TIMEOUT: %s was acquired, but the servers did not confirm its lease within the time limit; "
       .. "check them, or allow more time"):format(held:_name()), "TIMEOUT"
   end

@@ -149,11 +149,16 @@ local function lease_in_doubt(task)
   return lease
 end
 
+-- See Runtime:if_gone.
+local function waker(task)
+  return function()
+    task.wake:set()
+  end
+end
+
 ---@param lease zklua.Lease
 local function wait_for_change(task, lease)
-  local off = lease:on_change(function()
-    task.wake:set()
-  end)
+  local off = lease:on_change(waker(task))
   task.wake:wait(nil)
   off()
 end
