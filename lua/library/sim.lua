@@ -34,7 +34,7 @@ sim.ALL_FAULTS = {} ---@type zklua.sim.Fault[]
 
 --- Runs a program with one seed or several, and stops at the first that fails. A run fails if a process raises an error,
 --- if a process has not exited `patience` seconds after the faults stop, or if `check` fails. Raises an error if an
---- option is invalid.
+--- option is invalid. A seed that fails is run a second time, to record its trace.
 ---
 --- ```lua
 --- local sim = require "zklua.sim"
@@ -87,7 +87,7 @@ function sim.run(options) end
 ---| "pause" # a process is paused for a while, as by SIGSTOP
 ---| "kill" # a process is killed, as by SIGKILL; one always survives
 ---| "crash" # the server loses power and all data that was not fsynced, and then restarts
----| "expire" # the server expires a session
+---| "expire" # the server expires a session early, as an operator could. The holder's work can then overlap its successor's
 ---| "hang" # the server is paused for a while. It still accepts connections, and handles their requests when it continues
 ---| "slow" # for a while, the server runs only briefly between pauses of up to a third of `session_timeout`
 ---| "one_way" # for a while, nothing passes between a process and the server in one direction; no new connection opens

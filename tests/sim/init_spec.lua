@@ -176,6 +176,16 @@ describe("sim.run", function()
     end)
   end)
 
+  it("reports the first failure of a seed, if the run for its trace differs", function()
+    local count = 0
+    local ok, message = sim.run({ processes = 1, faults = false, main = function()
+      count = count + 1
+      return count == 1 and error("first", 0)
+    end })
+    assert.is_nil(ok)
+    assert.matches("^seed 1: process%-1: first.*did not fail in the same way", message)
+  end)
+
   it("says that the file is not there", function()
     assert.error_matches(function() sim.run({ file = "/none.lua" }) end, "/none.lua: No such file")
   end)

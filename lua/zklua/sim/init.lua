@@ -26,6 +26,9 @@ M.ALL_FAULTS = trials.ALL_KINDS
 
 local DAY = 86400 -- seconds
 
+local DIFFERS = "\nThe seed was run again for its trace, and did not fail in the same way: if the program keeps state "
+  .. "outside its processes, reset that at the start of each run"
+
 local KNOWN = {
   file = "string", main = "function", arguments = "table", processes = "any", seed = "count",
   seeds = "limit", faults = "any", seconds = "seconds", patience = "seconds",
@@ -154,7 +157,8 @@ function M.run(options, ...)
   for seed = first, first + (options.seeds or 1) - 1 do
     ok, message, run = run_seed(options, seed, false)
     if not ok then
-      return run_seed(options, seed, true) -- the same again, and this time it is written down
+      local _, again, traced = run_seed(options, seed, true) -- the same again, and this time it is written down
+      return nil, again == message and message or message .. DIFFERS, traced
     end
   end
   return ok, message, run
