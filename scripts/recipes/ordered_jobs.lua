@@ -15,7 +15,7 @@ local function put(key, data) -- with `repeatable`, a lost reply neither loses n
   return c:create(JOBS .. "/" .. key .. "-", data, { sequential = true, parents = true, repeatable = true })
 end
 
----@type fun(read: zklua.Reader): string|nil, string|nil
+---@type fun(read: zklua.WaitReader): string|nil, string|nil
 local function free_job(read) -- returns the name and key of the oldest job of an unclaimed key
   local oldest, keys = {}, {}
   for _, name in ipairs(read:children(JOBS) or {}) do -- sorted, so each key's oldest job is first
@@ -57,6 +57,7 @@ for i = 1, role and 0 or 6 do
 end
 while role ~= "put" do
   local name, key, code = c:wait_until(role and math.huge or 2, free_job)
+  if code == "TIMEOUT" then name, key, code = c:wait_until(0, free_job) end -- the server may have been slow
   if code == "TIMEOUT" then break end
   assert(name, key)
   local ok, message = pcall(attempt, name, key)

@@ -3,7 +3,8 @@
 -- Run `tools/run scripts/recipes/rate_limiter.lua` in three terminals: together they print 2 lines a second.
 -- `... rate_limiter.lua 10 100` makes 100 requests, at 10 a second. Give all processes the same rate.
 -- In any T seconds, at most RATE * (T + SLACK) + 1 requests start. Slots are times on the server's clock, so
--- the hosts' clocks need not agree. A request costs two writes: for a high rate, reserve slots in batches.
+-- the hosts' clocks need not agree; but if that clock jumps forward, the slots that it skips are used twice.
+-- A request costs two writes: for a high rate, reserve slots in batches. A slot outlives its process.
 local zk = require "zklua"
 
 local SLACK = 1 -- seconds for which a slot can be used; it must exceed a few round trips

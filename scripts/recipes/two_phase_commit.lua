@@ -17,7 +17,7 @@ local function store_once(path, value)
   return c:get(path, { fresh = true })
 end
 
----@type fun(read: zklua.Reader, path: string): string|false
+---@type fun(read: zklua.WaitReader, path: string): string|false
 local function count_votes(read, path)
   local is_complete = true
   for _, name in ipairs(PARTICIPANTS) do
@@ -44,9 +44,14 @@ local function participate(path, name, prepare)
   return (assert(c:retry(math.huge, store_once, path .. "/decision", proposal or "abort")))
 end
 
-local path = "/recipes/transactions/" .. (arg[1] or c:session().id)
+local path, names = "/recipes/transactions/" .. (arg[1] or c:session().id), {}
+for _, name in ipairs(PARTICIPANTS) do
+  names[#names + 1] = (arg[2] or name) == name and name or nil
+end
+assert(names[1], "the participant must be one of: " .. table.concat(PARTICIPANTS, ", "))
+assert((arg[3] or "no") == "no" or arg[3] == "yes", "the vote must be yes or no")
 assert(zk.group(function(group)
-  for _, name in ipairs(arg[2] and { arg[2] } or PARTICIPANTS) do
+  for _, name in ipairs(names) do
     group:spawn(function()
       print(name .. ": " .. participate(path, name, function()
         print(name .. " prepares")

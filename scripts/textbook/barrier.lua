@@ -17,7 +17,8 @@ local function enter(c, path, node, parties, seconds)
   end
   print(("%d of %d parties have arrived"):format(#before + 1, parties))
   local ready, why, code = c:wait_until(seconds, function(read)
-    return read:exists(path .. "/ready")
+    if read:exists(path .. "/ready") then return true end
+    if not read:exists(node.path) then return nil, "this party no longer counts: its node was deleted" end
   end)
   return ready, code == "TIMEOUT" and "gave up waiting for the other parties" or why
 end
@@ -25,7 +26,7 @@ end
 local path = "/textbook/barrier/" .. (arg[1] or "first")
 local parties, seconds = tonumber(arg[2]) or 3, tonumber(arg[3]) or math.huge
 local c = assert(zk.connect({ session_timeout = 6, timeout = 60 }))
--- The node is ephemeral, so a dead party is not counted; and protected, so no party is counted twice.
+-- The node is protected, so a lost reply does not count twice. A dead party counts until its session expires.
 local node, message = c:create_protected(path .. "/party-")
 local passed
 if node then

@@ -15,11 +15,8 @@ end
 local function take(c, path, seconds)
   local limits = { deadline = zk.now() + seconds }
   while true do
-    local names, message, failure = c:wait_until(limits, function(read)
-      local names = read:children(path) -- sorted, so the oldest item is first
-      return names and #names > 0 and names
-    end)
-    if not names then return nil, failure == "TIMEOUT" and "no more items" or message end
+    local names, message = c:retry(c.children, c, path) -- sorted, so the oldest item is first
+    if not names then return nil, message end
     for _, name in ipairs(names) do
       local deleted
       local data, why, code = c:get(path .. "/" .. name)
@@ -29,6 +26,8 @@ local function take(c, path, seconds)
       if deleted then return data, name end
       if code ~= "NONODE" then return nil, why end -- NONODE: another consumer was faster
     end
+    local ok, why, code = c:wait_until(limits, function(read) return (read:children(path) or {})[1] end)
+    if not ok then return nil, code == "TIMEOUT" and "no more items" or why end
   end
 end
 

@@ -2,7 +2,8 @@
 local check = dofile("tools/check_docs.lua")
 
 local LINES_MAX = 59
-local LONGER = { ["scripts/redis_sidecar.lua"] = 85, ["scripts/recipes/ordered_jobs.lua"] = 70 }
+local LONGER = { ["scripts/redis_sidecar.lua"] = 85, ["scripts/recipes/ordered_jobs.lua"] = 70,
+  ["scripts/recipes/two_phase_commit.lua"] = 70 }
 local KIT = { create_protected = true, retry = true, wait_until = true }
 
 -- Programs; what nginx runs is tried by nginx_spec.lua.
@@ -54,7 +55,7 @@ for name in files() do
     it(name .. " uses the public API alone, and no library recipe", function()
       local api = check.read_file("lua/library/zklua.lua")
       local declared = check.declarations(api)
-      local classes = { c = "Client", node = "ProtectedNode", held = "Held", term = "Held", read = "Reader",
+      local classes = { c = "Client", node = "ProtectedNode", held = "Held", term = "Held", read = "WaitReader",
         group = "Group", clock = "Stat" }
       assert.equal(1, select(2, code:gsub("require", "")))
       assert.matches('require "zklua"\n', code, 1, true)

@@ -78,6 +78,12 @@ describe("when connections break", function()
 end)
 
 describe("the executable #once", function()
+  it("refuses a participant whose vote two-phase commit would not count", function()
+    local result = program.start({ program.zklua(), "scripts/recipes/two_phase_commit.lua", "t", "Bank", "no" },
+      { env = { ZKLUA_SERVER = "memory:" } }):finish()
+    assert.matches("must be one of: bank", result.stderr)
+  end)
+
   for _, case in ipairs({
     { "textbook/lock", "0", "2", says = "counter 1, fencing token %d+\ncounter 2, fencing token %d+\n" },
     { "textbook/election", "0", says = "master, term %d+\nresigning\n" },

@@ -36,6 +36,14 @@ local function changes(trial, type, parent)
   return found
 end
 
+local function count_killed(trial)
+  local count = 0
+  for _, process in ipairs(trial.processes) do
+    count = count + (process.status == "killed" and 1 or 0)
+  end
+  return count
+end
+
 local function same_arguments(...)
   return { { ... }, { ... }, { ... }, { ... } }
 end
@@ -54,6 +62,7 @@ M.EXAMPLES["textbook/lock"] = {
         return "an increment was lost"
       end
     end
+    return #printed(trial, "^.") < 4 * (#NAMES - count_killed(trial)) and "a turn is missing" or nil
   end,
 }
 
@@ -81,6 +90,9 @@ M.EXAMPLES["textbook/queue"] = {
       end
       taken[item[1]], previous[item.process] = true, item[1]
     end
+    local excused = count_killed(trial) + #printed(trial, "^%u+:.*%(delete") -- each can lose one item
+    local lost = #changes(trial, "deleted", "/textbook/queue") - #printed(trial, "^took")
+    return lost > excused and "an item was lost" or nil
   end,
 }
 
@@ -110,6 +122,7 @@ M.EXAMPLES["recipes/rate_limiter"] = {
         end
       end
     end
+    return #requests < 6 * (#NAMES - count_killed(trial)) and "a request was never admitted" or nil
   end,
 }
 

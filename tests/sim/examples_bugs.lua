@@ -4,9 +4,11 @@ local NO_LEASE = "(function(self, fn) local result = select(2, pcall(fn, self)) 
 return {
   { "textbook/lock", "#before == 0", "#before <= 1", "overlap", 1 },
   { "textbook/lock", "held:with(increment)", NO_LEASE .. "(held, increment)", "overlap", 15 },
+  { "textbook/lock", "tostring(count), {", '"1", {', "an increment was lost", 1 },
   { "textbook/election", "#before == 0", "#before <= 1", "overlap", 1 },
   { "textbook/election", "term:with(lead)", NO_LEASE .. "(term, lead)", "overlap", 15 },
   { "textbook/queue", "if deleted then", "if data then", "overlap", 1 },
+  { "textbook/queue", "then return data, name end", "then code = 'NONODE' end", "an item was lost", 1 },
   { "textbook/barrier", "#before + 1 >=", "#before + 2 >=", "overlap", 1 },
   { "recipes/rate_limiter", "until zk.now() <= slot.to", "until true", "too fast", 5 },
   { "recipes/rate_limiter", "slot + 1000 / rate", "slot + 500 / rate", "too fast", 1 },
