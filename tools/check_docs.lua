@@ -113,11 +113,11 @@ local CLASSES = {
   Tasks = "zklua.recipes.tasks",
   TaskInHand = "zklua.recipes.tasks.errand",
   ProtectedNode = "zklua.recipes.create_protected",
-  Reader = "zklua.recipes.wait_until",
+  WaitReader = "zklua.recipes.wait_until",
 }
 
 --- Classes whose file has another name for them.
-local LOCALS = { CacheChanges = "Changes", ProtectedNode = "Node" }
+local LOCALS = { CacheChanges = "Changes", ProtectedNode = "Node", WaitReader = "Reader" }
 
 --- Classes that no function of their file names, by the local that holds their metatable.
 local METATABLES = { Item = "meta", WriteHeld = "write_meta" }

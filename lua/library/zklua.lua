@@ -4277,11 +4277,11 @@ function TaskInHand:report(text) end
 ---
 --- * CONNECTIONLOSS, SESSIONMOVED, THROTTLEDOP, REQUESTTIMEOUT and NOTREADONLY.
 --- * SESSIONEXPIRED, once for each new session, so never with `on_expire = "stop"`.
---- * With `limits`: TIMEOUT and NOTCONNECTED, if the client was disconnected during the attempt. Without `limits`, the
+--- * With `limits`: the TIMEOUT or NOTCONNECTED of a request that no server has answered. Without `limits`, the
 ---   request's own timeout ends the call in a long outage. Pass `math.huge` to outlast any outage.
 ---
---- At the time limit the waits in `fn` fail, as in `zk.timeout`. With no time left, there is one attempt, which is not
---- interrupted. Cancellation and LOST end the call too.
+--- The time limit, cancellation and LOST interrupt the waits in `fn`. The call then fails with that code, whatever `fn`
+--- returns. With no time left, there is one attempt, in which each request has its own timeout.
 ---
 --- Errors: TIMEOUT (the message has the last error), and those of `fn`.
 ---@param limits zklua.WaitOptions|number|nil  time limit of all attempts; may be omitted
@@ -4292,7 +4292,8 @@ function TaskInHand:report(text) end
 function Client:retry(limits, fn, ...) end
 
 --- Waits for a condition on nodes. It calls `fn(read)` now, and again after each change of a node that the last call
---- read through `read`. Several changes may lead to one call. All its watches are removed when it returns.
+--- read through `read`. Several changes may lead to one call. It removes its watches when it returns, though
+--- ZooKeeper 3.4 keeps them until they fire.
 ---
 --- ```lua
 --- zk.spawn(c.create, c, "/workers/a", "", { parents = true })
@@ -4304,21 +4305,22 @@ function Client:retry(limits, fn, ...) end
 --- ```
 ---
 --- A true value of `fn` ends the wait, and so does `nil, message` unless its code is transient; `false` and a plain
---- `nil` keep waiting. Transient codes, session expiry and the time limit are handled as by `c:retry`. An error in `fn`
---- is raised.
+--- `nil` keep waiting. So `return read:get(path)` fails with NONODE, and `return (read:get(path))` waits for the node.
+--- Transient codes, session expiry and the time limit are handled as by `c:retry`. An error in `fn` is raised.
 ---
---- Errors: TIMEOUT, NOAUTH, and those of `fn`.
+--- Errors: TIMEOUT (the condition was not met, or no server answered in time), NOAUTH, and those of `fn`.
 ---@param limits zklua.WaitOptions|number|nil  time limit of the wait; 0 checks once; may be omitted
----@param fn fun(read: zklua.Reader): ...  the condition
+---@param fn fun(read: zklua.WaitReader): ...  the condition
 ---@return any ...  the last results of `fn`
----@overload fun(self: zklua.Client, fn: fun(read: zklua.Reader): ...): ...
+---@overload fun(self: zklua.Client, fn: fun(read: zklua.WaitReader): ...): ...
 function Client:wait_until(limits, fn) end
 
 --- The argument of the function of `c:wait_until`, usable until that returns. Its reads set watches, also on a missing
 --- node, and wait through an outage. If one fails with another code than NONODE, that failure replaces whatever the
---- function returns or raises. So `not read:exists(path)` is a safe condition.
----@class zklua.Reader
-local Reader = {}
+--- function returns or raises. So `not read:exists(path)` is a safe condition. Servers send no event about a node that
+--- the client may not read.
+---@class zklua.WaitReader
+local WaitReader = {}
 
 --- As `c:get`, and watches the node's data, creation and deletion.
 ---
@@ -4328,7 +4330,7 @@ local Reader = {}
 ---@return string|nil data  the node's data
 ---@return zklua.Stat|string|nil stat  the node's stat; on failure, the error message
 ---@return zklua.Code|nil code  error code
-function Reader:get(path, options) end
+function WaitReader:get(path, options) end
 
 --- As `c:exists`, and watches the node's data, creation and deletion.
 ---@param path string  path of the node
@@ -4336,7 +4338,7 @@ function Reader:get(path, options) end
 ---@return zklua.Stat|false|nil stat  the node's stat, or false if it is missing
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
-function Reader:exists(path, options) end
+function WaitReader:exists(path, options) end
 
 --- As `c:children`, and watches the list of children and the node's creation and deletion.
 ---
@@ -4346,7 +4348,7 @@ function Reader:exists(path, options) end
 ---@return string[]|nil names  names of the children, sorted
 ---@return zklua.Stat|string|nil stat  stat of the parent node; on failure, the error message
 ---@return zklua.Code|nil code  error code
-function Reader:children(path, options) end
+function WaitReader:children(path, options) end
 
 --- Options of `c:create_protected`.
 ---@class zklua.ProtectedOptions: zklua.CallOptions
@@ -4356,8 +4358,8 @@ function Reader:children(path, options) end
 --- Creates a protected ephemeral sequential node, the basis of locks and elections. Its name is `_c_UUID-`, the last
 --- component of `path`, and the sequence number, as with Curator's `withProtection()`. A successful call has created
 --- one node, even if a reply was lost. After a failed call, a node that may exist is deleted in the background.
---- Missing parents are created. The manual's page "Write your own recipe" (docs/developing/write-your-own-recipe.md)
---- builds a recipe from this call.
+--- So the call is safe in `c:retry`. Missing parents are created. The manual's page "Write your own recipe"
+--- (docs/developing/write-your-own-recipe.md) builds a recipe from this call.
 ---
 --- ```lua
 --- local node = assert(c:create_protected("/locks/a/lock-"))

@@ -186,7 +186,7 @@ function Proxy.__index(proxy, key)
     local count = select("#", ...)
     if getmetatable(self) ~= Proxy then
       wrong(("%s is a method: call it with a colon, as in object:%s()"):format(key, key))
-    elseif count > 1 and select(count, ...) == false then -- `false` stands for no options
+    elseif count > 1 and select(count, ...) == false and key ~= "retry" then -- `false` stands for no options
       return method(self, unpack({ ... }, 1, count - 1))
     elseif self._overrides[key] then
       local taken = ignored.parameters(self._overrides[key]) - 2
@@ -539,6 +539,19 @@ local function given_proxy(proxy, class, fn)
   return type(fn) == "function" and function(target)
     return fn((wrap(proxy._family, class, target)))
   end or fn
+end
+
+---@param held table
+---@param options any
+---@param fn any
+---@return any ...
+function Held:with(held, options, fn)
+  if fn == nil then
+    options, fn = nil, options
+  end
+  local results = pack(held:with(options, given_proxy(self, Held, fn)))
+  forget(held)
+  return unpack(results, 1, results.n)
 end
 
 ---@param lock zklua.Lock

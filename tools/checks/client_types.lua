@@ -171,7 +171,6 @@ function Runtime:log(level, message) end
 ---@field session zklua.Session  replaced after an expiry
 ---@field options zklua.ConnectionOptions
 ---@field endpoints string[]
----@field connected_at number  when it last connected
 ---@field server zklua.ServerFeatures
 ---@field is_local boolean  the server is `local:` or `memory:`
 ---@field watches zklua.Watches

@@ -5,18 +5,13 @@ local fresh_lease = require "zklua.contender.fresh_lease"
 local graces = require "zklua.client.grace"
 local leases = require "zklua.contender.lease"
 local outage = require "zklua.contender.outage"
+local pack = require "zklua.base.pack"
 local reentry = require "zklua.contender.reentry"
 local wrong = require "zklua.base.wrong"
 
 local unpack = table.unpack or unpack
 
 local M = {}
-
----@param ... any
----@return table
-local function pack(...)
-  return { n = select("#", ...), ... }
-end
 
 ---@param held zklua.Held
 ---@return string
@@ -197,7 +192,8 @@ function M.with_held(held, options, fn)
     options, fn = nil, options
   end
   local is_released = held._released or held._over == "released"
-  if held._scoped and not (is_released or held._is_shared) then -- it would be released under the other's work
+  local is_taken = held._scoped and (not held._is_shared or held._depth <= (held._scopes or 0))
+  if is_taken and not is_released then -- it would be released under the other's work
     wrong(("%s already belongs to a function or multilock that will release it: call fn directly"):format(held:_name()))
   end
   local is_valid, grace, deadline, message, code = pcall(check_with, held, options, fn)

@@ -1,20 +1,14 @@
 --- `c:retry`: repeats a program's idempotent step after the transient errors of contender/retry.lua.
+local caller = require "zklua.base.caller"
 local check = require "zklua.base.check"
+local pack = require "zklua.base.pack"
+local reasons = require "zklua.base.reasons"
 local retry = require "zklua.contender.retry"
 local tasks = require "zklua.task.task"
 
 local unpack = table.unpack or unpack
 
--- The results of a request that has found no connection within its own time limit.
-local OUTAGE = { TIMEOUT = true, NOTCONNECTED = true }
-
 local M = {}
-
----@param ... any
----@return table
-local function pack(...)
-  return { n = select("#", ...), ... }
-end
 
 ---@class zklua.Retrying  one call of `c:retry` or `c:wait_until`
 ---@field client zklua.Client
@@ -26,19 +20,19 @@ end
 ---@field renewed zklua.Session|nil  the last session on which the step was repeated after SESSIONEXPIRED
 
 ---@param call zklua.Retrying
+---@param message any
 ---@param code any
----@param began number  when the attempt started
 ---@return boolean
-local function is_transient(call, code, began)
-  local connection = call.client.connection
-  local session = connection.session
+local function is_transient(call, message, code)
+  local session = call.client:present_session()
   if retry.renewed(call.client, code) then -- once for each session: a step may use a node of an earlier one
     local is_new = call.renewed ~= session
     call.renewed = session
     return is_new
   end
-  return retry.PASSING[code] or OUTAGE[code] and call.has_limit and not call.scope.code
-    and (not session.connected or connection.connected_at > began) or false
+  local is_outage = code == "NOTCONNECTED" and not session.connected
+    or code == "TIMEOUT" and tostring(message):find(reasons.NO_REPLY, 1, true) ~= nil
+  return retry.PASSING[code] or is_outage and call.has_limit
 end
 
 ---@param call zklua.Retrying
@@ -49,9 +43,11 @@ local function repeat_step(call, step, ...)
   local client, runtime = call.client, call.client.runtime
   local ok, message, code = client.connection:enter(call.name)
   while ok do
-    local began = runtime:now()
     local results = pack(step(...))
-    if results[1] ~= nil or not is_transient(call, results[3], began) then
+    message, code = call.scope.task:cut_short()
+    if code then -- the step may have ignored the failure of a wait
+      return nil, results[1] == nil and results[3] == code and results[2] or message, code
+    elseif results[1] ~= nil or not is_transient(call, results[2], results[3]) then
       return unpack(results, 1, results.n)
     end
     call.scope.limit_message = ("%s; the last error was %s"):format(call.timed_out, tostring(results[2]))
@@ -73,10 +69,10 @@ end
 ---@param fn any  the program's function
 ---@return zklua.Retrying
 function M.begin(client, name, limits, fn)
-  check.value(fn, "function", "fn")
-  local now, deadline, info = client.runtime:now(), client:deadline(limits), debug.getinfo(fn, "S")
-  local timed_out = ("TIMEOUT: the function at %s:%d did not succeed within the %g s of c:%s")
-    :format(info.short_src, info.linedefined, math.floor(math.max(0, deadline - now) * 100 + 0.5) / 100, name)
+  check.value(fn, "function", "fn, which follows the time limit,")
+  local now, deadline, _, place = client.runtime:now(), client:deadline(limits), caller()
+  local timed_out = ("TIMEOUT: c:%s%s did not succeed within %g s"):format(name, place and " at " .. place or "",
+    math.floor(math.max(0, deadline - now) * 100 + 0.5) / 100)
   local has_time = deadline > client.runtime:now() -- otherwise there is one attempt, which is not interrupted
   return { client = client, name = name, deadline = deadline, has_limit = limits ~= nil, timed_out = timed_out,
     scope = tasks.scope((client.runtime:waiter(name)), { limit = has_time and deadline or nil,

@@ -5,6 +5,8 @@
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local ignored = require "zklua.base.ignored"
+local pack = require "zklua.base.pack"
+local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local retrying = require "zklua.recipes.retry"
 local tasks = require "zklua.task.task"
@@ -14,9 +16,9 @@ local unpack = table.unpack or unpack
 
 local OPTIONS = { fresh = "boolean" }
 
----@class zklua.wait.Reader: zklua.Reader
+---@class zklua.wait.Reader: zklua.WaitReader
 ---@field _client zklua.Client
----@field _deadline number|nil  of its requests
+---@field _is_scoped boolean  its requests are limited only by the call's scope
 ---@field _changed zklua.Event
 ---@field _off fun()  stops setting `_changed` at the end of the session
 ---@field _paths string[]  one entry for each watch that it has asked for
@@ -25,13 +27,9 @@ local OPTIONS = { fresh = "boolean" }
 local Reader = {}
 Reader.__index = Reader
 
-local M = {}
+---@alias zklua.wait.Readers { last: zklua.wait.Reader|nil, current: zklua.wait.Reader|nil }  they may have watches
 
----@param ... any
----@return table
-local function pack(...)
-  return { n = select("#", ...), ... }
-end
+local M = {}
 
 ---@param self zklua.wait.Reader|nil
 local function unwatch(self)
@@ -54,12 +52,17 @@ local function read(self, op, path, options)
     wrong(("read:%s works only until the function of c:wait_until returns; use c:%s"):format(op, op))
   end
   local client = self._client
-  local results = pack(client[op](client, path, { watch = self._changed, deadline = self._deadline, fresh = fresh }))
+  options = { watch = self._changed, fresh = fresh }
+  if self._is_scoped then
+    options.deadline, options.fail_fast = client:never(), false
+  end
+  paths.check(path, "path")
   table.insert(self._paths, path)
-  if results[1] == nil and results[3] ~= "NONODE" then
+  local results = pack(client[op](client, path, options))
+  if self._is_over then -- in a task that has outlived the condition
+    client:unwatch(path, self._changed)
+  elseif results[1] == nil and results[3] ~= "NONODE" then
     self._failure = self._failure or results
-  elseif self._is_over then -- in a task that has outlived the condition
-    unwatch(self)
   elseif results[1] == nil and read(self, "exists", path) then -- only `exists` watches a missing node
     self._changed:set()
   end
@@ -74,17 +77,33 @@ end
 
 colon(Reader, "read")
 
--- Calls the condition until it returns a value or an error. `readers` has those that may have watches.
+-- Its closure must not be made in a function that waits: see `runtime:if_gone`.
 ---@param call zklua.Retrying
----@param fn fun(read: zklua.Reader): ...
----@param readers { last: zklua.wait.Reader|nil, current: zklua.wait.Reader|nil }
+---@return zklua.wait.Reader
+local function new_reader(call)
+  local client, changed = call.client, call.client.runtime:event()
+  return setmetatable({ _client = client, _changed = changed, _paths = {}, _is_scoped = call.scope.limit ~= nil,
+    _off = client:present_session():on_end(function() changed:set() end) }, Reader)
+end
+
+-- Cleans up after the host has ended the caller. A read in flight sets its watch before a later request is answered.
+---@param client zklua.Client
+---@param readers zklua.wait.Readers
+local function abandon(client, readers)
+  client:exists("/", { deadline = client:never() })
+  unwatch(readers.last)
+  unwatch(readers.current)
+end
+
+-- Calls the condition until it returns a value or an error.
+---@param call zklua.Retrying
+---@param fn fun(read: zklua.WaitReader): ...
+---@param readers zklua.wait.Readers
 ---@return any, any, any ...
 local function wait(call, fn, readers)
   local client = call.client
   while true do
-    local session, changed = client:present_session(), client.runtime:event()
-    local reader = setmetatable({ _client = client, _changed = changed, _paths = {},
-      _deadline = call.scope.limit and client:never(), _off = session:on_end(function() changed:set() end) }, Reader)
+    local session, reader = client:present_session(), new_reader(call)
     readers.last, readers.current = readers.current, reader
     local results = pack(xpcall(fn, tasks.keep_trace(call.scope.task), reader))
     reader._is_over = true
@@ -99,7 +118,7 @@ local function wait(call, fn, readers)
       ignored.warn_once(client, "wait_until", "the function of c:wait_until read nothing through its argument, so no "
         .. "change can end the wait: use read:get, read:exists or read:children")
     end
-    local has_changed, message, code = changed:wait_until(call.deadline)
+    local has_changed, message, code = reader._changed:wait_until(call.deadline)
     if not has_changed or client.runtime:now() >= call.deadline then
       return nil, message or call.timed_out, code or "TIMEOUT"
     elseif not session.alive then
@@ -118,13 +137,10 @@ function M.new(client, limits, fn)
     limits, fn = nil, limits
   end
   local call, readers = retrying.begin(client, "wait_until", limits, fn), {}
-  local function unwatch_all()
-    unwatch(readers.last)
-    unwatch(readers.current)
-  end
-  local off = client.runtime:if_gone(unwatch_all)
+  local off = client.runtime:if_gone(client.runtime.daemon, client.runtime, abandon, client, readers)
   local results = pack(pcall(retrying.run, call, wait, call, fn, readers))
-  unwatch_all()
+  unwatch(readers.last)
+  unwatch(readers.current)
   if off then
     off()
   end

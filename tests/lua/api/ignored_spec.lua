@@ -82,7 +82,7 @@ local OBJECTS = {
     end } })
     return found
   end },
-  Reader = { function(c) return c:wait_until(function(read) return read end) end },
+  WaitReader = { function(c) return c:wait_until(function(read) return read end) end },
   ProtectedNode = { made("create_protected", "/l/n-") },
 }
 

@@ -93,6 +93,32 @@ describe("held:with", function()
   end)
 end)
 
+describe("with an older ZKLUA_API", function()
+  local runtime
+  local function client(api)
+    runtime = require("zklua.runtime").new()
+    return assert(require("zklua.facade").new(runtime, api).connect("memory:"))
+  end
+
+  after_each(function() runtime:close(0) end)
+
+  it("held:with leaves a shared hold to the function that has it", function()
+    local lock = client("0.4"):lock("/l", { reentrant = true })
+    assert(lock:with(function(held)
+      assert(lock:acquire():with(function() end))
+      raises("will release it", held.with, held, never)
+      assert.is_true(held:valid())
+    end))
+  end)
+
+  it("the functions get their arguments unchanged", function()
+    local c = client("0.1")
+    local held = c:lock("/l"):acquire()
+    assert.same({ true, true }, { held:with(function(given) return rawequal(given, held) end) })
+    assert.same({ 1, false }, { c:retry(function(...) return ... end, 1, false) })
+  end)
+end)
+
 describe("c:retry", function()
   -- Returns the number of calls, and the results, of a step that returns `...` twice and then succeeds.
   local function attempts(c, limits, ...)
@@ -117,7 +143,7 @@ describe("c:retry", function()
     end
     assert.same({ 1, nil, 3 }, { c:retry(function(...) return ... end, 1, nil, 3) })
     raises("must not be called", c.retry, c, never)
-    raises("fn must be a function", c.retry, c, 5)
+    raises("follows the time limit, must be a function", c.retry, c, 5)
   end)
 
   spec("repeats a write whose reply was lost", function(c, _, server)
@@ -166,10 +192,39 @@ describe("c:retry", function()
     for _, limits in ipairs({ 0, 0.1, { timeout = 0.1 }, { deadline = zk.now() } }) do
       local result, message, code = c:retry(limits, function() return nil, "why", "CONNECTIONLOSS" end)
       assert.same({ nil, "TIMEOUT" }, { result, code })
-      assert.matches("^TIMEOUT: the function at .*kit_spec.lua:%d+ .* of c:retry; the last error was why$", message)
+      assert.matches("^TIMEOUT: c:retry at .*kit_spec.lua:%d+ did not succeed .*; the last error was why$", message)
     end
     assert.equal("TIMEOUT", code_of(c:retry(0.1, zk.sleep, 600)))
     assert.equal("/a", (c:retry(0, c.create, c, "/a")))
+  end)
+
+  spec("fails if its step has ignored an interruption", function(c)
+    local function careless() return not zk.sleep(600) end
+    assert.equal("TIMEOUT", code_of(c:retry(0.05, careless)))
+    assert.equal("TIMEOUT", code_of(c:wait_until(0.05, careless)))
+    local task = zk.spawn(c.retry, c, careless)
+    zk.sleep(0.01)
+    task:cancel()
+    assert.equal("CANCELLED", code_of(task:wait()))
+  end)
+
+  spec("pauses between attempts", function(c)
+    local count = 0
+    c:retry(0.1, function()
+      count = count + 1
+      return nil, "why", "CONNECTIONLOSS"
+    end)
+    assert.is_true(count <= 12)
+  end)
+
+  spec("repeats a request that a connected server has not answered", function(c, _, server)
+    local count = 0
+    assert(c:retry(30, function()
+      count = count + 1
+      server:delay(c, count == 1 and 0.5 or 0)
+      return c:exists("/", { timeout = count == 1 and 0.01 or 30 })
+    end))
+    assert.equal(2, count)
   end)
 end)
 
@@ -211,6 +266,33 @@ describe("c:wait_until", function()
       local data = read:get("/a")
       return data or not other:create("/a", "x")
     end)))
+  end)
+
+  spec("misses no node that is created just after a read has not found it", function(c, other)
+    local exists = c.exists
+    function c.exists(...)
+      other:create("/a", "x")
+      return exists(...)
+    end
+    assert.equal("x", (c:wait_until(30, function(read) return (read:get("/a")) end)))
+  end)
+
+  spec("waits through an outage, whatever the client's own limits", function(c, _, server)
+    server:stop()
+    c.connection.timeout = 0.05
+    local task = zk.spawn(c.wait_until, c, function(read) return read:exists("/") end)
+    assert.equal("TIMEOUT", code_of(task:wait(0.2)))
+    server:start()
+    assert.is_table((select(2, task:wait())))
+  end, { fail_fast = true })
+
+  spec("syncs before a fresh read", function(c)
+    local function requests(fresh)
+      local before = c:metrics().frames_in
+      assert(c:wait_until(function(read) return read:get("/", { fresh = fresh }) end) and c:sync())
+      return c:metrics().frames_in - before
+    end
+    assert.equal(1, requests(true) - requests(false))
   end)
 
   spec("keeps one watch for each node of the last call", function(c, other)

@@ -663,6 +663,13 @@ describe("the lease of a hold", function()
     end
   end)
 
+  it("keeps a hold that has a grace until the function of held:with returns", function()
+    local runs = contend(RECIPES["held:with"], 5, 40)
+    scene:outage()
+    scene:run(60)
+    assert.is_true(runs[1].to <= runs[2].from)
+  end)
+
   for name, recipe in pairs(RECIPES) do
     it("rejects an invalid grace in " .. name, function()
       scene:start("holder", function(c)

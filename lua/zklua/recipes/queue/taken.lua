@@ -120,7 +120,7 @@ end
 
 --- Replaces `held:with`, whose release would requeue an item that was processed.
 function M.refuse_with()
-  wrong("a queue item has no method with: use queue:each, which runs a function under each item's lease")
+  wrong("item:with is not supported: use queue:each, which runs a function under each item's lease")
 end
 
 Taken.with = M.refuse_with

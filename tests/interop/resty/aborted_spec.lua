@@ -1,0 +1,53 @@
+-- Requests that are aborted during a wait. nginx then resets their coroutine, and with it the locals of its functions.
+local patience = require("support.patience")
+local proxy = require("support.proxy")
+local workers = require("interop.resty.workers")
+local zk = require("zklua")
+local zkserver = require("support.zkserver")
+
+local STARTED = [[
+  local c = zk.client()
+  c.runtime:waiter("test")
+  c.runtime:if_gone(ngx.log, ngx.NOTICE, "the request has ended")
+  ngx.log(ngx.NOTICE, "is waiting")
+]]
+
+local LOCATIONS = {
+  wait_until = STARTED .. [[ c:wait_until(3600, function(read) return read:exists("/a") end) ]],
+  watch = STARTED .. [[ c:watch("/a", { timeout = 3600 }) ]],
+  watches = [[
+    assert(zk.client():sync("/", { timeout = 30 }))
+    ngx.say(zk.client():present_session().core:info().watches)
+  ]],
+}
+
+describe("an aborted request of nginx #once", function()
+  local zookeeper, way, server
+
+  before_each(function()
+    zookeeper = zkserver.start()
+    way = proxy.start(zookeeper)
+    server = workers({ workers = 1, start = ('servers = "%s", session_timeout = 40'):format(way.connect_string),
+      http = "lua_check_client_abort on;", locations = LOCATIONS })
+  end)
+
+  after_each(function()
+    server:stop()
+    way:stop()
+    zookeeper:stop()
+  end)
+
+  for _, name in ipairs({ "wait_until", "watch" }) do
+    it(("leaves no watch of c:%s, although its request was in flight"):format(name), function()
+      assert.equal("0\n", (server:get("/watches")))
+      way:pause()
+      local request = server:request("/" .. name)
+      server:logs("is waiting")
+      request:hang_up()
+      server:logs("the request has ended")
+      way:resume()
+      assert(server:get("/watches"))
+      patience.eventually(zk, function() return server:get("/watches") == "0\n" end)
+    end)
+  end
+end)
