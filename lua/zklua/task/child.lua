@@ -35,22 +35,17 @@ local OPTIONS = {
   timeout = "seconds", limit = "limit", keep_daemons = "boolean", check = "boolean",
 }
 
--- Returns the options, and a table with the keys of `argv` that are not used. Only a list with `check` can have
--- options: release 0.6 ignores them there.
-local function gather_options(argv, options)
-  options = check.options(options or nil, OPTIONS)
-  if type(argv) ~= "table" or type(rawget(argv, "check")) ~= "boolean" then
-    return options, argv
+-- `check` is the only option that may be inside `argv`. Returns its value, and a table with the keys that are ignored.
+local function find_check(argv, options)
+  local inside = rawget(argv, "check")
+  if type(inside) ~= "boolean" or options.check == not inside then
+    return options.check, argv
   end
-  local all, unused = setmetatable({}, { __index = options }), {}
-  for name, value in next, argv do
-    if OPTIONS[name] and (options[name] == nil or options[name] == value) then
-      all[name] = value
-    else
-      unused[name] = value
-    end
+  local unused = {}
+  for name in next, argv do
+    unused[name] = name ~= "check" or nil
   end
-  return all, unused
+  return inside, unused
 end
 
 local function check_arguments(argv, options)
@@ -186,9 +181,10 @@ local function describe_failure(program, result)
     tail and "; stderr: " .. (#stderr > QUOTED_MAX and "..." or "") .. escape.line(tail) or "")
 end
 
-local function run(runtime, argv, given, shares_grace)
-  local options, unused = gather_options(argv, given)
+local function run(runtime, argv, options, shares_grace)
+  options = options or {}
   check_arguments(argv, options)
+  local is_checked, unused = find_check(argv, options)
   ignored.in_list(runtime, "zk.run", unused)
   if options.limit and options.stdout == "inherit" and options.stderr ~= "capture" then
     ignored.option(runtime, "zk.run", "limit", "because no output is captured")
@@ -235,7 +231,7 @@ local function run(runtime, argv, given, shares_grace)
   if result.signal ~= 0 then
     result.code = 128 + result.signal
   end
-  if options.check and result.code ~= 0 then
+  if is_checked and result.code ~= 0 then
     return nil, describe_failure(argv[1], result), "COMMANDFAILED"
   end
   return readable.record(result)

@@ -56,22 +56,21 @@ describe("zk.run", function()
       assert.equal(exited .. "; stderr: ..." .. ("é"):rep(148) .. "end", quoted(("é"):rep(5000) .. "end"))
     end)
 
-    it("takes the other options from the list too, and changes neither table", function()
-      local argv, options = { "sh", "-c", "cat; pwd", check = true, stdin = "a" }, { cwd = "/" }
-      assert.equal("a/\n", zk.run(argv, options).stdout)
-      assert.same({ { "sh", "-c", "cat; pwd", check = true, stdin = "a" }, { cwd = "/" } }, { argv, options })
-      assert.equal("TIMEOUT", select(3, zk.run({ "sleep", "300", check = true, timeout = 0.01 })))
-      assert.error_matches(function() zk.run({ "true", check = true, timeout = "1" }) end, "timeout must be")
+    it("changes neither table", function()
+      local argv, options = { "pwd", check = true }, { cwd = "/" }
+      assert.equal("/\n", zk.run(argv, options).stdout)
+      assert.same({ { "pwd", check = true }, { cwd = "/" } }, { argv, options })
     end)
 
-    it("warns about each key of the list that it does not use", function()
+    it("ignores the other keys of the list, with a warning", function()
       local result = program.run({ child.INTERPRETER, "-e", [[local zk = require "zklua"
         io.write(zk.run({ "cat", stdin = "a" }).stdout)
-        io.write(zk.run({ "cat", check = true, stdin = "b", tiemout = 1 }, { stdin = "c" }).stdout)
+        io.write(zk.run({ "cat", check = true, stdin = "b", tiemout = 1 }).stdout)
+        io.write(zk.run({ "false", check = true }, { check = false }).code)
         io.write(zk.run({ "false", check = "yes" }).code)]] },
         { env = { LUA_PATH = package.path, LUA_CPATH = package.cpath } })
-      assert.equal("c1", result.stdout)
-      assert.matches("list: stdin\n.*list: stdin, tiemout\n.*list: check\n", result.stderr)
+      assert.equal("11", result.stdout)
+      assert.matches("list: stdin\n.*list: stdin, tiemout\n.*list: check\n.*list: check\n", result.stderr)
     end)
   end)
 
