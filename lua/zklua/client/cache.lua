@@ -12,6 +12,7 @@ local pace = require "zklua.base.pace"
 local paths = require "zklua.base.path"
 local skips = require "zklua.client.skips"
 local sorted_keys = require "zklua.base.sorted_keys"
+local watches = require "zklua.session.watches"
 
 local M = {}
 
@@ -260,23 +261,39 @@ end
 ---@field receive (fun(event: table): boolean)|nil  true: the hook keeps this watch event, and delivers it later
 ---@field sample fun(): string[]|false  the paths of the next recheck; false: the cache chooses them
 ---@field compare (fun(path: string, stat: zklua.Stat|false|nil): boolean)|nil  true: the cache ignores this recheck
+---@field changed fun()|nil  called when a node was added, changed or removed
 
---- Sets the one hook of a cache. Returns the function that delivers an event which the hook has kept.
+--- Sets the one hook of a cache.
 ---@param handle table  a zklua.Cache
 ---@param hook zklua.CacheHook
----@return fun(event: table)
 function M.set_hook(handle, hook)
   local cache = handle._state
-  local queue, receive = cache.queue, cache.queue.receive
-  cache.hook = hook
-  function queue.receive(_, event)
-    if not (hook.receive and hook.receive(event)) then
-      receive(queue, event)
-    end
-  end
-  return function(event)
-    receive(queue, event)
-  end
+  cache.hook, cache.queue.hook = hook, hook
+end
+
+--- Delivers a watch event that the hook has kept.
+---@param handle table  a zklua.Cache
+---@param event table
+function M.deliver(handle, event)
+  handle._state.queue:deliver(event)
+end
+
+--- The path of a watch event's node, as `cache:get` takes it.
+---@param handle table  a zklua.Cache
+---@param event { path: string }
+---@return string
+function M.path_of(handle, event)
+  local cache = handle._state
+  return inside(cache, watches.relative(event.path, cache.queue.prefix))
+end
+
+--- The number of children of the cached node, readable or not. Nil if it is absent, or the cache has more to read.
+---@param handle table  a zklua.Cache
+---@return integer|nil
+function M.count_if_idle(handle)
+  local cache = handle._state
+  local node = cache:is_idle() and cache.nodes["/"]
+  return node and node.count + (node.skipped_count or 0) or nil
 end
 
 return M

@@ -42,6 +42,9 @@ end
 
 local function tell(cache, type, path, node, code)
   cache.touched, cache.listed = true, nil
+  if cache.hook and cache.hook.changed then
+    cache.hook.changed()
+  end
   for _, tracker in ipairs(cache.trackers) do
     tracker:note(path)
   end

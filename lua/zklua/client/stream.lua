@@ -115,8 +115,15 @@ end
 
 local DATA_TYPES = { created = true, changed = true, deleted = true }
 
--- Takes an event of the connection, paths within the chroot.
+-- Takes an event of the connection, paths within the chroot, unless the hook of a cache keeps it: see cache.lua.
 function Queue:receive(event)
+  local hook = self.hook
+  if not (hook and hook.receive and hook.receive(event)) then
+    self:deliver(event)
+  end
+end
+
+function Queue:deliver(event)
   if self.closed then
     return
   end

@@ -16,8 +16,7 @@ local HELD_MAX = 200 -- paths; a cache reads this many with one request
 local NODE_EVENTS = { created = true, changed = true, deleted = true }
 
 ---@class zklua.StandbyCache
----@field state table  see client/cache.lua
----@field deliver fun(event: table)
+---@field handle zklua.Cache
 ---@field held table<string, table>  the last event that was held back, by path
 ---@field size integer  of `held`
 
@@ -66,12 +65,10 @@ end
 ---@param self zklua.Standby
 ---@return boolean
 local function is_standby(self)
-  local state = not self.count and self.tasks and self.tasks.state
+  local count = not self.count and self.tasks and caches.count_if_idle(self.tasks.handle)
   local server = self.connection.server
-  local folder = state and state:is_idle() and state.nodes["/"]
   -- Only a recursive watch on ZooKeeper is known to name every node.
-  if folder and not (next(self.share._mine) or server.keeper or server:lacks("persistent_watches")) then
-    local count = folder.count + (folder.skipped_count or 0)
+  if count and not (next(self.share._mine) or server.keeper or server:lacks("persistent_watches")) then
     self.rank = self.rank or rank_of(self)
     self.count = count <= self.rank and count or nil
   end
@@ -83,7 +80,7 @@ end
 local function resume(self)
   for _, cache in ipairs(self.count and { self.locks, self.tasks } or {}) do
     for _, path in ipairs(sorted_keys(cache.held)) do
-      cache.deliver(cache.held[path])
+      caches.deliver(cache.handle, cache.held[path])
     end
     cache.held, cache.size = {}, 0
   end
@@ -95,20 +92,21 @@ end
 ---@param event { type: string, path: string }
 ---@return integer
 local function count_change(tasks, event)
-  if paths.parent(event.path) ~= tasks.state.queue.path then
+  local path = caches.path_of(tasks.handle, event)
+  if paths.parent(path) ~= "/" then
     return 0
   end
   local last = tasks.held[event.path]
-  local was_counted = last and last.type ~= "deleted" or not last and tasks.state.nodes["/" .. paths.name(event.path)]
+  local was_counted = last and last.type ~= "deleted" or not last and select(2, tasks.handle:get(path))
   return (event.type == "deleted" and 0 or 1) - (was_counted and 1 or 0)
 end
 
 --- Puts the standby between a cache and its watch.
 ---@param self zklua.Standby
----@param handle table  a zklua.Cache
+---@param handle zklua.Cache
 ---@return zklua.StandbyCache
 local function intercept(self, handle)
-  local cache, hook = { state = handle._state, held = {}, size = 0 }, {}
+  local cache, hook = { handle = handle, held = {}, size = 0 }, {}
   function hook.receive(event)
     if not (NODE_EVENTS[event.type] and is_standby(self)) then
       resume(self)
@@ -132,7 +130,7 @@ local function intercept(self, handle)
     end
     return self.count ~= nil
   end
-  cache.deliver = caches.set_hook(handle, hook)
+  caches.set_hook(handle, hook)
   return cache
 end
 
@@ -149,11 +147,10 @@ function M.new(client, options)
   local function open_cache(_, path)
     local cache = client:cache(path)
     if path == options.members then
-      caches.set_hook(cache, { sample = function() -- on standby, the parent's stat is enough to show a hidden departure
-        return is_standby(self) and { path }
+      caches.set_hook(cache, { changed = workers_changed, sample = function()
+        return is_standby(self) and { path } -- the parent's stat is enough to show a hidden departure
       end })
       self.workers = cache
-      table.insert(rawget(cache, "_state").trackers, { note = workers_changed })
     elseif path == options.locks then
       self.locks = intercept(self, cache)
     elseif path == options.items then
