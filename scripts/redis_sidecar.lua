@@ -7,12 +7,13 @@
 -- A killed or paused sidecar cannot demote its Redis, which then stays writable beside the next primary:
 -- have the service manager stop Redis when the sidecar exits. Nor can it demote a hung Redis in time.
 -- Replication is asynchronous, so a failover can lose writes: many, if the replica was far behind.
--- An empty primary would erase its replicas. So after the first promotion, which creates the node STARTED,
--- only a Redis with the key MARKER is promoted. If one Redis already has data, start its sidecar first.
+-- An empty primary would erase its replicas. So the primary records its replication offset and key count in
+-- the node STATE, and a Redis that is behind that offset is promoted only if it has at least half as many keys.
+-- If one Redis already has data, start its sidecar first.
 local zk = require "zklua"
 
-local ADDRESS = "^(.+):(%d+)$"
-local MARKER, STARTED = "sidecar:marker", "/demo/redis-started"
+local ADDRESS, STATE = "^(.+):(%d+)$", "/demo/redis-state"
+local RECORD = "^replid=(%x+) offset=(%d+) keys=(%d+)$"
 local host, port = (arg[1] or ""):match(ADDRESS)
 assert(host, "usage: redis_sidecar.lua HOST:PORT")
 local c = assert(zk.connect({ session_timeout = 6, wait = false }))
@@ -44,14 +45,46 @@ local function follow()
   until not zk.sleep(0.5)
 end
 
+---@type fun(info: string): string
+local function record_of(info)
+  local keys = 0
+  for count in info:gmatch("\ndb%d+:keys=(%d+)") do keys = keys + tonumber(count) end
+  return ("replid=%s offset=%s keys=%d"):format(info:match("\nmaster_replid:(%x+)"),
+    info:match("\nmaster_repl_offset:(%d+)"), keys)
+end
+
 ---@return string|nil reason  why Redis must not be promoted
 local function obstacle()
   local ok, why = redis("REPLICAOF", host, port) -- a Redis that refuses this could not be demoted
   if not ok then return why end
-  local count, failure = redis("EXISTS", MARKER)
-  if not count then return failure end
-  if count == "1\n" or c:exists(STARTED) == false then return nil end
-  return ("Redis has not replicated the key %s; if no Redis has it, delete %s"):format(MARKER, STARTED)
+  local info, failure = redis("INFO")
+  if not info then return failure end
+  local last, message, code = c:get(STATE)
+  if not last then return code ~= "NONODE" and message or nil end
+  local id, offset, keys = record_of(info):match(RECORD)
+  local last_id, last_offset, last_keys = last:match(RECORD)
+  if not last_id then return ("%s is not a valid record; delete it"):format(STATE) end
+  local is_current = id == last_id and tonumber(offset) >= tonumber(last_offset)
+  if is_current or 2 * tonumber(keys) >= tonumber(last_keys) then return nil end
+  return ("Redis has %s of the last primary's %s keys; to accept the loss, delete %s"):format(keys, last_keys, STATE)
+end
+
+---@type fun(term: zklua.Held): string
+local function supervise(term) -- returns why it has ended
+  local recorded
+  while true do
+    local info, why = redis("INFO")
+    if not info then
+      assert(why:find("^TIMEOUT"), why) -- a slow command is no reason for a failover
+      print("Redis is slow or hung: " .. why)
+    elseif not info:find("\nrole:master") then
+      return "Redis is no longer the primary" -- it has restarted, perhaps empty: let a replica take over
+    elseif record_of(info) ~= recorded then
+      recorded = record_of(info)
+      assert(term:set(STATE, recorded, { create = true })) -- fenced: fails after the leadership is lost
+    end
+    assert(term:sleep(0.5))
+  end
 end
 
 zk.shield(demote) -- a killed sidecar may have left a primary
@@ -64,15 +97,8 @@ repeat -- in the main task, whose cleanup after SIGTERM has no time limit
       follower:cancel()
       follower:wait()
       assert(redis("REPLICAOF", "NO", "ONE"))
-      local started = redis("SET", MARKER, "1") and assert(c:ensure(STARTED))
       print("primary")
-      while assert(redis("ROLE")):find("^master") do
-        assert(term:sleep(0.5))
-        if redis("SET", MARKER, "1") then -- Redis may have refused, evicted or flushed the key
-          started = started or assert(c:ensure(STARTED))
-        end
-      end
-      return "Redis is no longer the primary" -- it has restarted, perhaps empty: let a replica take over
+      return supervise(term)
     end)
     zk.shield(demote) -- without the shield, zk.run starts nothing after LOST or SIGTERM
     print("stepped down: " .. why:match("[^\n]*"))

@@ -7,6 +7,7 @@ local redis = require("support.redis")
 local uv = require("luv")
 
 local SCRIPT = "scripts/redis_sidecar.lua"
+local STATE = "/demo/redis-state"
 local OVERLAP = "both servers are writable"
 
 -- Runs the real redis-cli, but does not exit after a promotion.
@@ -17,12 +18,13 @@ case $* in *'NO ONE') exec sleep 600 ;; esac
 ]]
 
 describe(SCRIPT .. " #once", function()
-  local us, election, a, b
+  local us, client, election, a, b
 
   before_each(function()
     us, a, b = company.new(), redis.start(), redis.start()
     a.proxy, b.proxy = proxies.start(us.server), proxies.start(us.server)
-    election = us:client():election("/demo/redis")
+    client = us:client()
+    election = client:election("/demo/redis")
   end)
 
   after_each(function()
@@ -83,11 +85,16 @@ describe(SCRIPT .. " #once", function()
     } })
   end
 
+  local function has_recorded(keys)
+    us:eventually(function() return (client:get(STATE) or ""):find("keys=" .. keys .. "$") end, "the record")
+  end
+
   local function start_both(script)
     start_sidecar(a, script)
     says(a, "primary\n")
     start_sidecar(b, script)
     replicates(a, b, "first")
+    has_recorded(2)
     both_are_candidates()
   end
 
@@ -138,7 +145,7 @@ describe(SCRIPT .. " #once", function()
 
   it("demotes Redis after an error in the leader's function", function()
     start_both()
-    command(a, "ACL SETUSER default -role")
+    command(a, "ACL SETUSER default -info")
     becomes_primary(b)
     says(a, "stepped down: [^\n]*NOPERM")
   end)
@@ -169,27 +176,36 @@ describe(SCRIPT .. " #once", function()
     b.sidecar:finish()
     a:kill()
     a:start()
-    says(a, "not promoted: Redis has not replicated")
+    says(a, "not promoted: Redis has 0 of the last primary's 2 keys")
     assert.is_false(is_writable(a))
     start_sidecar(b)
     becomes_primary(b)
     probe_until(function() return a:ask("GET key"):find("first") end, "replication")
   end)
 
-  it("starts again without any data only after the operator has deleted its node", function()
+  it("promotes a Redis with an old snapshot only after the operator has deleted its node", function()
     start_sidecar(a)
-    says(a, "primary\n")
-    a:kill()
-    a:start()
-    says(a, "not promoted: [^\n]*delete /demo/redis%-started")
-    assert(us:client():delete("/demo/redis-started"))
+    becomes_primary(a)
+    command(a, "SAVE")
+    command(a, "MSET a 1 b 2 c 3")
+    command(a, "CONFIG SET maxmemory 1") -- the protection needs no write to Redis
+    has_recorded(4)
+    a:restart()
+    says(a, "not promoted: Redis has 1 of [^\n]*delete /demo/redis%-state")
+    assert(client:delete(STATE))
     becomes_primary(a)
   end)
 
-  it("writes its marker again after an eviction", function()
+  it("promotes a replica that has followed the deletion of all keys, even if it serves no stale data", function()
+    command(b, "CONFIG SET replica-serve-stale-data no")
     start_both()
-    a:ask("DEL sidecar:marker")
-    probe_until(function() return a:ask("EXISTS sidecar:marker"):find("1") end, "the marker")
+    a.sidecar:kill("sigkill") -- the deletion is not recorded
+    a.sidecar:finish()
+    assert.equal("+OK\r\n", a:ask("FLUSHALL"))
+    us:eventually(function() return b:ask("DBSIZE") == ":0\r\n" end, "replication")
+    a.process:kill("sigkill")
+    us:eventually(function() return b.sidecar.stdout:find("primary\n") end, "the promotion")
+    assert.equal(":0\r\n", b:ask("DBSIZE"))
   end)
 
   it("reports a hung replica, and passes the leadership on", function()
@@ -200,13 +216,14 @@ describe(SCRIPT .. " #once", function()
     us:eventually(function() return is_writable(a) end, "a primary")
   end)
 
-  it("reports a hung primary, and promotes no other until it is demoted", function()
+  it("reports a slow primary, and keeps it", function()
     start_both()
     a.process:kill("sigstop")
-    us:eventually(function() return a.sidecar.stdout:find("cannot demote Redis: TIMEOUT") end, "the report")
-    assert.is_false(is_writable(b))
+    us:eventually(function() return a.sidecar.stdout:find("TIMEOUT") end, "the report")
     a.process:kill("sigcont")
-    becomes_primary(b)
+    command(a, "SET another 1")
+    has_recorded(3)
+    assert.not_matches("stepped down", a.sidecar.stdout)
   end)
 
   it("reports a replica that refuses commands, and does not promote it", function()

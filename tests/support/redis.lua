@@ -1,4 +1,4 @@
---- A real Redis on a reserved loopback port. It starts as a replica of itself, and keeps no data across a restart.
+--- A real Redis on a reserved loopback port. It starts as a replica of itself, and saves no data by itself.
 local ports = require("support.ports")
 local program = require("support.program")
 local uv = require("luv")
@@ -11,13 +11,24 @@ local redis = { BIN = require("support.unpacked").root("redis") .. "/usr/bin" }
 local Server = {}
 Server.__index = Server
 
---- Returns when it accepts connections.
-function Server:start()
-  self.directory = assert(uv.fs_mkdtemp(uv.os_tmpdir() .. "/zklua-redis-XXXXXX"))
+local function run(self)
   self.process = program.start({ "/usr/bin/setpriv", "--pdeathsig", "KILL", redis.BIN .. "/redis-server",
     "--bind", "127.0.0.1", "--port", self.port, "--replicaof", "127.0.0.1", self.port, "--dir", self.directory,
     "--save", "", "--repl-diskless-sync-delay", "0" })
   self.process:says("Ready to accept connections")
+end
+
+--- Returns when it accepts connections.
+function Server:start()
+  self.directory = assert(uv.fs_mkdtemp(uv.os_tmpdir() .. "/zklua-redis-XXXXXX"))
+  run(self)
+end
+
+--- Kills it, and starts it with the snapshot of the last SAVE.
+function Server:restart()
+  self.process:kill("sigkill")
+  self.process:finish()
+  run(self)
 end
 
 function Server:kill()
