@@ -5,21 +5,22 @@ local ignored = require "zklua.base.ignored"
 local readable = require "zklua.base.readable"
 local reasons = require "zklua.base.reasons"
 
-local PERIOD, WARNINGS_MAX = 60, 10 -- seconds, and the warnings of one client in that time
+local PERIOD, WARNINGS_MAX = 60, 10 -- seconds, and the warnings of one runtime in that time
 local LIBRARY = debug.getinfo(1, "S").source:match("^(.*[/\\])[^/\\]*[/\\][^/\\]*$")
-local FAIL = "; to fail it, return nil and the message, or raise an error"
 
--- What has happened, and the fix. With `only_nil`, the caller of the library sees any other result.
+-- What has happened. With `can_fail`, nil and a message would have failed the job. With `only_nil`, the caller of the
+-- library sees any other result.
 local KINDS = {
-  item = { "item %s is acknowledged" .. FAIL },
-  once = { "the run of %s is recorded as a success" .. FAIL },
-  task = { "task %s is done" .. FAIL, drop = 'task %s has the result ""; return a string as the first value' },
-  entry = { "%s counts as processed; to have it delivered again, raise an error" },
-  shard = { "this member keeps item %s without working on it; retry in the function, or raise an error" },
-  check = { "the version of settings %s is accepted; to reject it, return nil and the message" },
-  each = { "each continues (%s); to stop it, return a value other than nil, or raise an error", only_nil = true },
-  update = { "c:update succeeds and leaves %s unchanged; to fail it, raise an error", only_nil = true },
-  callback = { "the results of %s are ignored; handle the failure, or raise an error" },
+  item = { "item %s is acknowledged", can_fail = true },
+  once = { "the run of %s is recorded as a success", can_fail = true },
+  task = { "task %s is done", can_fail = true, drop = 'task %s has the result ""' },
+  entry = { "%s counts as processed" },
+  shard = { "this member keeps item %s and does not retry it" },
+  check = { "the version of settings %s is accepted", can_fail = true },
+  each = { "each keeps reading the %s", only_nil = true },
+  update = { "c:update succeeds and leaves %s unchanged", only_nil = true },
+  callback = { "the results of %s are ignored" },
+  watch = { "the results of %s are ignored", answer = "NONODE" }, -- of a read that sets the watch again
 }
 
 local returned = {}
@@ -34,87 +35,127 @@ local function has(value, field)
   return type(value) == "table" and rawget(value, field)
 end
 
--- Describes the failure among some results. It may follow the `true` of pcall, zk.timeout, lock:with and the like.
-local function failure_in(first, ...)
+-- Finds the failure among some results. It may follow the `true` of pcall, zk.timeout, lock:with and the like.
+-- Returns how many of those come first, and the failure's three values.
+local function failure_in(rule, depth, first, ...)
   local message, code = ...
   if first == true then
-    local failure = failure_in(...)
-    return failure and "true, " .. failure
+    return failure_in(rule, depth + 1, ...)
   elseif first then
-    return has(first, "signal") and type(first.code) == "number" and first.code ~= 0
-      and ("the exit status %s of a command (pass check = true to zk.run)"):format(first.code)
-  elseif message == nil or type(message) == "boolean" or has(message, "czxid") or first == false
-    and (code == "NONODE" or code == "LOST" or type(message) == "string" and message:find(reasons.RAN, 1, true)) then
+    return has(first, "signal") and type(first.code) == "number" and first.code ~= 0 and depth, first
+  elseif message == nil or type(message) == "boolean" or has(message, "czxid") or code and code == rule.answer
+    or first == false and (code == "NONODE" or code == "LOST"
+      or type(message) == "string" and message:find(reasons.RAN, 1, true)) then
     return nil -- an answer, as of c:exists, held:sleep and once:run
   end
-  return ('%s, "%s"%s'):format(tostring(first), words(message), type(code) == "number" and ", " .. code or "")
+  return depth, first, message, code
 end
 
--- Describes the value among a task's results, unless it only confirms a write, a transaction or a command.
-local function value_in(first, ...)
+-- Finds the value among a task's results, unless it only confirms a write, a transaction or a command.
+local function value_in(depth, first, ...)
   if first == true then
-    local value = value_in(...)
-    return value and "true, " .. value
+    return value_in(depth + 1, ...)
   end
   local is_receipt = has(first, "czxid") or has(has(first, 1), "op") or first == "exit" or io.type(first)
     or has(first, "signal") and (first.stdout or "") == ""
-  return first and not is_receipt and "a " .. type(first)
+  return first and not is_receipt and depth, first
 end
 
--- Starts a period. The count of the warnings that it suppresses is logged when it ends, or when the client closes.
----@param runtime zklua.Runtime
----@param log any  a connection, or the runtime
----@return { keys: table<string, true>, size: integer, count: integer, last: string|nil }
-local function start_period(runtime, log)
-  local period = { keys = {}, size = 0, count = 0 }
-  local function flush()
-    if period.count > 0 then
-      log:log("warning", ("%d more such results were not logged; the last: %s"):format(period.count, period.last))
-      period.count = 0
-    end
+-- Returns the text and the fix for what `failure_in` has found.
+local function describe(rule, depth, first, message, code)
+  if first then
+    return ("the exit status %s of a command"):format(first.code),
+      "pass check = true to zk.run" .. (rule.can_fail and depth == 0 and "" or ", and wrap the call in assert")
   end
-  local off = log.observers and log.observers:add(function(state) return state == "closed" and flush() end)
+  return ('%s, "%s"%s'):format(tostring(first), words(message), type(code) == "number" and ", " .. code or ""),
+    depth == 0 and "use assert to raise the error" or "note that pcall, zk.timeout and with put true in front of "
+      .. "their function's results: use assert in that function, and around the call"
+end
+
+-- The warnings of PERIOD seconds. It outlives clients, so it has only the option `log` of one.
+---@class zklua.WarningPeriod
+---@field keys table<string, true>  of the logged warnings
+---@field size integer  of `keys`
+---@field count integer  of the suppressed warnings
+---@field place string|nil  of the last suppressed one
+---@field log fun(level: string, message: string)|false|nil  of its client
+---@field has_flushed boolean|nil
+
+local function log_count(runtime, period)
+  if period.count > 0 then
+    local message = ("%d warnings about what a callback returned were suppressed; the last was for %s")
+      :format(period.count, words(period.place))
+    period.count, period.has_flushed = 0, true
+    return period.log and runtime:spawn(period.log, "warning", message) or runtime:log("warning", message)
+  end
+end
+
+---@param runtime any
+---@return zklua.WarningPeriod
+local function start_period(runtime)
+  local period = { keys = {}, size = 0, count = 0 }
+  runtime.result_warnings = period
   runtime:daemon(function()
     runtime:sleep(PERIOD)
-    log.result_warnings = nil
-    flush()
-    return off and off()
+    runtime.result_warnings = nil
+    log_count(runtime, period)
   end)
-  log.result_warnings = period
   return period
 end
 
-local function warn(owner, fn, what, effect, name)
-  local runtime, connection = ignored.find_log(owner)
+-- Returns where to log a warning about `fn`, and the place of `fn`; or nil if none is to be logged.
+local function admit(owner, fn, effect)
+  local runtime, connection = ignored.find_log(owner) ---@type any, any
   local info, task = debug.getinfo(fn, "S"), runtime and runtime:current()
   if not runtime or task and task:cut_short() or info.source:sub(1, #LIBRARY) == LIBRARY then
-    return -- it was asked to stop, or is not the program's function
+    return nil -- it was asked to stop, or is not the program's function
   end
-  local log = connection or runtime ---@type any
-  local place = ("%s:%d"):format(words(info.short_src), info.linedefined)
-  local period = log.result_warnings or start_period(runtime, log)
-  local message = ("%s: the function returned %s, but %s"):format(place, what, effect:format(words(name)))
-  if period.keys[place .. effect] or period.size == WARNINGS_MAX then
-    period.count, period.last = period.count + 1, message
-  else
-    period.keys[place .. effect], period.size = true, period.size + 1
-    log:log("warning", message)
+  local period, place = runtime.result_warnings or start_period(runtime), info.short_src .. ":" .. info.linedefined
+  if period.size == WARNINGS_MAX or period.keys[place .. effect] then
+    period.count, period.place, period.log = period.count + 1, place, connection and connection.options.log
+    return nil
+  end
+  period.keys[place .. effect], period.size = true, period.size + 1
+  return connection or runtime, place
+end
+
+--- Logs the count of suppressed warnings early, once in a period. For a client that closes: the program may exit next.
+---@param runtime any
+function returned.flush(runtime)
+  local period = runtime.result_warnings
+  if period and not period.has_flushed then
+    log_count(runtime, period)
   end
 end
 
---- Checks the results of `fn`, which the caller takes for success, and returns them.
+--- Warns if the results of `fn`, which the caller takes for success, look like a failure or are dropped. Returns them.
 ---@param owner table  a client, or another owner as in ignored.lua
----@param kind "item"|"once"|"task"|"entry"|"shard"|"check"|"each"|"update"|"callback"
+---@param kind "item"|"once"|"task"|"entry"|"shard"|"check"|"each"|"update"|"callback"|"watch"
 ---@param fn function  the program's own function, not a wrapper
 ---@param name any  of the job; converted to text only for a warning
 ---@param ... any
 ---@return any ...
-function returned.check(owner, kind, fn, name, ...)
+function returned.warn(owner, kind, fn, name, ...)
   local rule, first = KINDS[kind], ...
-  local failure = (first == nil or not rule.only_nil) and failure_in(...)
-  local what = failure or rule.drop and type(first) ~= "string" and type(first) ~= "number" and value_in(...)
-  if what then
-    warn(owner, fn, what, failure and rule[1] or rule.drop, name)
+  local depth, value, message, code = failure_in(rule, 0, ...)
+  local effect = depth and (first == nil or not rule.only_nil) and rule[1]
+  if not depth and rule.drop and type(first) ~= "string" and type(first) ~= "number" then
+    depth, value = value_in(0, ...)
+    effect = depth and rule.drop
+  end
+  if not effect then
+    return ...
+  end
+  local log, place = admit(owner, fn, effect)
+  if log then
+    local what, fix = "a " .. type(value), "return a string as the first value"
+    if effect ~= rule.drop then
+      what, fix = describe(rule, depth, value, message, code)
+    end
+    local job = kind == "each" and words(name):gsub("[,:] .*", "") or words(name) -- without the state of a stream
+    local quiet = (kind == "check" or kind == "entry" and first ~= nil) and "true" or "nothing"
+    log:log("warning", ("%s: the function returned %s%s, but %s; if that is intended, return %s; otherwise %s")
+      :format(words(place), ("true, "):rep(depth or 0), what, effect:format(job), quiet, fix))
   end
   return ...
 end

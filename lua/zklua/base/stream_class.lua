@@ -12,7 +12,7 @@ local function each(stream, fn)
     if value == nil then
       return nil, message, code
     end
-    local results = { returned.check(stream, "each", fn, stream, fn(value)) }
+    local results = { returned.warn(stream, "each", fn, stream, fn(value)) }
     if results[1] ~= nil then
       return unpack(results)
     end

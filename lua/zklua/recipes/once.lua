@@ -248,7 +248,7 @@ local function run_if_due(self, held, call, fn)
     end
     return nil, why, reason
   end
-  returned.check(self, "once", fn, self._path, unpack(results, 2, results.n))
+  returned.warn(self, "once", fn, self._path, unpack(results, 2, results.n))
   local noted
   noted, why, reason = note(self, held, record, "ok")
   if not noted and task:interrupted() then

@@ -102,7 +102,7 @@ function Partition:each(fn, options)
   return self._shares:run(function(item, held)
     local has_returned = outage.call(held, function()
       local function report(...)
-        return held.lost:is_set() or returned.check(self._client, "shard", fn, item, ...)
+        return held.lost:is_set() or returned.warn(self._client, "shard", fn, item, ...)
       end
       report(fn(item, held))
     end, "the item is released and assigned again")

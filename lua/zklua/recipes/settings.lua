@@ -49,7 +49,7 @@ function Settings:_judge(data)
   end
   local ok, value, why, detail = pcall(self._check, data)
   if ok and value then
-    returned.check(self, "check", self._check, self._path, value, why, detail)
+    returned.warn(self, "check", self._check, self._path, value, why, detail)
     return value == true and data or value
   end
   return nil, tostring(not ok and value or why or "rejected by the check function")

@@ -312,7 +312,7 @@ local function run_handler(self, event, fn, ...)
     return { message, debug.traceback(text or tostring(message), 2) }
   end, ...)
   if ok then
-    return returned.check(self.session, "callback", fn, "a handler of c:on", failure, why, code)
+    return returned.warn(self.session, "callback", fn, "a handler of c:on", failure, why, code)
   end
   self:report(failure[1], failure[2], event == "error")
 end
@@ -354,6 +354,9 @@ local function set_state(self, state, reason, detail)
   end
   for fn in self.observers:each() do
     fn(state)
+  end
+  if state == "closed" then
+    returned.flush(self.runtime)
   end
   if self.waiting then
     self.waiting.wake:set()

@@ -125,7 +125,7 @@ local function call(self, watcher, event)
     local copy = { type = event.type, zxid = event.zxid, code = event.code }
     copy.path = relative(event.path, watcher.prefix)
     self.runtime:spawn(function(given)
-      returned.check(self, "callback", target, "a watch function", target(given))
+      returned.warn(self, "watch", target, "a watch function", target(given))
     end, readable.event(copy)).fn = target -- which names the task
   else
     target:set()

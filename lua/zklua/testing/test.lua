@@ -122,7 +122,7 @@ function M.new(runtime, fn, given)
       error(("the test did not finish within %g s%s"):format(timeout,
         place and "; it is waiting at " .. place or ""), 2)
     elseif result then
-      returned.check(runtime, "callback", fn, "a test", select(2, task:wait()))
+      returned.warn(runtime, "callback", fn, "a test", select(2, task:wait()))
     end
   end
 end

@@ -8,7 +8,7 @@ local unpack = table.unpack or unpack
 local function warnings_of(body)
   local warnings = {}
   local function log(_, line)
-    warnings[#warnings + 1] = line:find(": the function returned ", 1, true) and line or nil
+    warnings[#warnings + 1] = (line:find(": the function returned ") or line:find(" were suppressed")) and line or nil
   end
   local zk = facades.new(runtimes.new({ on_error = function() end }))
   assert(zk.timeout(60, function()
@@ -171,7 +171,7 @@ local FAILURES = {
   ['true, nil, "exit", 3'] = function() return true, nil, "exit", 3 end,
   ['true, true, nil, "down"'] = function(c) return pcall(c:lock("/l").with, c:lock("/l"), down) end,
   ['true, false, "down"'] = function(_, zk) return zk.timeout(30, pcall, error, "down") end,
-  ["the exit status 1 of a command (pass check = true to zk.run)"] = function(_, zk) return zk.run({ "false" }) end,
+  ["the exit status 1 of a command"] = function(_, zk) return zk.run({ "false" }) end,
 }
 
 local HEALTHY = {
@@ -240,7 +240,7 @@ describe("a failure that passes for success", function()
         assert.matches("returned_spec%.lua:%d+: the function returned ", warnings[1])
         assert.matches("returned " .. text, warnings[1], 1, true)
         assert.matches(", but " .. job, warnings[1], 1, true)
-        assert.matches("raise an error$", warnings[1])
+        assert.matches("; if that is intended, return %a+; otherwise ", warnings[1])
       end
     end)
 
@@ -251,8 +251,23 @@ describe("a failure that passes for success", function()
     end)
   end
 
-  it("is reported by the check of settings", function()
-    assert.matches("version of settings /s is accepted", try("c:settings", FAILURES['true, nil, "down"'])[1])
+  it("ends with the one fix that applies", function()
+    local command, nested = FAILURES["the exit status 1 of a command"], FAILURES['true, nil, "down"']
+    for _, case in ipairs({
+      { "queue:each", command, "return nothing; otherwise pass check = true to zk.run$" },
+      { "journal:each", command, "return true; otherwise pass check = true to zk.run, and wrap the call in assert$" },
+      { "queue:each", nested, "their function's results: use assert in that function, and around the call$" },
+      { "c:settings", nested, "version of settings /s is accepted; if that is intended, return true; " },
+      { "queue:each", FAILURES['false, "down"'], "return nothing; otherwise use assert to raise the error$" },
+      { "stream:each", down, "but each keeps reading the stream of /s; if that is intended, return nothing; " },
+      { "live:each", down, "but each keeps reading the live value /s; if " },
+    }) do
+      assert.matches(case[3], try(case[1], case[2])[1])
+    end
+  end)
+
+  it("is not reported when a watch function finds its node deleted", function()
+    assert.same({}, (try("watch", function(c) return c:get("/missing") end)))
   end)
 
   it("is reported by zk.test", function()
@@ -293,7 +308,7 @@ describe("the result of a task", function()
     }) do
       local warnings, _, result = try("tasks:work", results)
       assert.equal("", result)
-      assert.matches("returned " .. text .. ', but task k%-%d+ has the result ""; return a string', warnings[1])
+      assert.matches("returned " .. text .. ', but task k%-%d+ has the result "";.* return a string', warnings[1])
     end
   end)
 
@@ -311,9 +326,40 @@ describe("the warnings about results", function()
     local warnings = warnings_of(function(c)
       for _ = 1, 50 do update(c, 0) end
     end)
-    local line = 'job:1: the function returned nil, "down", but c:update succeeds and leaves / unchanged; to fail it, '
-      .. "raise an error"
-    assert.same({ line, "49 more such results were not logged; the last: " .. line }, warnings)
+    local line = 'job:1: the function returned nil, "down", but c:update succeeds and leaves / unchanged; if that is '
+      .. "intended, return nothing; otherwise use assert to raise the error"
+    local count = "49 warnings about what a callback returned were suppressed; the last was for job:1"
+    assert.same({ line, count }, warnings)
+  end)
+
+  it("are not formatted when they are only counted", function()
+    local count = 0
+    local message = setmetatable({}, { __tostring = function() count = count + 1 return "down" end })
+    warnings_of(function(c)
+      for _ = 1, 5 do assert(c:update("/", function() return nil, message end)) end
+    end)
+    assert.equal(1, count)
+  end)
+
+  it("have one limit for all clients, and keep no closed client in memory", function()
+    warnings_of(function(_, zk)
+      local lines, connections = 0, setmetatable({}, { __mode = "k" })
+      local function log(level) lines = lines + (level == "warning" and 1 or 0) end
+      for _ = 1, 20 do
+        zk.spawn(function()
+          local c = assert(zk.connect("memory:", { log = log }))
+          connections[c.connection] = true
+          update(c, 0)
+          c:close()
+        end):wait()
+      end
+      zk.pause()
+      assert.equal(2, lines)
+      repeat
+        assert(zk.sleep(0.01))
+        collectgarbage()
+      until not next(connections)
+    end)
   end)
 
   it("are limited to ten a minute, after which the count is logged", function()
@@ -329,7 +375,7 @@ describe("the warnings about results", function()
       assert(c:sync("/"))
       update(c, 1)
       zk.pause()
-      assert.matches("^15 more such results", warnings[11])
+      assert.matches("^15 warnings about what a callback returned were suppressed", warnings[11])
       assert.matches("^job:2: ", warnings[12])
     end)
   end)

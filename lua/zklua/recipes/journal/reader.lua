@@ -64,7 +64,7 @@ function Reader:take(entries)
       return { nil, message, code } -- fn may not have looked, and have done nothing with it
     end
     self.number = entry.number
-    returned.check(self.client, "entry", self.fn, self, unpack(results, 1, 6))
+    returned.warn(self.client, "entry", self.fn, self, unpack(results, 1, 6))
     if results[1] ~= nil then
       return results
     elseif core.now() >= self.saved_at + SAVED then

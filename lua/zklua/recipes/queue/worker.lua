@@ -97,7 +97,7 @@ local function work(queue, item, fn, options)
   local stopped = client.runtime:current():interrupted()
   if not why then
     if not item._over then -- otherwise the function has decided what becomes of it
-      returned.check(client, "item", fn, item._path, unpack(results, 2, results.n))
+      returned.warn(client, "item", fn, item._path, unpack(results, 2, results.n))
     end
     return settle(item, item.done)
   elseif item.lost and (stopped or has_lapsed(item, why, options.grace)) then

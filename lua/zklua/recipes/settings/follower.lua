@@ -58,7 +58,7 @@ function Follower:take(data, stat)
   end
   if value ~= nil then
     self.begun = true
-    return self:keep(data, returned.check(self.settings, "each", self.fn, self.settings, self.fn(value, stat)))
+    return self:keep(data, returned.warn(self.settings, "each", self.fn, self.settings, self.fn(value, stat)))
   end
 end
 

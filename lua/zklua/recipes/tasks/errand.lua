@@ -148,7 +148,7 @@ local function call_handler(self, handler)
   end)
   local ok, result = results[1], results[2]
   if not why then
-    returned.check(self, "task", handler, self.name, unpack(results, 2, results.n))
+    returned.warn(self, "task", handler, self.name, unpack(results, 2, results.n))
     result = (type(result) == "string" or type(result) == "number") and tostring(result) or ""
     if #result <= math.max(RESULT_MAX, connection.request_max - OVERHEAD) then
       return result
