@@ -20,8 +20,8 @@
 ---   `zk.timeout`, `zk.shield`) returns `true` followed by the callback's results, or its own `nil, message, code`.
 ---   `assert` therefore works whatever the callback returns. An error raised in the callback is raised again. The
 ---   exception is an error that only reports an interrupted wait, as `assert(call())` raises it: that error is returned
----   as TIMEOUT, LOST or CANCELLED. The manual has one table for all callbacks, and says which results log a warning:
----   docs/developing/basics.md#what-a-callback-returns.
+---   as TIMEOUT, LOST or CANCELLED. The manual's section "What a callback returns"
+---   (docs/developing/basics.md#what-a-callback-returns) lists all callbacks, and the results that log a warning.
 --- * **Following changes.** Live values, settings and journals pass each value to a callback with `each(fn)`. Caches,
 ---   groups, elections and service discovery return a stream of states from `changes()`.
 --- * **Invalid arguments** and other programming errors raise an error at the caller's line. Examples are a wrong type,
@@ -585,7 +585,7 @@ function Channel:close() end
 --- Options of `zk.run`.
 ---@class zklua.RunOptions
 ---@field check boolean|nil  true: the call fails unless the exit status is 0. The message has the status or signal, and
----  the last 300 bytes of captured standard error. With `check`, the options may also be written inside `argv`
+---  the last 300 bytes of captured standard error. Only this option may also be written inside `argv`
 ---@field stdin string|nil  written to the child's standard input, which is then closed; default: no input
 ---@field stdout "capture"|"inherit"|nil  what to do with standard output; default "capture"
 ---@field stderr "capture"|"inherit"|nil  what to do with standard error; default "inherit"
@@ -625,7 +625,7 @@ function Channel:close() end
 ---
 --- Errors: CANCELLED, COMMANDFAILED, LOST, TIMEOUT, or a system error name such as "ENOENT" if the program cannot be
 --- started.
----@param argv string[]|zklua.RunOptions  the program and its arguments; no shell is used
+---@param argv string[]|{ check: boolean }  the program and its arguments; no shell is used
 ---@param options zklua.RunOptions|nil  input, output, environment and time limit
 ---@return zklua.RunResult|nil result  exit status and captured output
 ---@return string|nil message  error message
@@ -2856,7 +2856,7 @@ function Queue:peek(options) end
 --- logged. The item is then requeued for any consumer, or dead-lettered after `tries` attempts; see `queue:failed`. An
 --- item that is too large to dead-letter stays in the queue, and this is logged. If `fn` has raised an error, the zklua
 --- executable exits with status 1, even if a later attempt succeeded. Returning nil and a message does not cause that.
---- For other results, see docs/developing/basics.md#what-a-callback-returns.
+--- The manual's section "What a callback returns" (docs/developing/basics.md#what-a-callback-returns) has other results.
 ---
 --- With `tries` or `backoff`, an attempt is counted when it starts, across all consumers, and `item.tries` is its
 --- number. It counts if `fn` releases the item itself, also with a delay, and if the consumer is killed or loses its
@@ -3390,7 +3390,8 @@ local Once = {}
 
 --- Runs `fn(held)` unless the job has already succeeded in this period. If another run is in progress, waits for its
 --- outcome first. A run fails if `fn` raises an error (which is raised again) or returns nil and a message. It also
---- fails if one of its waits was interrupted. For other results, see docs/developing/basics.md#what-a-callback-returns.
+--- fails if one of its waits was interrupted. The manual's section "What a callback returns"
+--- (docs/developing/basics.md#what-a-callback-returns) has other results.
 ---
 --- ```lua
 --- local backup = c:once("/jobs/backup", { every = 72000 })
@@ -3794,7 +3795,8 @@ function Journal:read(number, options) end
 --- Calls `fn(entry)` for each entry and waits for new ones, until `fn` returns a non-nil value. Reading starts after
 --- the last entry that any program processed under the name `reader`. A new name starts at the oldest entry. An entry
 --- counts as processed when `fn` returns. If `fn` raises an error or one of its waits is interrupted, the entry is
---- delivered again; returning nil and a message does not do that. See docs/developing/basics.md#what-a-callback-returns.
+--- delivered again; returning nil and a message does not do that. The manual's section "What a callback returns"
+--- (docs/developing/basics.md#what-a-callback-returns) has other results.
 ---
 --- Only one program at a time reads under a name. Another one waits, and takes over when the first stops or dies.
 ---
@@ -4200,8 +4202,8 @@ function Tasks:list(options) end
 --- for its kind. A node can never specify the code to run.
 ---
 --- * **A function** runs in a separate task. If it returns a string or number, that is the result. It fails if it
----   raises an error, which is sent to `on_error`, or returns nil and a message, which is logged. For other results,
----   see docs/developing/basics.md#what-a-callback-returns.
+---   raises an error, which is sent to `on_error`, or returns nil and a message, which is logged. The manual's section
+---   "What a callback returns" (docs/developing/basics.md#what-a-callback-returns) has other results.
 --- * **A command** reads the task's data from standard input and writes the result to standard output. Trailing
 ---   newlines are removed, as by a shell's `$(...)`. It fails if its exit status is not 0. `ZKLUA_TASK` is the task's
 ---   name, `ZKLUA_TOKEN_DECIMAL` is the fencing token, and `ZKLUA_TOKEN` is the same token in hexadecimal. In an
