@@ -8,7 +8,7 @@
 -- have the service manager stop Redis when the sidecar exits. Nor can it demote a hung Redis in time.
 -- Replication is asynchronous, so a failover can lose writes: many, if the replica was far behind.
 -- An empty primary would erase its replicas. So the primary records its replication offset and key count in
--- the node STATE, and a Redis that is behind that offset is promoted only if it has at least half as many keys.
+-- the node STATE. A Redis that is behind that offset is promoted only if it has at least half as many keys.
 -- If one Redis already has data, start its sidecar first.
 local zk = require "zklua"
 

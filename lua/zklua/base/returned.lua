@@ -68,8 +68,8 @@ local function describe(rule, depth, first, message, code)
       "pass check = true to zk.run" .. (rule.can_fail and depth == 0 and "" or ", and wrap the call in assert")
   end
   return ('%s, "%s"%s'):format(tostring(first), words(message), type(code) == "number" and ", " .. code or ""),
-    depth == 0 and "use assert to raise the error" or "note that pcall, zk.timeout and with put true in front of "
-      .. "their function's results: use assert in that function, and around the call"
+    depth == 0 and "use assert to raise the error" or "note that pcall, zk.timeout and lock:with put true in front "
+      .. "of their function's results: use assert in that function, and around the call"
 end
 
 -- The warnings of PERIOD seconds. It outlives clients, so it has only the option `log` of one.
@@ -83,7 +83,7 @@ end
 
 local function log_count(runtime, period)
   if period.count > 0 then
-    local message = ("%d warnings about what a callback returned were suppressed; the last was for %s")
+    local message = ("warnings about what a callback returned were suppressed: %d, the last for %s")
       :format(period.count, words(period.place))
     period.count, period.has_flushed = 0, true
     return period.log and runtime:spawn(period.log, "warning", message) or runtime:log("warning", message)

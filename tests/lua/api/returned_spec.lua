@@ -328,7 +328,7 @@ describe("the warnings about results", function()
     end)
     local line = 'job:1: the function returned nil, "down", but c:update succeeds and leaves / unchanged; if that is '
       .. "intended, return nothing; otherwise use assert to raise the error"
-    local count = "49 warnings about what a callback returned were suppressed; the last was for job:1"
+    local count = "warnings about what a callback returned were suppressed: 49, the last for job:1"
     assert.same({ line, count }, warnings)
   end)
 
@@ -375,7 +375,7 @@ describe("the warnings about results", function()
       assert(c:sync("/"))
       update(c, 1)
       zk.pause()
-      assert.matches("^15 warnings about what a callback returned were suppressed", warnings[11])
+      assert.matches(" were suppressed: 15, ", warnings[11])
       assert.matches("^job:2: ", warnings[12])
     end)
   end)
