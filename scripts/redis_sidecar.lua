@@ -60,13 +60,13 @@ local function obstacle()
   local info, failure = redis("INFO")
   if not info then return failure end
   local last, message, code = c:get(STATE)
-  if not last then return code ~= "NONODE" and message or nil end
+  if not last then return code ~= "NONODE" and tostring(message) or nil end
   local id, offset, keys = record_of(info):match(RECORD)
-  local last_id, last_offset, last_keys = last:match(RECORD)
+  local last_id, last_offset, total = last:match(RECORD)
   if not last_id then return ("%s is not a valid record; delete it"):format(STATE) end
   local is_current = id == last_id and tonumber(offset) >= tonumber(last_offset)
-  if is_current or 2 * tonumber(keys) >= tonumber(last_keys) then return nil end
-  return ("Redis has %s of the last primary's %s keys; to accept the loss, delete %s"):format(keys, last_keys, STATE)
+  if is_current or 2 * tonumber(keys) >= tonumber(total) then return nil end
+  return ("Redis has %s of the last primary's %s keys; to accept that, delete %s"):format(keys, total, STATE)
 end
 
 ---@type fun(term: zklua.Held): string

@@ -199,6 +199,8 @@ describe(SCRIPT .. " #once", function()
   it("promotes a replica that has followed the deletion of all keys, even if it serves no stale data", function()
     command(b, "CONFIG SET replica-serve-stale-data no")
     start_both()
+    local id = b:ask("INFO replication"):match("master_replid:(%x+)") -- it changes when the first replica connects
+    us:eventually(function() return client:get(STATE):find(id) end, "the replication id")
     a.sidecar:kill("sigkill") -- the deletion is not recorded
     a.sidecar:finish()
     assert.equal("+OK\r\n", a:ask("FLUSHALL"))

@@ -81,16 +81,25 @@ end
 ---@field log fun(level: string, message: string)|false|nil  of its client
 ---@field has_flushed boolean|nil
 
+---@class zklua.Runtime
+---@field result_warnings zklua.WarningPeriod|nil
+
+---@param runtime zklua.Runtime
+---@param period zklua.WarningPeriod
 local function log_count(runtime, period)
   if period.count > 0 then
     local message = ("warnings about what a callback returned were suppressed: %d, the last for %s")
       :format(period.count, words(period.place))
     period.count, period.has_flushed = 0, true
-    return period.log and runtime:spawn(period.log, "warning", message) or runtime:log("warning", message)
+    if period.log then
+      runtime:spawn(period.log, "warning", message)
+    else
+      runtime:log("warning", message)
+    end
   end
 end
 
----@param runtime any
+---@param runtime zklua.Runtime
 ---@return zklua.WarningPeriod
 local function start_period(runtime)
   local period = { keys = {}, size = 0, count = 0 }
@@ -105,7 +114,7 @@ end
 
 -- Returns where to log a warning about `fn`, and the place of `fn`; or nil if none is to be logged.
 local function admit(owner, fn, effect)
-  local runtime, connection = ignored.find_log(owner) ---@type any, any
+  local runtime, connection = ignored.find_log(owner)
   local info, task = debug.getinfo(fn, "S"), runtime and runtime:current()
   if not runtime or task and task:cut_short() or info.source:sub(1, #LIBRARY) == LIBRARY then
     return nil -- it was asked to stop, or is not the program's function
@@ -120,7 +129,7 @@ local function admit(owner, fn, effect)
 end
 
 --- Logs the count of suppressed warnings early, once in a period. For a client that closes: the program may exit next.
----@param runtime any
+---@param runtime zklua.Runtime
 function returned.flush(runtime)
   local period = runtime.result_warnings
   if period and not period.has_flushed then
