@@ -260,7 +260,8 @@ function Held:_lose_because(reason)
   {
     name = "one-is-missing", trial = "barrier",
     what = "a barrier opens while one party is missing",
-    { file = "lua/zklua/recipes/barrier/round.lua", from = "_parties = parties,", to = "_parties = parties - 1," },
+    { file = "lua/zklua/recipes/barrier/round.lua",
+      from = "_parties = party.parties,", to = "_parties = party.parties - 1," },
   },
   {
     name = "old-ready-opens", trial = "barrier",

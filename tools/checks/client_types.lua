@@ -75,7 +75,6 @@ function Client:read_children(parent, names, options, describe) end
 ---@field detected_count integer
 ---@field told_of_max_block boolean
 ---@field lost_at number|nil  when a hold was last lost, or its lease lapsed
----@field arrival_tag string|nil  see recipes/barrier/arrivals.lua
 ---@field burst number|nil  seconds spent starting children since the loop has polled
 ---@field delayed_starts integer|nil  calls of zk.run that wait for it to poll
 ---@field kept zklua.CatchUp|nil

@@ -1,17 +1,15 @@
---- Lists names that other clients have chosen, for a message: sorted, escaped, and at most SHOWN_MAX of them.
+--- Lists names that other clients have chosen, for a message: sorted, escaped, and cut off if they are too long.
 local readable = require "zklua.base.readable"
 
-local SHOWN_MAX = 20
-
 ---@param names string[]  is sorted in place
----@param count integer|nil  how many there are, if `names` has only some
+---@param room integer  bytes, after which the remaining names are only counted
 ---@return string
-return function(names, count)
+return function(names, room)
   table.sort(names)
   local shown = {}
-  for i = 1, math.min(#names, SHOWN_MAX) do
-    shown[i] = readable.words(names[i])
+  while #shown < #names and room > 0 do
+    shown[#shown + 1] = readable.words(names[#shown + 1])
+    room = room - #shown[#shown] - #", "
   end
-  local more = (count or #names) - #shown
-  return table.concat(shown, ", ") .. (more > 0 and (" and %d more"):format(more) or "")
+  return table.concat(shown, ", ") .. (#names > #shown and (" and %d more"):format(#names - #shown) or "")
 end

@@ -26,7 +26,6 @@ local trackers = require "zklua.client.tracker"
 local wrong = require "zklua.base.wrong"
 
 local SPREAD = 0.02 -- seconds in which changes are gathered before a look at them
-local COMPARE = 0.5 -- seconds between comparisons of the members' items, while things change
 local REFUSED = 5 -- seconds until an item is tried again that the server refuses
 
 local Shares = {}
@@ -38,16 +37,15 @@ local M = {}
 ---@field members string    the folder of those who are there
 ---@field locks string      the folder of the items' locks
 ---@field id string         our name among the members
----@field data string|nil   what our node says; see `describe`
----@field agreement zklua.Agreement|nil  gives that data instead, and compares the members' items
+---@field data string       what our node says; see `describe`
 ---@field settle number     seconds
 ---@field items string|fun(): string[]  the folder whose children they are, or what gives them: the same table
 ---  until they change
----@field describe fun(data: string): table  a member from its data: at least `weight`. With `terms`, only a
----  change of that makes the members wait for `settle`
+---@field describe fun(data: string): table  a member from its data: at least `weight`
 ---@field place (fun(item: { name: string, owner: string|nil }, members: table[]): string|nil)|nil
 ---  whose it should be, nil: as it is; default: `fewest`
 ---@field prepare (fun(): true|nil, string|nil, string|nil)|nil  runs before the member joins; `close` ends its waits
+---@field monitor zklua.PartitionMonitor|nil  is given what each look finds
 ---@field uniform boolean|nil  see assignment.lua
 ---@field kind_of (fun(name: string): string)|nil  see assignment.lua
 
@@ -70,7 +68,6 @@ function M.new(client, options)
     _options = options,
     _caches = {},
     _wake = client.runtime:event(),
-    _looked = client.runtime:event(),
     _mine = {}, -- item -> the task that has it, wants it, or is about to let it go
     _leaving = {}, -- item -> true: told to
     _held = {}, -- item -> what its lock has given
@@ -120,13 +117,13 @@ local function children_source(cache)
   end
 end
 
--- What the function `items` returns, which is the same table until it changes.
-local function list_source(self)
-  self._list = nil
+-- What `items` returns, which is the same table until it changes.
+local function list_source(items)
+  local last
   return function(wanted, dirty)
-    local list, listed = self._options.items(), {}
-    if list ~= self._list then
-      self._list = list
+    local list, listed = items(), {}
+    if list ~= last then
+      last = list
       for _, name in ipairs(list) do
         dirty[name] = dirty[name] or not wanted[name] or nil
         listed[name], wanted[name] = true, -1
@@ -149,7 +146,7 @@ local function members_of(self)
     if stat.ephemeral_owner then
       local member = self._options.describe(data)
       member.name = name
-      members[#members + 1], words[#words + 1] = member, name .. " " .. (member.terms or data)
+      members[#members + 1], words[#words + 1] = member, name .. " " .. data
     end
   end
   return members, table.concat(words, "\n")
@@ -182,10 +179,20 @@ local function catch_up(self)
   for name in pairs(changed and {} or wanted) do
     dirty[name] = true
   end
-  self._dirty = {}
+  local monitor = self._options.monitor
+  if monitor then
+    monitor:begin(not changed)
+    for _, name in ipairs(not changed and self._locks:children("/") or {}) do
+      dirty[name] = true
+    end
+  end
+  self._dirty, dirty[""] = {}, nil
   for name in pairs(dirty) do
+    local owner, since = owner_of(self, name)
+    if monitor then
+      monitor:item(name, wanted[name] ~= nil, owner, since)
+    end
     if wanted[name] then
-      local owner, since = owner_of(self, name)
       if self._mine[name] then
         owner, since = id, owner == id and since or math.huge
       end
@@ -244,17 +251,16 @@ local function look(self, group, fn)
     let_go(self, name)
   end
   local members, words = members_of(self)
-  self._looked:set()
   if words ~= self._known then
-    self._known = words
-    self._settled = self._settled or runtime:now() + self._options.settle
+    self._known, self._steady_at = words, runtime:now() + self._options.settle
+    self._settled = self._settled or self._steady_at
   end
   if self._settled and runtime:now() < self._settled then
     return self._settled - runtime:now()
   end
   self._settled = nil
-  local leaving = {}
-  for _, move in ipairs(self._assignment:plan(members)) do
+  local leaving, moves, monitor = {}, self._assignment:plan(members), self._options.monitor
+  for _, move in ipairs(moves) do
     if move.to == id and not move.from then
       self._dirty[move.name] = true
       self._mine[move.name] = group:spawn(have, self, move.name, fn)
@@ -264,32 +270,18 @@ local function look(self, group, fn)
   for _, name in ipairs(sorted_keys(leaving)) do
     let_go(self, name)
   end
+  return monitor and monitor:check(moves, members, self._steady_at)
 end
 
 -- The run ------------------------------------------------------------------------------------------
-
--- Keeps the fingerprint of our items current in our node, and compares it with those of the others.
-local function compare(self, published)
-  local client, agreement = self._client, self._options.agreement
-  while self._looked:wait() and client.runtime:sleep(COMPARE) do
-    local data = agreement:data(self._list, self._folder)
-    if data ~= published then
-      published = self._member:set(data, { deadline = client:never() }) and data
-    end
-    if agreement:compare(members_of(self), self._list, self._folder) then
-      self._looked:set()
-    end
-  end
-end
 
 -- Becomes a member. One of the same name who is there still, our own past mostly, is waited out.
 local function join(self)
   local client, options = self._client, self._options
   local path, told = paths.child(options.members, options.id), false
-  local data = options.data or options.agreement:data(not self._folder and options.items() or nil, self._folder)
   local member, message, code
   repeat
-    member, message, code = client:member(path, data)
+    member, message, code = client:member(path, options.data)
     local taken = code == "NODEEXISTS"
     if taken and not told then
       client.connection:log("warning", ("%s already exists; waiting until it is deleted"):format(path))
@@ -305,9 +297,6 @@ local function join(self)
   end
   self._ended = self._ended or not member and { message, code } or nil
   self._wake:set()
-  if member and options.agreement and not self._stopped then
-    compare(self, data)
-  end
 end
 
 -- The caches that we decide by; nil, message, code: there is no session to follow with.
@@ -324,10 +313,15 @@ local function follow_all(self, group)
     self._locks, message, code = follow(self, group, options.locks)
   end
   if self._locks and type(options.items) == "string" then
-    self._folder, message, code = follow(self, group, options.items, true)
-    self._source = self._folder and children_source(self._folder)
+    local cache
+    cache, message, code = follow(self, group, options.items, true)
+    self._source = cache and children_source(cache)
+    if cache and options.monitor and not cache:get("/") then
+      self._client.connection:log("warning", ("partition %s has no items, since %s does not exist; check that path")
+        :format(options.monitor.path, options.items))
+    end
   else
-    self._source = list_source(self)
+    self._source = list_source(options.items)
   end
   self._lock_tracker = self._locks and trackers.new(self._locks)
   self._wanted, self._dirty = {}, {}

@@ -6,12 +6,12 @@
 --- still alive. A party that dies before that counts as not come, one that dies inside as gone;
 --- who comes in its place is of the next round, and neither keeps this one nor is let in by it.
 --- One round at a time on a path; the same parties may enter again once they have left.
---- Errors: TIMEOUT (names those that came), NOAUTH. Connection loss: goes on. Session lost: waiting
+--- Errors: TIMEOUT (counts and names the arrivals), NOAUTH. Connection loss: goes on. Session lost: waiting
 --- goes on with a new node on the next session, SESSIONEXPIRED where none follows. So it does when our
 --- node is deleted. LOST when either happened inside, so that the others may have left without us.
 --- Cancelled or timed out: our node is taken away. Costs per party: six requests to enter and four to
 --- leave, the lowest name two more, and two whenever the highest leaves. The last to enter reads the
---- stat of each party. A party that waits for over a second lists the others once, for arrivals.lua.
+--- node of each party. Warnings and the names in a timeout: see `observe` in barrier/round.lua.
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local retry = require "zklua.contender.retry"
@@ -37,14 +37,12 @@ function M.new(client, path, options)
   end
   client = parents.client_for(client, options.container)
   return setmetatable({ _client = client, _path = path, _parties = parties,
-    _own = { client = client, parent = path, id = options.id or client.id, parties = parties,
-      shares_id = not options.id, what = "barrier " .. path,
-      advice = "give each party its own id, and use a countdown if parties can restart" } }, Barrier)
+    _party = { id = options.id or client.id, parties = parties, warnings = {} } }, Barrier)
 end
 
 local function enter(self, deadline)
   while true do
-    local ours, message, code = round.join(self._client, self._path, self._parties, self._own, deadline)
+    local ours, message, code = round.join(self._client, self._path, self._party, deadline)
     self._round = ours
     if not ours then
       return nil, message, code

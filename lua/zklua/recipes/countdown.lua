@@ -11,23 +11,21 @@
 ---
 --- Errors: TIMEOUT, NOAUTH. Connection loss and loss of the session: goes on. A report that is cancelled
 --- or out of time may have been made; it is safe to make it again. Costs a write for a report; for who
---- waits two requests, one when all have reported, and two every RECHECK seconds. A report with an `id` and
---- no name also lists the others, to warn if a restart has made that id count twice.
+--- waits two requests, one when all have reported, and two every RECHECK seconds.
 local arrivals = require "zklua.recipes.barrier.arrivals"
 local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local exhausted = require "zklua.contender.exhausted"
 local layouts = require "zklua.layouts.layouts"
-local name_list = require "zklua.base.name_list"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
 local sequence = require "zklua.base.sequence"
 local wrong = require "zklua.base.wrong"
+local uuid = require "zklua.base.uuid"
 
 local JITTER = 0.02 -- seconds
-local LISTED_MAX = 1000 -- reports; more are not listed for the sake of a message
 local UNNAMED = layouts.pattern("$")
 local RECHECK = 10 -- seconds; a stray child can use up the number that is watched, and no watch fires then
 
@@ -42,13 +40,10 @@ local function new(client, path, options)
     wrong("count must be a positive integer")
   end
   client = parents.client_for(client, options.container)
-  local own = { client = client, parent = paths.child(path, "reports"), id = options.id or client.id, parties = 0,
-    shares_id = true, what = "countdown " .. path, advice = "pass a name to `report`: each name counts once" }
   return setmetatable({
-    _client = client, _path = path, _count = options.count, _id = own.id,
-    _reports = own.parent, _numbers = paths.child(path, "numbers"),
-    _own = own, _checks_id = options.id and options.count <= LISTED_MAX,
-    _name = arrivals.name(own), -- of our own report, where it is not given one
+    _client = client, _path = path, _count = options.count, _id = options.id or client.id,
+    _reports = paths.child(path, "reports"), _numbers = paths.child(path, "numbers"),
+    _name = uuid(true), -- of our own report, where it is not given one
   }, Countdown)
 end
 
@@ -71,30 +66,7 @@ function Countdown:report(name, options)
   local client, path = self._client, paths.named(self._reports, name == nil and self._name or name)
   local call = client:limits(options)
   call.repeatable = by_caller -- its name settles what was lost
-  local ok, message, code = retry.insist(client, "reporting to " .. self._path, report, self, path, call)
-  local limit = ok and name == nil and self._checks_id and arrivals.patience(client, call.deadline)
-  if limit then
-    arrivals.check(self._own, client:names_below(self._reports, limit) or {}, nil, limit)
-  end
-  return ok, message, code
-end
-
--- What follows the message of a timeout: the number of reports and their names, or the id of one without a name.
-local function arrived(self)
-  local client, limit = self._client, arrivals.patience(self._client)
-  local stat = limit and client:exists(self._reports, limit)
-  if not stat then
-    return limit and stat == false and "; 0 arrived" or ""
-  end
-  local names, unnamed = {}, {}
-  for _, name in ipairs(stat.children_count <= LISTED_MAX and client:names_below(self._reports, limit) or {}) do
-    table.insert(name:find(UNNAMED) and unnamed or names, name)
-  end
-  for _, id in ipairs(arrivals.read(self._own, unnamed, nil, limit) or {}) do
-    names[#names + 1] = id
-  end
-  local count = math.max(stat.children_count, #names)
-  return ("; %d arrived%s"):format(count, names[1] and ": " .. name_list(names, count) or "")
+  return retry.insist(client, "reporting to " .. self._path, report, self, path, call)
 end
 
 -- The path of the number that will be the last, if no report is deleted; true: there are enough.
@@ -115,6 +87,7 @@ local function last_number(self, answered)
   local stat, reports = results[1].stat, results[2].stat
   local count = stat and reports and math.min(stat.children_count, reports.children_count) or 0
   local last = (stat and sequence.next(stat) or 0) + self._count - count - 1
+  self._arrived = count
   if count >= self._count then
     return true
   elseif stat and last >= sequence.MAX then
@@ -123,8 +96,31 @@ local function last_number(self, answered)
   return ("%s/%010d"):format(self._numbers, last)
 end
 
+-- Returns the number of reports and, if there are few, their names. A report without a name is shown by its id.
+local function read_names(self)
+  local client, names, unnamed = self._client, {}, {}
+  local stat = client:exists(self._reports)
+  if not stat or stat.children_count > arrivals.NAMED_MAX then
+    return stat and stat.children_count
+  end
+  for _, name in ipairs(client:names_below(self._reports) or {}) do
+    table.insert(name:find(UNNAMED) and unnamed or names, name)
+  end
+  client:read_children(self._reports, unnamed, {}, function(_, id) names[#names + 1] = id end)
+  return math.max(stat.children_count, #names), names
+end
+
+local function timed_out(self, is_poll)
+  local count, names = nil, ""
+  if not is_poll then
+    count, names = arrivals.await(self._client, self._client.runtime:daemon(read_names, self))
+  end
+  return nil, ("TIMEOUT: fewer than %d reports reached countdown %s before the timeout; %d arrived%s")
+    :format(self._count, self._path, count or self._arrived, names), "TIMEOUT"
+end
+
 -- Looks once and waits once: true when all have reported; nil to look again, or with message and code.
-local function look(self, event, deadline, answered)
+local function look(self, event, deadline, answered, is_poll)
   local client = self._client
   local last, message, code = last_number(self, answered)
   if not last or last == true then
@@ -148,8 +144,7 @@ local function look(self, event, deadline, answered)
   client:unwatch(last, event)
   client:unwatch(self._numbers, event)
   if woken == false and client.runtime:now() >= deadline then
-    return nil, ("TIMEOUT: fewer than %d reports reached countdown %s before the timeout%s")
-      :format(self._count, self._path, arrived(self)), "TIMEOUT"
+    return timed_out(self, is_poll)
   elseif woken then -- all who wait are told at once
     message, code = select(2, client.runtime:sleep(retry.jitter(JITTER)))
   end
@@ -162,7 +157,7 @@ function Countdown:wait(options)
   local client = self._client
   local deadline = client:deadline(options)
   return retry.insist(client, "waiting for " .. self._path, look, self, client.runtime:event(), deadline,
-    client:answered(deadline))
+    client:answered(deadline), deadline <= client.runtime:now())
 end
 
 --- The names of those that have reported, sorted.

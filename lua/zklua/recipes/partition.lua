@@ -6,16 +6,16 @@
 --- an item: the guarded writes of `held` and `held.token` are for that. Nor that an item has an owner at
 --- any moment: between two it has none.
 ---
---- All members must have the same items; partition/agreement.lua warns if they do not.
+--- All members must have the same items; partition/monitor.lua warns if they do not.
 --- Errors: NOAUTH and FOREIGN of a single item go to the log, and it
 --- is tried again. Connection loss: goes on. Loss of the session: the items are lost, and the member is
 --- there again on the next one. Cancellation: all is let go. Costs: see contender/shares.lua.
 local added_argument = require "zklua.base.added_argument"
-local agreements = require "zklua.recipes.partition.agreement"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local graces = require "zklua.client.grace"
 local ignored = require "zklua.base.ignored"
+local monitors = require "zklua.recipes.partition.monitor"
 local outage = require "zklua.contender.outage"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
@@ -54,8 +54,7 @@ end
 
 local function describe(data)
   local weight = stored.number(data)
-  weight = weight and weight > 0 and weight or 1
-  return { weight = weight, terms = weight, data = data }
+  return { weight = weight and weight > 0 and weight or 1 }
 end
 
 -- What gives the items: a folder has them as its children.
@@ -90,8 +89,9 @@ local function new(client, path, items, options)
   paths.named(path, id)
   return setmetatable({ _client = client, _path = path, _shares = shares.new(client, {
     members = paths.child(path, "members"), locks = paths.child(path, "locks"), id = id,
-    agreement = agreements.new(client, path, id, weight), settle = options.settle or SETTLE, items = source(items),
-    describe = describe }), _grace = graces.checked(client, options.grace) }, Partition)
+    data = ("%g"):format(weight), settle = options.settle or SETTLE, items = source(items),
+    describe = describe, monitor = monitors.new(client, path, id) }),
+    _grace = graces.checked(client, options.grace) }, Partition)
 end
 
 --- Takes part: runs fn(item, held) for each item that is ours, in a task of its own.

@@ -36,14 +36,37 @@ describe("the arrivals", function()
     world:run(world.time + seconds)
   end
 
+  -- Starts parties w1, w2, ... on one client. Returns their process and their results.
+  local function crowd(count, options, wait)
+    local results, client = {}, nil
+    local process = run("crowd" .. world.time, function(c, zk)
+      client = c
+      for i = 1, count do
+        local barrier = c:barrier("/b", { parties = options.parties, id = "w" .. i })
+        zk.spawn(function() results[i] = { barrier:enter(wait) } end)
+      end
+    end)
+    process.client = client
+    return process, results
+  end
+
+  -- Runs fn(server, client, other client, zk) in real time, for a server that can delay a client.
+  local function zk_test(fn)
+    local zk = require("zklua")
+    zk.test(function()
+      local server = zk.server()
+      fn(server, assert(server:client()), assert(server:client()), zk)
+      server:close()
+    end)()
+  end
+
   describe("at a barrier", function()
-    local DISAGREE = "barrier /b: the parties disagree about `parties`: %s has %d, but %s has %d; "
-      .. "give all the same number"
+    local DISAGREE = "barrier /b: this party has `parties` = %d, but %s has %d; set the same `parties` in every party"
 
     it("are reported by the party that opens it with a lower `parties`", function()
       local ann, bob = party("ann", { parties = 3, id = "ann" }), party("bob", { parties = 2, id = "bob" })
       assert.same({ { true }, { true } }, { ann.results, bob.results })
-      assert.same({ DISAGREE:format("bob", 2, "ann", 3) }, warnings)
+      assert.same({ DISAGREE:format(2, "ann", 3) }, warnings)
     end)
 
     it("are reported once if they disagree and all keep waiting", function()
@@ -51,7 +74,7 @@ describe("the arrivals", function()
       pass(5)
       party("bob", { parties = 1000000, id = "bob" }, 10)
       pass(2)
-      assert.same({ DISAGREE:format("bob", 1000000, "ann", 2) }, warnings)
+      assert.same({ DISAGREE:format(1000000, "ann", 2) }, warnings)
       pass(10)
       assert.equal(1, #warnings)
     end)
@@ -59,7 +82,7 @@ describe("the arrivals", function()
     it("are reported if they disagree and time out at once", function()
       party("ann", { parties = 4, id = "ann" })
       party("bob", { parties = 3, id = "bob" }, 0.1)
-      assert.same({ DISAGREE:format("bob", 3, "ann", 4) }, warnings)
+      assert.same({ DISAGREE:format(3, "ann", 4) }, warnings)
     end)
 
     for name, ids in pairs({ ["the barrier"] = { "one" }, ["the client"] = { nil, "one" } }) do
@@ -67,7 +90,7 @@ describe("the arrivals", function()
         party("first", { parties = 3, id = ids[1] }, nil, ids[2]):kill()
         party("again", { parties = 3, id = ids[1] }, nil, ids[2])
         assert.same({ true }, party("two", { parties = 3 }).results)
-        assert.same({ "barrier /b counts an id more than once: one; give each party its own id, "
+        assert.same({ "barrier /b counts an id more than once: one; give each party a unique id, "
           .. "and use a countdown if parties can restart" }, warnings)
       end)
     end
@@ -110,18 +133,46 @@ describe("the arrivals", function()
       assert.same({}, warnings)
     end)
 
-    it("are named by a timeout: escaped, and only some of many", function()
+    it("are named by a timeout: escaped, and all of up to 100", function()
       party("odd", { parties = 200, id = "\27[2J\n" })
       assert.same({ nil, "TIMEOUT: only 2 of 200 parties reached barrier /b before the timeout: \\x1B[2J\\x0A, ann",
         "TIMEOUT" }, party("ann", { parties = 200, id = "ann" }, 0.1).results)
-      local first = party("first", { parties = 200 }, 5)
-      run("many", function(c, zk)
-        for i = 1, 120 do
-          zk.spawn(function() return c:barrier("/b", { parties = 200, id = "w" .. i }):enter() end)
-        end
-      end)
+      local first = party("first", { parties = 200, id = "first" }, 5)
+      crowd(98, { parties = 200 })
       pass(6)
-      assert.matches("only 122 of 200 .* and 102 more$", first.results[2])
+      assert.equal(98, select(2, first.results[2]:gsub(", w%d+", "")))
+      local second = party("second", { parties = 200 }, 5)
+      crowd(20, { parties = 200 })
+      pass(6)
+      assert.matches("only 120 of 200 .* before the timeout$", second.results[2])
+    end)
+
+    it("are all named by parties that time out together", function()
+      local _, results = crowd(3, { parties = 4 }, 5)
+      pass(6)
+      for i = 1, 3 do
+        assert.matches("only 3 of 4 .*: w1, w2, w3$", results[i][2])
+      end
+    end)
+
+    for name, wait in pairs({ waits = 60, ["times out"] = 5 }) do
+      it("cost a party that " .. name .. " a number of bytes that does not grow with theirs", function()
+        local process = crowd(200, { parties = 201 }, wait)
+        pass(30)
+        assert.is_true(process.client:metrics().bytes_in < 200 * 1500)
+      end)
+    end
+
+    it("do not include a party that has timed out and is still reading", function()
+      zk_test(function(server, slow, c, zk)
+        assert(c:ensure("/b"))
+        server:delay(slow, 0.2)
+        local deadline = zk.now() + 1.5
+        local first = zk.spawn(function() return slow:barrier("/b", { parties = 2 }):enter({ deadline = deadline }) end)
+        zk.sleep(deadline + 0.3 - zk.now())
+        assert.equal("TIMEOUT", select(3, c:barrier("/b", { parties = 2 }):enter(0.5)))
+        assert.equal("TIMEOUT", select(4, first:wait()))
+      end)
     end)
 
     it("are named by a timeout of leave, without those of the next round", function()
@@ -147,7 +198,7 @@ describe("the arrivals", function()
     end
 
     local function timeout(count)
-      return run("waiter", function(c) return c:countdown("/b", { count = count }):wait(0) end).results[2]
+      return run("waiter", function(c) return c:countdown("/b", { count = count }):wait(0.1) end).results[2]
     end
 
     it("are counted and named by a timeout, by their id if they have no name", function()
@@ -159,25 +210,34 @@ describe("the arrivals", function()
 
     it("are only counted if there are very many", function()
       run("many", function(c)
-        for i = 1, 1001 do
+        for i = 1, 101 do
           assert(c:create("/b/reports/" .. i, "", { parents = true }))
         end
       end)
       pass(60)
-      assert.matches("; 1001 arrived$", timeout(2000))
+      assert.matches("; 101 arrived$", timeout(2000))
     end)
 
-    it("are reported if a restarted reporter counts twice, but not if it names its reports", function()
-      report("first", { count = 9, id = "one" }, "east")
-      report("again", { count = 9, id = "one" }, "west")
-      run("twice", function(c)
-        assert(c:countdown("/b", { count = 9, id = "one" }):report())
-        assert(c:countdown("/b", { count = 9, id = "one" }):report())
+    it("cost no request in a report or a poll", function()
+      report("ann", { count = 9 })
+      local process = run("bob", function(c)
+        local countdown, before = c:countdown("/b", { count = 9, id = "bob" }), c:metrics().frames_out
+        assert(countdown:report())
+        local reported = c:metrics().frames_out
+        local _, message = countdown:wait(0)
+        return reported - before, c:metrics().frames_out - reported, message:match(";.*")
       end)
-      assert.same({}, warnings)
-      report("restarted", { count = 9, id = "one" })
-      assert.same({ "countdown /b counts an id more than once: one; pass a name to `report`: each name counts once" },
-        warnings)
+      assert.same({ 1, 2, "; 2 arrived" }, process.results)
+    end)
+
+    it("are not read at the expense of the caller's time limit", function()
+      zk_test(function(server, slow, _, zk)
+        local countdown = slow:countdown("/b", { count = 2 })
+        assert(countdown:report())
+        server:delay(slow, 0.1)
+        local ok, _, message = zk.timeout(1.2, countdown.wait, countdown, 1)
+        assert.same({ true, "; 1 arrived" }, { ok, message:match("; %d+ arrived") })
+      end)
     end)
   end)
 

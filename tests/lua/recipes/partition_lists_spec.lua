@@ -10,12 +10,11 @@ local function shards(count)
 end
 
 describe("the members of a partition", function()
-  local world, start, warnings, members
+  local world, server, start, warnings, members, release_time
 
   before_each(function()
-    local _
-    world, _, start = new_world()
-    warnings, members = {}, {}
+    world, server, start = new_world()
+    warnings, members, release_time = {}, {}, 0
   end)
 
   local function pass(seconds)
@@ -35,14 +34,18 @@ describe("the members of a partition", function()
     end
     options = options or {}
     options.id = name
-    start(name, function(zk)
+    local process = start(name, function(zk)
       local c = assert(zk.connect({ log = function(level, message)
-        warnings[#warnings + 1] = level == "warning" and message or nil
+        warnings[#warnings + 1] = level == "warning" and message:find("^partition") and name .. ": " .. message or nil
       end }))
       members[name] = { client = c, partition = c:partition("/p", items, options) }
-      assert(members[name].partition:each(function() end))
+      assert(members[name].partition:each(function(_, held)
+        held.lost:wait()
+        zk.shield(zk.sleep, release_time)
+      end))
     end, 10)
     pass(0.2)
+    return process
   end
 
   local function operate(fn)
@@ -67,70 +70,117 @@ describe("the members of a partition", function()
     return count
   end
 
-  -- The warnings of the next seconds, each as "MEMBER: OTHERS".
-  local function warned()
-    pass(10)
-    local list = {}
-    for i, message in ipairs(warnings) do
-      list[i] = message:gsub("^partition /p: member (%S+) has different items than (.-), so some .*", "%1: %2")
-    end
+  -- The warnings of the next seconds.
+  local function warned(seconds)
+    pass(seconds or 30)
+    local list = warnings
     table.sort(list)
     warnings = {}
     return list
   end
 
-  it("warn once for each change of who has another list", function()
-    member("ann", shards(16))
-    member("bob", shards(16))
-    assert.same({}, warned())
-    member("cid", shards(17))
-    assert.same({ "ann: cid", "bob: cid", "cid: ann, bob" }, warned())
-    assert.same({}, warned())
-    member("bob", shards(17))
-    assert.same({ "ann: bob, cid", "bob: ann", "cid: ann" }, warned())
-    member("ann", shards(17))
-    assert.same({}, warned())
-    assert.equal(17, owned())
+  local function warning(name, symptoms)
+    return ("%s: partition /p: the members seem to have different items, so some may have no owner: %s; "
+      .. 'see "Change the list of items" in the manual'):format(name, symptoms)
+  end
+
+  it("name the items and members of both symptoms, once a minute, until the lists are equal", function()
+    member("ann", { "a", "b", "c", "d" })
+    member("bob", { "a", "b", "c", "x" })
+    local expected = { warning("ann", "bob has not taken d, bob holds unlisted x") }
+    assert.same(expected, warned(4))
+    assert.same({}, warned(55))
+    assert.same(expected, warned(10))
+    member("bob", { "d", "c", "b", "a" })
+    assert.same({}, warned(100))
+    assert.equal(4, owned())
   end)
 
-  it("compare the names, in any order and at any weight", function()
-    member("ann", { "a1", "b2" }, { weight = 1e-7 })
-    member("bob", { "b2", "a1" }, { weight = 2.5e9 })
-    assert.same({}, warned())
-    assert.same({ "a1", "b2" }, members.bob.partition:mine())
-    member("ann", { "a2", "b1" }, { weight = 1e-7 })
-    assert.same({ "ann: bob", "bob: ann" }, warned())
+  for _, counts in ipairs({ { 16, 16, 32 }, { 16, 17, 16 }, { 17, 16, 16 }, { 16, 16, 12 }, { 12, 16 }, { 4, 0 } }) do
+    it("warn of lists with the lengths " .. table.concat(counts, ", "), function()
+      for i, count in ipairs(counts) do
+        member("w" .. i, shards(count))
+      end
+      assert.matches("different items", warned(4)[1])
+    end)
+  end
+
+  it("warn after a session timeout of a member that takes nothing", function()
+    member("ann", shards(1))
+    pass(5)
+    member("bob", shards(1))
+    pass(5)
+    member("ann", shards(2))
+    member("cid", shards(0), { weight = 9 })
+    assert.matches("cid has not taken s1", table.concat(warned()))
   end)
 
-  it("follow a function's list without waiting for `settle`, and warn only if one stays behind", function()
-    local counts = { ann = 2, bob = 2 }
-    local function change(name, count)
-      counts[name] = count
-      members[name].partition:refresh()
-      pass(0.4)
-    end
-    for _, name in ipairs({ "ann", "bob" }) do
-      member(name, function() return shards(counts[name]) end, { settle = 5 })
-    end
-    pass(10)
-    for count = 4, 8, 2 do
-      change("ann", count)
-      change("bob", count)
-      assert.equal(count, owned())
-      pass(1)
-    end
-    assert.same({}, warned())
-    change("ann", 10)
-    assert.same({ "ann: bob", "bob: ann" }, warned())
-  end)
-
-  it("warn of another path, and of a list that differs from the children", function()
+  it("warn of a list that differs from the children, and once of a path that does not exist", function()
     create("/list", 4)
     member("ann", "/list")
+    member("bob", shards(6))
+    assert.matches("ann: .*bob holds unlisted s6", warned()[1])
+    stop("ann")
     member("bob", "/mistyped")
-    assert.same({ "ann: bob", "bob: ann" }, warned())
-    member("bob", shards(5))
-    assert.same({ "ann: bob" }, warned())
+    assert.same({ "bob: partition /p has no items, since /mistyped does not exist; check that path" }, warned(200))
+  end)
+
+  it("follow a function's list together, without a write to their nodes or a warning", function()
+    local list = { "a" }
+    for _, name in ipairs({ "ann", "bob" }) do
+      member(name, function() return list end, { settle = 5 })
+    end
+    pass(10)
+    for i = 1, 40 do
+      list = { "a", "job" .. i }
+      members.ann.partition:refresh()
+      members.bob.partition:refresh()
+      pass(0.3)
+      assert.equal(2, owned())
+    end
+    assert.same({}, warned())
+    operate(function(c)
+      local data, stat = c:get("/p/members/ann")
+      assert.same({ "1", 0 }, { data, stat.version })
+    end)
+  end)
+
+  it("do not warn of slow releases, also of removed items", function()
+    release_time = 40
+    create("/list", 8)
+    member("ann", "/list")
+    pass(5)
+    member("bob", "/list")
+    assert.same({}, warned(60))
+    operate(function(c)
+      for i = 1, 6 do
+        assert(c:delete("/list/s" .. i) and c:create("/list/t" .. i))
+      end
+    end)
+    assert.same({}, warned(100))
+    assert.equal(8, owned())
+  end)
+
+  it("do not warn of a killed member whose session has not expired, while the items change", function()
+    create("/list", 4)
+    member("ann", "/list")
+    local bob = member("bob", "/list")
+    pass(5)
+    local held = members.bob.partition:mine()[1]
+    bob:kill()
+    members.bob = nil
+    operate(function(c) assert(c:delete("/list/" .. held) and c:create("/list/t1") and c:create("/list/t2")) end)
+    member("cid", "/list")
+    assert.same({}, warned())
+    assert.equal(5, owned())
+  end)
+
+  it("do not warn while they are disconnected", function()
+    member("ann", shards(4))
+    member("bob", shards(6))
+    pass(1.5)
+    server:crash()
+    assert.same({}, warned())
   end)
 
   it("change their list as the guide says, with an owner for each shard and no warning", function()
@@ -149,10 +199,7 @@ describe("the members of a partition", function()
     end
     create("/list", 32)
     is_healthy(32)
-    operate(function(c)
-      assert(c:delete("/list/s1"))
-      assert.equal(0, assert(c:exists("/p/members/ann")).version) -- a change of the children costs no write
-    end)
+    operate(function(c) assert(c:delete("/list/s1")) end)
     is_healthy(31)
   end)
 end)

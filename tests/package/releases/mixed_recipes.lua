@@ -40,8 +40,6 @@ return function(old, servers, processes)
     local partition = c:partition("/p", { "a", "b", "c", "d" }, { id = "new", settle = 0, weight = 3 })
     zk.spawn(partition.each, partition, function() end)
     repeat assert(zk.sleep(0.01)) until #partition:mine() == 3 and #(c:children("/p/members") or {}) == 2
-    assert(zk.sleep(2.5)) -- until a warning would be due
-    assert.equal(3, #partition:mine())
     for _, zklua in ipairs({ old, program.zklua() }) do
       assert.equal("1 partition new\n1 partition old\n", members(zklua, "/p"))
     end

@@ -49,6 +49,8 @@ local function company(zk, run)
 end
 
 local function subject(zk, run, h)
+  -- The matrix needs runs that are the same until the deadline, so the names for a timeout are not read ahead of it.
+  run.process.globals.require("zklua.recipes.barrier.arrivals").LEAD = 0
   h.c = assert(zk.connect({ id = "subject" }))
   h.barrier = h.c:barrier(PATH, { parties = PARTIES })
   run:begin("entering")

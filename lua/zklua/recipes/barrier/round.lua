@@ -13,7 +13,6 @@ local by_caller = require "zklua.base.by_caller"
 local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.exhausted"
 local layouts = require "zklua.layouts.layouts"
-local name_list = require "zklua.base.name_list"
 local retry = require "zklua.contender.retry"
 local stored = require "zklua.base.stored"
 local parents = require "zklua.contender.parents"
@@ -22,7 +21,7 @@ local sequence = require "zklua.base.sequence"
 local sorted_keys = require "zklua.base.sorted_keys"
 local stats = require "zklua.contender.stats"
 
-local CHECK_AFTER = 1 -- seconds until a waiting party checks the others: if they disagree, none may ever count
+local CHECK, CHECK_EACH = 1, 0.05 -- seconds until the latest arrival checks the others: at least, and more per party
 local DEFER, DEFER_EACH = 0.05, 0.005 -- seconds that the last to arrive has to count: at least, and at most per party
 
 local GUARD_STEM = "-_c_" -- after the name of a static election's node, in that of its guard
@@ -49,15 +48,15 @@ Round.__index = Round
 
 local M = {}
 
-function M.join(client, path, parties, own, deadline)
-  local node, message, code = ephemeral.make(client, { parent = path, id = arrivals.name(own),
-    suffix = "", sequential = false, data = own.id }, deadline)
+---@param party zklua.Party
+function M.join(client, path, party, deadline)
+  local node, message, code = ephemeral.make(client, { parent = path, id = arrivals.node_name(party.parties),
+    suffix = "", sequential = false, data = party.id }, deadline)
   if not node then
     return nil, message, code
   end
-  return setmetatable({ _client = client, _node = node, _path = path, _parties = parties,
+  return setmetatable({ _client = client, _node = node, _path = path, _party = party, _parties = party.parties,
     _ready = paths.child(path, "ready"), _event = client.runtime:event(),
-    _own = own, _check_at = client.runtime:now() + CHECK_AFTER,
     _seen = nil, -- the zxid of a `ready` that we were told of and have not looked at
     _watching = false, -- whether the watch on `ready` is set and has not fired
     _deferred = false, -- whether we have left the count to a later party once
@@ -82,71 +81,74 @@ local function counted(self, deadline)
   end
 end
 
--- Returns the names of the children that may be parties, and the stat of their parent.
-local function list_parties(self, limit)
-  local listing, parent, code = self._client:listing(self._path, limit)
+-- Returns the parties that came after transaction `upto`, and the zxid since which that is so.
+local function read_parties(self, upto, deadline)
+  local listing, parent, code = self._client:listing(self._path, { deadline = deadline })
   if not listing then
     return nil, parent, code
   end
-  local names = {}
+  local names, list, known, ids, arrived = {}, {}, {}, {}, {}
   for _, name in ipairs(listing:names()) do
-    names[#names + 1] = may_be_party(name, listing) and name or nil
+    if may_be_party(name, listing) then
+      names[#names + 1], list[#list + 1] = name, paths.child(self._path, name)
+    end
   end
   listing:release()
-  return names, parent
-end
-
--- Returns a test for the nodes of the parties that came after transaction `upto`, and not after `last`.
-local function came_between(upto, last)
-  return function(name, stat)
-    local czxid = stat and stat.czxid -- nil for a node that may not be read
-    return (not stat or stat.ephemeral_owner) and (czxid or is_party_name(name))
-      and (not upto or (czxid or 0) > upto) and (not last or (czxid or 0) <= last)
-  end
-end
-
--- Logs the warnings about this round. Once `ready` has come, some of the names may be of the next.
-local function check(self, names, upto, limit)
-  self._check_at = math.huge
-  if names and not self._seen then
-    arrivals.check(self._own, names, came_between(upto), limit)
-  end
-end
-
--- Returns the number of parties that came after transaction `upto`, and the zxid since which that is so.
-local function count_parties(self, upto, deadline)
-  local names, parent, code = list_parties(self, { deadline = deadline })
-  if not names then
-    return nil, parent, code
-  end
-  local list, known, count, counts = {}, {}, 0, came_between(upto)
-  for i, name in ipairs(names) do
-    list[i] = paths.child(self._path, name)
-  end
+  self._client:read_children(self._path, names, { deadline = deadline }, function(path, data, stat)
+    known[path], ids[path] = stat, data ~= "" and data or nil
+  end)
   local ok, message
-  ok, message, code = stats.read(self._client, list, known, deadline)
+  ok, message, code = stats.read(self._client, list, known, deadline) -- of those whose data could not be read
   if not ok then
     return nil, message, code
   end
-  for path, stat in pairs(known) do
-    count = count + (stat and counts(paths.name(path), stat) and 1 or 0)
+  for i, name in ipairs(names) do
+    local stat = known[list[i]]
+    -- A node that may not be read has no czxid here.
+    if stat and stat.ephemeral_owner and (stat.czxid or is_party_name(name))
+      and (not upto or (stat.czxid or 0) > upto) then
+      arrived[#arrived + 1] = { name = name, id = ids[list[i]] or name, session = stat.ephemeral_owner,
+        czxid = stat.czxid or 0 }
+    end
   end
-  check(self, names, upto, { deadline = deadline })
-  return count, parent.pzxid
+  if not self._seen and not self._opened then -- else some may be of the next round
+    arrivals.check(self._client, self._path, self._party, arrived)
+  end
+  return arrived, parent.pzxid
 end
 
--- `count` is what the last look has found, for the case that the server does not answer now.
-local function not_entered(self, count, upto)
-  local limit = arrivals.patience(self._client)
-  local names = limit and list_parties(self, limit)
-  local ids, _, present
-  if names then
-    ids, _, present = arrivals.read(self._own, names, came_between(upto), limit)
-    check(self, names, upto, limit)
+-- Returns the number and the ids of the parties of this round, with `own_id` for our node, which may be gone by now.
+local function read_ids(self, upto, own_id)
+  local arrived, ids = read_parties(self, upto), { own_id }
+  for _, one in ipairs(arrived or {}) do
+    ids[#ids + 1] = one.name ~= self._node.name and one.czxid <= (self._opened or math.huge) and one.id or nil
   end
-  return nil, ("TIMEOUT: only %d of %d parties reached barrier %s before the timeout%s"):format(
-    math.min(ids and present or count, self._parties - 1), self._parties, self._path,
-    ids and ids[1] and ": " .. name_list(ids, present) or ""), "TIMEOUT"
+  return arrived and #ids, ids
+end
+
+-- Runs beside a waiting party, so that its reads cannot delay that party. If the parties disagree, none may ever count,
+-- so the latest arrival checks them. The ids for a timeout are read before it, since parties often time out together.
+local function observe(self, count, upto, is_latest, deadline)
+  local client, runtime = self._client, self._client.runtime
+  local now = runtime:now()
+  local read_at = deadline - math.min(arrivals.LEAD, (deadline - now) / 10)
+  local check_at = is_latest and math.min(now + CHECK + CHECK_EACH * count, read_at) or read_at
+  local is_wanted = runtime:sleep(math.max(0, check_at - now))
+  if is_wanted and check_at < read_at then
+    if (client:exists(self._path) or {}).pzxid == self._node.czxid then
+      read_parties(self, upto)
+    end
+    is_wanted = runtime:sleep(math.max(0, read_at - runtime:now()))
+  end
+  if not is_wanted then
+    return nil
+  end
+  local parent = now < deadline and self._parties > arrivals.NAMED_MAX and client:exists(self._path)
+  count = parent and parent.children_count - (upto and 1 or 0) or count
+  if count > arrivals.NAMED_MAX then
+    return count
+  end
+  return read_ids(self, upto, self._party.id)
 end
 
 local function deleted(self)
@@ -235,33 +237,36 @@ local function look(self, deadline)
     return exhausted.failure(self._path)
   end
   local count, wake = parent and parent.children_count - (upto and 1 or 0) or 0, deadline
-  local zxid, ours
   if count >= self._parties and parent.pzxid ~= self._node.czxid and not self._deferred then
     -- If parties that arrive together all counted, the reads would grow with the square of their number.
     self._deferred = true
     wake = math.min(deadline, client.runtime:now() + DEFER + retry.jitter(DEFER_EACH * count))
   elseif count >= self._parties then
-    count, zxid, code = count_parties(self, upto, deadline)
-    if not count then
-      return nil, zxid, code ~= "NONODE" and code or nil
-    elseif count >= self._parties then
+    local arrived, zxid, what = read_parties(self, upto, deadline)
+    if not arrived then
+      return nil, zxid, what ~= "NONODE" and what or nil
+    end
+    count = #arrived
+    if count >= self._parties then
       return open(self, ready, zxid, deadline)
     end
   end
   client:unwatch(self._node.path, "data", self._event)
+  local ours
   ours, message, code = client:get(self._node.path, { deadline = deadline, watch = self._event })
   if code == "NONODE" then
     return deleted(self)
   elseif not ours then
     return nil, message, code
   end
-  local woken, why, what = self._event:wait_until(math.min(wake, self._check_at))
-  if woken == false and self._check_at < wake then
-    check(self, list_parties(self, { deadline = wake }), upto, { deadline = wake })
-    woken, why, what = self._event:wait_until(wake)
-  end
-  if woken == false and wake == deadline then
-    return not_entered(self, count, upto)
+  local is_latest = parent and parent.pzxid == self._node.czxid
+  local reader = wake == deadline and client.runtime:daemon(observe, self, count, upto, is_latest, deadline)
+  local woken, why, what = self._event:wait_until(wake)
+  if woken == false and reader then
+    self._reader, self._count = reader, count
+    return nil, "TIMEOUT", "TIMEOUT" -- `wait_open` writes the message, after our node is removed
+  elseif reader then
+    reader:cancel()
   end
   return nil, why, what
 end
@@ -293,18 +298,12 @@ function Round:wait_open(deadline)
   local ok, message, code = persist(self, self._node.session, look, deadline)
   self._client:unwatch(self._ready, nil, self._watch)
   self._client:unwatch(self._node.path, "data", self._event)
-  return ok, message, code
-end
-
-local function not_left(self)
-  local limit, inside = arrivals.patience(self._client), {}
-  local names = limit and list_parties(self, limit)
-  for _, name in ipairs(names or {}) do
-    inside[#inside + 1] = name ~= self._node.name and self._known:contains(name) and name or nil
+  if self._reader then
+    local count, names = arrivals.await(self._client, self._reader)
+    message = code == "TIMEOUT" and ("TIMEOUT: only %d of %d parties reached barrier %s before the timeout%s")
+      :format(math.min(count or self._count, self._parties - 1), self._parties, self._path, names) or message
   end
-  local ids, _, count = arrivals.read(self._own, inside, came_between(nil, self._opened), limit)
-  return ("TIMEOUT: not all parties have left barrier %s%s"):format(self._path,
-    ids and ids[1] and ("; %d still inside: %s"):format(count, name_list(ids, count)) or "")
+  return ok, message, code
 end
 
 -- Waits until the node `name` is gone, or something about it has changed; or strikes it off: made
@@ -326,7 +325,8 @@ local function wait_for(self, name, deadline)
   local woken, why, what = self._event:wait_until(deadline)
   if not woken then
     self._client:unwatch(path, "data", self._event)
-    return nil, why or not_left(self), what or "TIMEOUT"
+    self._is_overdue = not why
+    return nil, why or "TIMEOUT: not all parties have left barrier " .. self._path, what or "TIMEOUT"
   end
 end
 
@@ -417,7 +417,12 @@ function Round:leave(deadline)
   self._ignored = { ready = true } -- names that we do not wait for
   self._passed_over = {} -- name -> data, of nodes that came between the count and `ready`
   self._event = self._client.runtime:event()
-  return retry.on_each(self._client, wait_out, self, deadline)
+  local ok, message, code = retry.on_each(self._client, wait_out, self, deadline)
+  if self._is_overdue and self._parties <= arrivals.NAMED_MAX then
+    local count, names = arrivals.await(self._client, self._client.runtime:daemon(read_ids, self))
+    message = names ~= "" and ("%s; %d still inside%s"):format(message, count, names) or message
+  end
+  return ok, message, code
 end
 
 return M
