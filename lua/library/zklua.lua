@@ -3036,9 +3036,10 @@ function Item:with(...) end
 --- cancelled or times out while entering is withdrawn. If its node or `path` is deleted while it waits in `enter`, it
 --- enters again.
 ---
---- A warning is logged if the parties disagree about `parties`, or if an `id` counts twice, as after a restart. Tasks
---- of one program may share the client's `id`. Parties of Curator, kazoo and zklua before 0.7 are not compared. The
---- message of a TIMEOUT names up to 20 parties; reading them can take 0.5 s more.
+--- A warning is logged if the parties disagree about `parties`, or if two sessions enter with one `id`, as after a
+--- restart. Set an `id` for that: those of the default form, `HOST/PID`, are not compared. Nor are parties of Curator,
+--- kazoo and zklua before 0.7. The message of a TIMEOUT names the parties that were there just before it, if there were
+--- at most 100; reading them can take 0.5 s more.
 ---
 --- Every ephemeral child of `path` is a party, unless it is named like the node of another recipe, such as a lock's.
 --- Curator, kazoo and zklua 0.4 count every child, so keep other nodes out of a path that you share with them.
@@ -3156,8 +3157,8 @@ function Gate:wait(options) end
 --- reporters may no longer be running; use a barrier if they must be. After a reset, waiters wait for `count` new
 --- reports.
 ---
---- A restarted program's report counts again unless it has a name. With the option `id` and a `count` up to 1,000, that
---- logs a warning. The message of a TIMEOUT counts the reports and names up to 20; reading them can take 0.5 s more.
+--- A restarted program's report counts again unless it has a name. The message of a TIMEOUT counts the reports. It also
+--- names them if there are at most 100 and `wait` is not 0; reading them can take 0.5 s more.
 ---@param path string  parent node of the reports
 ---@param options zklua.CountdownOptions  number of reports and reporter ID
 ---@return zklua.Countdown countdown  the countdown
@@ -4011,9 +4012,13 @@ function Ids:next(options) end
 ---   held.lost:wait() -- serve until the shard moves to another member
 --- end))
 --- ```
+---
+--- A member logs a warning, at most once a minute, if another does not take a free item that is assigned to it, or holds
+--- an item that this member does not list. That must last 2 s beyond `settle`, and 1.5 session timeouts more if the
+--- other member may be dead. It also warns if the path of the items does not exist when it joins.
 ---@param path string  root node of the group
----@param items string[]|string|fun(): string[]  the item names; or a function that returns them, called at each change
----  and after `refresh`; or a path whose children are the items. Members whose items differ for 2 s log a warning
+---@param items string[]|string|fun(): string[]  the item names, which must be the same for all members; or a function
+---  that returns them, called at each change and after `refresh`; or a path whose children are the items
 ---@param options zklua.PartitionOptions|nil  member name, weight and rebalancing delay
 ---@return zklua.Partition partition  a handle for this member, which joins when `each` is called
 function Client:partition(path, items, options) end
