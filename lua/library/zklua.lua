@@ -4013,9 +4013,9 @@ function Ids:next(options) end
 --- end))
 --- ```
 ---
---- A member logs a warning, at most once a minute, if another does not take a free item that is assigned to it, or holds
---- an item that this member does not list. That must last 2 s beyond `settle`, and 1.5 session timeouts more if the
---- other member may be dead. It also warns if the path of the items does not exist when it joins.
+--- A member logs a warning, at most once a minute, if another does not take a free item that is assigned to it, or
+--- holds an item that this member does not list. That must last 2 s beyond `settle`, and 1.5 session timeouts more if
+--- the other member may be dead. It also warns if the path of the items does not exist when it joins.
 ---@param path string  root node of the group
 ---@param items string[]|string|fun(): string[]  the item names, which must be the same for all members; or a function
 ---  that returns them, called at each change and after `refresh`; or a path whose children are the items
