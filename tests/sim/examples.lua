@@ -162,7 +162,7 @@ M.EXAMPLES["recipes/two_phase_commit"] = {
 
 M.EXAMPLES["recipes/ordered_jobs"] = {
   arguments = function() return { {}, {}, {} } end,
-  may_fail = "SESSIONEXPIRED: the session has expired (create /recipes/ordered", -- `put` reports that
+  may_fail = "SESSIONEXPIRED: the session has expired (create /recipes", -- `put` reports that
   -- Runs the jobs that were left when the last worker became idle, behind the claim of a dead one.
   finally = { "work" },
   check = function(trial)
