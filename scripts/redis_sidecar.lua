@@ -75,13 +75,13 @@ local function supervise(term) -- returns why it has ended
   while true do
     local info, why = redis("INFO")
     if not info then
-      assert(why:find("^TIMEOUT"), why) -- a slow command is no reason for a failover
+      assert(why:find("^TIMEOUT") or why:find("stderr: BUSY"), why) -- no failover for a slow command
       print("Redis is slow or hung: " .. why)
     elseif not info:find("\nrole:master") then
       return "Redis is no longer the primary" -- it has restarted, perhaps empty: let a replica take over
-    elseif record_of(info) ~= recorded then
-      recorded = record_of(info)
-      assert(term:set(STATE, recorded, { create = true })) -- fenced: fails after the leadership is lost
+    elseif record_of(info) ~= recorded then -- after a failure, such as a lost connection, it is written again
+      local stat, message = term:set(STATE, record_of(info), { create = true }) -- fenced
+      if stat then recorded = record_of(info) else print("cannot record the state: " .. message) end
     end
     assert(term:sleep(0.5))
   end
