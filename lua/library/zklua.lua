@@ -3038,7 +3038,7 @@ function Item:with(...) end
 ---
 --- A warning is logged if the parties disagree about `parties`, or if two sessions enter with one `id`, as after a
 --- restart. Set an `id` for that: those of the default form, `HOST/PID`, are not compared. Nor are parties of Curator,
---- kazoo and zklua before 0.7. The message of a TIMEOUT names the parties that were there just before it, if there were
+--- kazoo and zklua before 0.7. The message of a TIMEOUT names the parties that had arrived, if there were
 --- at most 100; reading them can take 0.5 s more.
 ---
 --- Every ephemeral child of `path` is a party, unless it is named like the node of another recipe, such as a lock's.

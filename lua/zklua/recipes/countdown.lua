@@ -106,7 +106,9 @@ local function read_names(self)
   for _, name in ipairs(client:names_below(self._reports) or {}) do
     table.insert(name:find(UNNAMED) and unnamed or names, name)
   end
-  client:read_children(self._reports, unnamed, {}, function(_, id) names[#names + 1] = id end)
+  client:read_children(self._reports, unnamed, {}, function(path, id)
+    names[#names + 1] = id and id ~= "" and id or paths.name(path)
+  end)
   return math.max(stat.children_count, #names), names
 end
 
@@ -115,8 +117,9 @@ local function timed_out(self, is_poll)
   if not is_poll then
     count, names = arrivals.await(self._client, self._client.runtime:daemon(read_names, self))
   end
-  return nil, ("TIMEOUT: fewer than %d reports reached countdown %s before the timeout; %d arrived%s")
-    :format(self._count, self._path, count or self._arrived, names), "TIMEOUT"
+  return nil, ("TIMEOUT: fewer than %d reports reached countdown %s before the timeout; %d arrived%s%s")
+    :format(self._count, self._path, count or self._arrived, (count or 0) >= self._count and " by now" or "", names),
+    "TIMEOUT"
 end
 
 -- Looks once and waits once: true when all have reported; nil to look again, or with message and code.

@@ -15,6 +15,14 @@ local STARTED = [[
 local LOCATIONS = {
   wait_until = STARTED .. [[ c:wait_until(3600, function(read) return read:exists("/a") end) ]],
   watch = STARTED .. [[ c:watch("/a", { timeout = 3600 }) ]],
+  barrier = STARTED .. [[ c:barrier("/b", { parties = 2 }):enter(3600) ]],
+  observers = [[
+    local count = 0
+    for _, task in pairs(zk.client().runtime.tasks) do
+      count = count + (task:label():find("round.lua", 1, true) and 1 or 0)
+    end
+    ngx.say(count)
+  ]],
   watches = [[
     assert(zk.client():sync("/", { timeout = 30 }))
     ngx.say(zk.client():present_session().core:info().watches)
@@ -35,6 +43,13 @@ describe("an aborted request of nginx #once", function()
     server:stop()
     way:stop()
     zookeeper:stop()
+  end)
+
+  it("leaves no task of a barrier", function()
+    local request = server:request("/barrier")
+    patience.eventually(zk, function() return server:get("/observers") == "1\n" end)
+    request:hang_up()
+    patience.eventually(zk, function() return server:get("/observers") == "0\n" end)
   end)
 
   for _, name in ipairs({ "wait_until", "watch" }) do

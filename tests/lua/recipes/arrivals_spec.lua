@@ -147,6 +147,22 @@ describe("the arrivals", function()
       assert.matches("only 120 of 200 .* before the timeout$", second.results[2])
     end)
 
+    it("are named by a timeout even if they came at the last moment", function()
+      local first = party("first", { parties = 3, id = "first" }, 4)
+      pass(3.65)
+      party("late", { parties = 3, id = "late" })
+      pass(1)
+      assert.matches("only 2 of 3 parties .*: first, late$", first.results[2])
+    end)
+
+    it("are counted without the data of other children", function()
+      run("owner", function(c) return c:create("/b/config", ("x"):rep(500000), { parents = true }) end)
+      pass(1)
+      assert.is_true(run("party", function(c)
+        return c:barrier("/b", { parties = 1 }):enter() and c:metrics().bytes_in < 10000
+      end).results[1])
+    end)
+
     it("are all named by parties that time out together", function()
       local _, results = crowd(3, { parties = 4 }, 5)
       pass(6)

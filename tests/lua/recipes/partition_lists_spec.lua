@@ -80,8 +80,8 @@ describe("the members of a partition", function()
   end
 
   local function warning(name, symptoms)
-    return ("%s: partition /p: the members seem to have different items, so some may have no owner: %s; "
-      .. 'see "Change the list of items" in the manual'):format(name, symptoms)
+    return ("%s: partition /p: %s; unless that member is slow to release or to settle, the members have different "
+      .. 'items, and some may have no owner: see "Change the list of items" in the manual'):format(name, symptoms)
   end
 
   it("name the items and members of both symptoms, once a minute, until the lists are equal", function()

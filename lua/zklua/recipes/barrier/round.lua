@@ -87,18 +87,19 @@ local function read_parties(self, upto, deadline)
   if not listing then
     return nil, parent, code
   end
-  local names, list, known, ids, arrived = {}, {}, {}, {}, {}
+  local names, with_id, list, known, ids, arrived = {}, {}, {}, {}, {}, {}
   for _, name in ipairs(listing:names()) do
     if may_be_party(name, listing) then
       names[#names + 1], list[#list + 1] = name, paths.child(self._path, name)
+      with_id[#with_id + 1] = is_party_name(name) and name or nil -- another node's data may be large
     end
   end
   listing:release()
-  self._client:read_children(self._path, names, { deadline = deadline }, function(path, data, stat)
+  self._client:read_children(self._path, with_id, { deadline = deadline }, function(path, data, stat)
     known[path], ids[path] = stat, data ~= "" and data or nil
   end)
   local ok, message
-  ok, message, code = stats.read(self._client, list, known, deadline) -- of those whose data could not be read
+  ok, message, code = stats.read(self._client, list, known, deadline) -- of those whose data was not read
   if not ok then
     return nil, message, code
   end
@@ -117,11 +118,13 @@ local function read_parties(self, upto, deadline)
   return arrived, parent.pzxid
 end
 
--- Returns the number and the ids of the parties of this round, with `own_id` for our node, which may be gone by now.
-local function read_ids(self, upto, own_id)
-  local arrived, ids = read_parties(self, upto), { own_id }
+-- Adds the ids of the parties of this round to `ids`, which also has their names as keys. Returns its size, and `ids`.
+local function read_ids(self, upto, ids)
+  local arrived = read_parties(self, upto)
   for _, one in ipairs(arrived or {}) do
-    ids[#ids + 1] = one.name ~= self._node.name and one.czxid <= (self._opened or math.huge) and one.id or nil
+    if not ids[one.name] and one.name ~= self._node.name and one.czxid <= (self._opened or math.huge) then
+      ids[#ids + 1], ids[one.name] = one.id, true
+    end
   end
   return arrived and #ids, ids
 end
@@ -143,12 +146,17 @@ local function observe(self, count, upto, is_latest, deadline)
   if not is_wanted then
     return nil
   end
-  local parent = now < deadline and self._parties > arrivals.NAMED_MAX and client:exists(self._path)
-  count = parent and parent.children_count - (upto and 1 or 0) or count
-  if count > arrivals.NAMED_MAX then
-    return count
+  local before, ids = now < deadline and client:exists(self._path), nil
+  count = before and before.children_count - (upto and 1 or 0) or count
+  if count <= arrivals.NAMED_MAX then
+    count, ids = read_ids(self, upto, { self._party.id })
   end
-  return read_ids(self, upto, self._party.id)
+  local after = count and before and runtime:sleep(deadline - runtime:now()) and client:exists(self._path)
+  local late = after and sequence.next(after) - sequence.next(before) or 0
+  if late > 0 and ids then
+    return read_ids(self, upto, ids)
+  end
+  return count and count + math.max(0, late), ids
 end
 
 local function deleted(self)
@@ -261,7 +269,11 @@ local function look(self, deadline)
   end
   local is_latest = parent and parent.pzxid == self._node.czxid
   local reader = wake == deadline and client.runtime:daemon(observe, self, count, upto, is_latest, deadline)
+  local off = reader and client.runtime:if_gone(reader.cancel, reader)
   local woken, why, what = self._event:wait_until(wake)
+  if off then
+    off()
+  end
   if woken == false and reader then
     self._reader, self._count = reader, count
     return nil, "TIMEOUT", "TIMEOUT" -- `wait_open` writes the message, after our node is removed
@@ -271,16 +283,29 @@ local function look(self, deadline)
   return nil, why, what
 end
 
+-- Returns the watch function for `ready`, which also serves to wake the party. See Runtime:if_gone.
+local function watcher(self)
+  return function(event)
+    if type(event) == "table" then
+      self._watching = false
+      self._seen = event.type == "created" and (event.zxid or math.huge) or self._seen -- servers before 3.9 do not tell
+    end
+    self._event:set()
+  end
+end
+
 -- Repeats `step` through lost connections until it answers; on failure our node goes. `session` is
 -- the one without which this makes no sense.
 local function persist(self, session, step, deadline)
   -- A read that was under way goes on with the next session, and nobody wakes us there.
-  local off = session:on_end(function()
-    self._event:set()
-  end)
+  local off = session:on_end(watcher(self))
+  local off_gone = self._client.runtime:if_gone(off)
   local ok, message, code = retry.persist(self._client, session, "at barrier " .. self._path, step,
     self, deadline)
   off()
+  if off_gone then
+    off_gone()
+  end
   if not ok then
     ephemeral.remove(self._client, self._node)
   end
@@ -288,13 +313,7 @@ local function persist(self, session, step, deadline)
 end
 
 function Round:wait_open(deadline)
-  self._watch = function(event)
-    self._watching = false
-    if event.type == "created" then
-      self._seen = event.zxid or math.huge -- servers before 3.9 do not tell
-    end
-    self._event:set()
-  end
+  self._watch = watcher(self)
   local ok, message, code = persist(self, self._node.session, look, deadline)
   self._client:unwatch(self._ready, nil, self._watch)
   self._client:unwatch(self._node.path, "data", self._event)
@@ -419,7 +438,7 @@ function Round:leave(deadline)
   self._event = self._client.runtime:event()
   local ok, message, code = retry.on_each(self._client, wait_out, self, deadline)
   if self._is_overdue and self._parties <= arrivals.NAMED_MAX then
-    local count, names = arrivals.await(self._client, self._client.runtime:daemon(read_ids, self))
+    local count, names = arrivals.await(self._client, self._client.runtime:daemon(read_ids, self, nil, {}))
     message = names ~= "" and ("%s; %d still inside%s"):format(message, count, names) or message
   end
   return ok, message, code

@@ -88,8 +88,8 @@ function Monitor:check(moves, members, steady_at)
   self.took, self.began = took, began
   if lasting[1] and now >= self.muted_until then
     self.muted_until = now + INTERVAL
-    self.client.connection:log("warning", ("partition %s: the members seem to have different items, so some may have "
-      .. 'no owner: %s; see "Change the list of items" in the manual')
+    self.client.connection:log("warning", ("partition %s: %s; unless that member is slow to release or to settle, the "
+      .. 'members have different items, and some may have no owner: see "Change the list of items" in the manual')
       :format(self.path, name_list(lasting, NAME_BYTES)))
   end
   return next(began) and math.max(next_at, self.muted_until) - now
