@@ -109,7 +109,7 @@ local CALLS = {
   ["lock:with"] = function(c, _, fn) return arrival(pcall(function() return c:lock("/l"):with(fn) end)) end,
   ["held:with"] = function(c, _, fn) return arrival(pcall(function() return c:lock("/l"):acquire():with(fn) end)) end,
   ["c:retry"] = function(c, _, fn) return arrival(pcall(c.retry, c, fn)) end,
-  ["c:wait_until"] = function(c, _, fn) return arrival(pcall(c.wait_until, c, { timeout = 0.01 }, fn)) end,
+  ["c:wait_until"] = function(c, _, fn) return arrival(pcall(c.wait_until, c, 0, fn)) end,
   ["partition:each"] = function(c, zk, fn)
     local partition = c:partition("/p", { "a" }, { settle = 0 })
     return arrival(pcall(partition.each, partition, function()

@@ -50,14 +50,15 @@ describe("the arrivals", function()
     return process, results
   end
 
-  -- Runs fn(server, client, other client, zk) in real time, for a server that can delay a client.
+  -- Runs fn(server, client, other client, zk) as a process with a server of its own, which can delay a client.
   local function zk_test(fn)
-    local zk = require("zklua")
-    zk.test(function()
+    local process = start("test", function(zk)
       local server = zk.server()
       fn(server, assert(server:client()), assert(server:client()), zk)
       server:close()
-    end)()
+    end)
+    pass(30)
+    assert.equal(0, process.status, process.failure)
   end
 
   describe("at a barrier", function()

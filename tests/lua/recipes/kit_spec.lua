@@ -13,6 +13,19 @@ local function spec(name, body, options)
   end))
 end
 
+-- As `spec`, in virtual time, for cases that a pause of the machine would change.
+local function timed_spec(name, body)
+  it(name, function()
+    local world, _, start = require("support.world")()
+    local process = start("test", function(own)
+      local server = own.server()
+      body(assert(server:client()), own, server)
+    end)
+    world:run(30)
+    assert.equal(0, process.status, process.failure)
+  end)
+end
+
 local function code_of(result, _, code)
   assert.is_nil(result)
   return code
@@ -188,13 +201,13 @@ describe("c:retry", function()
     assert(c:retry(math.huge, step))
   end)
 
-  spec("names the last error at its time limit, and interrupts the step", function(c)
-    for _, limits in ipairs({ 0, 0.1, { timeout = 0.1 }, { deadline = zk.now() } }) do
+  timed_spec("names the last error at its time limit, and interrupts the step", function(c, own)
+    for _, limits in ipairs({ 0, 0.1, { timeout = 0.1 }, { deadline = own.now() } }) do
       local result, message, code = c:retry(limits, function() return nil, "why", "CONNECTIONLOSS" end)
       assert.same({ nil, "TIMEOUT" }, { result, code })
       assert.matches("^TIMEOUT: c:retry at .*kit_spec.lua:%d+ did not succeed .*; the last error was why$", message)
     end
-    assert.equal("TIMEOUT", code_of(c:retry(0.1, zk.sleep, 600)))
+    assert.equal("TIMEOUT", code_of(c:retry(0.1, own.sleep, 600)))
     assert.equal("/a", (c:retry(0, c.create, c, "/a")))
   end)
 
@@ -217,7 +230,7 @@ describe("c:retry", function()
     assert.is_true(count <= 12)
   end)
 
-  spec("repeats a request that a connected server has not answered", function(c, _, server)
+  timed_spec("repeats a request that a connected server has not answered", function(c, _, server)
     local count = 0
     assert(c:retry(30, function()
       count = count + 1
