@@ -42,7 +42,7 @@ local wrong = require "zklua.base.wrong"
 local OPTIONS = { lease = "boolean", limit = "limit", id = "string", dialect = "string|table", container = "boolean",
   grace = "grace" }
 local EACH = { tasks = "count", tries = "count", pause = "seconds", wait = "seconds", grace = "grace",
-  backoff = "seconds", max_backoff = "seconds", drain = "seconds", isolate = "seconds" }
+  backoff = "seconds", max_backoff = "seconds", drain = "seconds", isolate = "seconds", timeout = "seconds" }
 local PUT = check.kinds({ repeatable = "boolean", priority = "version", delay = "seconds" })
 local PUT_ONE = check.kinds({ repeatable = "boolean", priority = "version", delay = "seconds", id = "string" })
 local SIZE = check.kinds({ state = "string" })
@@ -250,6 +250,8 @@ function Queue:each(fn, options)
     wrong("backoff is not supported by kazoo's queues, which cannot store a delay: use pause")
   elseif options.backoff and options.backoff <= 0 then
     wrong("backoff must be greater than 0")
+  elseif options.timeout and options.timeout <= 0 then
+    wrong("timeout must be greater than 0")
   elseif options.max_backoff and not options.backoff then
     wrong("max_backoff requires backoff")
   elseif options.max_backoff and options.max_backoff < options.backoff then
