@@ -211,7 +211,7 @@ local FILES = {
   { "lua/recipes", "*", "core luajit" },
   { "lua/recipes", "barrier closing countdown election exhausted expiry line lock member once queue",
     "core apache luajit" },
-  { "lua/recipes", "queue_interrupted queue_reuse", "core apache luajit" },
+  { "lua/recipes", "queue_interrupted queue_remove queue_reuse", "core apache luajit" },
   { "lua/recipes", "curator_discovery", "apache" },
   { "lua/recipes", "kazoo", "apache luajit", "apache utilities" },
   { "lua/scheduler", "*", "core luajit" },

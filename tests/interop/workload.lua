@@ -66,6 +66,7 @@ workload.RECIPES = {
     assert(assert(queue:take()):release())
     assert(assert(queue:take()):retry({ delay = DAY }))
     assert(queue:put("unique", { id = "id" }))
+    assert(queue:remove((assert(queue:put("removed", { id = "other" })))))
     assert(assert(queue:failed())[1]:release())
     queue:close()
   end,

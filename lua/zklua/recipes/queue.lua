@@ -13,6 +13,7 @@
 --- or a delayed retry (postpone.lua). With `lease = false`, `take` sends it at once (taken.lua).
 ---
 --- `each` (worker.lua) repeats take and acknowledge, counts attempts (tries.lua) and isolates crashes (admit.lua).
+--- `remove` (remove.lua) deletes an item that has no claim.
 ---
 --- Requests: 1 to put; 2 to take a batch, and 2 more among other consumers; 2 to acknowledge. An id adds 2 to
 --- the put, 2 to the acknowledgement, and 1 to that of each earlier item. A delayed retry takes up to about 10.
@@ -33,6 +34,7 @@ local ignored = require "zklua.base.ignored"
 local items = require "zklua.recipes.queue.items"
 local plain_hold = require "zklua.contender.plain_hold"
 local readable = require "zklua.base.readable"
+local removal = require "zklua.recipes.queue.remove"
 local retry = require "zklua.contender.retry"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
@@ -46,6 +48,7 @@ local EACH = { tasks = "count", tries = "count", pause = "seconds", wait = "seco
 local PUT = check.kinds({ repeatable = "boolean", priority = "version", delay = "seconds" })
 local PUT_ONE = check.kinds({ repeatable = "boolean", priority = "version", delay = "seconds", id = "string" })
 local SIZE = check.kinds({ state = "string" })
+local ID = { id = "string" }
 local STATES = { ready = true, delayed = true, leased = true }
 
 local Queue = {}
@@ -304,6 +307,21 @@ function Queue:peek(options)
     return nil, message, code
   end
   return contents.peek(self._place, call.deadline)
+end
+
+--- Removes an item that is not leased, by its name, its path or `{ id = }`.
+function Queue:remove(item, options)
+  check.value(item, "string|table", "item")
+  if type(item) == "table" then
+    check.value(check.options(item, ID).id, "string", "item.id")
+  end
+  local call, message, code = retry.begin(self._client, "remove", self._path, options)
+  if not call then
+    return nil, message, code
+  elseif type(item) == "table" then
+    return removal.by_id(self._place, item.id, { deadline = call.deadline })
+  end
+  return removal.by_name(self._place, item, { deadline = call.deadline })
 end
 
 --- What was put aside, oldest first.

@@ -42,9 +42,10 @@ end
 ---@param place zklua.QueuePlace
 ---@param claims { data: string, stat: zklua.Stat }
 ---@param parent { data: string, stat: zklua.Stat }
+---@param deadline number
 ---@return zklua.QueueGeneration|nil generation, string|nil message, string|nil code
-local function mark(place, claims, parent)
-  local deadline, old, message, code = place.client:never(), {}, nil, nil ---@type number, string[]|nil
+local function mark(place, claims, parent, deadline)
+  local old, message, code = {}, nil, nil ---@type string[]|nil
   if claims.stat.czxid < parent.stat.czxid then
     old, message, code = place.client:read_children(place.claims, nil, { deadline = deadline }, function(path, _, stat)
       return stat.czxid < parent.stat.czxid and items.read(place.layout, paths.name(path)) and path
@@ -67,9 +68,10 @@ end
 --- queue node as every read between this call and that transaction. False: the queue does not exist.
 ---@param place zklua.QueuePlace
 ---@param before zklua.QueueGeneration|nil  the generation whose check has failed
+---@param deadline number|nil  default: none
 ---@return zklua.QueueGeneration|false|nil generation, string|nil message, string|nil code
-function M.read(place, before)
-  local limit, may_mark = { deadline = place.client:never() }, true
+function M.read(place, before, deadline)
+  local limit, may_mark = { deadline = deadline or place.client:never() }, true
   while true do
     local results, message, code = place.client:read_parts({ { "get", place.claims }, { "get", place.items } }, limit)
     if not results then
@@ -87,7 +89,7 @@ function M.read(place, before)
         claims = changes < CHANGES_MAX and claims.stat and claims.stat.version or ANY }
     end
     local marked
-    marked, message, code = mark(place, claims, parent)
+    marked, message, code = mark(place, claims, parent, limit.deadline)
     if marked then
       return marked
     elseif retry.PASSING[code] then

@@ -1,0 +1,148 @@
+--- Removes an item that no consumer holds.
+---
+--- One transaction deletes the item, its id and its count of attempts. It also creates and deletes the item's claim, so
+--- it fails if any consumer holds the item. Like an acknowledgement, it checks the generation (generation.lua). That
+--- needs a unique node beside the claims, the anchor, which has a worker's name so that consumers ignore it.
+local ephemeral = require "zklua.contender.ephemeral"
+local generations = require "zklua.recipes.queue.generation"
+local ids = require "zklua.recipes.queue.ids"
+local items = require "zklua.recipes.queue.items"
+local paths = require "zklua.base.path"
+local readable = require "zklua.base.readable"
+local uuid = require "zklua.base.uuid"
+
+---@class zklua.QueueRemoval
+---@field place zklua.QueuePlace
+---@field limit { deadline: number }
+---@field name string  of the item
+---@field czxid number|nil  of the item, once known
+---@field generation zklua.QueueGeneration|false|nil
+---@field refused table<string, true>  paths of an id or a count that this client may not delete; a sweep deletes them
+
+local M = {}
+
+-- Reads the item and its count of attempts. An item that is unreadable has no data and no stat. False: it is missing.
+---@param removal zklua.QueueRemoval
+---@return { data: string?, stat: zklua.Stat?, is_counted: boolean }|false|nil, string|nil message, string|nil code
+local function read(removal)
+  local place, name = removal.place, removal.name
+  local results, message, code = place.client:read_parts({ { "get", paths.child(place.items, name) },
+    { "get", paths.child(place.tries, name) } }, removal.limit, true)
+  if not results then
+    return nil, message, code
+  end
+  local stat = results[1].stat
+  removal.czxid = removal.czxid or stat and stat.czxid
+  return results[1].code ~= "NONODE" and (not stat or stat.czxid == removal.czxid)
+    and { data = results[1].data, stat = stat, is_counted = results[2].stat ~= nil }
+end
+
+-- One attempt. Returns the item, false if it is missing, or nil without a code to try again.
+---@param removal zklua.QueueRemoval
+---@param anchor string  its path
+---@return zklua.PeekedItem|false|nil item, string|nil message, string|nil code
+local function try(removal, anchor)
+  local place, limit, node, id = removal.place, removal.limit, nil, nil
+  local generation, message, code = generations.read(place, removal.generation or nil, limit.deadline)
+  if generation then
+    node, message, code = read(removal)
+  end
+  if node and node.stat then
+    id, message, code = ids.of_item(place, node.stat.czxid, limit)
+  end
+  if code then
+    return nil, message, code
+  elseif not (generation and node) then
+    return false
+  end
+  local path, claim = paths.child(place.items, removal.name), paths.child(place.claims, removal.name)
+  local count, refused = paths.child(place.tries, removal.name), removal.refused
+  local transaction = generations.add_checks(place.client:transaction():without_stats(), place, generation)
+    :delete(anchor):delete(path, { version = node.stat and node.stat.version })
+    :create(claim, "", { ephemeral = true }):delete(claim)
+  ids.delete(transaction, id and not (refused[id.link] or refused[id.path]) and id)
+  if node.is_counted and not refused[count] then
+    transaction:delete(count)
+  end
+  local results, why, reason, index = transaction:commit({ deadline = limit.deadline, repeatable = true })
+  local failed = transaction.paths[index]
+  removal.generation = generation
+  if results then
+    local list = node.data and items.unpack(place.layout, node.data)
+    return readable.record({ path = path, data = list and list[1] or node.data })
+  elseif reason == "NODEEXISTS" then
+    return nil, ("BUSY: item %s is leased by a consumer; nothing was removed"):format(path), "BUSY"
+  elseif reason == "NOAUTH" and (failed == count or id and (failed == id.link or failed == id.path)) then
+    refused[failed] = true
+  elseif not (failed and (reason == "NONODE" or reason == "BADVERSION")) then
+    return nil, why, reason
+  end
+end
+
+---@param place zklua.QueuePlace
+---@param name string
+---@param czxid number|nil
+---@param limit { deadline: number }
+---@return zklua.PeekedItem|false|nil item, string|nil message, string|nil code
+local function remove(place, name, czxid, limit)
+  local removal = { place = place, limit = limit, name = name, czxid = czxid, refused = {} }
+  local found, message, code = read(removal)
+  while found do
+    local anchor, item
+    anchor, message, code = ephemeral.make(place.client, { parent = place.claims,
+      id = "_c_" .. uuid(true) .. "-worker", suffix = "", sequential = false, data = "" }, limit.deadline)
+    if anchor then
+      item, message, code = try(removal, anchor.path)
+      if item then
+        ephemeral.untie(anchor)
+      else
+        ephemeral.remove(place.client, anchor)
+      end
+    end
+    if item ~= nil or code then
+      return item, message, code
+    end
+  end
+  return found --[[@as false|nil]], message, code
+end
+
+--- Removes an item by its name or its path.
+---@param place zklua.QueuePlace
+---@param item string
+---@param limit { deadline: number }
+---@return zklua.PeekedItem|nil item, string|nil message, string|nil code
+function M.by_name(place, item, limit)
+  local name, removed, message, code = item:match("[^/%c]*$"), nil, nil, nil
+  if (item == name or item == place.items .. "/" .. name) and items.read(place.layout, name) then
+    removed, message, code = remove(place, name, nil, limit)
+  end
+  if removed or code then
+    return removed or nil, message, code
+  end
+  return nil, ("NONODE: queue %s has no item %s"):format(place.items, readable.words(item)), "NONODE"
+end
+
+--- Removes the item that has an id. A delayed retry replaces both the item and the id's link, so an id has no item
+--- only if it is missing, or if its link is still the same afterwards.
+---@param place zklua.QueuePlace
+---@param id string
+---@param limit { deadline: number }
+---@return zklua.PeekedItem|nil item, string|nil message, string|nil code
+function M.by_id(place, id, limit)
+  local path, link = ids.path(place, id), nil
+  while true do
+    local found, message, code = ids.find(place, path, limit)
+    local removed
+    if found and (not found.id or found.id.link == link) then
+      return nil, ("NONODE: queue %s has no item with the id %s"):format(place.items, readable.words(id)), "NONODE"
+    elseif found and found.item then
+      removed, message, code = remove(place, paths.name(found.item), found.id.czxid, limit)
+    end
+    if removed or not found or code then
+      return removed or nil, message, code
+    end
+    link = found.id.link
+  end
+end
+
+return M
