@@ -152,6 +152,8 @@ function Claims:make(names, consumer_ids, ticket, is_assigned)
     outcome.claims, message, code =
       retry.persist(client, worker.session, "while taking an item", self.find, self, names)
     return outcome.claims and outcome, message, code
+  elseif code == "QUOTAEXCEEDED" and names[2] then -- there may be room for one claim
+    return self:make({ names[1] }, consumer_ids, ticket)
   elseif not failed then
     return not code and outcome or nil, message, code
   elseif ticket and failed == ticket.path and code == "NONODE" then

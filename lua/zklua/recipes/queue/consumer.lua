@@ -25,12 +25,14 @@ local BATCH_MAX = 32 -- items claimed in one transaction, which is their token; 
 ---@field leave_overdue function|nil
 ---@field is_over boolean|nil
 ---@field item zklua.QueueItem|nil
+---@field name string|nil  of the item that it could not read
 ---@field message string|nil
 ---@field code string|nil
 
 ---@class zklua.QueueConsumer
 ---@field supply zklua.QueueSupply
 ---@field attempts zklua.QueueAttempts
+---@field fault { name: string, message: string }|nil  the last error of a take that concerns one item; see faults.lua
 ---@field lacks_proofs boolean|nil  the client may not make repeatable writes
 ---@field private client zklua.Client
 ---@field private key string
@@ -139,6 +141,7 @@ function Consumer:hand_out(takes, results)
     self.held = self.held + (result.item and 1 or 0)
     unwanted[#unwanted + 1] = takes[i].is_over and result.item or nil
     if result.name then
+      takes[i].name = result.name
       self.supply.view:put_last(result.name)
     end
     if next(result) then
@@ -364,6 +367,7 @@ function Consumer:take(id, closed, deadline, answered)
     take.item._node.untie = runtime:if_gone(take.item._abandon, take.item)
     return take.item
   end
+  self.fault = take.name and { name = take.name, message = take.message }
   return nil, take.message, take.code
 end
 
