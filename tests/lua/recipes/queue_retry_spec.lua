@@ -501,6 +501,37 @@ describe("queue:each with failing items", function()
     end)
   end)
 
+  for name, job in pairs({
+    ["ignores the timeout"] = function(zk) zk.sleep(100) end,
+    ["raises the timeout"] = function(zk) error((select(2, zk.sleep(100)))) end,
+  }) do
+    for lease, options in pairs({ [true] = { timeout = 2, tries = 2, backoff = 10, wait = 20 },
+      [false] = { timeout = 2, wait = 0 } }) do
+      it(("fails an attempt at its time limit: it %s, lease = %s"):format(name, tostring(lease)), function()
+        program(function(queue, zk)
+          local runs = {}
+          assert(queue:put_all({ "slow", "quick" }))
+          assert(queue:each(function(item)
+            runs[#runs + 1] = zk.now()
+            return item.data == "quick" and zk.sleep(1.9) or job(zk)
+          end, options))
+          between(2, 2.2, runs[2] - runs[1])
+          local failed = assert(queue:failed())
+          assert.same({ lease and 3 or 2, 1, "slow", "TIMEOUT: the run exceeded its time limit of 2 s", 0 },
+            { #runs, #failed, failed[1].data, failed[1].reason, (queue:size()) })
+        end, { lease = lease })
+      end)
+    end
+  end
+
+  it("does not count an attempt that is cancelled before its time limit", function()
+    program(function(queue, zk)
+      assert(queue:put("a"))
+      zk.timeout(1, queue.each, queue, function() zk.sleep(100) end, { timeout = 2, tries = 1 })
+      assert.equal(0, assert(queue:take(5)).tries)
+    end)
+  end)
+
   it("rejects options that could have no effect", function()
     program(function(queue, _, c)
       for pattern, case in pairs({

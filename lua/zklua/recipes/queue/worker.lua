@@ -92,7 +92,7 @@ local function work(queue, item, fn, options)
       return nil, message, code
     end
   end
-  local results, why, trace = attempt(item, fn, nil, item.lost and options)
+  local results, why, trace = attempt(item, fn, options.timeout, item.lost and options)
   why = why or client.runtime:current():cut_short() or item.lost and item.lost.reason -- it may not have looked
   local stopped = client.runtime:current():interrupted()
   if not why then
