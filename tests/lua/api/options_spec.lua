@@ -95,7 +95,9 @@ local CALLS = {
   ["Election:appoint"] = function(c, options) return c:election("/e"):appoint("me", options) end,
   ["Queue:put"] = function(c, options) return c:queue("/q"):put("x", options) end,
   ["Queue:put_all"] = function(c, options) return c:queue("/q"):put_all({ "x" }, options) end,
-  ["Queue:remove"] = function(c, options) return c:queue("/q"):remove(c:queue("/q"):put("x") or "qn-0", options) end,
+  ["Queue:remove"] = function(c, options)
+    return c:queue("/q"):remove(c:queue("/q"):put("x", { fail_fast = true }) or "qn-0000000000", options)
+  end,
   ["Queue:take"] = function(c, options)
     assert(c:queue("/q"):put("x"))
     return c:queue("/q"):take(options)
