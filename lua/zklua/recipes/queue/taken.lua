@@ -56,6 +56,23 @@ local function finish_taken(taken, step)
   return taken._over, message, code
 end
 
+-- Calls `create`, and again after creating `parent`, which the server deletes if it is an empty container.
+---@param client zklua.Client
+---@param parent string
+---@param deadline number
+---@param create fun(): any, any, string|nil
+---@return any result, any message, string|nil code
+local function create_below(client, parent, deadline, create)
+  local result, message, code = create()
+  if code == "NONODE" then
+    result, message, code = retry.ensure(client, parent, deadline)
+    if result then
+      return create_below(client, parent, deadline, create)
+    end
+  end
+  return result, message, code
+end
+
 function Taken:done()
   return finish_taken(self, function()
     return true
@@ -83,7 +100,9 @@ function Taken:release(options)
     elseif delay then -- a repeated call would fail too, and the item would be lost
       client.connection:log("warning", ("item %s is requeued without its delay: %s"):format(self._path, why))
     end
-    local path, message, code = client:create(prefix, self._data, { sequential = true })
+    local path, message, code = create_below(client, place.items, client:limits().deadline, function()
+      return client:create(prefix, self._data, { sequential = true })
+    end)
     place.on_added(prefix)
     if not path then
       return exhausted.explain(client, place.items, nil, message --[[@as string]], code)
@@ -106,13 +125,13 @@ end
 function Taken:fail(reason)
   check.value(reason, "string", "reason")
   return finish_taken(self, function(place, client)
-    local ok, message, code = retry.ensure(client, place.failed, client:never())
-    if ok then
-      ok, message, code = aside.add(client:transaction(), self, reason):commit()
+    local function add()
+      return aside.add(client:transaction(), self, reason):commit()
     end
+    local ok, message, code = create_below(client, place.failed, client:never(), add)
     if code == "NODEEXISTS" then
       aside.rename(self)
-      ok, message, code = aside.add(client:transaction(), self, reason):commit()
+      ok, message, code = create_below(client, place.failed, client:never(), add)
     end
     return ok, message, code
   end)
