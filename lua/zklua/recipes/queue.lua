@@ -1,7 +1,7 @@
 --- A work queue: by priority, then first in, first out. lua/library/zklua.lua has its guarantees.
 ---
 --- Put (`add` below) creates a persistent sequential node, `PATH/qn-SEQ`. Its name has the priority and the due time
---- (items.lua, clock.lua). The same transaction creates its id, if any (ids.lua).
+--- (items.lua, clock.lua). The same transaction creates its id, if any (ids.lua). limit.lua decides whether it fits.
 ---
 --- Take (`Queue:_take`) joins the client's one consumer of this queue (consumer.lua), whose `step`
 ---   1. updates its view of the first items (view.lua), by a listing (reading.lua), a probe or events (feed.lua);
@@ -32,6 +32,7 @@ local graces = require "zklua.client.grace"
 local ids = require "zklua.recipes.queue.ids"
 local ignored = require "zklua.base.ignored"
 local items = require "zklua.recipes.queue.items"
+local limits = require "zklua.recipes.queue.limit"
 local plain_hold = require "zklua.contender.plain_hold"
 local readable = require "zklua.base.readable"
 local removal = require "zklua.recipes.queue.remove"
@@ -77,6 +78,7 @@ local function new(client, path, options)
     _key = table.concat({ client.prefix or "", path, type(dialect) == "table" and "/" .. dialect.prefix or dialect,
       tostring(client.keeps_parents) }, "\0"),
     _limit = options.limit,
+    _puts = options.limit and limits.puts(place, true),
     _lease = options.lease ~= false,
     _grace = graces.checked(client, options.grace),
     _id = options.id or client.id,
@@ -115,8 +117,13 @@ local function add(self, list, options, kinds)
   end
   local write = { deadline = call.deadline, fail_fast = call.fail_fast, repeatable = repeatable }
   while true do
-    local stat = self._limit and client:exists(self._place.items, call)
-    if stat and stat.children_count + #list > self._limit then
+    local fits = true
+    if self._limit then
+      fits, why, reason = limits.fits(self._place, self._puts, #list, self._limit, call)
+    end
+    if fits == nil then
+      return nil, why, reason
+    elseif not fits then
       local found = id_path and ids.find(self._place, id_path, call)
       if found and found.item then
         return duplicate(found.item, options.id)
@@ -128,7 +135,8 @@ local function add(self, list, options, kinds)
       transaction:create(path, items.pack(layout, data), { sequential = true })
     end
     local id = id_path and ids.create(ids.delete(transaction, stale), id_path, paths.name(path))
-    local results, message, code, index = transaction:commit(write)
+    local results, message, code, index =
+      limits.commit(self._puts or limits.puts(self._place, false), #list, transaction, write)
     local failed = transaction.paths[index]
     self._place.on_added(path)
     if results then
