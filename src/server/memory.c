@@ -5,11 +5,14 @@
  *
  *     13/16   watches and sessions, unless that kind has less than 1/16 of the limit
  *     14/16   nodes
+ *     29/32   progress: a session's first empty nodes, which recipes need as parents, and fenced writes
+ *             that add little more than they delete. Neither may be sequential, as a producer's are
  *     15/16   the reserve, for clients that have little: a connection's first watches, a session's first
  *             small ephemeral nodes, and new sessions at a low rate
  *
  * So a flood of watches or sessions leaves room for nodes, and no flood keeps another client from
- * connecting, deleting or taking a lock. What comes from disk or from a leader is never refused.
+ * connecting, deleting or taking a lock. A queue's workers can still write what they must before they
+ * delete an item. What comes from disk or from a leader is never refused.
  *
  * The rest is the *room* for connections, and for requests and replies in flight. These are not refused
  * but delayed (connections/pressure.c). The room has a minimum, also where the stored data exceeds the
@@ -18,7 +21,9 @@
 #include "server/state.h"
 #include "server/transactions/overlay.h"
 
-enum { PARTS = 16, FLOOD_MARK = 13, NODES_MARK = 14, RESERVE_MARK = 15, PENDING_DIVISOR = 32 };
+enum { PARTS = 16, PENDING_DIVISOR = 32 };
+/* In halves of a part. */
+enum { FLOOD_MARK = 26, NODES_MARK = 28, PROGRESS_MARK = 29, RESERVE_MARK = 30 };
 /* What a client that has little may have. */
 enum { FEW = 100, SMALL_NODE_SIZE = 2048 };
 enum { CHILDREN_CACHE_DIVISOR = 64 };
@@ -120,7 +125,7 @@ uint64_t zkl_memory_limited_bytes(const struct zkl_server *server)
 static bool is_below(const struct zkl_server *server, uint64_t mark, uint64_t size)
 {
     uint64_t limit = server->options.memory_max;
-    return limit == 0 || stored(server) + size <= limit / PARTS * mark;
+    return limit == 0 || stored(server) + size <= limit / PARTS * mark / 2;
 }
 
 /* Whether watches or sessions, which have `bytes`, may grow. */
@@ -155,12 +160,30 @@ static bool has_few_nodes(const struct zkl_server *server, int64_t session_id)
     return owner == NULL || owner->count < FEW;
 }
 
-bool zkl_memory_admits_data(struct zkl_server *server, size_t size, int64_t session_id)
+static bool admits_progress(const struct zkl_server *server, struct zkl_server_session *session,
+                            struct zkl_growth growth)
 {
-    if (size == 0 || is_below(server, NODES_MARK, size)) return true;
-    bool may_use_reserve = session_id != 0 && size <= SMALL_NODE_SIZE &&
-                           has_few_nodes(server, session_id);
+    if (growth.is_sequential || !is_below(server, PROGRESS_MARK, growth.size)) return false;
+    if (growth.is_fenced && growth.size <= SMALL_NODE_SIZE + growth.deleted) return true;
+    bool may_be_parent = growth.is_empty && growth.size <= SMALL_NODE_SIZE;
+    if (!may_be_parent || session->reserve_parents == FEW) return false;
+    session->reserve_parents++;
+    return true;
+}
+
+bool zkl_memory_admits_data(struct zkl_server *server, struct zkl_server_session *session,
+                            struct zkl_growth growth)
+{
+    size_t size = growth.size;
+    if (size == 0) return true;
+    if (is_below(server, NODES_MARK, size)) {
+        session->reserve_parents = 0;
+        return true;
+    }
+    bool may_use_reserve = growth.is_ephemeral && size <= SMALL_NODE_SIZE &&
+                           has_few_nodes(server, session->id);
     return (may_use_reserve && is_below(server, RESERVE_MARK, size)) ||
+           admits_progress(server, session, growth) ||
            refuse(server, &server->nodes_full_ms,
                   stored(server) > stored_in_use(server)
                       ? "partly used pages, which a restart frees,"

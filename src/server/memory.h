@@ -7,6 +7,7 @@
 #include "zklua/server.h"
 
 struct zkl_server;
+struct zkl_server_session;
 
 /* An account only counts. What may be refused is judged before it is allocated. */
 struct zkl_account {
@@ -45,9 +46,16 @@ uint64_t zkl_memory_limited_bytes(const struct zkl_server *server);
 
 /* --- what stays: nodes, watches, sessions and connections -------------------------------------- */
 
-/* Whether nodes may grow by `size` bytes. `session_id` is that of a new ephemeral node, or 0. A refusal
- * is logged, here and in the next two. */
-bool zkl_memory_admits_data(struct zkl_server *server, size_t size, int64_t session_id);
+/* An operation that adds `size` bytes to the nodes. The other fields decide whether it may use the reserve. */
+struct zkl_growth {
+    size_t size;
+    size_t deleted; /* bytes of data that its multi has deleted before it */
+    bool is_fenced; /* its multi has checked an ephemeral node of the same session */
+    bool is_ephemeral, is_sequential, is_empty; /* of a new node */
+};
+/* A refusal is logged, here and in the next two. */
+bool zkl_memory_admits_data(struct zkl_server *server, struct zkl_server_session *session,
+                            struct zkl_growth growth);
 /* For a connection that has `count` watches. */
 bool zkl_memory_admits_watch(struct zkl_server *server, size_t count);
 bool zkl_memory_admits_multi(struct zkl_server *server, size_t count);

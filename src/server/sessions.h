@@ -22,6 +22,7 @@ struct zkl_server_session {
     int32_t logged_timeout_ms;   /* as in its createSession: what a snapshot says */
     bool closing;
     bool is_local; /* stands in for a learner's local session, for one request */
+    uint8_t reserve_parents;           /* its empty nodes since the server became full: memory.c */
     struct zkl_connection *connection; /* NULL: detached */
     int64_t askers;                /* at a leader, who may ask in its name: a learner's clients, by
                                     its number, or one of these two */

@@ -18,6 +18,8 @@ struct zkl_preparing {
     const struct zkl_identities *identities; /* of who asks: they decide what is allowed */
     struct zkl_proposal *proposal;
     bool in_multi;
+    bool is_fenced; /* as in struct zkl_growth, for the next operation */
+    size_t deleted;
 };
 
 /* prepare_change.c: any operation that may stand in a multi or alone. */

@@ -60,6 +60,7 @@ static int32_t prepare_delete(struct zkl_preparing *p, const struct zkl_request 
     code = check_version(request->version, node->record.stat.version);
     if (code != 0) return code;
     if (node->record.stat.children_count > 0) return ZKL_CODE_NOTEMPTY;
+    p->deleted += (size_t)node->record.stat.data_length;
     code = zkl_prepare_take_off(p, parent, node);
     if (code != 0) return code;
     const struct zkl_txn txn = { .type = ZKL_OP_DELETE, .path = request->path };
@@ -99,9 +100,9 @@ static int32_t judge_set_data(struct zkl_preparing *p, const struct zkl_request 
     size_t before = (size_t)node->record.stat.data_length, after = request->data.size;
     int32_t code = zkl_usage_judge(p, request->path, 0, (int64_t)after - (int64_t)before);
     if (code != 0) return code;
-    if (after > before && !zkl_memory_admits_data(p->server, after - before, 0)) {
-        return ZKL_CODE_QUOTAEXCEEDED;
-    }
+    const struct zkl_growth growth = { .size = after > before ? after - before : 0,
+                                       .is_fenced = p->is_fenced };
+    if (!zkl_memory_admits_data(p->server, p->session, growth)) return ZKL_CODE_QUOTAEXCEEDED;
     return check_version(request->version, node->record.stat.version);
 }
 
@@ -152,7 +153,8 @@ static int32_t prepare_set_acl(struct zkl_preparing *p, const struct zkl_request
     if (!zkl_prepare_allowed(p, record->acl, ZKL_ADMIN)) return ZKL_CODE_NOAUTH;
     code = check_version(request->version, record->stat.aversion);
     if (code != 0) return code;
-    if (!zkl_memory_admits_data(p->server, zkl_acls_needed(tree->acls, txn.acl, record->acl), 0)) {
+    const struct zkl_growth growth = { .size = zkl_acls_needed(tree->acls, txn.acl, record->acl) };
+    if (!zkl_memory_admits_data(p->server, p->session, growth)) {
         return ZKL_CODE_QUOTAEXCEEDED;
     }
     if (!zkl_tree_reserve_set_acl(tree, txn.acl, &change->reserved)) return ZKL_PREPARE_NOMEM;
@@ -173,6 +175,7 @@ static int32_t prepare_check(struct zkl_preparing *p, const struct zkl_request *
     if (!zkl_prepare_allowed(p, record.acl, ZKL_READ)) return ZKL_CODE_NOAUTH;
     int32_t code = check_version(request->version, record.stat.version);
     if (code != 0) return code;
+    if (record.stat.ephemeral_owner == p->session->id) p->is_fenced = true;
     const struct zkl_txn txn = { .type = ZKL_OP_CHECK,
                                  .path = request->path,
                                  .version = zkl_next_version(record.stat.version) };

@@ -91,10 +91,15 @@ static int32_t judge(struct zkl_preparing *p, const struct zkl_request *request,
     size_t node_size = offsetof(struct zkl_node, name) + zkl_path_name(txn->path).size;
     size_t needed = node_size + request->data.size +
                     zkl_acls_needed(server->tree.acls, txn->acl, ZKL_ACL_OPEN);
-    if (!zkl_memory_admits_data(server, needed,
-                                is_ephemeral(request->flags) ? p->session->id : 0)) {
-        return ZKL_CODE_QUOTAEXCEEDED;
-    }
+    const struct zkl_growth growth = {
+        .size = needed,
+        .deleted = p->deleted,
+        .is_fenced = p->is_fenced,
+        .is_ephemeral = is_ephemeral(request->flags),
+        .is_sequential = zkl_is_sequential(request->flags),
+        .is_empty = request->data.size == 0,
+    };
+    if (!zkl_memory_admits_data(server, p->session, growth)) return ZKL_CODE_QUOTAEXCEEDED;
     txn->parent_cversion = zkl_next_version(number);
     return 0;
 }

@@ -68,6 +68,61 @@ describe("a limit of memory", function()
     others_do_not_notice()
   end)
 
+  describe("when nodes have filled their share,", function()
+    local worker
+    local FENCE = { op = host.op.check, path = "/claim", version = -1 }
+
+    local function create(path, size, flags)
+      return { op = host.op.create, path = path, data = ("x"):rep(size), acl = host.OPEN_ACL, flags = flags or 0 }
+    end
+
+    local function is_applied(c, ...)
+      local before = c:ask("exists", { path = "/a" }).result.stat.version
+      c:ask("multi", { operations = { { op = host.op.set, path = "/a", data = "1", version = -1 }, ... } })
+      return c:ask("exists", { path = "/a" }).result.stat.version ~= before
+    end
+
+    before_each(function()
+      restart(MIB)
+      fill_nodes(other, "/large", 10000)
+      fill_nodes(other, "/small", 10)
+      worker = h:attach({ timeout_ms = LONG_MS })
+      assert.is_true(is_applied(worker, create("/claim", 10, 1)))
+    end)
+
+    it("admits a session's first empty nodes, unless they are sequential", function()
+      assert.is_false(is_applied(other, create("/item-", 0, 2)))
+      assert.equal(100, fill_nodes(other, "/empty", 0))
+      assert.is_true(is_applied(worker, create("/parent", 0)))
+    end)
+
+    it("admits small writes that check an ephemeral node of the same session", function()
+      assert.is_false(is_applied(worker, create("/count", 20)))
+      assert.is_false(is_applied(other, FENCE, create("/count", 20)))
+      assert.is_false(is_applied(worker, FENCE, create("/item-", 20, 2)))
+      assert.is_true(is_applied(worker, FENCE, create("/count", 20)))
+      assert.is_true(is_applied(worker, FENCE,
+        { op = host.op.set, path = "/count", data = ("x"):rep(99), version = -1 }))
+    end)
+
+    it("admits a large one only in place of what it deletes", function()
+      assert.is_false(is_applied(worker, FENCE, create("/moved", 10000)))
+      assert.is_true(is_applied(worker, FENCE, { op = host.op.delete, path = "/large1", version = -1 },
+        create("/moved", 10000), create("/moved/reason", 1000)))
+    end)
+
+    it("keeps half of the reserve from those, for locks", function()
+      local number = 0
+      repeat
+        number = number + 1
+      until number == 100 or not is_applied(worker, FENCE, create("/count" .. number, 1000))
+      assert.is_true(number > 20 and number < 33, number .. " nodes")
+      for _ = 1, 20 do
+        assert.is_true(is_applied(other, create("/lock-", 1000, 3)))
+      end
+    end)
+  end)
+
   it("uses what values have freed for values of any other size", function()
     restart(2 * MIB)
     for i = 1, 3000 do

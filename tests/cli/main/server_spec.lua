@@ -644,6 +644,40 @@ while True:
       assert.equal(0, (select(2, link:reply())))
     end)
 
+    it("a queue that its producer keeps filling up to memoryLimitInMb", function()
+      local zk, server = require("zklua"), serve_config("memoryLimitInMb=1\n")
+      local producer, consumer = assert(zk.connect("127.0.0.1:" .. server.port)),
+        assert(zk.connect("127.0.0.1:" .. server.port, { log = function() end }))
+      finally(function()
+        producer:close()
+        consumer:close()
+      end)
+      local queue, jobs, count, done = producer:queue("/q"), consumer:queue("/q"), 0, 0
+      local function fill(size)
+        local code
+        repeat
+          count = count + 1
+          code = select(3, queue:put(count .. ("x"):rep(size), { id = size > 0 and tostring(count) or nil }))
+        until code
+        assert.equal("QUOTAEXCEEDED", code)
+      end
+      fill(20000)
+      fill(0)
+      assert(queue:remove({ id = "3" }))
+      fill(0)
+      -- The first item is dead-lettered, and the second is retried with a delay.
+      assert(jobs:each(function(item)
+        fill(0)
+        local number = tonumber(item.data:match("%d+"))
+        if number <= 2 then
+          return number == 1 and assert(item:fail("on purpose")) or nil, "failed"
+        end
+        done = done + 1
+        return done < 3 or jobs:close()
+      end, { tries = 5, backoff = 3600 }))
+      assert.same({ 3, 1, 1 }, { done, #assert(queue:failed()), (queue:size({ state = "delayed" })) })
+    end)
+
     it("more requests half sent than memoryLimitInMb lets in", function()
       local server = serve_config("memoryLimitInMb=16\nmaxClientCnxns=0\n")
       for _ = 1, 20 do
