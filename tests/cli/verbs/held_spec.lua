@@ -157,7 +157,57 @@ describe("verbs for what is held", function()
     for i = 1, 101 do
       assert(queue:put_all(batch, { delay = i == 1 and 86400 or nil }))
     end
-    assert.equal("/jobs 100000 0 1000 0", counts("queues --json /jobs"))
+    assert(connect("ann"):queue("/jobs"):take())
+    assert.equal("/jobs 99999 1 1000 0", counts("queues --json /jobs"))
+    local record = json.decode((assert(desk:run("queues --json"))))
+    assert.same({ "queue", 99999, "ann" }, { record.kind, record.ready, record.holders[1].id })
+    assert.equal("/jobs 100,999 items 1 in progress: ann\n", run("queues /jobs"))
+    assert.matches("^/jobs queue, apache layout\n consumer ann, .* and 100,999 more\n$", run("queues -l /jobs"))
+  end)
+
+  -- The sorted ids of the idle workers of the only queue.
+  local function idle(line)
+    local out, ids = assert(desk:run(line)), {}
+    for i, one in ipairs(out ~= "" and json.decode(out).idle or {}) do
+      ids[i] = one.id:gsub("0x%x+", "0x1")
+    end
+    table.sort(ids)
+    return table.concat(ids, ", ")
+  end
+
+  for _, dialect in ipairs({ "apache", "kazoo-locking" }) do
+    it("show the idle worker of an empty queue with -l and --json only, in the dialect " .. dialect, function()
+      other = connect("ann")
+      local queue, done = other:queue("/app/jobs", { dialect = dialect }), 0
+      assert(queue:put("x"))
+      zk.spawn(queue.each, queue, function() done = done + 1 end, { tasks = 3 })
+      shows("queues", "")
+      assert.equal(1, done)
+      for _, path in ipairs({ "", "/app", "/app/jobs" }) do
+        assert.equal("ann", idle("queues --json " .. path))
+        assert.matches("^/app/jobs queue\n idle ann[^\n]*\n[^\n]*session 0x1[^\n]*\n[^\n]*\n$", run("queues -l " .. path))
+      end
+      other:close()
+      assert.equal("", run("queues -l") .. run("queues --json"))
+    end)
+  end
+
+  it("list each idle session once, with the nodes of earlier releases, and no busy one", function()
+    assert(client:queue("/jobs"):put("x"))
+    local busy = connect("busy")
+    assert(busy:queue("/jobs"):take())
+    for c, nodes in pairs({
+      [busy] = { ["~idle-1-aa-worker"] = "busy" },
+      [connect("a")] = { ["~idle-2-aa-worker"] = "named", ["~idle-3-aa-worker"] = "named" },
+      [connect("b")] = { ["~idle-4-aa-worker"] = "", ["_c_b-worker"] = "ticket and node" },
+      [connect("c")] = { ["_c_c-worker"] = "node only" },
+      [connect("d")] = { ["~take-1-aa-0000000009"] = "" },
+    }) do
+      for name, data in pairs(nodes) do
+        assert(c:create("/jobs-claims/" .. name, data, { ephemeral = true }))
+      end
+    end
+    assert.equal("named, node only, session 0x1, ticket and node", idle("queues --json /jobs"))
   end)
 
   it("go on with -w until they are ended", function()

@@ -4,7 +4,7 @@
 return function(things)
   local all = {}
   for _, thing in ipairs(things) do
-    for _, list in ipairs({ thing.holders, thing.waiting }) do
+    for _, list in ipairs({ thing.holders, thing.waiting, thing.idle }) do
       for _, one in ipairs(list) do
         all[#all + 1] = one
       end

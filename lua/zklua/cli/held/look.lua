@@ -1,16 +1,5 @@
 local everybody = require "zklua.cli.held.everybody"
-local utf8 = require "zklua.base.utf8"
-local visible = require "zklua.cli.display.visible"
-
-local ID_MAX = 300 -- bytes: data of others can have a megabyte
-
--- Data are what somebody calls himself, and need be no text.
-local function readable(text)
-  if text and #text > ID_MAX then
-    text = utf8.first(text, ID_MAX) .. "…"
-  end
-  return text and not utf8.is_valid(text) and visible.line(text) or text
-end
+local readable = require "zklua.cli.held.readable_id"
 
 --- What is at a path, as `c:inspect` tells it, with ids that can be shown.
 ---@param client zklua.Client

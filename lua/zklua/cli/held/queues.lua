@@ -1,5 +1,5 @@
---- Adds the counts of ready, running, delayed and dead items to the queues that `c:inspect` finds, and finds those that
---- it cannot: a queue with only dead letters, with a custom prefix, or with too many items.
+--- Adds the idle workers and the counts of ready, running, delayed and dead items to the queues that `c:inspect` finds.
+--- Also finds those that it cannot: a queue with only dead letters or workers, a custom prefix, or too many items.
 ---
 --- It lists names and reads no item. Due times are compared with this host's clock, because reading the server's
 --- clock is a write.
@@ -8,13 +8,19 @@ local contents = require "zklua.recipes.queue.contents"
 local core = require "zklua.core"
 local items = require "zklua.recipes.queue.items"
 local paths = require "zklua.base.path"
+local readable_id = require "zklua.cli.held.readable_id"
+local roster = require "zklua.contender.roster"
+local tickets = require "zklua.recipes.queue.tickets"
 local uv = require "luv"
 
 local LISTED_MAX = 1000000 -- children; the names of more may exceed the limit of a reply
+local CONSUMERS_MAX = 1000 -- claims, tickets and worker nodes that are read
 local SAMPLE = 20 -- children that show what a parent holds
 local DIALECTS = { "apache", "curator", "kazoo" }
 local IS_DIALECT = { apache = true, curator = true, kazoo = true }
 local INACCESSIBLE = { NONODE = true, NOAUTH = true }
+
+local unpack = table.unpack or unpack
 
 local M = {}
 
@@ -123,12 +129,52 @@ function M.dead_letters(client, path)
   return dead
 end
 
+-- Reads the consumers of a queue: the claims, and one entry for each session that has only tickets or worker nodes.
+---@param client zklua.Client
+---@param parent string  of the claims
+---@return { holders: zklua.Found[], idle: zklua.Found[] }|nil, string|nil message, string|nil code
+local function read_consumers(client, parent)
+  local names, message, code = client:children(parent)
+  if not names and code ~= "NONODE" then
+    return nil, message --[[@as string]], code
+  end
+  names = names or {}
+  table.sort(names, function(a, b) return a > b end) -- worker nodes last: without its claim, a busy one would seem idle
+  local nodes
+  nodes, message, code = client:read_children(parent, { unpack(names, 1, math.min(#names, CONSUMERS_MAX)) },
+    { deadline = client:deadline() }, function(path, data, stat)
+      return stat.ephemeral_owner and roster.contender(path, readable_id(data), stat)
+    end)
+  if not nodes then
+    return nil, message, code
+  end
+  table.sort(nodes, function(a, b) return a.token < b.token or a.token == b.token and a.path < b.path end)
+  local holders, idle, workers, is_busy = {}, {}, {}, {}
+  for _, one in ipairs(nodes) do
+    local name, worker = paths.name(one.path), workers[one.session]
+    if name:find("^_c_.*%-worker$") or tickets.key(name) then
+      workers[one.session] = worker and worker.id ~= "" and worker or one
+    else
+      local id = one.id:match("^%S+ %d+ (.+)$")
+      one.id, one.host = id or worker and worker.id or one.id, worker and worker.host
+      holders[#holders + 1], is_busy[one.session] = one, true
+    end
+  end
+  for _, one in ipairs(nodes) do
+    if workers[one.session] == one and not is_busy[one.session] then
+      idle[#idle + 1], one.id = one, one.id ~= "" and one.id or "session " .. one.session
+    end
+  end
+  return { holders = holders, idle = idle }
+end
+
 --- For a search: returns the path of the queue that a node beside it suggests, or nil.
 ---@param node zklua.trees.Node
 ---@return string|nil
 function M.owner(node)
   local path = node.children_count > 0 and node.path:match("^(.*[^/])%-failed$")
-    or node.path:match("^(.*[^/])%-claims$")
+    or node.path:match("^(.*[^/])%-claims$") or node.depth > 1 and node.children_count > 0
+    and node.path:match("^(.*[^/])/taken$")
   return path and not paths.problem(path) and path or nil
 end
 
@@ -143,15 +189,21 @@ local function infer(client, path, dead, is_too_large)
     return dialect_of(dead.names[1]) or "apache"
   end
   local claims, message, code = client:exists(path .. "-claims")
-  if not (claims or is_too_large) then
-    return claims, message, code
+  if claims == nil then
+    return nil, message, code
   end
-  local names = sample(client, path) -- a failure only leaves the node unrecognised
+  local names = (claims or is_too_large) and sample(client, path) -- a failure only leaves the node unrecognised
   local dialect = names and names[1] and dialect_of(names[1])
-  return (claims or IS_DIALECT[dialect]) and dialect or false
+  if dialect or is_too_large then
+    return (claims or IS_DIALECT[dialect]) and dialect or false
+  end
+  dialect = claims and { prefix = "qn-" } or "kazoo-locking" -- without items, only its workers show a queue
+  local consumers
+  consumers, message, code = read_consumers(client, items.place(path, dialect).claims)
+  return consumers and consumers.idle[1] ~= nil and dialect, message, code
 end
 
--- Sets the counts of a finding, and returns the next due time, or false.
+-- Sets the counts and the idle workers of a finding, and returns the next due time, or false.
 ---@param client zklua.Client
 ---@param thing table
 ---@param dialect zklua.QueueDialect|false|nil
@@ -159,19 +211,27 @@ end
 local function count(client, thing, dialect)
   if not dialect then -- another program's layout, which has no delays
     thing.ready, thing.running, thing.delayed = #thing.waiting + thing.unread, #thing.holders, 0
+    thing.idle = {}
     return false
   elseif thing.unread > LISTED_MAX then
     return false
   end
   local place, message, code = place_in(client, thing.path, dialect)
-  local counts
+  local counts, consumers
   if place then
     counts, message, code = contents.count(place, now(), client:deadline())
   end
-  if not counts then
-    return nil, message, code
+  if place and counts then
+    thing.ready, thing.running, thing.delayed = counts.ready, counts.leased, counts.delayed
+    consumers, message, code = read_consumers(client, place.claims)
   end
-  thing.ready, thing.running, thing.delayed = counts.ready, counts.leased, counts.delayed
+  if not (counts and consumers) then
+    return nil, message, code
+  elseif thing.kind == "unknown" then
+    thing.kind, thing.by, thing.holders = "queue", IS_DIALECT[dialect] and dialect or nil, consumers.holders
+    thing.unread = counts.ready + counts.delayed
+  end
+  thing.idle = consumers.idle
   return counts.next_due or false
 end
 
@@ -187,13 +247,15 @@ local function mark_dead_letters(client, thing)
   local dead, message, code = M.dead_letters(client, queue)
   if dead and dead.count > 0 then
     thing.dead_letters_of, thing.ready, thing.running, thing.delayed, thing.dead = queue, 0, 0, 0, 0
+    thing.kind, thing.idle = "queue", {}
     return dead
   end
   return dead and false, message, code
 end
 
 --- Completes the result of look.lua, which are the last three arguments. A count that an ACL hides is left out.
---- The list gets the fields `next_due`, `dead_version`, and `search_below` if the queue at `path` was only inferred.
+--- The list gets the fields `next_due` and `dead_version`; for a queue that `c:inspect` has missed, also `inferred`,
+--- which is its finding, and `search_below`.
 ---@param client zklua.Client
 ---@param path string
 ---@param things table|nil
@@ -225,7 +287,7 @@ function M.complete(client, path, things, message, code)
     elseif not too_large then
       all[#all + 1] = { kind = "queue", path = path, by = IS_DIALECT[dialect] and dialect or nil, holders = {},
         waiting = {}, unread = 0 }
-      all.search_below = things ~= nil
+      all.search_below, all.inferred = things ~= nil, all[#all]
     end
     dialects[too_large or all[#all]] = dialect
   end

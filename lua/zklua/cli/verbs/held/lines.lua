@@ -214,6 +214,9 @@ function M.details(thing, screen)
   for _, one in ipairs(thing.holders) do
     lines[#lines + 1] = describe(thing, one, one.part == "read" and "reader" or ROLES[thing.kind] or "holder")
   end
+  for _, one in ipairs(thing.idle or {}) do
+    lines[#lines + 1] = describe(thing, one, "idle")
+  end
   for _, one in ipairs(thing.waiting) do
     lines[#lines + 1] = describe(thing, one, WAITING_ROLES[thing.kind] or "waiter")
   end

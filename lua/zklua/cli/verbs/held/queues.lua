@@ -6,20 +6,43 @@ local function look_and_count(client, path, ephemerals)
   return queues.complete(client, path, look(client, path, ephemerals))
 end
 
-local run_text, run_json = show.run("queues"), show.run("queues", look_and_count, queues.owner)
+-- Of the queues that `c:inspect` misses, -l shows those with an idle worker.
+local function look_for_workers(client, path, ephemerals)
+  local things, message, code = look_and_count(client, path, ephemerals)
+  local inferred = things and things.inferred
+  if inferred and inferred.idle and inferred.idle[1] then
+    inferred.unread = inferred.ready + inferred.delayed
+  elseif inferred then
+    table.remove(things)
+  end
+  return things, message, code
+end
+
+-- The plain listing counts only what is too large for `c:inspect`.
+local function look_briefly(client, path, ephemerals)
+  local things, message, code = look(client, path, ephemerals)
+  if things and things[1] and things[1].kind == "unknown" then
+    return queues.complete(client, path, things)
+  end
+  return things, message, code
+end
+
+local run_json, run_long = show.run("queues", look_and_count, queues.owner),
+  show.run("queues", look_for_workers, queues.owner)
+local run_text = show.run("queues", look_briefly)
 
 return {
   summary = "list queues: their length, the age of the oldest item, and the consumers",
   arguments = show.ARGUMENTS,
   options = { show.LONG, show.WATCH },
   details = [[
-queues -l /jobs   show who processes which item since when, and the first waiting items
+queues -l /jobs   show who processes which item since when, the idle workers, and the first waiting items
 
 Use `get` to see an item's data. --json adds the counts `ready`, `running`, `delayed` (by this
-host's clock) and `dead`.]],
+host's clock) and `dead`, and the list `idle`: the workers that hold no item.]],
 
   run = function(sh, args)
-    return (sh.json and run_json or run_text)(sh, args)
+    return (sh.json and run_json or args.long and run_long or run_text)(sh, args)
   end,
   text = show.text,
 }
