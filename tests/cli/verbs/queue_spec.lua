@@ -62,6 +62,8 @@ describe("zklua queue #once", function()
       ["put --drain 1 /q a"] = "--drain applies only",
       ["take --backoff 1 /q"] = "--backoff applies only",
       ["take --drain soon /q -- true"] = "invalid duration",
+      ["take --timeout 1 /q"] = "--timeout applies only",
+      ["take --timeout 0 /q -- true"] = "greater than 0",
       ["take --backoff 0 /q -- true"] = "greater than 0",
       ["take --max-backoff 1 /q -- true"] = "requires --backoff",
       ["take --backoff 2 --max-backoff 1 /q -- true"] = "must be at least",
@@ -160,6 +162,24 @@ describe("zklua queue #once", function()
     assert.equal("a", dead())
   end)
 
+  for _, options in ipairs({ "", "--drain 1h" }) do
+    it("fails an attempt at --timeout, even with status 0, and continues " .. options, function()
+      run(0, "put /q slow quick")
+      local out = run(0, "take -a -n -t 1 --timeout 2 " .. options .. " /q -- sh -c", "grep quick && exit\n" .. JOB)
+      assert.matches("signalled\nquick\n$", out)
+      assert.same({ "slow", "" }, { dead(), remaining() })
+      assert.matches("time limit of 2 s", assert(queue:failed())[1].reason, 1, true)
+    end)
+  end
+
+  it("kills a job that ignores SIGTERM after --timeout, and exits with 124", function()
+    run(0, "put /q a")
+    local out, said = run(124, "take -t 9 --timeout 1 /q -- sh -c", "trap '' TERM; sleep 600 & echo $!; wait")
+    assert.matches("exceeded its time limit of 1 s", said, 1, true)
+    assert.is_nil((uv.kill(tonumber(out), 0)))
+    assert.equal("a2 ", remaining())
+  end)
+
   describe("--drain", function()
     -- Starts a worker, and sends SIGTERM during its first job. Returns the job's process id.
     local function draining(options)
@@ -199,6 +219,11 @@ describe("zklua queue #once", function()
 
     it("requeues the item at the limit", function()
       draining("--drain 50ms")
+      expect(15, "a1 b1 ", "")
+    end)
+
+    it("does not complete an item whose job exits with 0 at --timeout", function()
+      draining("-a --drain 1h --timeout 3")
       expect(15, "a1 b1 ", "")
     end)
 

@@ -5,28 +5,7 @@ local hold = require "zklua.cli.verbs.hold.run"
 local listings = require "zklua.cli.verbs.hold.once.listings"
 local started_file = require "zklua.cli.verbs.hold.started_file"
 
-local TIMED_OUT = 124 -- the exit status of timeout(1)
-local KILL, KILL_AFTER = 9, 5 -- seconds from SIGTERM to SIGKILL, as in zk.run
 local LISTINGS = { "--status", "--list" } -- they run no command
-
--- Runs the command. At the recipe's time limit, hold.run sends SIGTERM; this adds the SIGKILL.
----@param client zklua.Client
----@param command table  see hold.apart
----@param args table
----@param options zklua.hold.Options
----@return zklua.hold.Result|nil, string|nil message, integer|nil status
-local function run_command(client, command, args, options)
-  local killer
-  options.on_start = args.timeout and function()
-    killer = client.runtime:daemon(function()
-      return client.runtime:sleep(args.timeout + KILL_AFTER) and command.signal(KILL)
-    end)
-  end
-  options.on_exit = args.timeout and function()
-    killer:cancel()
-  end
-  return hold.run(client, command, args.command, options)
-end
 
 local run = hold.apart(function(sh, args, client, command)
   local every, problem
@@ -41,15 +20,15 @@ local run = hold.apart(function(sh, args, client, command)
     { every = every, tries = args.tries, id = hold.id(client, command), container = args.container,
       backoff = args.backoff, max_backoff = args.max_backoff, timeout = args.timeout, force = args.force,
       grace = false }, function(held) -- the supervisor has its own margins
-      local result, trouble, status = run_command(client, command, args,
-        { held = held, kind = "once", path = path, started_file = args.started_file })
-      last = { result, trouble, status, is_late = select(2, client.runtime:current():cut_short()) == "TIMEOUT" }
+      local result, trouble, status = hold.run(client, command, args.command,
+        { held = held, kind = "once", path = path, started_file = args.started_file, timeout = args.timeout })
+      last = { result, trouble, status }
       if not hold.is_done(result) then
         return nil, trouble or hold.describe(result)
       end
     end)
-  if last and last.is_late and last[1] then
-    return hold.finish(sh, command, nil, ("%s; the command of %s was stopped"):format(message, path), TIMED_OUT)
+  if last and last[1] and last[1].is_late then
+    return hold.finish(sh, command, nil, ("%s; the command of %s was stopped"):format(message, path), hold.TIMED_OUT)
   elseif last and (done or not hold.is_done(last[1])) then
     return hold.finish_work(sh, command, last[1], last[2], last[3])
   elseif last then

@@ -79,10 +79,14 @@ local work = hold.apart(function(sh, args, client, command, wait)
       queue:close() -- this one is still ours
     end
     local result, problem, status = hold.run(client, command, args.command, {
-      held = item, kind = "item", path = item.path, input = item.data,
+      held = item, kind = "item", path = item.path, input = item.data, timeout = args.timeout,
       env = { ZKLUA_PATH = item.path,
         ZKLUA_ATTEMPT = (args.tries or args.backoff) and ("%d"):format(item.tries) or "" } })
-    if result and drain and drain:has_spared(result) then
+    if result and result.is_late and not command.asked() then -- queue:each counts the failure
+      last = { nil, ("TIMEOUT: the command of %s exceeded its time limit of %g s, and was stopped")
+        :format(item.path, args.timeout), hold.TIMED_OUT }
+      return nil, last[2]
+    elseif result and drain and drain:has_spared(result) then
       result.stopped = false
       queue:close()
     end
@@ -100,7 +104,7 @@ local work = hold.apart(function(sh, args, client, command, wait)
     end
   end
   local options = { tries = args.tries, wait = wait, pause = args.all and not args.backoff and 1 or 0,
-    backoff = args.backoff, max_backoff = args.max_backoff,
+    backoff = args.backoff, max_backoff = args.max_backoff, timeout = args.timeout,
     grace = false } -- the supervisor has its own margins
   local ok, message, code
   if drain then
@@ -200,6 +204,8 @@ return {
       only = WORKER, strict = true },
     { "--max-backoff TIME", "take: the longest such delay (default: 1h, or the first delay if that is longer)",
       only = WORKER, strict = true, requires = "--backoff" },
+    { "--timeout TIME", "take: fail an attempt after TIME: SIGTERM, and SIGKILL 5 s later", only = WORKER,
+      strict = true },
     { "--drain TIME", "take: on SIGTERM, give the running COMMAND up to TIME to finish", only = WORKER, strict = true },
     { "-p --priority N", "put: the priority, 0 to 999; lower numbers are taken first (default: 100)", only = PUT },
     { "-d --delay TIME", "put: make the item available only after TIME", only = PUT },
@@ -218,7 +224,7 @@ queue discard --all /mail               delete all dead-lettered items
 An item is done when COMMAND exits on its own with status 0. Otherwise, or if the host dies, the
 item is requeued at its old position. Delivery is therefore at least once: COMMAND may see an item
 twice. A run that is terminated by a signal to zklua does not count as an attempt; if COMMAND still
-exits with 0, zklua exits by that signal.
+exits with 0, zklua exits by that signal. If the last run exceeded --timeout, the exit status is 124.
 
 COMMAND gets the item's path in ZKLUA_PATH. With --tries or --backoff, attempts are counted, and
 ZKLUA_ATTEMPT is the attempt number, from 1; otherwise it is empty.

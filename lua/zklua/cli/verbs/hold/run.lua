@@ -25,6 +25,7 @@ function M.status()
   return STATUS
 end
 local LOST, CANNOT_RUN = 70, 126
+M.TIMED_OUT = 124 -- the exit status of timeout(1)
 
 --- The end of the help of `lock`, `once` and `elect`.
 ---@param own string|nil  a status that only this command has
@@ -64,6 +65,8 @@ local START_WAIT = 2 / 3
 local REACH_LEAST, REACH_LIST = 1, 3
 --- Seconds for what a command that was ended leaves behind, to end as well.
 local LEFTOVERS = 2
+--- Seconds from SIGTERM to SIGKILL at a time limit, as in zk.run.
+local KILL_AFTER = 5
 --- Seconds of waiting for an earlier command on `local:` until a warning is logged and polling slows down.
 local SEAL_WARNING = 1
 
@@ -296,6 +299,11 @@ function Run:wait()
   self.stopped = code ~= "LOST"
 end
 
+local function is_late(runtime)
+  local task = runtime:current()
+  return task and select(2, task:cut_short()) == "TIMEOUT"
+end
+
 ---@class zklua.hold.Options
 ---@field kind string  "lock"
 ---@field path string
@@ -304,6 +312,7 @@ end
 ---@field env table<string, string>|nil  beside what the caller has
 ---@field input string|nil  what it reads; default: what the caller gives
 ---@field started_file string|nil  the value of --started-file
+---@field timeout number|nil  the time limit of the calling task, which causes SIGTERM; this adds the SIGKILL
 ---@field on_start fun()|nil  called when the command has started
 ---@field on_exit fun()|nil  called when it has exited, before its remaining processes are terminated
 
@@ -313,6 +322,7 @@ end
 ---@field lost boolean        it was told to end because what is held might have been another's, or is to be;
 ---  then there is neither code nor signal if it had not begun
 ---@field stopped boolean     somebody wants an end of all of it
+---@field is_late boolean|nil  the calling task has reached its time limit
 
 --- Runs it; or nil and a message where it cannot be started, and the status that a shell has then.
 ---@param words string[]
@@ -354,7 +364,7 @@ function M.run(client, command, words, options)
     if not stopped then
       client.connection:log("warning", self.what .. " was lost before the command started")
     end
-    return { lost = true, stopped = stopped }
+    return { lost = true, stopped = stopped, is_late = is_late(runtime) }
   end
   local descriptor, message, status = command.start(words, options.input, sealed)
   if not descriptor then
@@ -387,7 +397,13 @@ function M.run(client, command, words, options)
   if options.on_start then
     options.on_start()
   end
+  local killer = options.timeout and runtime:daemon(function()
+    return runtime:sleep(options.timeout + KILL_AFTER) and command.signal(KILL)
+  end)
   self:wait()
+  if killer then
+    killer:cancel()
+  end
   if options.on_exit then
     runtime:shield(options.on_exit)
   end
@@ -406,7 +422,8 @@ function M.run(client, command, words, options)
   end
   command.release()
   unseal(sealed)
-  return { code = code, signal = signal, lost = lost or left, stopped = asked ~= nil or self.stopped }
+  return { code = code, signal = signal, lost = lost or left, stopped = asked ~= nil or self.stopped,
+    is_late = is_late(runtime) }
 end
 
 --- Whether what it was to do is done: it has ended by itself, and well. One that was told to end may say so,

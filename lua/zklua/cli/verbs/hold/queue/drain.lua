@@ -39,7 +39,7 @@ end
 ---@param result zklua.hold.Result
 ---@return boolean
 function Drain:has_spared(result)
-  return self:is_draining() and result.code == 0
+  return self:is_draining() and result.code == 0 and not result.is_late
 end
 
 -- Waits until the worker ends, or the front defers a signal. Returns false at the deadline, and nil if cancelled.

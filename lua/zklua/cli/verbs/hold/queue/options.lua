@@ -2,7 +2,7 @@
 local duration = require "zklua.cli.display.duration"
 local ids = require "zklua.recipes.queue.ids"
 
-local WORKER_TIMES = { "backoff", "max_backoff", "drain" }
+local WORKER_TIMES = { "backoff", "max_backoff", "drain", "timeout" }
 
 ---@param args table
 ---@return string|nil problem
@@ -13,6 +13,8 @@ local function read_times(args)
       local seconds, problem = duration.read(text)
       if not seconds then
         return flag .. ": " .. problem
+      elseif seconds == 0 and (key == "backoff" or key == "timeout") then
+        return flag .. " must be greater than 0"
       end
       args[key] = seconds
     end
@@ -24,8 +26,6 @@ end
 local function check_backoff(args)
   if not args.backoff then
     return nil
-  elseif args.backoff == 0 then
-    return "--backoff must be greater than 0"
   elseif args.max_backoff and args.max_backoff < args.backoff then
     return ("--max-backoff (%g s) must be at least --backoff (%g s)"):format(args.max_backoff, args.backoff)
   elseif args.dialect == "kazoo" or args.dialect == "kazoo-locking" then
