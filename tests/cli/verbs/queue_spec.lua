@@ -140,6 +140,16 @@ describe("zklua queue #once", function()
     assert.equal("c1 ", remaining())
   end)
 
+  it("adds the words after -- as they are, unless DATA precedes them", function()
+    local words = { "-v", "", "-", "@file", "@@x", "--", "--help", "two words" }
+    run(0, "put /q --", (table.unpack or unpack)(words))
+    run(0, "put --id x /q -- -x")
+    run(75, "put --id x /q -- y")
+    run(64, "put --id z /q -- y z")
+    assert.matches("after -- has no effect", select(2, run(0, "put /q a -- b")), 1, true)
+    assert.equal(table.concat(words, "1 ") .. "1 -x1 a1 ", remaining())
+  end)
+
   it("numbers the attempts across workers, and counts none without --tries", function()
     run(0, "put /q a")
     run(1, "take -t 9 /q -- false")

@@ -16,6 +16,8 @@
 ---   command    optional: what the words behind `--` are, which go to `args.command` as they stand;
 ---              with a `?` there need not be any
 ---   command_only  optional: as `only` below, for those words
+---   command_is_data  optional: function(args), true where those words are appended to `args.data` instead; then
+---              `args.is_verbatim` is true
 ---   strict     optional: function(args), true for a use that no release accepted; as `strict` below, for all options
 ---   status     optional: function(words) that gives { CODE = exit status } where it is another than
 ---              status.lua has
@@ -292,6 +294,12 @@ function M.read(name, verb, list)
   end
   for key, value in pairs(args) do
     args[key] = unguard(value)
+  end
+  if command and command[1] and verb.command_is_data and verb.command_is_data(args) then
+    for _, word in ipairs(command) do
+      table.insert(args.data, word)
+    end
+    args.is_verbatim, command = true, nil
   end
   args.command = command
   return args

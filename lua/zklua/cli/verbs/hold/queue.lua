@@ -27,7 +27,10 @@ end
 local function put(sh, client, path, args)
   local list = {}
   for i, word in ipairs(args.data[1] and args.data or { "-" }) do
-    local data, problem, what = input.data(sh, word, path)
+    local data, problem, what = word, nil, nil
+    if not args.is_verbatim then
+      data, problem, what = input.data(sh, word, path)
+    end
     if not data then
       return nil, problem, what
     end
@@ -187,9 +190,10 @@ return {
       .. "retry, discard: dead letters", only = ITEMS },
   },
   command = "COMMAND?",
-  command_only = { "to `queue take`, and to `retry` and `discard` without --all", function(args)
-    return args.action ~= "put" and args.action ~= "failed" and not (args.action == "retry" and args.all)
-  end },
+  command_is_data = function(args)
+    return ITEMS[2](args) and not (args.action == "put" and args.data[1])
+  end,
+  command_only = scope("to `queue take`, or in place of DATA", { take = true }),
   strict = function(args)
     return args.action == "discard"
   end,
@@ -215,6 +219,7 @@ return {
   details = [[
 queue put /mail "to ann" "to bob"
 queue put -p 1 /mail "to the fire brigade"
+queue put /mail -- "$line"              words after -- are added as they are, even - and @FILE
 queue take /mail -- ./send.sh           pass one item on standard input
 queue take -a -t 3 /mail -- ./send.sh   keep going; dead-letter items that fail three times
 queue failed /mail                      list the dead-lettered items and why they failed

@@ -51,9 +51,6 @@ local function read_names(args)
   if args.action ~= "retry" and args.action ~= "discard" then
     return nil
   end
-  for _, name in ipairs(args.command or {}) do -- `retry PATH -- ITEM` must not mean all
-    table.insert(args.data, name)
-  end
   args.names = not args.all and args.data[1] and args.data or nil
   if args.action ~= "discard" then
     return nil
