@@ -1,5 +1,6 @@
 -- `zklua queue` with failing jobs, duplicates and shutdowns, as a process beside a real server.
 local commands = require("support.commands")
+local json = require("zklua.cli.display.json")
 local patience = require("support.patience")
 local uv = require("luv")
 local zk = require("zklua")
@@ -72,6 +73,9 @@ describe("zklua queue #once", function()
       ["put --id a /q b c"] = "exactly one item",
       ["put --id= /q a"] = "1 to 200 bytes",
       ["put /q a --id " .. ("x"):rep(201)] = "1 to 200 bytes",
+      ["remove /q"] = "or use --id",
+      ["remove --id a /q b"] = "not both",
+      ["remove --all /q b"] = "--all applies only",
       ["discard /q"] = "or use --all",
       ["discard --all /q a"] = "not both",
       ["discard --all -t 3 /q"] = "--tries applies only",
@@ -149,6 +153,46 @@ describe("zklua queue #once", function()
     assert.matches("after -- has no effect", select(2, run(0, "put /q a -- b")), 1, true)
     assert.equal(table.concat(words, "1 ") .. "1 -x1 a1 ", remaining())
   end)
+
+  it("removes waiting and delayed items by name, path or id, and refuses a running one", function()
+    local running, a, b = run(0, "put /q running a b kept"):match("(%S+)\n(%S+)\n(%S+)")
+    local delayed, named = run(0, "put -d 1h /q later"), run(0, "put --id x /q named")
+    local item = assert(queue:take())
+    assert.equal(a .. "\n" .. delayed, (run(0, "remove /q --", a:match("[^/]*$"), delayed:match("%S+"))))
+    assert.same({ path = named:match("%S+"), data = "named" }, json.decode((run(0, "remove --json --id x /q"))))
+    assert.equal(b .. "\n", (run(75, "remove /q", running, b)))
+    for _, name in ipairs({ a, "", "..", "/other/qn-0000000003" }) do
+      assert.equal("", (run(1, "remove /q", name)))
+    end
+    run(1, "remove --id x /q")
+    assert(item:release())
+    assert.same({ 2, "running1 kept1 " }, { queue:size(), remaining() })
+  end)
+
+  for _, action in ipairs({ "discard", "remove" }) do
+    it("asks before " .. action .. " on a production server in the console, and warns elsewhere", function()
+      run(0, "put /q a b c d e f")
+      for _ = 1, 3 do
+        assert(assert(queue:take()):fail("broken"))
+      end
+      local answer
+      local function attempt(is_console, number, option)
+        local desk = require("support.shell").new({ connect = { servers = "prod" }, interactive = is_console,
+          ask = function() return answer end }, c)
+        desk.shell.production = "prod"
+        local code = select(3, desk:run(("queue %s /q qn-000000000%d %s")
+          :format(action, number + (action == "remove" and 3 or 0), option or "")))
+        return { code or "ok", desk.said:match("warning: prod is a production server") ~= nil,
+          queue:size() + #assert(queue:failed()) }
+      end
+      answer = "y"
+      assert.same({ "CANCELLED", false, 6 }, attempt(true, 0))
+      assert.same({ "ok", true, 5 }, attempt(false, 0))
+      assert.same({ "ok", false, 4 }, attempt(false, 1, "--yes"))
+      answer = "prod"
+      assert.same({ "ok", false, 3 }, attempt(true, 2))
+    end)
+  end
 
   it("numbers the attempts across workers, and counts none without --tries", function()
     run(0, "put /q a")

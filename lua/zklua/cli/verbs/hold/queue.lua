@@ -158,8 +158,50 @@ local function failed(sh, client, path, args)
   return dead_letters(sh, open(client, path, args), args)
 end
 
-local ACTIONS = { put = put, take = take, failed = failed, retry = failed, discard = failed }
-local ACTION_NAMES = "put, take, failed, retry or discard"
+-- On production servers, the console asks before a deletion. Elsewhere it only warns, because scripts rely on that.
+---@param sh zklua.Shell
+---@param what string
+---@return true|nil, string|nil message, string|nil code
+local function confirm(sh, what)
+  if sh.production and sh.interactive then
+    return sh:confirm(what)
+  elseif sh.production and not sh.yes then
+    sh:warn(("%s is a production server: about to %s; use --yes to confirm this"):format(sh.production, what))
+  end
+  return true
+end
+
+local function discard(sh, client, path, args)
+  local ok, message, code = confirm(sh, ("discard %s of queue %s")
+    :format(args.names and table.concat(args.names, ", ") or "all dead letters", path))
+  if not ok then
+    return nil, message, code
+  end
+  return failed(sh, client, path, args)
+end
+
+-- As `delete` does, it continues after an item that is missing or running.
+local function remove(sh, client, path, args)
+  local ok, message, code = confirm(sh, ("remove %s from queue %s")
+    :format(args.id and "the item with the id " .. args.id or table.concat(args.data, ", "), path))
+  local queue = open(client, path, args)
+  for _, item in ipairs(ok and (args.id and { { id = args.id } } or args.data) or {}) do
+    local removed, why, reason = queue:remove(item)
+    if removed then
+      sh:emit({ path = removed.path, data = removed.data })
+    else
+      sh:note(message or "", true)
+      ok, message, code = nil, why, reason
+      if code ~= "BUSY" and code ~= "NONODE" then
+        break
+      end
+    end
+  end
+  return ok, message, code
+end
+
+local ACTIONS = { put = put, take = take, remove = remove, failed = failed, retry = failed, discard = discard }
+local ACTION_NAMES = "put, take, remove, failed, retry or discard"
 
 -- Returns the scope of an argument or option that applies to these actions.
 ---@param text string
@@ -175,7 +217,7 @@ local PUT, TAKE = scope("to `queue put`", { put = true }), scope("to `queue take
 local WORKER = { "to `queue take PATH -- COMMAND`", function(args)
   return args.action == "take" and args.command and args.command[1] or not ACTIONS[args.action]
 end }
-local ITEMS = { "to `queue put`, and to `retry` and `discard` without --all", function(args)
+local ITEMS = { "to `queue put` and `remove`, and to `retry` and `discard` without --all", function(args)
   return args.action ~= "take" and args.action ~= "failed" and not (args.action == "retry" and args.all)
 end }
 
@@ -187,7 +229,7 @@ return {
   arguments = {
     { "ACTION", ACTION_NAMES }, { "PATH", "the queue's path; it need not exist" },
     { "DATA*", "put: the items, each a string, @FILE, or - for standard input (default); "
-      .. "retry, discard: dead letters", only = ITEMS },
+      .. "remove: items; retry, discard: dead letters", only = ITEMS },
   },
   command = "COMMAND?",
   command_is_data = function(args)
@@ -195,7 +237,7 @@ return {
   end,
   command_only = scope("to `queue take`, or in place of DATA", { take = true }),
   strict = function(args)
-    return args.action == "discard"
+    return args.action == "discard" or args.action == "remove"
   end,
   options = container.options("persistent", {
     { "-n --nonblock", "take: do not wait if the queue is empty", only = TAKE },
@@ -213,7 +255,8 @@ return {
     { "--drain TIME", "take: on SIGTERM, give the running COMMAND up to TIME to finish", only = WORKER, strict = true },
     { "-p --priority N", "put: the priority, 0 to 999; lower numbers are taken first (default: 100)", only = PUT },
     { "-d --delay TIME", "put: make the item available only after TIME", only = PUT },
-    { "--id ID", "put: add one item, unless an item with this ID is waiting or running", only = PUT, strict = true },
+    { "--id ID", "put: add one item, unless an item with this ID is waiting or running; remove: the item",
+      only = scope("to `queue put` and `remove`", { put = true, remove = true }), strict = true },
     dialect.option("queue"),
   }),
   details = [[
@@ -242,6 +285,11 @@ requeued without counting the attempt. With --all, zklua then exits by SIGTERM i
 only zklua, not its process group: a COMMAND that aborts with status 0 would complete its item. Under
 systemd, set KillMode=mixed, and a TimeoutStopSec 15 s longer than TIME. zklua waits for a COMMAND that
 ignores the signal.
+
+`queue remove PATH ITEM...` and `queue remove --id ID PATH` delete waiting or delayed items. ITEM is a
+path that `queue put` or `queues -l` prints, or its last component. The exit status is 75 if an item
+is running, and 1 if it does not exist; the other items are still removed. On a `production` server,
+`remove` and `discard` ask for confirmation in the console, and warn elsewhere, unless --yes is given.
 
 `queue retry PATH ITEM...` and `queue discard PATH ITEM...` act only on the named dead letters. ITEM
 is a path that `queue failed` prints, or its last component. If one is unknown, nothing is changed
@@ -287,7 +335,7 @@ uses them, so that the server deletes these nodes.]],
   end)),
 
   text = function(record, args, sh)
-    if args.action == "put" then
+    if args.action == "put" or args.action == "remove" then
       return record.path
     elseif args.action == "take" then
       return record.data, not sh.screen.tty and values.ends_itself(record.data)

@@ -40,7 +40,7 @@ local function check_id(args)
     return nil
   elseif #args.id == 0 or #args.id > ids.MAX then
     return ("invalid --id: expected 1 to %d bytes, got %d"):format(ids.MAX, #args.id)
-  elseif args.data[2] then
+  elseif args.action == "put" and args.data[2] then
     return ("--id requires exactly one item, got %d"):format(#args.data)
   end
 end
@@ -48,7 +48,9 @@ end
 ---@param args table
 ---@return string|nil problem
 local function read_names(args)
-  if args.action ~= "retry" and args.action ~= "discard" then
+  if args.action == "remove" and (args.id == nil) == (args.data[1] == nil) then
+    return args.id and "name the items or use --id, not both" or "name the items to remove, or use --id"
+  elseif args.action ~= "retry" and args.action ~= "discard" then
     return nil
   end
   args.names = not args.all and args.data[1] and args.data or nil
