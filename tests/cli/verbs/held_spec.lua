@@ -185,7 +185,8 @@ describe("verbs for what is held", function()
       assert.equal(1, done)
       for _, path in ipairs({ "", "/app", "/app/jobs" }) do
         assert.equal("ann", idle("queues --json " .. path))
-        assert.matches("^/app/jobs queue\n idle ann[^\n]*\n[^\n]*session 0x1[^\n]*\n[^\n]*\n$", run("queues -l " .. path))
+        assert.matches("^/app/jobs queue\n idle ann[^\n]*\n[^\n]*session 0x1[^\n]*\n[^\n]*\n$",
+          run("queues -l " .. path))
       end
       other:close()
       assert.equal("", run("queues -l") .. run("queues --json"))
