@@ -231,7 +231,7 @@ function Consumer:step()
     return
   end
   local is_standby
-  is_standby, message, code = supply:wait(function() return not self.waiting:empty() end)
+  is_standby, message, code = supply:wait(function() return not self.waiting:empty() end, takes[1].id)
   if is_standby and self.held == 0 then
     self.claims:retire() -- it would lengthen every listing of the claims
   end

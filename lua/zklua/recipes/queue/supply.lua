@@ -172,11 +172,12 @@ end
 
 --- Waits in line until the consumer may have something to do. Returns whether it is far from the front.
 ---@param is_wanted fun(): boolean  whether a take still waits
+---@param id string  of the consumer
 ---@return boolean|nil is_standby, any message, string|nil code
-function Supply:wait(is_wanted)
+function Supply:wait(is_wanted, id)
   local view, runtime = self.view, self.client.runtime
   local check_at, had_ticket = runtime:now() + CHECK, self.tickets.kind == "idle"
-  local message, code = self.tickets:draw()
+  local message, code = self.tickets:draw(nil, id)
   local ahead, _, predecessor = self.tickets:ahead()
   local is_standby = self:changes_fast() and ahead >= FRONT and not self.must_watch
   if not code and is_wanted() then

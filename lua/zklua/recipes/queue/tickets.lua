@@ -2,7 +2,8 @@
 --- only prevent wasted requests. A consumer works without one, and any consumer may delete another's.
 ---
 ---   ~take-COUNT-RANDOM-SEQUENCE   is about to claim COUNT items, which later tickets leave to it
----   ~idle-NUMBER-RANDOM-worker    waits behind all `take` tickets; `c:inspect` of every release hides this suffix
+---   ~idle-NUMBER-RANDOM-worker    waits behind all `take` tickets; `c:inspect` of every release hides this suffix.
+---                                 Its data is the consumer's id, for `zklua queues`
 local by_caller = require "zklua.base.by_caller"
 local core = require "zklua.core"
 local ephemeral = require "zklua.contender.ephemeral"
@@ -64,8 +65,9 @@ end
 
 --- Makes sure that the consumer has a `take` ticket, or without `count` an `idle` one.
 ---@param count integer|nil
+---@param consumer_id string|nil
 ---@return string|nil message, string|nil code
-function Tickets:draw(count)
+function Tickets:draw(count, consumer_id)
   local view, kind = self.view, count and "take" or "idle"
   if self.kind == kind or view.place.client.runtime:now() < (self.refused_until or 0) then
     return
@@ -88,7 +90,7 @@ function Tickets:draw(count)
     self.has_waited = client:exists(parent .. "/" .. id .. "worker", { watch = watched }) ~= nil
   end
   local node, message, code = ephemeral.make(client, { parent = parent, id = id,
-    suffix = count and "" or "worker", sequential = count ~= nil, data = "" }, client:never())
+    suffix = count and "" or "worker", sequential = count ~= nil, data = consumer_id or "" }, client:never())
   if watched then
     client:unwatch(parent .. "/" .. id .. "worker", nil, watched)
   end
