@@ -197,7 +197,8 @@ local function infer(client, path, dead, is_too_large)
   if dialect or is_too_large then
     return (claims or IS_DIALECT[dialect]) and dialect or false
   end
-  dialect = claims and { prefix = "qn-" } or "kazoo-locking" -- without items, only its workers show a queue
+  -- Without items, only its workers show a queue. Their nodes do not name a dialect, and a prefix names none either.
+  dialect = claims and { prefix = "qn-" } or "kazoo-locking"
   local consumers
   consumers, message, code = read_consumers(client, items.place(path, dialect).claims)
   return consumers and consumers.idle[1] ~= nil and dialect, message, code

@@ -12,6 +12,8 @@ local function look_for_workers(client, path, ephemerals)
   local inferred = things and things.inferred
   if inferred and inferred.idle and inferred.idle[1] then
     inferred.unread = inferred.ready + inferred.delayed
+  elseif inferred and not things.search_below then -- the path does not exist
+    return look(client, path, ephemerals)
   elseif inferred then
     table.remove(things)
   end
