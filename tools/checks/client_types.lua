@@ -188,6 +188,7 @@ function Runtime:log(level, message) end
 ---@field empty_parents zklua.EmptyParents|nil
 ---@field guard userdata|table|nil  see api_0_1.lua
 ---@field queue_consumers table<string, zklua.QueueConsumer>|nil
+---@field queue_puts table<string, zklua.QueuePuts>|nil
 ---@field rechecked { views: table, emptied: zklua.Event }|nil  see client/recheck.lua
 ---@field wins { count: integer, times: table<string, number> }|nil  see client/contention.lua
 local Connection = {}

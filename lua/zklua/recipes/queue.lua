@@ -135,8 +135,7 @@ local function add(self, list, options, kinds)
       transaction:create(path, items.pack(layout, data), { sequential = true })
     end
     local id = id_path and ids.create(ids.delete(transaction, stale), id_path, paths.name(path))
-    local results, message, code, index =
-      limits.commit(self._puts or limits.puts(self._place, false), #list, transaction, write)
+    local results, message, code, index = limits.commit(self._place, #list, transaction, write)
     local failed = transaction.paths[index]
     self._place.on_added(path)
     if results then

@@ -30,7 +30,7 @@ end
 ---@param puts zklua.QueuePuts
 ---@param count integer
 ---@param limit number
----@param call zklua.CallOptions
+---@param call { deadline: number }
 ---@return boolean|nil fits, string|nil message, string|nil code
 function M.fits(place, puts, count, limit, call)
   local client = place.client
@@ -59,17 +59,18 @@ local function close(put)
 end
 
 --- Commits a put of `count` items, and counts them while it is in flight.
----@param puts zklua.QueuePuts|nil
+---@param place zklua.QueuePlace
 ---@param count integer
 ---@param transaction zklua.Transaction
 ---@param options zklua.WriteOptions
 ---@return zklua.TransactionResult[]|nil results, string|nil message, string|nil code, integer|nil index
-function M.commit(puts, count, transaction, options)
+function M.commit(place, count, transaction, options)
+  local puts = M.puts(place, false)
   if not puts then
     return transaction:commit(options)
   end
   local put = { puts = puts, count = count, close = close }
-  puts.started, put.off = puts.started + count, transaction.client.runtime:if_gone(close, put)
+  puts.started, put.off = puts.started + count, place.client.runtime:if_gone(close, put)
   return closing(put, transaction.commit, transaction, options)
 end
 
