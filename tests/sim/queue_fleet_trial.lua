@@ -272,7 +272,7 @@ return function(seed, lines)
   trial.jobs, trial.refusals, trial.tally, trial.totals, trial.named = {}, {}, {}, {}, {}
   trial.lease, trial.is_ranked = world:random(CHANCE) < 0.85, world:random(CHANCE) < 0.5
   trial.container = world:random(CHANCE) < 0.3 or nil
-  trial.tries, trial.work_max = world:pick(CHANCE, 2, 3), world:random(CHANCE) < 0.5 and 0.05 or 0.5
+  trial.tries, trial.work_max = world:pick(CHANCE, 2, 4), world:random(CHANCE) < 0.5 and 0.05 or 0.5
   trial.parallel = world:random(CHANCE) < 0.25 and 1 or 0.1 -- the share of consumers with several tasks
   trial.rounds, trial.liveness = plan_rounds(trial, seed % 8 == 1), Liveness.new(trial)
   function trial.wrap(_, zk, process)

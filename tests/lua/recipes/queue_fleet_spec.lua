@@ -319,7 +319,10 @@ describe("a fleet of queue workers", function()
   it("reports an item that it may not read, although no recursive watch names it", function()
     produce(3, 0.5)
     start("consumer", function(zk)
-      put_at.code = select(3, assert(zk.connect()):queue("/q"):each(function() end))
+      local queue, item, _ = assert(zk.connect()):queue("/q"), nil, nil
+      repeat
+        item, _, put_at.code = queue:take()
+      until not (item and item:done())
     end, 30)
     run(3)
     start("other", function(zk)

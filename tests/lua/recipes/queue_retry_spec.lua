@@ -336,44 +336,69 @@ describe("queue:each with failing items", function()
     end)
   end)
 
-  for _, list in ipairs({ { "fatal", "a", "b", "c", "d", "e" }, { "a", "b", "c", "fatal", "d", "e" } }) do
-    it("dead-letters only the item that crashes its worker, among " .. table.concat(list, " "), function()
-      program(function(queue) assert(queue:put_all(list)) end)
-      local runs = {}
-      for _ = 1, 3 do
-        local process
-        process = start("worker", function(zk)
-          assert(zk.connect()):queue("/q"):each(function(item)
-            runs[item.data] = (runs[item.data] or 0) + 1
-            if item.data == "fatal" then
-              world:at(world.time + 0.5, process.kill, process)
-            end
-            zk.sleep(1)
-          end, { tasks = 4, tries = 2, wait = 1 })
-        end, 5)
-        world:run(world.time + 30)
-      end
-      assert.same({ fatal = 2, a = 2, b = 2, c = 2, d = 1, e = 1 }, runs)
-      program(function(queue)
-        local failed = assert(queue:failed())
-        assert.same({ 1, "fatal", 0 }, { #failed, failed[1].data, (queue:size()) })
+  -- How many crashes the neighbours share with the fatal item, how often that runs, and the dead letters.
+  for name, case in pairs({
+    ["tries = 1"] = { { tries = 1 }, shared = 1, fatal = 1, dead = 4 },
+    ["tries = 2"] = { { tries = 2 }, shared = 1, fatal = 2, dead = 1 },
+    ["tries = 3"] = { { tries = 3 }, shared = 2, fatal = 3, dead = 1 },
+    ["tries = 5"] = { { tries = 5 }, shared = 2, fatal = 5, dead = 1 },
+    ["backoff alone"] = { { backoff = 1 }, shared = 2, fatal = 6, dead = 0 },
+  }) do
+    for _, list in ipairs({ { "fatal", "a", "b", "c" }, { "a", "b", "c", "fatal" } }) do
+      it(("isolates an item that crashes its worker: %s, %s"):format(name, table.concat(list, " ")), function()
+        program(function(queue) assert(queue:put_all(list)) end)
+        local runs = {}
+        for _ = 1, 7 do
+          local process
+          process = start("worker", function(zk)
+            assert(zk.connect()):queue("/q"):each(function(item)
+              runs[item.data] = (runs[item.data] or 0) + 1
+              if item.data == "fatal" and runs.fatal < 6 then
+                world:at(world.time + 0.5, process.kill, process)
+              end
+              zk.sleep(1)
+            end, { tasks = 4, tries = case[1].tries, backoff = case[1].backoff, wait = 1 })
+          end, 5)
+          world:run(world.time + 30)
+        end
+        local others = case.shared + (case.dead == 4 and 0 or 1)
+        assert.same({ fatal = case.fatal, a = others, b = others, c = others }, runs)
+        program(function(queue) assert.same({ case.dead, 0 }, { #assert(queue:failed()), (queue:size()) }) end)
       end)
-    end)
+    end
   end
+
+  it("runs the items of one crash together, and a cancelled attempt keeps their mark", function()
+    program(function(queue) assert(queue:put_all({ "a", "b", "c", "d" })) end)
+    local first = start("first", function(zk)
+      assert(zk.connect()):queue("/q"):each(function() zk.sleep(100) end, { tasks = 4, tries = 3 })
+    end, 5)
+    world:run(world.time + 3)
+    first:kill()
+    program(function(queue, zk, c)
+      local counts = {}
+      zk.timeout(20, queue.each, queue, function(item)
+        table.insert(counts, assert(c:get((item.path:gsub("/q/", "/q-tries/")))):match("%d+"))
+        zk.sleep(100)
+      end, { tasks = 4, tries = 3 })
+      assert.same({ "002", "002", "002", "002" }, counts)
+      assert.matches("^01 ", (c:get("/q-tries/qn-0000000000")))
+    end)
+  end)
 
   describe("after a crash", function()
     local started, beside
 
     local function put_suspect(queue, c, data)
       local path = assert(queue:put(data))
-      assert(c:create(path:gsub("/q/", "/q-tries/"), ("01 0x%x"):format(c:exists(path).czxid), { parents = true }))
+      assert(c:create(path:gsub("/q/", "/q-tries/"), ("002 0x%x"):format(c:exists(path).czxid), { parents = true }))
     end
 
     -- The data of an item are its name and how long it runs. Records when it starts, and how many others run then.
     local function work(queue, zk, options)
       local began, running = zk.now(), 0
       started, beside = {}, {}
-      options.tries, options.wait = 3, 200
+      options.tries, options.wait = 5, 200
       assert(queue:each(function(item)
         local name, seconds = item.data:match("^(%S+) (%d+)$")
         started[name], beside[name], running = zk.now() - began, running, running + 1
@@ -470,16 +495,6 @@ describe("queue:each with failing items", function()
       end)
     end)
   end
-
-  it("ends a drain without a pause after an item that is too large to dead-letter", function()
-    program(function(queue, zk)
-      assert(queue:put(("x"):rep(700000)))
-      zk.spawn(function() return zk.sleep(5) and queue:close() end)
-      local began = zk.now()
-      assert(queue:each(function() return nil, ("y"):rep(700000) end, { drain = 100, pause = 60, tries = 1 }))
-      between(5, 6, zk.now() - began)
-    end)
-  end)
 
   it("does not run items alone that have failed or were released without a crash", function()
     program(function(queue, zk)

@@ -105,12 +105,16 @@ local function wrong_count(trial, history, items)
   end
 end
 
--- After a crash during a counted run, the item's next run has its process to itself.
+local function was_interrupted(run)
+  return run and run.tries and not run.has_ended
+end
+
+-- A run has its process to itself after two interrupted runs of its item, or after one if it is the last attempt.
 local function crowded_suspect(trial, history, items)
   for _, item in ipairs(items) do
     for i, run in ipairs(item.disturbed and {} or item.runs) do
-      local before = item.runs[i - 1]
-      if run.tries and run.neighbour and before and before.tries and not before.has_ended
+      if run.tries and run.neighbour and was_interrupted(item.runs[i - 1])
+        and (run.tries == trial.tries or was_interrupted(item.runs[i - 2]))
         and not is_disturbed(trial, history, PATH .. "-tries/", item.created, item.deleted) then
         return ("%s ran the suspect %s together with %s"):format(run.name, item.path, run.neighbour)
       end

@@ -1,5 +1,6 @@
---- Runs an item alone after a crash; see tries.lua. An attempt takes part in that only for its first `isolate` seconds,
---- because it may hang, never end, or wait for another item.
+--- Runs a suspect alone: an item that was running in two crashes, or in one before its last attempt. A further crash
+--- then counts for no other item. An attempt takes part in that only for its first `isolate` seconds, because it may
+--- hang, never end, or wait for another item.
 local flags = require "zklua.task.flag"
 local retry = require "zklua.contender.retry"
 
@@ -76,13 +77,14 @@ end
 --- If those take long, the consumer leaves suspects to others for a while, or one crash would stall a small fleet.
 ---@param item zklua.QueueItem
 ---@param isolate number  seconds
+---@param is_suspect boolean
 ---@return boolean
-return function(item, isolate)
+return function(item, isolate, is_suspect)
   local attempts, runtime = item._lease.consumer.attempts, item._client.runtime
   if attempts.suspect or item._over then
     return false
   end
-  local suspect = isolate > 0 and item._is_suspect and flags.new(runtime) or nil
+  local suspect = isolate > 0 and is_suspect and flags.new(runtime) or nil
   attempts.suspect = suspect
   function item._on_end()
     attempts.running[item] = nil

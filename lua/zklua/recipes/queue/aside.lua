@@ -9,6 +9,8 @@ local readable = require "zklua.base.readable"
 local same = require "zklua.client.same"
 local uuid = require "zklua.base.uuid"
 
+local CUT_SIZES, CUT_MARK = { 4096, 100, 0 }, "[cut]" -- bytes of a reason that does not fit, and what follows them
+
 local FailedItem = {}
 FailedItem.__index = FailedItem
 
@@ -20,6 +22,20 @@ function aside.add(transaction, item, reason)
   name = item._is_retry and items.with_due(item._place.layout, name) or name -- its "|" would need quotes in a shell
   item._aside = item._aside or paths.child(item._place.failed, name)
   return transaction:without_stats():create(item._aside, item._data):create(item._aside .. "/reason", reason)
+end
+
+--- Returns the results of `store(reason)`, which is repeated with a shorter reason while its request is too large.
+---@param reason string
+---@param store fun(reason: string): true|nil, string|nil, string|nil
+---@return true|nil, string|nil message, string|nil code
+function aside.fit(reason, store)
+  local ok, message, code = store(reason)
+  for _, size in ipairs(CUT_SIZES) do
+    if code == "LIMIT" and #reason > size + #CUT_MARK then -- the last character may be incomplete
+      ok, message, code = store(reason:sub(1, size):gsub("[\194-\244][\128-\191]*$", "") .. CUT_MARK)
+    end
+  end
+  return ok, message, code
 end
 
 --- A queue that was deleted and begun anew counts from the start, and what it had laid aside before

@@ -4,6 +4,7 @@ local bookkeeping = require "zklua.contender.bookkeeping"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local ephemeral = require "zklua.contender.ephemeral"
+local faults = require "zklua.recipes.queue.faults"
 local finish = require "zklua.recipes.queue.finish"
 local Held = require "zklua.contender.held"
 local items = require "zklua.recipes.queue.items"
@@ -24,7 +25,8 @@ local SHORT = 0.2 -- seconds; a shorter job is not worth a watch on its claim, w
 ---@field _count integer  `tries`, which the program may change
 ---@field _counted string|nil  the path of the node that counts its attempts
 ---@field _is_running boolean|nil  this client has marked that count; see tries.lua
----@field _is_suspect boolean|nil  it had that mark when it was taken
+---@field _crashes integer  the marks that it had when it was taken
+---@field _count_error string|nil  the code, if the count could not be read
 ---@field _is_retry boolean|nil  it was requeued with a delay and a count
 ---@field _on_end fun()|nil
 ---@field _is_unsure boolean|nil  a delete may have been applied
@@ -98,7 +100,9 @@ end
 --- the answer is waited for, whatever the caller's deadline.
 ---@return table|nil taken, string|nil message, string|nil code
 function Item:_take_for_good()
-  return select(2, self._client.runtime:shield(finish.take_for_good, self))
+  local _, taken, message, code = self._client.runtime:shield(finish.take_for_good, self)
+  self._lease.consumer.fault = code == "NOTEMPTY" and { name = self._node.name, message = message } or nil
+  return taken, message, code
 end
 
 --- The item, its data unpacked. Of several in one node, as Curator puts them, each becomes an item of its
@@ -124,12 +128,15 @@ function Item:_unpack()
     local why = (list
       and "LIMIT: item %s is a batch too large to split, or the sequence counter is exhausted; it was moved to %s"
       or "BADDATA: item %s cannot be parsed; it was moved to %s"):format(self._path, place.failed)
-    client.connection:log("warning", why)
     ok, message, code = self:fail(why)
+    if ok then
+      client.connection:log("warning", why)
+    end
   end
   if not ok then
     self:release()
   end
+  self._lease.consumer.fault = faults.OF_ITEM[code] and { name = self._node.name, message = message } or nil
   return nil, message, code ~= "LOST" and code or nil
 end
 
@@ -181,9 +188,11 @@ end
 ---@return true|nil, string|nil message, string|nil code
 function Item:fail(reason)
   check.value(reason, "string", "reason")
-  return finish.conclude(self, { needs_proof = true, more = function(transaction)
-    aside.add(transaction, self, reason)
-  end, on_conflict = function() aside.rename(self) end })
+  return aside.fit(reason, function(text)
+    return finish.conclude(self, { needs_proof = true, more = function(transaction)
+      aside.add(transaction, self, text)
+    end, on_conflict = function() aside.rename(self) end })
+  end)
 end
 
 Item.with = taken_items.refuse_with

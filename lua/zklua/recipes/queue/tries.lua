@@ -1,9 +1,8 @@
 --- Counts the attempts at an item in `PATH-tries/NAME`.
 ---
 --- The data are the count and the item's czxid, since names can repeat. A count that is created with its item first
---- has the czxid 0. While an attempt runs, the count has a leading zero, which older releases read too. An item that
---- has that mark when it is taken is a suspect: it was running when its worker died. It runs alone, so that a further
---- crash counts for no other item.
+--- has the czxid 0. While an attempt runs, the count has one more leading zero, up to two, which older releases read
+--- too. So the zeros of an item that is taken count its last attempts that a crash or an expiry has interrupted.
 local by_caller = require "zklua.base.by_caller"
 local core = require "zklua.core"
 local paths = require "zklua.base.path"
@@ -17,12 +16,13 @@ local tries = {}
 
 --- Sets the item's `tries` from its node in `PATH-tries`.
 ---@param item zklua.QueueItem
----@param node { data: string?, stat: zklua.Stat? }
+---@param node { data: string?, stat: zklua.Stat?, code: string? }
 function tries.load(item, node)
   local count, czxid = stored.text(node.data or ""):match("^(%d+)%s+(%S+)$")
   item._is_retry = node.stat and node.stat.czxid == item._czxid
   count = (czxid == core.format_zxid(item._czxid) or item._is_retry and czxid == core.format_zxid(0)) and count or "0"
-  item.tries, item._is_suspect = math.min(tonumber(count) or 0, TRIES_MAX), count:find("^0%d") ~= nil
+  item.tries, item._crashes = math.min(tonumber(count) or 0, TRIES_MAX), #count:match("^(0*)%d")
+  item._count_error = node.code ~= "NONODE" and node.code or nil
   item._count, item._counted = item.tries, node.data and paths.child(item._place.tries, item._node.name)
 end
 
@@ -36,11 +36,14 @@ end
 --- Stores the count, through lost replies. Only the item's holder writes it.
 ---@param item zklua.QueueItem
 ---@param count integer
----@param is_marked boolean|nil
+---@param crashes integer|nil  the interrupted attempts that the next holder will find
 ---@return true|nil, string|nil message, string|nil code
-function tries.store(item, count, is_marked)
+function tries.store(item, count, crashes)
   local client, path = item._client, paths.child(item._place.tries, item._node.name)
-  local data = (is_marked and "0" or "") .. tries.format(count, item._czxid)
+  if item._count_error then
+    return client.connection:failed(item._count_error, nil, "get", path)
+  end
+  local data = ("0"):rep(math.min(crashes or 0, 2)) .. tries.format(count, item._czxid)
   local limit = { deadline = client:never(), repeatable = by_caller, fail_fast = false }
   while true do
     local transaction = item:transaction():without_stats()

@@ -3,9 +3,12 @@
 --- A try is counted before it begins, beside the item, since the worker may die of it. One that was
 --- stopped from outside, or by a lapse of its lease, takes its count back: the item had no part in that.
 local admit = require "zklua.recipes.queue.admit"
+local aside = require "zklua.recipes.queue.aside"
 local attempt = require "zklua.recipes.attempt"
 local bookkeeping = require "zklua.contender.bookkeeping"
 local counts = require "zklua.recipes.queue.tries"
+local faults = require "zklua.recipes.queue.faults"
+local flags = require "zklua.task.flag"
 local graces = require "zklua.client.grace"
 local outage = require "zklua.contender.outage"
 local retry = require "zklua.contender.retry"
@@ -17,8 +20,26 @@ local PAUSE = 1 -- seconds; an item that fails at once would else be tried all t
 local BACKOFF_MAX, JITTER = 3600, 0.25 -- seconds, and the share of a delay that is added at random
 local ISOLATE = 300 -- seconds; see admit.lua
 local LAST = 5 -- seconds that a worker which is stopped has for what it has in hand
+local KEPT_MAX, KEPT_PAUSE = 100, 10 -- items in `keep` at which no more are taken; seconds between its tries
+local WAITS = { QUOTAEXCEEDED = true, LIMIT = true } -- refusals that pass when there is room again
+local LOG_EVERY = 60 -- seconds between two warnings of such a refusal
+
+--- The tasks of one call of `each`.
+---@class zklua.QueuePool
+---@field queue zklua.Queue
+---@field fn function
+---@field options table
+---@field group zklua.Group
+---@field size integer  its tasks that take items
+---@field busy integer  those that have an item
+---@field standby table<zklua.Scope, true>  the takes that outlast `wait`, because another task is busy
+---@field kept integer
+---@field ended zklua.Flag
+---@field quiet_until number|nil
+---@field failure { message: string, code: string }|nil
 
 local M = {}
+local fill ---@type fun(pool: zklua.QueuePool)
 
 -- step(item, ...), once more out of reach of cancellation if that was in the way.
 local function settle(item, step, ...)
@@ -34,13 +55,51 @@ local function settle(item, step, ...)
   return ok, message, code
 end
 
--- Puts it aside; what is too large for that, with what goes with it in one request, stays in the queue.
-local function put_aside(item, why)
-  local ok, message, code = settle(item, item.fail, why)
-  if code == "LIMIT" then
-    settle(item, item.release)
+-- Keeps an item whose job must not run again, and repeats its last step in another task until the pool ends. Without a
+-- lease, it is then requeued only if it is too large for any dead letter.
+---@param pool zklua.QueuePool
+local function keep(pool, item, step, why, message, code)
+  local connection = item._client.connection
+  local told = ("item %s cannot be %s: %s"):format(item._path, why and "dead-lettered" or "acknowledged", message)
+  connection:log("warning", told .. "; correct that while this worker runs, which keeps trying")
+  if item._on_end then
+    item._on_end()
   end
-  return ok, message, code
+  pool.kept, item._on_end = pool.kept + 1, nil
+  pool.group:spawn(function()
+    repeat
+      local is_last = pool.ended:wait(KEPT_PAUSE) ~= false
+      settle(item, step, why)
+    until item._over or is_last
+    pool.kept = pool.kept - 1
+    if item.lost or code == "LIMIT" then
+      settle(item, item.release)
+    end
+    if not (item.lost or item._over) then
+      connection:log("error", told .. "; the item is lost")
+    end
+  end)
+  return true
+end
+
+local function dead_letter(item, why)
+  if item.lost then
+    return item:fail(why)
+  end
+  return aside.fit(why, function(text) return item:fail(text) end)
+end
+
+-- Dead-letters an item. If that fails for a leased one, its count prevents another attempt.
+---@param pool zklua.QueuePool
+local function put_aside(pool, item, why)
+  local ok, message, code = settle(item, dead_letter, why)
+  if not faults.OF_ITEM[code] then
+    return ok, message, code
+  elseif not item.lost then
+    return keep(pool, item, dead_letter, why, message, code)
+  end
+  settle(item, item.release)
+  return faults.skip(pool.queue, item._node.name, "dead-lettered", message, code)
 end
 
 -- Whether the failure `why` belongs to a lapse of the item's lease, or of a hold inside the function.
@@ -68,30 +127,38 @@ end
 -- Releases an item whose attempt does not count.
 local function uncount(item, before)
   if item._is_running and item.tries ~= before then
-    settle(item, counts.store, before, item._is_suspect)
+    settle(item, counts.store, before, item._crashes)
   end
   item._is_running = false
   return item:release()
 end
 
--- Sees to one item: true, or nil, message, code.
-local function work(queue, item, fn, options)
+-- Sees to one item: true; false if it is skipped; or nil, message, code.
+---@param pool zklua.QueuePool
+local function work(pool, item)
+  local queue, fn, options = pool.queue, pool.fn, pool.options
   local client, tries, before = item._client, options.tries, item.tries
+  local is_suspect = item.lost and item._crashes >= (before + 1 == tries and 1 or 2)
   item._has_releaser = true
   graces.check_granted(item, options.grace)
   if tries and before >= tries then
-    return put_aside(item, ("tried %d times%s"):format(before,
-      item._is_suspect and "; the last worker was killed, or lost its session" or " without being acknowledged"))
-  elseif item.lost and (not admit(item, options.isolate or ISOLATE) or item._is_suspect and queue:_is_closed()) then
+    return put_aside(pool, item, ("tried %d times%s"):format(before,
+      item._crashes > 0 and "; the last worker was killed, or lost its session" or " without being acknowledged"))
+  elseif item.lost and (not admit(item, options.isolate or ISOLATE, is_suspect)
+    or is_suspect and queue:_is_closed()) then
     return item:_release_unused()
   elseif tries or options.backoff then
-    local ok, message, code = settle(item, counts.store, before + 1, true)
+    local ok, message, code = settle(item, counts.store, before + 1, item._crashes + 1)
     item._is_running = true
     if not ok then
       uncount(item, before)
+      if item._count_error or item._counted and code == "NOAUTH" then
+        return faults.skip(queue, item._node.name, "counted", message, code)
+      end
       return nil, message, code
     end
   end
+  fill(pool)
   local results, why, trace = attempt(item, fn, options.timeout, item.lost and options)
   why = why or client.runtime:current():cut_short() or item.lost and item.lost.reason -- it may not have looked
   local stopped = client.runtime:current():interrupted()
@@ -99,7 +166,11 @@ local function work(queue, item, fn, options)
     if not item._over then -- otherwise the function has decided what becomes of it
       returned.warn(client, "item", fn, item._path, unpack(results, 2, results.n))
     end
-    return settle(item, item.done)
+    local ok, message, code = settle(item, item.done)
+    if faults.OF_ITEM[code] and code ~= "NOAUTH" then -- only the parents' ACLs can forbid a delete
+      return keep(pool, item, item.done, nil, message, code)
+    end
+    return ok, message, code
   elseif item.lost and (stopped or has_lapsed(item, why, options.grace)) then
     return uncount(item, before)
   end
@@ -118,7 +189,7 @@ local function work(queue, item, fn, options)
   if options.is_draining and item.lost then
     return uncount(item, before)
   elseif not item.lost or tries and item.tries >= tries then
-    return put_aside(item, why)
+    return put_aside(pool, item, why)
   elseif options.backoff then -- the delay is stored first, so that it survives a crash during the pause
     local pause = math.max(0, options.pause or 0)
     item:release({ delay = pause + backoff(options, before + 1) }) -- after a TIMEOUT it continues in the background
@@ -133,42 +204,96 @@ end
 
 --- As `queue:take`, for a caller that stops working at EMPTY. During a wait, a hung server looks like a queue to which
 --- nothing is added, so the server must answer a read after it. If that takes a reconnection, the queue is read again.
+--- An item with a fault is skipped.
 ---@param queue zklua.Queue
 ---@param wait number|nil  seconds; default: no limit
 ---@return zklua.Item|nil item, string|nil message, string|nil code
 function M.take(queue, wait)
+  local client = queue._client
+  local began = wait and client.runtime:now()
   local item, message, code = queue:_take(wait or math.huge)
+  local fault = code and queue._consumer and queue._consumer.fault
+  if fault and fault.message == message then
+    message, code = select(2, faults.skip(queue, fault.name, "taken", message, code))
+    if not code then
+      return M.take(queue, wait and wait - (client.runtime:now() - began))
+    end
+  end
   if code ~= "EMPTY" or wait <= 0 then
     return item, message, code
   end
-  local client = queue._client
   local connected_at = client.connection.connected_at
   local stat, why, failure = client:exists(queue._path)
   if stat == nil then
     return nil, why, failure
   elseif client.connection.connected_at ~= connected_at then
-    return queue:_take(0)
+    return M.take(queue, 0)
   end
   return nil, message, code
 end
 
--- One task's share: true at the end of the work, or nil, message, code.
-local function share(queue, fn, options)
+-- Takes an item without a time limit. Returns nothing when another task has left the pool.
+---@param scope zklua.Scope
+---@param pool zklua.QueuePool
+---@return zklua.Item|nil item, string|nil message, string|nil code
+local function stand_by(scope, pool)
+  pool.standby[scope] = true
+  local item, message, code = M.take(pool.queue)
+  pool.standby[scope] = nil
+  return item, message, not (code == "CANCELLED" and scope.code) and code or nil
+end
+
+-- Pauses after a refusal. The tasks spread out, since there may be room for some of them.
+---@param pool zklua.QueuePool
+---@param seconds number  at most
+---@param message string
+local function wait_for_room(pool, seconds, message)
+  local client = pool.queue._client
+  if client.runtime:now() >= (pool.quiet_until or 0) then
+    pool.quiet_until = client.runtime:now() + LOG_EVERY
+    client.connection:log("warning", ("the worker of queue %s waits and tries again: %s"):format(pool.queue._path,
+      message))
+  end
+  pool.queue._closed:wait(math.min(seconds, PAUSE * (0.5 + retry.jitter(1 + pool.size / 10))))
+end
+
+-- One task's share: true at the end of the work, or nil, message, code. After `wait` seconds without an item, a task
+-- leaves only if no other is busy. The one that has finished last then waits for the whole pool.
+---@param pool zklua.QueuePool
+local function share(pool)
+  local queue, wait = pool.queue, pool.options.wait
+  local runtime, is_spare = queue._client.runtime, false
+  local deadline = wait and runtime:now() + wait
   while true do
     local suspect = queue._consumer and queue._consumer.attempts.suspect
     if suspect then
       suspect:wait() -- an item that is taken now could not start
     end
-    local item, message, code = M.take(queue, options.wait)
-    if item then
-      item, message, code = work(queue, item, fn, options)
+    local item, message, code
+    if pool.kept >= KEPT_MAX then
+      message, code = ("LIMIT: %d items cannot be acknowledged or dead-lettered"):format(pool.kept), "LIMIT"
+    elseif is_spare and pool.busy > 0 then
+      item, message, code = runtime:scope(stand_by, pool)
+    else
+      item, message, code = M.take(queue, deadline and deadline - runtime:now())
     end
-    if code == "EMPTY" or queue:_is_closed() then
+    if item then
+      local before, ok = item.tries, nil
+      pool.busy = pool.busy + 1
+      ok, message, code = work(pool, item)
+      pool.busy = pool.busy - 1
+      if wait and (ok ~= false and not WAITS[code] or item.tries ~= before) then -- otherwise it has not run
+        deadline, is_spare = runtime:now() + wait, false
+      end
+    end
+    local left = WAITS[code] and (deadline and pool.busy == 0 and deadline - runtime:now() or math.huge)
+    if code == "EMPTY" and pool.busy == 0 or queue:_is_closed() then
       return true
-    elseif code == "LIMIT" then -- that of one item: the others are not to wait for it
-      queue._client.connection:log("warning", message)
-      pause_for(options.pause or PAUSE, queue, options)
-    elseif code and (code ~= "LOST" or queue._client.runtime:current():interrupted()) then
+    elseif code == "EMPTY" then
+      is_spare = true
+    elseif left and left > 0 then
+      wait_for_room(pool, left, message)
+    elseif code and (code ~= "LOST" or runtime:current():interrupted()) then
       if not retry.renewed(queue._client, code) then
         return nil, message, code
       end
@@ -177,25 +302,43 @@ local function share(queue, fn, options)
   end
 end
 
+---@param pool zklua.QueuePool
+local function run_task(pool)
+  local done, message, code = share(pool)
+  pool.size = pool.size - 1
+  if not done and (pool.size == 0 or not WAITS[code]) then -- another task may still find room
+    pool.failure = pool.failure or { message = message, code = code }
+    pool.group:cancel()
+  elseif pool.size == 0 then
+    pool.ended:set()
+  end
+  for scope in pairs(pool.standby) do
+    scope:cancel("CANCELLED: the other tasks are idle", "CANCELLED")
+  end
+end
+
+-- Starts the pool's tasks, or replaces those that have left while it was idle.
+function fill(pool)
+  while pool.size < (pool.options.tasks or 1) and not pool.failure do
+    pool.size = pool.size + 1
+    pool.group:spawn(run_task, pool)
+  end
+end
+
 --- fn(item) for each, by `options.tasks` at a time. When one of them cannot go on, none can.
 ---@return true|nil, string|nil message, string|nil code
 function M.each(runtime, queue, fn, options)
-  local failure
+  local pool = { queue = queue, fn = fn, options = options, size = 0, busy = 0, standby = {}, kept = 0,
+    ended = flags.new(runtime) }
   local ok, message, code = runtime:group(function(group)
-    for _ = 1, options.tasks or 1 do
-      group:spawn(function()
-        local done, why, what = share(queue, fn, options)
-        if not done then
-          failure = failure or { why, what }
-          group:cancel()
-        end
-      end)
-    end
+    pool.group = group
+    fill(pool)
   end)
+  faults.clear(queue)
   if not ok then
     return nil, message, code
-  elseif failure then
-    return nil, failure[1], failure[2]
+  elseif pool.failure then
+    return nil, pool.failure.message, pool.failure.code
   end
   return true
 end

@@ -1,0 +1,68 @@
+--- Skips the items that a worker cannot read, count or dead-letter, so that they neither end it nor delay other items.
+--- They stay in the queue, where another worker may succeed, and this one tries them again in rounds.
+
+local ROUND, ROUND_EACH = 10, 0.05 -- seconds of a round: at least, and for each skipped item
+local SKIPPED_MAX = 10000 -- items; more are a fault of the whole queue
+
+---@class zklua.QueueFaults
+---@field names table<string, true>  the items of this round
+---@field count integer
+---@field logged table<string, true>  those of the round before
+---@field timer zklua.Task|nil
+
+local M = {}
+
+--- The errors of a write that the item's size, ACL or children can cause.
+M.OF_ITEM = { NOAUTH = true, LIMIT = true, QUOTAEXCEEDED = true, NOTEMPTY = true }
+
+--- Ends the round, so that all items can be taken again.
+---@param queue zklua.Queue
+function M.clear(queue)
+  local faults = queue._faults
+  if faults and faults.timer then
+    faults.timer:cancel()
+    queue._faults = { names = {}, count = 0, logged = faults.names }
+    queue._consumer:skip(nil)
+  end
+end
+
+---@param queue zklua.Queue
+---@param faults zklua.QueueFaults
+local function run_round(queue, faults)
+  local runtime = queue._client.runtime
+  local began = runtime:now()
+  repeat
+    local count = faults.count
+    runtime:sleep(math.max(0, began + ROUND + ROUND_EACH * count - runtime:now()))
+  until faults.count == count
+  if queue._faults == faults then
+    M.clear(queue)
+  end
+end
+
+--- Skips an item. Returns false; or nil, message and code if there are too many.
+---@param queue zklua.Queue
+---@param name string
+---@param action string  what has failed
+---@param message string
+---@param code string
+---@return false|nil, string|nil message, string|nil code
+function M.skip(queue, name, action, message, code)
+  local faults = queue._faults or { names = {}, count = 0, logged = {} }
+  queue._faults, faults.timer = faults, faults.timer or queue._client.runtime:daemon(run_round, queue, faults)
+  if faults.names[name] then -- until now it was only put last, which saves a listing for each item
+    for skipped in pairs(faults.names) do
+      queue._consumer:skip(skipped)
+    end
+    return false
+  elseif faults.count == SKIPPED_MAX then
+    return nil, ("%s; %d other items have faults too"):format(message, SKIPPED_MAX), code
+  elseif not faults.logged[name] then
+    queue._client.connection:log("warning", ("item %s/%s is skipped, because it cannot be %s: %s; correct that, or "
+      .. "delete the item"):format(queue._place.items, name, action, message))
+  end
+  faults.names[name], faults.count = true, faults.count + 1
+  return false
+end
+
+return M
