@@ -45,7 +45,7 @@ function line(part, page) {
       fill(rest);
       element.classList.remove("wanted", "bad");
       if (thing.kind === "queue") { // its last dead letter may have been handled elsewhere
-        thing = { ...thing, holders: [], waiting: [], dead_version: undefined };
+        thing = { ...thing, holders: [], waiting: [], ready: 0, delayed: 0, dead_version: undefined };
         show();
       }
     },

@@ -1,9 +1,11 @@
-// The first dead letters of a queue, with their data and reasons. They are fetched only while they are displayed.
+// The dead letters of a queue, newest first, with their data and reasons. They are fetched only while they are displayed.
 import { confirm } from "../../confirm.js";
 import { fill, h, prose } from "../../dom.js";
 import { get, post } from "../../server.js";
 import { since } from "../../times.js";
-import { count, path, size } from "../../values.js";
+import { count, many, path, size } from "../../values.js";
+
+const PAGE = 20; // dead letters in an answer
 
 /**
  * @typedef {{ text: string, size: number, shown: number }} Excerpt  `text` is the first `shown` bytes, escaped
@@ -28,14 +30,40 @@ function field(title, value) {
  */
 export function dead_letters(page) {
   const status = h("p", { role: "status", tabindex: -1 }), list = h("div");
-  const element = h("div", { class: "letters" }, h("h3", null, "Dead letters"), status, list);
-  let queue = "", requests = 0;
+  const range = h("small"), newer = turner("Newer", -PAGE), older = turner("Older", PAGE);
+  const all = h("button", { onclick: retry_all }, "Retry all");
+  const tools = h("span", { class: "actions", hidden: true }, newer, older, page.write && all);
+  const element = h("div", { class: "letters" }, h("div", { class: "line" }, h("h3", null, "Dead letters"), range, tools),
+    status, list);
+  let queue = "", requests = 0, from = 0, total = 0;
   /** @type {string|null|undefined} of the list that was requested; null after an error */
   let version;
 
   /** @param {any} error */
   function report(error) {
     fill(status, h("span", { class: "problem" }, prose(error.message)));
+  }
+
+  /**
+   * @param {string} title
+   * @param {number} step
+   */
+  function turner(title, step) {
+    return h("button", { onclick: () => from + step < total && load(Math.max(0, from + step)) }, title);
+  }
+
+  async function retry_all() {
+    const yes = await confirm(page, `retry all dead letters of ${queue}`, [`It has ${count(total)} now.`]);
+    if (yes) {
+      all.disabled = true;
+      fill(status, "Requeuing … Closing this page stops it.");
+      await post("dead_letter", { queue, action: "retry_all", yes }).then(({ retried, left, error }) =>
+        fill(status, `Requeued ${many(retried, "dead letter", "dead letters")}. `,
+          left > 0 && h("span", { class: "problem" }, `${count(left)} not requeued: `, prose(error))), report);
+      await load(0);
+      all.disabled = false;
+      status.focus();
+    }
   }
 
   /**
@@ -74,13 +102,21 @@ export function dead_letters(page) {
       h("dl", null, field("Reason", letter.reason), field("Data", letter.data)));
   }
 
-  async function load() {
+  async function load(position = from) {
     const request = requests += 1;
+    from = position;
     try {
-      const { letters, total } = await get(`dead_letters?${new URLSearchParams({ queue })}`);
+      const found = await get(`dead_letters?${new URLSearchParams({ queue, from: String(from) })}`);
       if (request === requests) {
-        fill(list, letters.map(card), total > letters.length && h("p", { class: "note" },
-          prose(`${count(letters.length)} of ${count(total)} are shown. \`queue failed\` lists all that you may read.`)));
+        ({ from, total } = found);
+        const last = Math.min(from + PAGE, total), unread = last - from - found.letters.length;
+        fill(range, total > 0 && `${count(from + 1)}–${count(last)} of ${count(total)}, newest first`,
+          total > found.dated && ` among the ${count(found.dated)} last enqueued`);
+        tools.hidden = total === 0;
+        newer.hidden = older.hidden = total <= PAGE && from === 0;
+        newer.ariaDisabled = String(from === 0); // `disabled` would drop the keyboard focus
+        older.ariaDisabled = String(last === total);
+        fill(list, found.letters.map(card), unread > 0 && h("p", { class: "note" }, `${count(unread)} cannot be read.`));
       }
     } catch (error) {
       version = null;

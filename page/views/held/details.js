@@ -1,9 +1,11 @@
 // The details of a finding, for the Recipes view and the tree.
 import { h } from "../../dom.js";
 import { duration, exact } from "../../times.js";
+import { path } from "../../values.js";
 import { dead_letters } from "./dead_letters.js";
 import { told } from "./kinds.js";
 import { everybody } from "./people.js";
+import { previews } from "./previews.js";
 
 /** @param {Record<string, any>} thing */
 function job(thing) {
@@ -23,6 +25,7 @@ function job(thing) {
 export function details(page) {
   /** @type {ReturnType<typeof dead_letters>|undefined} */
   let letters;
+  const data_cells = previews();
   return function (thing, roles) {
     if (thing.kind === "once") {
       return job(thing);
@@ -30,6 +33,9 @@ export function details(page) {
     const is_queue = thing.kind === "queue";
     const has_table = !is_queue || !thing.dead_letters_of && thing.holders.length + thing.waiting.length > 0;
     return [is_queue && (letters ??= dead_letters(page))(thing),
-      has_table && [is_queue && h("h3", null, "Items"), everybody(thing, told(thing).roles || roles, page)]];
+      has_table && [is_queue && h("h3", null, "Items"), everybody(thing, told(thing).roles || roles, page,
+        is_queue && data_cells(thing))],
+      thing.ready + thing.delayed > 0 && !thing.waiting[0]
+        && h("p", { class: "note" }, "The waiting items are not listed here. To see their data, open ", path(thing.path), ".")];
   };
 }

@@ -37,9 +37,9 @@ export function labels(thing, list, total = list.length) {
     total > SHOWN && ` and ${count(total - SHOWN)} more`];
 }
 
-function row(thing, one, role, time, page) {
+function row(thing, one, role, time, page, data) {
   const { who, where } = label(thing, one);
-  return h("tr", null, h("td", null, PARTS[one.part] || role), h("td", null, who),
+  return h("tr", null, h("td", null, PARTS[one.part] || role), data || h("td", null, who),
     h("td", null, where), h("td", { class: "time" }, one.since != null && time(one.since)),
     h("td", null, one.session && h("a", { class: "path", href: place("sessions", "/", { session: one.session }) },
       one.session)),
@@ -56,16 +56,16 @@ function tasks(list) {
 
 /**
  * All who are at a thing, in their order, as a table. `roles` are the words for who has it, and who waits. With `page` it
- * can be taken from who has it, if that may write.
+ * can be taken from who has it, if that may write. `cells` replace the ids of the waiting: the data of a queue's items.
  */
-export function everybody(thing, roles, page) {
-  const heads = ["role", "id", "host", "age", "session", "node"].map((name) =>
+export function everybody(thing, roles, page, cells) {
+  const heads = ["role", cells ? "id or data" : "id", "host", "age", "session", "node"].map((name) =>
     h("th", { scope: "col", class: name === "age" && "time" }, name));
   return [h("table", { class: "stack", "aria-label": `participants of ${thing.path}` }, h("thead", null, h("tr", null,
     heads, h("td"))),
     h("tbody", null, thing.holders.map((one) => row(thing, one, roles[0], bar, page)),
       thing.waiting.map((one, i) => row(thing, one,
-        one.delayed ? `delayed until ${exact(one.due)}` : `${i + 1}. ${roles[1]}`, since)))),
+        one.delayed ? `delayed until ${exact(one.due)}` : `${i + 1}. ${roles[1]}`, since, null, cells?.[i])))),
   thing.by && h("p", { class: "note" }, `Node layout: ${thing.by}.`),
   thing.tasks?.length > 0 && tasks(thing.tasks), thing.unread > 0 && h("p", null, `and ${count(thing.unread)} more`)];
 }

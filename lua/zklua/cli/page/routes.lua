@@ -7,6 +7,7 @@ local guard = require "zklua.cli.page.guard"
 local health = require "zklua.cli.page.health"
 local live = require "zklua.cli.page.live"
 local paths = require "zklua.base.path"
+local queue_items = require "zklua.cli.page.queue_items"
 local runs = require "zklua.cli.page.run"
 
 local M = {}
@@ -61,6 +62,10 @@ function M.new(http, page, secret)
 
   function api.dead_letter(_, answer, body)
     answer_with(answer, dead_letters.handle(page, body))
+  end
+
+  function api.queue_items(query, answer)
+    answer_with(answer, queue_items.preview(page, query))
   end
 
   function api.series(_, answer)

@@ -1,4 +1,4 @@
--- Failed jobs in the web UI: a queue's counts, its dead letters and their buttons, and the jobs of `once`.
+-- Failed jobs in the web UI: a queue's counts, its items, its dead letters and their buttons, and the jobs of `once`.
 local browsers = require("support.browser")
 local json = require("zklua.cli.display.json")
 local visitors = require("support.visitor")
@@ -52,26 +52,122 @@ describe("failed jobs in a browser #once", function()
 
   it("shows the counts, and dead letters as text within the limits", function()
     local queue = client:queue("/mail")
-    add_dead_letter(queue, HTML, HTML)
-    add_dead_letter(queue, "\27[31m\0\255\254", "bell\7 \226\128\174")
-    add_dead_letter(queue, ("订单"):rep(166666), "邮箱不存在")
     for _ = 1, 19 do
       add_dead_letter(queue, "", "timeout")
     end
+    add_dead_letter(queue, HTML, HTML)
+    add_dead_letter(queue, "\27[31m\0\255\254", "bell\7 \226\128\174")
+    add_dead_letter(queue, ("订单"):rep(166666), "邮箱不存在")
     assert(queue:put_all({ "a", "b", "c" }))
     assert(queue:put("tomorrow", { delay = 86400 }))
     assert(queue:take())
     open(reader, "/mail")
     browser:shows("2 ready%s+1 running%s+1 delayed%s+22 dead")
-    browser:shows("20 of 22 are shown.*delayed until")
+    browser:shows("1–20 of 22, newest first.*delayed until")
     local text = browser:text(".letters")
     for _, part in ipairs({ HTML, "\\x1B[31m\\x00\\xFF\\xFE", "bell\\x07 \\u{202E}", "邮箱不存在", "订单订单",
       "The first 2.0 KB of 1.0 MB." }) do
       assert.truthy(text:find(part, 1, true), part)
     end
     assert.is_true(#text < 6000)
-    assert.equal(0, browser:run("return document.querySelectorAll('.letters button').length"))
+    assert.falsy(text:find("Retry") or text:find("Discard"))
     check_appearance()
+  end)
+
+  it("shows the start of each waiting item as text, and fetches it once", function()
+    local queue = client:queue("/waiting", { dialect = "curator" })
+    assert(queue:put_all({ HTML, "\27[31m\0\255", "", "secret" }))
+    assert(client:set_acl("/waiting/queue-0000000003", "world:anyone:w"))
+    assert(client:create("/waiting/queue-", "unframed", { sequential = true }))
+    assert(client:create("/waiting/queue-", "\0\1\0\1\1\0\0\0\3one\1\0\0\0\3two\2", { sequential = true }))
+    for i = 1, 20 do
+      assert(queue:put("order " .. i))
+    end
+    open(reader, "/waiting")
+    browser:shows("1%. item%s+<img src=x.-2%. item%s+\\x1B%[31m\\x00\\xFF%s.-3%. item%s+empty.-4%. item%s+no permission"
+      .. ".-5%. item%s+unframed.-6%. item%s+one and 1 more in this node.-26%. item%s+order 20%s")
+    assert(queue:put(("订单"):rep(166666)))
+    assert.equal(198, #browser:shows("27%. item%s+(%S+)… %(1%.0 MB%)"))
+    assert.same({ 20, 6, 1 }, browser:run([[return performance.getEntriesByType("resource")
+      .filter(one => one.name.includes("api/queue_items")).map(one => one.name.split("queue-").length - 1)]]))
+    check_appearance()
+    for _, names in ipairs({ "", "..", "a//b", ("a/"):rep(20) .. "a" }) do
+      assert.equal(400, reader:get("api/queue_items?queue=/waiting&names=" .. names).status, names)
+    end
+    assert.equal("NONODE", reader:json("queue_items?queue=/waiting&names=queue-0000000099").items[1].code)
+  end)
+
+  it("pages through dead letters by the time of their failure", function()
+    local queue = client:queue("/paged")
+    assert(queue:put("oldest item", { priority = 5 }))
+    local slow = assert(queue:take())
+    for i = 1, 44 do
+      add_dead_letter(queue, "order " .. i .. ".", "bad")
+    end
+    assert(slow:fail("late"))
+    open(writer, "/paged")
+    browser:shows("1–20 of 45.-oldest item.-order 44%..*order 26%.%s*$", ".letters")
+    browser:click(".letters button", "Older")
+    browser:shows("21–40 of 45.-order 25%..*order 6%.%s*$", ".letters")
+    browser:click(".letters button", "Older")
+    browser:shows("41–45 of 45.-order 5%..*order 1%.%s*$", ".letters")
+    assert.equal("button Older", browser:focus())
+    for _, letter in ipairs(assert(queue:failed())) do
+      assert(not letter.data:find("^order [1-5]%.") or letter:done())
+    end
+    browser:shows("21–40 of 40", ".letters") -- its page no longer exists
+    browser:click(".letters button", "Newer")
+    browser:shows("1–20 of 40.-oldest item", ".letters")
+    assert.equal("oldest item", reader:json("dead_letters?queue=/paged").letters[1].data.text) -- the lowest number
+    assert.equal("order 6.", reader:json("dead_letters?queue=/paged").letters[2].data.text)
+    assert.equal(400, reader:get("api/dead_letters?queue=/paged&from=-1").status)
+  end)
+
+  it("retries thousands of dead letters in their order after confirmation, and reports what remains", function()
+    assert(client:create("/bulk-failed", ""))
+    for from = 0, 2099, 700 do
+      local transaction = client:transaction():without_stats()
+      for i = from, from + 699 do
+        local path = ("/bulk-failed/qn-%010d"):format(i)
+        transaction:create(path, tostring(i)):create(path .. "/reason", "outage")
+      end
+      assert(transaction:commit())
+    end
+    local renamed = "/bulk-failed/qn-0000000000-0a1b2c3d-0000-4000-8000-00000000000f"
+    assert(client:transaction():create(renamed, "2100"):create(renamed .. "/reason", "again"):commit())
+    assert(client:set_acl("/bulk-failed/qn-0000002090", "world:anyone:w"))
+    assert(client:create("/bulk", ""))
+    open(writer, "/bulk")
+    browser:shows("1–20 of 2,101, newest first among the 2,000 last enqueued.-again.*1 cannot be read", ".letters")
+    local page = reader:json("dead_letters?queue=/bulk&from=1999").letters
+    assert.same({ "101", "100", "82" }, { page[1].data.text, page[2].data.text, page[20].data.text })
+    browser:click(".letters button", "Retry all")
+    browser:shows("Retry all dead letters of /bulk%?.*2,101", "dialog")
+    browser:click("dialog button", "Cancel")
+    assert.equal(0, client:queue("/bulk"):size())
+    browser:click(".letters button", "Retry all")
+    browser:click("dialog button", "Confirm")
+    browser:shows("Requeued 2,100 dead letters. 1 not requeued: no permission to read the dead letter qn%-0000002090")
+    local numbers = assert(client:read_children("/bulk", nil, {}, function(_, data) return tonumber(data) end))
+    assert.equal(2100, #numbers)
+    for i, number in ipairs(numbers) do
+      assert.equal(i <= 2090 and i - 1 or i, number)
+    end
+  end)
+
+  it("retries all dead letters in each dialect, but not the items of a queue that only has such a name", function()
+    for i, dialect in ipairs({ "apache", "curator", "kazoo", "kazoo-locking", { prefix = "item-" } }) do
+      local queue = client:queue("/dialect" .. i, { dialect = dialect })
+      add_dead_letter(queue, "first", "bad")
+      add_dead_letter(queue, "second", "bad")
+      assert.same({ 200 }, { post(writer, { action = "retry_all", queue = "/dialect" .. i, yes = true }) })
+      assert.same({ 2, "first", 0 }, { queue:size(), assert(queue:peek()).data, #assert(queue:failed()) })
+      local name = queue:peek().path:match("[^/]+$")
+      assert.equal("first", reader:json(("queue_items?queue=/dialect%d&names=%s"):format(i, name)).items[1].data.text)
+    end
+    assert(client:queue("/logins-failed"):put("x"))
+    assert.same({ 200 }, { post(writer, { action = "retry_all", queue = "/logins", yes = true }) })
+    assert.same({ 1, false }, { client:queue("/logins-failed"):size(), client:exists("/logins") })
   end)
 
   it("retries a dead letter in its dialect, and discards one after confirmation", function()
@@ -79,7 +175,7 @@ describe("failed jobs in a browser #once", function()
     add_dead_letter(queue, "first", "bad")
     add_dead_letter(queue, "second", "bad")
     open(writer, "/locking")
-    browser:click(".letters button", "Retry")
+    browser:click(".letters button", "Retry entry-100-0000000000")
     browser:shows("Requeued entry%-100%-0000000000")
     assert.equal("first", assert(queue:peek()).data)
     browser:hides("first", ".letters")
@@ -121,6 +217,8 @@ describe("failed jobs in a browser #once", function()
     assert.same({ 403, "READONLY" }, { post(reader, order({})) })
     assert.same({ 403, "READONLY" }, { post(reader, order({ action = "discard", yes = true })) })
     assert.same({ 409, "CONFIRM" }, { post(writer, order({ action = "discard" })) })
+    assert.same({ 403, "READONLY" }, { post(reader, order({ action = "retry_all", yes = true })) })
+    assert.same({ 409, "CONFIRM" }, { post(writer, order({ action = "retry_all" })) })
     assert.same({ 409, "LOST" }, { post(writer, order({ created = "0x1" })) })
     for _, changes in ipairs({ { action = "take" }, { name = ".." }, { name = "a/b" },
       { queue = "/" }, { queue = 1 } }) do
