@@ -24,7 +24,7 @@ function line(part, page) {
         return;
       }
       thing = now;
-      const says = told(thing);
+      const says = told(thing), shown = who.textContent + rest.textContent;
       button.setAttribute("aria-label", `Details of ${thing.path}`);
       fill(name, button, path(thing.path), says.tag && [" ", h("strong", { class: "tag" }, says.tag)]);
       fill(who, says.who || h("small", null, "none"));
@@ -32,7 +32,7 @@ function line(part, page) {
       fill(rest, says.rest);
       element.classList.toggle("wanted", says.is_wanted === true);
       element.classList.toggle("bad", says.is_bad === true);
-      if (before) {
+      if (before && (thing.kind !== "queue" || shown !== who.textContent + rest.textContent)) { // its nodes change with each item
         freshen(element.firstChild);
       }
       show();
@@ -45,7 +45,7 @@ function line(part, page) {
       fill(rest);
       element.classList.remove("wanted", "bad");
       if (thing.kind === "queue") { // its last dead letter may have been handled elsewhere
-        thing = { ...thing, holders: [], waiting: [], ready: 0, delayed: 0, dead_version: undefined };
+        thing = { ...thing, holders: [], idle: [], waiting: [], ready: 0, delayed: 0, dead_version: undefined };
         show();
       }
     },

@@ -31,9 +31,9 @@ export function details(page) {
       return job(thing);
     }
     const is_queue = thing.kind === "queue";
-    const has_table = !is_queue || !thing.dead_letters_of && thing.holders.length + thing.waiting.length > 0;
+    const has_table = !is_queue || !thing.dead_letters_of && (thing.holders[0] || thing.waiting[0] || thing.idle?.[0]);
     return [is_queue && (letters ??= dead_letters(page))(thing),
-      has_table && [is_queue && h("h3", null, "Items"), everybody(thing, told(thing).roles || roles, page,
+      has_table && [is_queue && h("h3", null, "Consumers and items"), everybody(thing, told(thing).roles || roles, page,
         is_queue && data_cells(thing))],
       thing.ready + thing.delayed > 0 && !thing.waiting[0]
         && h("p", { class: "note" }, "The waiting items are not listed here. To see their data, open ", path(thing.path), ".")];

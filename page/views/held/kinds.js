@@ -42,8 +42,10 @@ function queue(thing) {
       rest: many(thing.waiting.length + thing.unread, "item", "items"), is_bad: true };
   }
   const ready = thing.waiting.filter((one) => !one.delayed).map((one) => ({ since: one.due ?? one.since }));
-  return { who: thing.holders[0] && labels(thing, thing.holders, Math.max(thing.running || 0, thing.holders.length)),
-    since: oldest(ready), rest: counts(thing), is_wanted: thing.ready > 0 && !thing.holders[0], roles: ["consumer", "item"] };
+  const idle = thing.idle || [], total = Math.max(thing.running || 0, thing.holders.length) + idle.length;
+  const all = [...thing.holders, ...idle].sort((a, b) => a.id.localeCompare(b.id)); // a name keeps its place between items
+  return { who: all[0] && [labels(thing, all, total), idle[0] && h("small", null, ` (${count(idle.length)} idle)`)],
+    since: oldest(ready), rest: counts(thing), is_wanted: thing.ready > 0 && !all[0], roles: ["consumer", "item"] };
 }
 
 /** "exhausted", "failed", "running" or "ok". */

@@ -64,6 +64,7 @@ export function everybody(thing, roles, page, cells) {
   return [h("table", { class: "stack", "aria-label": `participants of ${thing.path}` }, h("thead", null, h("tr", null,
     heads, h("td"))),
     h("tbody", null, thing.holders.map((one) => row(thing, one, roles[0], bar, page)),
+      thing.idle?.map((one) => row(thing, one, "idle", since)),
       thing.waiting.map((one, i) => row(thing, one,
         one.delayed ? `delayed until ${exact(one.due)}` : `${i + 1}. ${roles[1]}`, since, null, cells?.[i])))),
   thing.by && h("p", { class: "note" }, `Node layout: ${thing.by}.`),

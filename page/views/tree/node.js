@@ -42,7 +42,7 @@ function facts(stat) {
 function use(thing, more) {
   const says = told(thing);
   return h("section", null, h("h3", null, says.tag || thing.kind, thing.by && h("small", null, ` ${thing.by}`)),
-    h("p", null, says.who || (thing.kind === "queue" ? "none in progress" : "no holder"), says.rest && [", ", says.rest]),
+    h("p", null, says.who || (thing.kind === "queue" ? "no consumers" : "no holder"), says.rest && [", ", says.rest]),
     h("div", { class: "wide" }, more(thing, ["holder", "waiter"])));
 }
 

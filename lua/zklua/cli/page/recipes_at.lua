@@ -54,8 +54,8 @@ return function(client, path, ephemerals)
     return nil, message, code
   end
   for _, thing in ipairs(things) do
-    if thing.kind == "queue" or thing.ready then -- or too large for c:inspect
-      thing.kind, thing.dead_version = "queue", things.dead_version
+    if thing.kind == "queue" then
+      thing.dead_version = things.dead_version
       queues.mark_delayed(thing)
     end
   end
