@@ -129,7 +129,7 @@ local function act(client, request)
   local letter, message, code = read(client, request.queue, request.name)
   if letter and (not request.created or core.format_zxid(letter._stat.czxid) == request.created) then
     message, code = select(2, letter[METHODS[request.action]](letter))
-  elseif letter == false and client:exists(paths.child(request.queue .. "-failed", request.name)) then
+  elseif letter == false and client:exists(paths.child(request.queue .. "-failed", request.name)) ~= false then
     message, code = ("no permission to read the dead letter %s"):format(request.name), "NOAUTH"
   elseif letter ~= nil then
     code = "LOST"
