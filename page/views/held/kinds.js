@@ -42,10 +42,10 @@ function queue(thing) {
       rest: many(thing.waiting.length + thing.unread, "item", "items"), is_bad: true };
   }
   const ready = thing.waiting.filter((one) => !one.delayed).map((one) => ({ since: one.due ?? one.since }));
-  const idle = thing.idle || [], total = Math.max(thing.running || 0, thing.holders.length) + idle.length;
-  const all = [...thing.holders, ...idle].sort((a, b) => a.id.localeCompare(b.id)); // a name keeps its place between items
-  return { who: all[0] && [labels(thing, all, total), idle[0] && h("small", null, ` (${count(idle.length)} idle)`)],
-    since: oldest(ready), rest: counts(thing), is_wanted: thing.ready > 0 && !all[0], roles: ["consumer", "item"] };
+  const busy = [...thing.holders].sort((a, b) => a.id.localeCompare(b.id)); // a name keeps its place between items
+  const idle = thing.idle?.[0] && `${busy[0] ? "; " : ""}${count(thing.idle.length)} idle`;
+  const who = busy[0] ? [labels(thing, busy, Math.max(thing.running || 0, busy.length)), idle] : idle;
+  return { who, since: oldest(ready), rest: counts(thing), is_wanted: thing.ready > 0 && !who, roles: ["consumer", "item"] };
 }
 
 /** "exhausted", "failed", "running" or "ok". */

@@ -6,7 +6,7 @@ local utf8 = require "zklua.base.utf8"
 local visible = require "zklua.cli.display.visible"
 
 local NAMES_MAX = 20 -- each item can have a megabyte
-local PREVIEW_MAX = 200 -- bytes
+local PREVIEW_MAX, BINARY_MAX = 200, 24 -- bytes of text; of data that is mostly escapes
 
 local M = {}
 
@@ -47,7 +47,9 @@ function M.preview(page, query)
   local previews = {}
   for i, node in ipairs(results or {}) do
     local values = node.data and items.unpack(place.layout, node.data) or { node.data }
-    previews[i] = { code = node.code, count = #values, data = node.data and M.excerpt(values[1] or "", PREVIEW_MAX) }
+    local data = M.excerpt(values[1] or "", PREVIEW_MAX)
+    data = #data.text > 2 * data.shown and M.excerpt(values[1], BINARY_MAX) or data
+    previews[i] = { code = node.code, count = #values, data = node.data and data }
   end
   return results and { items = previews }, message, code
 end
