@@ -119,6 +119,7 @@ describe("the verbs of a page #once", function()
     for _, words in ipairs({
       { "queue", "take", "/failed" }, { "queue", "put", "/q", "failed" }, { "queue", "--id", "failed", "take", "/q" },
       { "queue", "discard", "--all", "/q" }, { "queue", "failed", "/q", "--", "touch", folder .. "/made" },
+      { "queue", "remove", "/q", "qn-0000000000" },
       { "once", "/job" }, { "once", "/job", "--", "touch", "--status" },
       { "once", "--status", "/job", "--", "touch", folder .. "/made" },
       { "once", "--status", "--started-file", folder .. "/made", "/job" },

@@ -126,38 +126,6 @@ describe("failed jobs in a browser #once", function()
     assert.equal(400, reader:get("api/dead_letters?queue=/paged&from=-1").status)
   end)
 
-  it("retries thousands of dead letters in their order after confirmation, and reports what remains", function()
-    assert(client:create("/bulk-failed", ""))
-    for from = 0, 2099, 700 do
-      local transaction = client:transaction():without_stats()
-      for i = from, from + 699 do
-        local path = ("/bulk-failed/qn-%010d"):format(i)
-        transaction:create(path, tostring(i)):create(path .. "/reason", "outage")
-      end
-      assert(transaction:commit())
-    end
-    local renamed = "/bulk-failed/qn-0000000000-0a1b2c3d-0000-4000-8000-00000000000f"
-    assert(client:transaction():create(renamed, "2100"):create(renamed .. "/reason", "again"):commit())
-    assert(client:set_acl("/bulk-failed/qn-0000002090", { { scheme = "world", id = "anyone", perms = "w" } }))
-    assert(client:create("/bulk", ""))
-    open(writer, "/bulk")
-    browser:shows("1–20 of 2,101, newest first among the 2,000 last enqueued.-again.*1 cannot be read", ".letters")
-    local page = reader:json("dead_letters?queue=/bulk&from=1999").letters
-    assert.same({ "101", "100", "82" }, { page[1].data.text, page[2].data.text, page[20].data.text })
-    browser:click(".letters button", "Retry all")
-    browser:shows("Retry all dead letters of /bulk%?.*2,101", "dialog")
-    browser:click("dialog button", "Cancel")
-    assert.equal(0, client:queue("/bulk"):size())
-    browser:click(".letters button", "Retry all")
-    browser:click("dialog button", "Confirm")
-    browser:shows("Requeued 2,100 dead letters. 1 not requeued: no permission to read the dead letter qn%-0000002090")
-    local numbers = assert(client:read_children("/bulk", nil, {}, function(_, data) return tonumber(data) end))
-    assert.equal(2100, #numbers)
-    for i, number in ipairs(numbers) do
-      assert.equal(i <= 2090 and i - 1 or i, number)
-    end
-  end)
-
   it("retries all dead letters in each dialect, but not the items of a queue that only has such a name", function()
     for i, dialect in ipairs({ "apache", "curator", "kazoo", "kazoo-locking", { prefix = "item-" } }) do
       local queue = client:queue("/dialect" .. i, { dialect = dialect })
@@ -284,5 +252,38 @@ describe("failed jobs in a browser #once", function()
     browser:type("queue failed /console", "Enter", "once --status /cron/report", "Enter")
     browser:type("once --list /cron", "Enter", "queue take /console", "Enter")
     browser:shows("no stock%s+order 7.*no printer.*/cron/report[^\n]*no printer.*runs only `queue failed`")
+  end)
+
+  -- Last, because the view searches for new queues less often among many nodes.
+  it("retries thousands of dead letters in their order after confirmation, and reports what remains", function()
+    assert(client:create("/bulk-failed", ""))
+    for from = 0, 2099, 700 do
+      local transaction = client:transaction():without_stats()
+      for i = from, from + 699 do
+        local path = ("/bulk-failed/qn-%010d"):format(i)
+        transaction:create(path, tostring(i)):create(path .. "/reason", "outage")
+      end
+      assert(transaction:commit())
+    end
+    local renamed = "/bulk-failed/qn-0000000000-0a1b2c3d-0000-4000-8000-00000000000f"
+    assert(client:transaction():create(renamed, "2100"):create(renamed .. "/reason", "again"):commit())
+    assert(client:set_acl("/bulk-failed/qn-0000002090", { { scheme = "world", id = "anyone", perms = "w" } }))
+    assert(client:create("/bulk", ""))
+    open(writer, "/bulk")
+    browser:shows("1–20 of 2,101, newest first among the 2,000 last enqueued.-again.*1 cannot be read", ".letters")
+    local page = reader:json("dead_letters?queue=/bulk&from=1999").letters
+    assert.same({ "101", "100", "82" }, { page[1].data.text, page[2].data.text, page[20].data.text })
+    browser:click(".letters button", "Retry all")
+    browser:shows("Retry all dead letters of /bulk%?.*2,101", "dialog")
+    browser:click("dialog button", "Cancel")
+    assert.equal(0, client:queue("/bulk"):size())
+    browser:click(".letters button", "Retry all")
+    browser:click("dialog button", "Confirm")
+    browser:shows("Requeued 2,100 dead letters. 1 not requeued: no permission to read the dead letter qn%-0000002090")
+    local numbers = assert(client:read_children("/bulk", nil, {}, function(_, data) return tonumber(data) end))
+    assert.equal(2100, #numbers)
+    for i, number in ipairs(numbers) do
+      assert.equal(i <= 2090 and i - 1 or i, number)
+    end
   end)
 end)
