@@ -32,7 +32,8 @@ function line(part, page) {
       fill(rest, says.rest);
       element.classList.toggle("wanted", says.is_wanted === true);
       element.classList.toggle("bad", says.is_bad === true);
-      if (before && (thing.kind !== "queue" || shown !== who.textContent + rest.textContent)) { // its nodes change with each item
+      // The nodes of a queue change with each item, even if its row does not.
+      if (before && (thing.kind !== "queue" || shown !== who.textContent + rest.textContent)) {
         freshen(element.firstChild);
       }
       show();

@@ -1,4 +1,4 @@
-// The dead letters of a queue, newest first, with their data and reasons. They are fetched only while they are displayed.
+// The dead letters of a queue, newest first, with their data and reasons. They are fetched only while displayed.
 import { confirm } from "../../confirm.js";
 import { fill, h, prose } from "../../dom.js";
 import { get, post } from "../../server.js";
@@ -33,8 +33,8 @@ export function dead_letters(page) {
   const range = h("small"), newer = turner("Newer", -PAGE), older = turner("Older", PAGE);
   const all = h("button", { onclick: retry_all }, "Retry all");
   const tools = h("span", { class: "actions", hidden: true }, newer, older, page.write && all);
-  const element = h("div", { class: "letters" }, h("div", { class: "line" }, h("h3", null, "Dead letters"), range, tools),
-    status, list);
+  const element = h("div", { class: "letters" },
+    h("div", { class: "line" }, h("h3", null, "Dead letters"), range, tools), status, list);
   let queue = "", requests = 0, from = 0, total = 0;
   /** @type {string|null|undefined} of the list that was requested; null after an error */
   let version;
@@ -116,7 +116,8 @@ export function dead_letters(page) {
         newer.hidden = older.hidden = total <= PAGE && from === 0;
         newer.ariaDisabled = String(from === 0); // `disabled` would drop the keyboard focus
         older.ariaDisabled = String(last === total);
-        fill(list, found.letters.map(card), unread > 0 && h("p", { class: "note" }, `${count(unread)} cannot be read.`));
+        fill(list, found.letters.map(card),
+          unread > 0 && h("p", { class: "note" }, `${count(unread)} cannot be read.`));
       }
     } catch (error) {
       version = null;

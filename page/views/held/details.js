@@ -36,6 +36,6 @@ export function details(page) {
       has_table && [is_queue && h("h3", null, "Consumers and items"), everybody(thing, told(thing).roles || roles, page,
         is_queue && data_cells(thing))],
       thing.ready + thing.delayed > 0 && !thing.waiting[0]
-        && h("p", { class: "note" }, "The waiting items are not listed here. To see their data, open ", path(thing.path), ".")];
+        && h("p", { class: "note" }, "Items are not listed here. To see their data, open ", path(thing.path), ".")];
   };
 }

@@ -45,7 +45,8 @@ function queue(thing) {
   const busy = [...thing.holders].sort((a, b) => a.id.localeCompare(b.id)); // a name keeps its place between items
   const idle = thing.idle?.[0] && `${busy[0] ? "; " : ""}${count(thing.idle.length)} idle`;
   const who = busy[0] ? [labels(thing, busy, Math.max(thing.running || 0, busy.length)), idle] : idle;
-  return { who, since: oldest(ready), rest: counts(thing), is_wanted: thing.ready > 0 && !who, roles: ["consumer", "item"] };
+  return { who, since: oldest(ready), rest: counts(thing), is_wanted: thing.ready > 0 && !who,
+    roles: ["consumer", "item"] };
 }
 
 /** "exhausted", "failed", "running" or "ok". */

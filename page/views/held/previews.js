@@ -31,7 +31,7 @@ export function previews() {
       const part = missing.splice(0, AT_ONCE), names = part.map(({ id }) => id).join("/");
       get(`queue_items?${new URLSearchParams({ queue: thing.path, names })}`).then(
         ({ items }) => part.forEach(({ cell }, i) => fill(cell, preview(items[i]))),
-        (error) => part.forEach(({ key, cell }) => known.delete(key) && fill(cell, h("small", null, prose(error.message)))));
+        (error) => part.forEach(({ key, cell }) => known.delete(key) && fill(cell, prose(error.message))));
     }
     return all.map(({ cell }) => cell);
   };

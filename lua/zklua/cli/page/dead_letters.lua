@@ -1,6 +1,7 @@
 --- GET ./api/dead_letters?queue=PATH lists the first dead letters of a queue; with &from=N, a page of them, newest
 --- first. POST ./api/dead_letter retries all, or retries or discards one: exactly the node that was listed, since a
 --- queue that is created again repeats its names.
+local advice = require "zklua.cli.shell.advice"
 local aside = require "zklua.recipes.queue.aside"
 local core = require "zklua.core"
 local each = require "zklua.task.each"
@@ -82,7 +83,7 @@ end
 
 ---@param page zklua.Page
 ---@param query table<string, string>
----@return { letters: table[], total: integer, from: integer?, dated: integer? }|nil, string|nil message, string|nil code
+---@return { letters: table[], total: integer, from: integer?, dated: integer? }|nil, string? message, string? code
 function M.list(page, query)
   local problem = queue_problem(query.queue)
     or query.from and not query.from:find("^%d+$") and "invalid `from`: expected an integer >= 0"
@@ -142,26 +143,26 @@ end
 
 -- Retries the dead letters that exist now, oldest first. It stops at an error that is not about a single one.
 -- `left` counts those that remain, and `error` is a reason for that.
----@param page zklua.Page
+---@param client zklua.Client
 ---@param queue string
 ---@return { retried: integer, left: integer, error: string? }|nil, string|nil message, string|nil code
-local function retry_all(page, queue)
-  local names, message, code = by_number(page.client, queue)
+local function retry_all(client, queue)
+  local names, message, code = by_number(client, queue)
   if not names then
     return nil, message, code
   end
   local result, is_stopped = { retried = 0, left = #names }, false
   local function work()
     while names[1] and not is_stopped do
-      local ok, why, reason = act(page.client, { action = "retry", queue = queue, name = table.remove(names) })
+      local ok, why, reason = act(client, { action = "retry", queue = queue, name = table.remove(names) })
       if ok or reason == "LOST" then
         result.retried, result.left = result.retried + (ok and 1 or 0), result.left - 1
       elseif not is_stopped then
-        result.error, is_stopped = page:advice(why --[[@as string]], reason), reason ~= "NOAUTH"
+        result.error, is_stopped = advice(why --[[@as string]]), reason ~= "NOAUTH"
       end
     end
   end
-  each(page.runtime, { unpack(names, 1, math.min(#names, PAGE)) }, work)
+  each(client.runtime, { unpack(names, 1, math.min(#names, PAGE)) }, work) -- PAGE tasks share the names
   return result
 end
 
@@ -181,7 +182,7 @@ function M.handle(page, body)
     return nil, "confirmation required to "
       .. (request.action == "discard" and "discard a dead letter" or "retry all dead letters"), "CONFIRM"
   elseif request.action == "retry_all" then
-    return retry_all(page, request.queue)
+    return retry_all(page.client, request.queue)
   end
   return act(page.client, request)
 end
