@@ -10,13 +10,24 @@ local SKIPPED_MAX = 10000 -- items; more are a fault of the whole queue
 ---@field logged table<string, true>  those of the round before
 ---@field timer zklua.Task|nil
 
+--- A queue's handle, with the private members that a worker uses.
+---@class zklua.WorkedQueue: zklua.Queue
+---@field _client zklua.Client
+---@field _path string
+---@field _place zklua.QueuePlace
+---@field _consumer zklua.QueueConsumer
+---@field _closed zklua.Flag
+---@field _faults zklua.QueueFaults|nil
+---@field _take fun(self: zklua.WorkedQueue, wait: number): zklua.QueueItem|nil, string|nil, string|nil
+---@field _is_closed fun(self: zklua.WorkedQueue): boolean
+
 local M = {}
 
 --- The errors of a write that the item's size, ACL or children can cause.
 M.OF_ITEM = { NOAUTH = true, LIMIT = true, QUOTAEXCEEDED = true, NOTEMPTY = true }
 
 --- Ends the round, so that all items can be taken again.
----@param queue zklua.Queue
+---@param queue zklua.WorkedQueue
 function M.clear(queue)
   local faults = queue._faults
   if faults and faults.timer then
@@ -26,7 +37,7 @@ function M.clear(queue)
   end
 end
 
----@param queue zklua.Queue
+---@param queue zklua.WorkedQueue
 ---@param faults zklua.QueueFaults
 local function run_round(queue, faults)
   local runtime = queue._client.runtime
@@ -41,7 +52,7 @@ local function run_round(queue, faults)
 end
 
 --- Skips an item. Returns false; or nil, message and code if there are too many.
----@param queue zklua.Queue
+---@param queue zklua.WorkedQueue
 ---@param name string
 ---@param action string  what has failed
 ---@param message string

@@ -47,7 +47,7 @@ local meta = Held.extend(Item)
 ---@field id string  of the consumer
 ---@field path string  of the item
 ---@field node { data: string, stat: zklua.Stat }  the item, as read under the claim
----@field tries { data: string?, stat: zklua.Stat? }  the node that counts its attempts
+---@field tries { data: string?, stat: zklua.Stat?, code: string? }  the node that counts its attempts
 ---@field may_have_id boolean|nil
 ---@field consumer zklua.QueueConsumer
 

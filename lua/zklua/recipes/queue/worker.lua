@@ -26,7 +26,7 @@ local LOG_EVERY = 60 -- seconds between two warnings of such a refusal
 
 --- The tasks of one call of `each`.
 ---@class zklua.QueuePool
----@field queue zklua.Queue
+---@field queue zklua.WorkedQueue
 ---@field fn function
 ---@field options table
 ---@field group zklua.Group
@@ -205,7 +205,7 @@ end
 --- As `queue:take`, for a caller that stops working at EMPTY. During a wait, a hung server looks like a queue to which
 --- nothing is added, so the server must answer a read after it. If that takes a reconnection, the queue is read again.
 --- An item with a fault is skipped.
----@param queue zklua.Queue
+---@param queue zklua.WorkedQueue
 ---@param wait number|nil  seconds; default: no limit
 ---@return zklua.Item|nil item, string|nil message, string|nil code
 function M.take(queue, wait)
