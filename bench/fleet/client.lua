@@ -1,4 +1,4 @@
---- client.lua queue|tasks|redis PORT LOG
+--- client.lua queue|tasks|plain|redis PORT LOG
 ---
 --- A worker or the producer of the fleet benchmark. It prints "ready" when it is connected. Then each line of standard
 --- input is one of COMMANDS with its numbers, and the reply is one line. Times are seconds of CLOCK_MONOTONIC.
@@ -7,7 +7,8 @@ local uv = require("luv")
 ---@class bench.FleetQueue
 ---@field put fun(data: string)
 ---@field put_all? fun(list: string[], delay: number|nil)
----@field each fun(handler: fun(data: string): boolean)  acknowledges each item; stops after the handler returns false
+---@field each fun(handler: (fun(data: string): boolean), number: integer, count: integer)  acknowledges each item; stops
+---  after the handler returns false
 ---@field size fun(): integer  items that are not acknowledged
 ---@field sleep fun(seconds: number)
 
@@ -65,8 +66,10 @@ COMMANDS.size = queue.size
 
 --- Appends each item's data and the time to LOG. Stops after an item if LOG has been deleted.
 ---@param job_seconds number
+---@param number integer  of this worker, from 0
+---@param count integer  of the workers
 ---@return string
-function COMMANDS.work(job_seconds)
+function COMMANDS.work(job_seconds, number, count)
   local log = assert(uv.fs_open(log_path, "a", 0))
   print("working")
   queue.each(function(data)
@@ -75,13 +78,13 @@ function COMMANDS.work(job_seconds)
       queue.sleep(job_seconds)
     end
     return assert(uv.fs_fstat(log)).nlink > 0
-  end)
+  end, number, count)
   return "stopped"
 end
 
 io.stdout:setvbuf("line")
 print("ready")
 for line in io.lines() do
-  local name, first, second = line:match("^(%a+) ?(%S*) ?(%S*)$")
-  print(COMMANDS[name](tonumber(first), tonumber(second)))
+  local name, first, second, third = line:match("^(%a+) ?(%S*) ?(%S*) ?(%S*)$")
+  print(COMMANDS[name](tonumber(first), tonumber(second), tonumber(third)))
 end

@@ -76,7 +76,7 @@ def render(results: Results) -> str:
     if "contention" in results and results["contention"].baselines:
         text += "\n\n" + contention_table(results["contention"], [*baselines, "zklua"])
     if "fleet" in results and results["fleet"].baselines:
-        text += "\n\n" + fleet_table(results["fleet"], [*baselines, "zklua", "redis"])
+        text += "\n\n" + fleet_table(results["fleet"], [*baselines, "zklua", "plain", "redis"])
     if "failover" in results and results["failover"].baselines:
         text += "\n\n" + failover_table(results["failover"], ["zklua", *baselines, "kazoo", "curator"])
         if "herd" in results["failover"].settings:

@@ -9,7 +9,7 @@ from results import Part, Results, table
 
 NAMES = {"zklua": "zklua", "zklua-jit": "zklua on LuaJIT", "zklua-apart": "zklua, two sessions",
          "apache": "Apache ZooKeeper", "c_client": "Apache's C client", "kazoo": "kazoo", "curator": "Curator",
-         "redis": "Redis"}
+         "redis": "Redis", "plain": "plain calls"}
 SERVERS = ["zklua", "apache"]
 CLIENTS = ["zklua", "zklua-jit", "c_client", "kazoo"]
 LOCKERS = ["zklua", "zklua-apart", "kazoo", "curator"]
@@ -39,7 +39,8 @@ FIGURES = {"rate": ("per second", True), "p50_us": ("p50 latency, µs", False), 
 CONTENTION_FIGURES = {"rate": ("per second", True), "slowest_ms": ("slowest call, ms", False),
                       "share": ("smallest share", True), "requests": ("requests per item or add", False)}
 FLEET_FIGURES = {"rate": "items per second", "requests": "requests per item", "traffic_kb": "kB per item",
-                 "p50_ms": "median delay, ms", "p99_ms": "p99 delay, ms", "rss_mib": "worker's memory, MiB"}
+                 "cpu_us": "workers' CPU per item, µs", "p50_ms": "median delay, ms",
+                 "p99_ms": "p99 delay, ms", "rss_mib": "worker's memory, MiB"}
 BURST_FIGURES = {"wait_s": "bystander's longest wait, s", "loop_s": "in CPU time of the loop, s",
                  "burst_s": "time of the burst, s", "before_mib": "memory before, MiB", "peak_mib": "peak memory, MiB"}
 BURST_COUNTS = ["elections", "disconnects", "errors"]
@@ -127,14 +128,17 @@ def fleet_table(part: Part, subjects: list[str]) -> str:
     for row, count, subject in itertools.product(part.settings["rows"], part.settings["workers"], subjects):
         case = "%s %d" % (row["name"], count)
         own, redis = (part.find(case, one, fleet_figure(row)) for one in (subject, "redis"))
+        has_floor = subject not in ("plain", "redis") and part.find(case, "plain", "cpu_us")
         if own is not None:
             rows.append([row["label"], str(count), NAMES.get(subject, subject),
                          *(cell(part, case, subject, figure) if figure in part.rounds[case][subject][0] else "-"
                            for figure in FLEET_FIGURES),
                          "%s %s" % ("rate" if row["backlog"] else "delay", ratio(
                              *(cell(part, case, one, fleet_figure(row)) for one in (subject, "redis"))))
-                         if redis and subject != "redis" else "-"])
-    return table(["workload", "workers", "client", *FLEET_FIGURES.values(), "ratio to Redis"], rows)
+                         if redis and subject != "redis" else "-",
+                         ratio(*(cell(part, case, one, "cpu_us") for one in (subject, "plain"))) if has_floor else "-"])
+    return table(["workload", "workers", "client", *FLEET_FIGURES.values(), "ratio to Redis", "CPU ratio to plain calls"],
+                 rows)
 
 
 def burst_tables(part: Part, subjects: list[str]) -> list[str]:
@@ -479,9 +483,10 @@ class Page:
             Redis {redis}.""".format(hardware(part), **part.versions))
         self.blocks += [table(["workload", "puts per second", "backlog", "items due tomorrow", "time of a job, s"], [
             [row["label"], *(rounded(row[key]) for key in ("rate", "backlog", "delayed", "job_s"))]
-            for row in part.settings["rows"]]), fleet_table(part, QUEUES)]
-        self.text("""The ratio compares the rate if there is a backlog, and otherwise the median delay. Only that figure
-            appears in %s.""" % link_to(NOT_AHEAD))
+            for row in part.settings["rows"]]), fleet_table(part, ["zklua", "plain", "redis"])]
+        self.text("""The plain calls are the floor: the four requests that take and acknowledge an item, by workers that
+            know their items in advance. The ratio to Redis compares the rate if there is a backlog, and otherwise the
+            median delay. Only that figure appears in %s.""" % link_to(NOT_AHEAD))
         for row, count in itertools.product(part.settings["rows"], part.settings["workers"]):
             case, figure = "%s %d" % (row["name"], count), fleet_figure(row)
             if all(part.find(case, one, figure) for one in QUEUES):

@@ -24,6 +24,7 @@ from results import Figures, Part
 CLIENT = ROOT / "bench" / "fleet" / "client.lua"
 HEADER_BYTES = 52  # IPv4, and TCP with timestamps
 DAY_S = 86400
+FLOOR = "plain"  # the client that sends an item's four requests as plain calls
 
 
 @dataclasses.dataclass(frozen=True)
@@ -37,6 +38,8 @@ class Row:
     recipe: str = "queue"
 
     def applies_to(self, client: str) -> bool:
+        if client == FLOOR:
+            return self.backlog > 0
         return client != "redis" or (self.recipe == "queue" and not self.delayed)
 
 
@@ -71,6 +74,7 @@ class Counters(NamedTuple):
     items: int
     requests: int
     traffic: dict[str, int]  # bytes by client address
+    cpu_s: float  # of the workers
 
 
 def wait_until(condition: Callable[[], object]) -> bool:
@@ -100,6 +104,11 @@ def traffic_of(sockets: str) -> dict[str, int]:
             for line in sockets.splitlines()}
 
 
+def cpu_of(pid: int) -> float:
+    """The seconds for which the threads of a process have run, in user and system mode."""
+    return sum(int(path.read_text().split()[0]) for path in pathlib.Path("/proc/%d/task" % pid).glob("*/schedstat")) / 1e9
+
+
 def fault(row: Row, numbers: list[int], put: int, stored: int) -> Optional[str]:
     """What is wrong with a round, if anything. `numbers` were handled, and `stored` is the queue's size afterwards."""
     for number, count in collections.Counter(numbers).items():
@@ -120,7 +129,8 @@ def figures(row: Row, items: list[Item], before: Counters, after: Counters) -> F
         sys.exit("a client was disconnected in the row %s, so its bytes are unknown" % row.name)
     result = {"rate": len(delays) / (after.time - before.time),
               "requests": (after.requests - before.requests - 1) / len(delays),  # one request read the count
-              "traffic_kb": (sum(after.traffic.values()) - sum(before.traffic.values())) / 1000 / len(delays)}
+              "traffic_kb": (sum(after.traffic.values()) - sum(before.traffic.values())) / 1000 / len(delays),
+              "cpu_us": 1e6 * (after.cpu_s - before.cpu_s) / len(delays)}
     if not row.backlog:
         result.update(p50_ms=statistics.median(delays), p99_ms=delays[math.ceil(0.99 * len(delays)) - 1])
     return result
@@ -164,7 +174,8 @@ class Round:
     def counters(self) -> Counters:
         sockets = run(["ss", "-tinHO", "state", "established", "src", "127.0.0.1:%d" % self.server.port])
         requests = self.requests()
-        return Counters(time.monotonic(), len(self.handled()), requests, traffic_of(sockets))
+        return Counters(time.monotonic(), len(self.handled()), requests, traffic_of(sockets),
+                        sum(cpu_of(worker.process.pid) for worker in self.workers))
 
     def is_quiet(self, seconds: float) -> bool:
         before = self.requests()
@@ -192,8 +203,8 @@ class Round:
         row = self.row
         self.ask("fill", row.delayed, DAY_S)
         self.ask("fill", row.backlog)
-        for worker in self.workers:
-            worker.send("work", row.job_s)
+        for number, worker in enumerate(self.workers):
+            worker.send("work", row.job_s, number, len(self.workers))
         for worker in self.workers:
             worker.receive()
         if not row.backlog:
@@ -217,7 +228,8 @@ class Round:
 
 def measure(part: Part, executables: dict[str, pathlib.Path], with_redis: bool, settings: Settings,
             rows: Sequence[Row] = ROWS, server: Optional[pathlib.Path] = CURRENT.executable) -> None:
-    """Adds the rounds to `part`. `server` is a zklua executable, or None for Apache ZooKeeper."""
+    """Adds the rounds to `part`. `server` is a zklua executable, or None for Apache ZooKeeper. The executable
+    named FLOOR makes plain calls."""
     for program in ["ss", *(["redis-server"] if with_redis else [])]:
         if not shutil.which(program):
             sys.exit("%s is not installed: run tools/setup utilities redis" % program)
@@ -234,5 +246,5 @@ def measure(part: Part, executables: dict[str, pathlib.Path], with_redis: bool, 
                 one = Round(stack, row, Redis(CURRENT.build), ["lua5.4", CLIENT, "redis"], count)
             else:
                 one = Round(stack, row, Zklua(CURRENT.build, executable=server) if server else Apache(CURRENT.build),
-                            [executables[client], CLIENT, row.recipe], count)
+                            [executables[client], CLIENT, FLOOR if client == FLOOR else row.recipe], count)
             part.add("%s %d" % (row.name, count), client, one.measure(settings))

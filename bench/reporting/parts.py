@@ -40,7 +40,7 @@ WORKLOADS = ["lock", "semaphore", "barrier", "queue", "tasks", "group", "discove
 class Scale:
     rounds: int = 5
     slow_rounds: int = 3
-    long_rounds: int = 1  # hand-offs, recipes, bursts, the fleet, and the peers under contention
+    long_rounds: int = 1  # hand-offs, recipes, bursts, and the peers under contention
     seconds: float = 0.4
     contention_s: float = contention_bench.Settings.seconds
     fleet: fleet_bench.Settings = fleet_bench.Settings()
@@ -223,8 +223,9 @@ def contention(session: Session) -> None:
 
 
 def fleet(session: Session) -> None:
-    fleet_bench.measure(session.part, {name: one.executable for name, one in session.releases.items()}, True,
-                        dataclasses.replace(session.scale.fleet, rounds=session.scale.long_rounds))
+    executables = {name: one.executable for name, one in session.releases.items()}
+    fleet_bench.measure(session.part, {**executables, fleet_bench.FLOOR: CURRENT.executable}, True,
+                        dataclasses.replace(session.scale.fleet, rounds=session.scale.slow_rounds))
 
 
 def failover(session: Session) -> None:

@@ -17,7 +17,8 @@ local function evaluate(expression)
 end
 
 describe("the fleet benchmark #once", function()
-  for _, case in ipairs({ { "delayed" }, { "tasks" }, { "backlog-producer" }, { "idle", "redis" } }) do
+  for _, case in ipairs({ { "delayed" }, { "tasks" }, { "backlog-producer" }, { "idle", "redis" },
+    { "backlog", "plain" } }) do
     it("runs " .. table.concat(case, " on "), function()
       local result = program.run({ "bench/fleet/run", case[1], "--workers", "2", "--seconds", "0.1",
         "--server", program.zklua(), "--client", case[2] or program.zklua() })
@@ -34,9 +35,10 @@ describe("the fleet benchmark #once", function()
   end)
 
   it("counts packet headers, and leaves out the warm-up", function()
-    assert.same({ rate = 0.5, requests = 5, traffic_kb = 0.5, p50_ms = 375, p99_ms = 500 }, evaluate([[figures(
-      idle, [Item(1, 0, 9), Item(2, 10, 10.5), Item(3, 11, 11.25)], Counters(10, 1, 100, {"127.0.0.1:2": 20}),
+    assert.same({ rate = 0.5, requests = 5, traffic_kb = 0.5, cpu_us = 250000, p50_ms = 375, p99_ms = 500 },
+      evaluate([[figures(
+      idle, [Item(1, 0, 9), Item(2, 10, 10.5), Item(3, 11, 11.25)], Counters(10, 1, 100, {"127.0.0.1:2": 20}, 1),
       Counters(14, 3, 111, traffic_of("0 0 127.0.0.1:1 127.0.0.1:2 cubic bytes_sent:300 bytes_acked:300 "
-                                      "bytes_received:200 segs_out:4 segs_in:6 data_segs_out:3")))]]))
+                                      "bytes_received:200 segs_out:4 segs_in:6 data_segs_out:3"), 1.5))]]))
   end)
 end)
