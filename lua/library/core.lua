@@ -381,6 +381,9 @@ function listing:name(position) end
 ---@param filter zklua.core.Filter|nil
 ---@return string[] names  in no order
 function listing:names(filter) end
+---@param filter zklua.core.Filter|nil
+---@return table<integer, true> numbers  of the names that have one
+function listing:numbers(filter) end
 --- Returns up to `count` names with the lowest numbers, in ascending order. Names without a number are skipped.
 ---@param count integer
 ---@param filter zklua.core.Filter|nil

@@ -221,6 +221,21 @@ static int method_names(lua_State *L)
     return 1;
 }
 
+static int method_numbers(lua_State *L)
+{
+    const struct listing *listing = zkl_check_listing(L, 1);
+    struct filter filter = read_filter(L, 2);
+    lua_createtable(L, 0, (int)(listing->count / 2));
+    for (size_t i = 0; i < listing->count; i++) {
+        const struct entry *entry = &listing->entries[i];
+        if (entry->sequence == UNNUMBERED || !passes(&filter, entry)) continue;
+        lua_pushinteger(L, entry->sequence);
+        lua_pushboolean(L, true);
+        lua_rawset(L, -3);
+    }
+    return 1;
+}
+
 /* By number, then by name, so that no result depends on the server's order. */
 static int compare(const struct entry *a, const struct entry *b)
 {
@@ -334,7 +349,8 @@ void zkl_register_listing(lua_State *L, const luaL_Reg *scans)
         { "release", method_release },   { "count", method_count },
         { "contains", method_contains }, { "name", method_name },
         { "names", method_names },       { "lowest", method_lowest },
-        { "highest", method_highest },   { NULL, NULL },
+        { "highest", method_highest },   { "numbers", method_numbers },
+        { NULL, NULL },
     };
     zkl_new_class(L, CLASS, NULL, methods);
     luaL_getmetatable(L, CLASS);

@@ -93,6 +93,8 @@ describe("a listing", function()
     assert.same({ { negative, b }, { -2147483648, 1 } }, { listing:lowest(2) })
     assert.same({ { d }, { 2 } }, { listing:highest(1, { below = 3 }) })
     assert.equal(5, #listing:lowest(100))
+    assert.same({ [-2147483648] = true, [1] = true, [2] = true }, listing:numbers({ below = 3 }))
+    assert.same({}, listing:numbers({ prefix = "ready" }))
   end)
 
   it("gives the lowest and highest numbers in order, for every count", function()
