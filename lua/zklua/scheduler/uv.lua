@@ -198,6 +198,7 @@ local function new(options, outer)
       armed_for = deadline
       local time = now()
       rings_at = math.min(deadline, time + LOOK)
+      uv.update_time() -- or the timer rings early, by the time since this turn began
       uv.timer_start(timer, math.max(0, math.ceil((rings_at - time) * 1000)), 0, on_timer)
       changed()
     end
