@@ -109,13 +109,35 @@ local function check_reads(self, list)
     if type(item) ~= "table" or item[1] ~= "get" and item[1] ~= "children" then
       wrong(('list[%d] must be { "get", path } or { "children", path }'):format(i))
     end
-    paths.check(item[2], ("path of list[%d]"):format(i))
+    if type(item[2]) ~= "string" or paths.problem(item[2]) then
+      paths.check(item[2], ("path of list[%d]"):format(i))
+    end
     if next(item, (next(item, (next(item))))) then -- it has a third field
       ignored.options(self, "c:read_many", item, READ)
     end
     operations[i] = { item[1], full_path(self, item[2]) }
   end
   return operations
+end
+
+-- `operations` have full paths.
+local function read_many(self, operations, options)
+  local results, message, code = ask(self, "read_many", operations[1][2], options, nil, true,
+    function(link, deadline, fail_fast)
+      return link:multi_read(operations, deadline, fail_fast)
+    end)
+  if code and needs_single_reads(self, code) then
+    results, message, code = fallbacks.read_many(self, operations, self:limits(options))
+  end
+  if not results then
+    return nil, message, code
+  end
+  for i = 1, #results do
+    if results[i].children then
+      table.sort(readable.names(results[i].children))
+    end
+  end
+  return results
 end
 
 --- Adds the methods to the class of clients.
@@ -138,21 +160,9 @@ function M.attach(Client)
       added_argument.options(self, "c:read_many", options, CALL)
       return {}
     end
-    local call = self:limits(options)
-    local results, message, code = ask(self, "read_many", operations[1][2], call, nil, true,
-      function(link, deadline, fail_fast)
-        return link:multi_read(operations, deadline, fail_fast)
-      end)
-    if needs_single_reads(self, code) then
-      results, message, code = fallbacks.read_many(self, operations, call)
-    end
+    local results, message, code = read_many(self, operations, self:limits(options))
     if not results then
       return nil, message, code
-    end
-    for _, result in ipairs(results) do
-      if result.children then
-        table.sort(readable.names(result.children))
-      end
     end
     return readable.record(results)
   end
@@ -163,7 +173,7 @@ function M.attach(Client)
   ---@param options { deadline: number }
   ---@param per_node boolean|nil  a node over `reply_max` is a result with the code TOOLARGE, and does not fail the call
   function Client:read_parts(list, options, per_node)
-    local results, message, code = self:read_many(list, options)
+    local results, message, code = ((self.prefix or not list[1]) and self.read_many or read_many)(self, list, options)
     if not TOO_LONG[code] then
       return results, message, code
     elseif #list == 1 and code == "TOOLARGE" then
@@ -199,15 +209,16 @@ function M.attach(Client)
   --- has a `listing` (see `Client:listing`), or the `code` NONODE or NOAUTH.
   ---@param list string[]  paths
   ---@param options zklua.GetOptions  a `watch` needs one request for each node
-  ---@param with_stats boolean|nil  each listing comes with its node's `stat`
+  ---@param stats_of string[]|nil  result i also has the `stat` of path i of these. Without a multi-read, each result
+  ---  has that of its own node instead
   ---@return { listing: zklua.core.Listing?, stat: zklua.Stat?, code: string? }[]|nil, string? message, string? code
-  function Client:listings(list, options, with_stats)
+  function Client:listings(list, options, stats_of)
     local operations = {}
     for i, path in ipairs(list) do
-      operations[i] = { "children", full_path(self, path) }
+      operations[i] = { "children", self.prefix and full_path(self, path) or path }
     end
-    for i = 1, with_stats and #list or 0 do
-      operations[#list + i] = { "get", operations[i][2] }
+    for i = 1, stats_of and #stats_of or 0 do
+      operations[#list + i] = { "get", full_path(self, stats_of[i]) }
     end
     local results, message, code
     if not options.watch then

@@ -144,6 +144,91 @@ describe("a fleet of queue workers", function()
     at_most(1.1, longest_delay())
   end)
 
+  describe("with a long backlog", function()
+    local function operate(fn)
+      local operator = start("operator " .. world.time, function(zk)
+        local c = assert(zk.connect())
+        fn(c:queue("/q"), c, zk)
+      end, 30)
+      run(0.6) -- a listing of 4,000 items may be used for 0.4 s
+      assert.equal(0, operator.status, operator.failure)
+    end
+
+    local function times_handled(data)
+      local count = 0
+      for _, one in ipairs(handled) do
+        count = count + (one.data == data and 1 or 0)
+      end
+      return count
+    end
+
+    before_each(function()
+      fill(40)
+      add_workers(5, 0.05)
+      run(1)
+    end)
+
+    it("lists only the claims, also beyond the names that it has kept and while items are put", function()
+      produce(1000, 0.02)
+      local requests, names, items = measure(9)
+      at_least(800, items)
+      at_most(7, requests)
+      at_most(12, names)
+    end)
+
+    for name, options in pairs({ urgent = { priority = 1 }, ["urgent, delayed"] = { priority = 1, delay = 0.1 } }) do
+      it(("notices an %s item, also if another is removed with it"):format(name), function()
+        produce(1000, 0.02)
+        operate(function(queue)
+          assert(queue:remove("qn-0000003000") and queue:put("urgent", options))
+        end)
+        run(options.delay and 0.5 or 0)
+        assert.equal(1, times_handled("urgent"))
+      end)
+    end
+
+    it("notices that an urgent item is due", function()
+      operate(function(queue) assert(queue:put("due", { priority = 1, delay = 3 })) end)
+      run(3)
+      assert.equal(1, times_handled("due"))
+    end)
+
+    it("notices an item whose holder has gone", function()
+      operate(function(queue, c, zk)
+        assert(c:set(assert(queue:take()).path, "requeued"))
+        zk.spawn(function() zk.sleep(0.15) c:close() end)
+      end)
+      run(0.1)
+      assert.equal(1, times_handled("requeued"))
+    end)
+
+    it("skips no item after later ones were removed", function()
+      operate(function(queue)
+        for number = 3000, 3009 do
+          assert(queue:remove(("qn-%010d"):format(number)))
+        end
+      end)
+      local names = require("sim.history").of(server).changes
+      local next_number = 0
+      for _, change in ipairs(names) do
+        local number = change.type == "created" and tonumber(change.path:match("^/q%-claims/qn%-(%d+)") or "")
+        next_number = next_number + (number and number < 3000 and 1 or 0)
+        at_most(next_number + 5, number and number < 3000 and number or 0)
+      end
+      at_least(100, next_number)
+    end)
+  end)
+
+  it("does not list the delayed items for each job of workers that are never idle", function()
+    fill(100, { delay = 86400 })
+    produce(1000, 0.04)
+    add_workers(7, 0.3)
+    run(2)
+    local _, names, items = measure(8)
+    at_least(170, items)
+    at_most(1000, names)
+  end)
+
   it("gives every idle worker its turn", function()
     add_workers(12)
     produce(60, 0.05)

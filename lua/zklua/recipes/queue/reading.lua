@@ -35,7 +35,7 @@ end
 ---@return { claims: zklua.QueueList, items: zklua.QueueList }|nil, string|nil message, string|nil code
 function reading.list(place, limit)
   local parents = { place.claims, place.items }
-  local lists, message, code = place.client:listings(parents, limit, true)
+  local lists, message, code = place.client:listings(parents, limit, parents)
   for i, list in ipairs(lists or {}) do
     if list.code == "NONODE" and limit.watch then
       message, code = select(2, retry.ensure(place.client, parents[i], limit.deadline))

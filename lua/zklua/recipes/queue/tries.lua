@@ -18,11 +18,15 @@ local tries = {}
 ---@param item zklua.QueueItem
 ---@param node { data: string?, stat: zklua.Stat?, code: string? }
 function tries.load(item, node)
+  if node.code == "NONODE" then
+    item.tries, item._crashes, item._count = 0, 0, 0
+    return
+  end
   local count, czxid = stored.text(node.data or ""):match("^(%d+)%s+(%S+)$")
   item._is_retry = node.stat and node.stat.czxid == item._czxid
   count = (czxid == core.format_zxid(item._czxid) or item._is_retry and czxid == core.format_zxid(0)) and count or "0"
   item.tries, item._crashes = math.min(tonumber(count) or 0, TRIES_MAX), #count:match("^(0*)%d")
-  item._count_error = node.code ~= "NONODE" and node.code or nil
+  item._count_error = node.code
   item._count, item._counted = item.tries, node.data and paths.child(item._place.tries, item._node.name)
 end
 

@@ -4,6 +4,7 @@
 --- A view starts as a listing. An idle consumer keeps it current with a feed of watch events. A busy one would get all
 --- events of the fleet, so it probes instead: one request lists the claims, and tests whether the next items exist.
 --- Probes miss urgent and requeued items, so the listing expires; that of a long queue later, since it costs more.
+--- It is renewed for as long as the parent's counters show that there is no such item (run.lua).
 ---
 --- An item that this client has requeued is left out for the rest of the round, which ends when no other item is free
 --- or ROUND items are finished.
@@ -12,13 +13,13 @@ local Feed = require "zklua.recipes.queue.feed"
 local items = require "zklua.recipes.queue.items"
 local jitter = require "zklua.base.jitter"
 local reading = require "zklua.recipes.queue.reading"
+local Run = require "zklua.recipes.queue.run"
 local sequence = require "zklua.base.sequence"
 local sorted_set = require "zklua.base.sorted_set"
 local Tickets = require "zklua.recipes.queue.tickets"
 
 local KEPT_MIN, KEPT_SHARE = 256, 1 / 8 -- free items kept from a listing: the sum of these items and this share
 local FRESH, FRESH_EACH = 0.1, 1e-4 -- seconds for which a listing is used: at least, and for each name
-local PROBED = 0.05 -- seconds after which even an uncontended consumer probes, to notice tickets
 local WINDOW_MIN = 6 -- names in a probe
 local NAMES_PER_EVENT = 10 -- listed names that cost as much as one event or one probed name
 local EVENTS_MIN = 20 -- events that are worth following, however short the queue
@@ -35,6 +36,7 @@ local ROUND = 128 -- finished items after which the requeued ones get another tu
 ---@field private probed_at number
 ---@field is_unmarked boolean|nil  see generation.lua
 ---@field private ready string[]  the first item is last, where it is cheap to remove
+---@field private run zklua.QueueRun|nil  without a feed: the items after those of `ready`
 ---@field claimed table<string, true>
 ---@field private skipped table<string, true>  items that this consumer cannot run now
 ---@field private later zklua.SortedSet  delayed items, by due time
@@ -47,6 +49,7 @@ local ROUND = 128 -- finished items after which the requeued ones get another tu
 ---@field private finished integer  items that it has finished in this round
 ---@field private size integer
 ---@field private share number  random for the first listing, which it shortens; a fleet must not list in step
+---@field private created integer  the children that the last probe has found after the run
 ---@field private window number  names to probe
 ---@field private is_one_shot boolean|nil  see `is_unfit` in feed.lua
 local View = {}
@@ -62,7 +65,7 @@ end
 function View.new(place)
   return setmetatable({ place = place, ready = {}, claimed = {}, tickets = {}, requeued = {}, requeued_count = 0,
     finished = 0, size = 0, changes = 0, events_max = EVENTS_MIN, expires = 0, probed_at = 0,
-    window = WINDOW_MIN, share = jitter(1), skipped = {} }, View)
+    window = WINDOW_MIN, created = 0, share = jitter(1), skipped = {} }, View)
 end
 
 --- Makes the next update list the queue.
@@ -113,16 +116,23 @@ end
 ---@param count integer
 ---@return string[]
 function View:free(count)
-  local ready, claimed, requeued, found, at = self.ready, self.claimed, self.requeued, {}, #self.ready
-  while at > 0 and #found < count do
-    local name = ready[at]
-    if not (claimed[name] or requeued[name] or self.skipped[name]) then
-      found[#found + 1] = name
+  local ready, claimed, requeued, skipped, run = self.ready, self.claimed, self.requeued, self.skipped, self.run
+  local found, size, at, length = {}, 0, #ready, #ready
+  while size < count do
+    local name = ready[at] or run and run:shift()
+    if not name then
+      break
+    elseif not (claimed[name] or requeued[name] or skipped[name]) then
+      size = size + 1
+      found[size] = name
     end
     at = at - 1
   end
-  for i = self.feed and at or #ready, at + 1, -1 do
-    ready[i] = found[#found + 1 - (i - at)]
+  if not self.feed and (at < 0 or at + size < length) then
+    at = math.max(at, 0)
+    for i = 1, math.max(size, length - at) do
+      ready[at + i] = found[size + 1 - i]
+    end
   end
   return found
 end
@@ -141,7 +151,8 @@ end
 ---@param name string
 function View:added(name)
   local layout = self.place.layout
-  local last, item = not self.feed and self.ready[1] and items.read(layout, self.ready[1]), items.read(layout, name)
+  local last = not self.feed and (self.run or self.ready[1] and items.read(layout, self.ready[1]))
+  local item = items.read(layout, name)
   if last and item and item.priority < last.priority then
     self.expires = 0
   end
@@ -163,20 +174,28 @@ function View:next_change()
   return math.min(self.expires, (due + 1 - (self.offset or 0)) / 1000)
 end
 
+--- Takes in a listing of the claims. Those of the run's items stay numbers, which cost much less than names.
 ---@private
 ---@param list zklua.QueueList
----@return integer count
-function View:set_claims(list)
-  local claimed, drawn, names = {}, {}, reading.claims(list)
+---@param run zklua.QueueRun|nil
+---@return integer count  without the tickets
+function View:set_claims(list, run)
+  local listing, claimed, drawn = list.listing, {}, {}
+  local names = listing and run and listing:names({ below = run.first }) or reading.claims(list)
+  local count = listing and run and listing:count({ prefix = "_c_", others = true }) or #names
   for i = 1, #names do
     claimed[names[i]] = true
   end
-  for _, name in ipairs(list.listing and list.listing:names(Tickets.FILTER) or {}) do
+  for _, name in ipairs(listing and listing:names(Tickets.FILTER) or {}) do
     drawn[name] = self.tickets[name] or Tickets.key(name)
-    claimed[name] = not drawn[name] or nil
+    claimed[name], count = not drawn[name] or nil, count - 1
+  end
+  if listing and run then
+    run.claimed = listing:numbers({ stems = { run.prefix }, from = run.first })
+    listing:release()
   end
   self.claimed, self.tickets, self.probed_at = claimed, drawn, self.place.client.runtime:now()
-  return #names
+  return count
 end
 
 --- Adds an item to a view with a feed.
@@ -268,14 +287,17 @@ function View:list(limit, feed)
   if self.requeued_count > ROUND + 2 * self.size then -- most of them are gone
     self:rewind()
   end
-  local count = self:set_claims(lists.claims) + self.requeued_count + KEPT_MIN + math.floor(self.size * KEPT_SHARE)
+  local count = self:set_claims(lists.claims) + self.requeued_count + KEPT_MIN
   for _ in pairs(self.skipped) do
     count = count + 1
   end
-  scan, message, code = reading.scan(place, listing, feed and self.size or count, limit.deadline, feed and HORIZON)
+  local most = count + math.floor(self.size * KEPT_SHARE)
+  scan, message, code = reading.scan(place, listing, feed and self.size or most, limit.deadline, feed and HORIZON)
   if not scan then
     return nil, message, code
-  elseif listing then
+  end
+  self.run = not feed and Run.after(place, lists.items, scan.names, count, #scan.names < most) or nil
+  if listing then
     listing:release()
   end
   self.offset = scan.now and scan.now - 1000 * runtime:now() or self.offset
@@ -326,36 +348,63 @@ function View:watch(limit, wake, expects_many)
   return ok, message, code
 end
 
+--- The paths of a probe: the claims, `names`, and the items that may have joined the run, if that saves a listing which
+--- would cost more: at once if the view runs short, and otherwise when it expires.
+---@private
+---@param names string[]
+---@param window integer
+---@return string[]
+function View:paths_to_probe(names, window)
+  local place, run, list = self.place, self.run, { self.place.claims }
+  for i = 1, #names do
+    list[i + 1] = place.items .. "/" .. names[i]
+  end
+  if run then
+    local is_short = #self.ready + run.stop - run.first < window + 2 * self.created
+    local count = 2 * self.created + (is_short and WINDOW_MIN or 0)
+    local saved = is_short and self.size or run.is_exact and (place.client.runtime:now() - self.probed_at) / FRESH_EACH
+    for i = 1, count * NAMES_PER_EVENT < (saved or 0) and count or 0 do
+      list[#list + 1] = ("%s/%s%010d"):format(place.items, run.prefix, run.stop + i - 1)
+    end
+  end
+  return list
+end
+
 --- Makes sure that the first `needed()` free items are recent. Returns whether that took a listing.
 ---@param limit zklua.GetOptions
 ---@param needed fun(): integer  depends on the tickets
 ---@return boolean|nil has_listed, string|nil message, string|nil code
 function View:update(limit, needed)
-  local place, now = self.place, self.place.client.runtime:now()
-  if self.feed or now < math.min(self.expires, self.probed_at + PROBED) and self:free(1)[1] then
-    return false
+  local place, run, now = self.place, self.run, self.place.client.runtime:now()
+  if self.feed or now < math.min(self.expires, self.probed_at + FRESH / 2) and self:free(1)[1] then
+    return false -- even a consumer without rivals probes in time to renew the listing, and so notices tickets
   end
   local window, passed = math.floor(self.window), 0
   while now < self.expires and window * NAMES_PER_EVENT < self.size do
-    local names, list, last_deleted = self:free(window), { place.claims }, 0
-    for i, name in ipairs(names) do
-      list[i + 1] = place.items .. "/" .. name
-    end
-    local results, message, code = place.client:listings(list, limit)
+    local names, deleted, last_deleted = self:free(window), 0, 0
+    local results, message, code = place.client:listings(self:paths_to_probe(names, window), limit,
+      run and { place.items })
     if not results then
       return nil, message, code
     end
-    self:set_claims(results[1])
-    for i, name in ipairs(names) do
+    local claims, stat = self:set_claims(results[1], run), results[1].stat
+    local created = run and stat and run:extend(stat, results, #names + 2)
+    for i = 1, #names do
       if results[i + 1].code == "NONODE" then
-        self.claimed[name], last_deleted = true, i
+        self.claimed[names[i]], deleted, last_deleted = true, deleted + 1, i
       end
     end
+    self.created, self.size = created or 0, created and stat and stat.children_count or self.size
     local count = needed()
-    if not self:free(count)[count] then
+    local is_enough = self:free(math.max(count, #names - deleted) + WINDOW_MIN)[count]
+    local adds_up = created and run and run:adds_up(claims + #self.ready)
+    if not is_enough then
       break
-    elseif last_deleted <= 0.75 * window then -- later names probably exist; a mistake costs a claim, and skips nothing
+    elseif adds_up or last_deleted <= 0.75 * window then -- a mistake costs a claim, and skips nothing
       self.window = math.max(0.8 * self.window, WINDOW_MIN + 1.5 * (passed + last_deleted))
+      if run and run:confirm(adds_up and 1000 * now + (self.offset or 0) < self.beyond) and self.expires > 0 then
+        self.expires = now + math.max(FRESH, FRESH_EACH * self.size)
+      end
       return false
     end
     window, passed = 2 * window + count, passed + window
