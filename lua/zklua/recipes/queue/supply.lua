@@ -12,7 +12,6 @@ local View = require "zklua.recipes.queue.view"
 
 local CHECK = 1.5 -- seconds; with PATIENCE, the delay that any number of stopped consumers can cause
 local PATIENCE, PATIENCE_EACH = 0.25, 0.025 -- seconds for which an item is left to others; for each position in line
-local CONTENDED = 1 -- seconds for which a consumer draws tickets after it has met a rival
 local FRONT = 2 -- idle consumers that always watch the queue
 local ALERT = 8 -- idle consumers that process each event at once; the others collect them for CHECK seconds
 local SURGE = 4 -- free items, beyond those of the consumers ahead, for which an idle one leaves the line
@@ -23,7 +22,7 @@ local SURGE = 4 -- free items, beyond those of the consumers ahead, for which an
 ---@field wake zklua.Event  set by every watch
 ---@field is_watching boolean|nil  it waits, and a feed shows that no item is free
 ---@field private client zklua.Client
----@field private contended_until number
+---@field private contended_until number  it draws tickets until then
 ---@field private stall_times table<string, number>  until when items are left to others
 ---@field private stalls_at number|nil  the first of those times
 ---@field private had_event boolean|nil  a feed has ended a wait
@@ -101,7 +100,7 @@ function Supply:choose(wanted, is_impatient)
     first, wanted = ahead + 1, math.min(wanted, tickets.count)
   elseif ahead > 0 and not (self.stalled or is_impatient) then
     local is_surge = free[ahead + SURGE] ~= nil -- it then draws a `take` ticket instead of waiting
-    self.contended_until = is_surge and now + CONTENDED or 0
+    self.contended_until = is_surge and now + Tickets.LIFETIME or 0
     return is_surge and {} or nil
   end
   return { (table.unpack or unpack)(free, first, math.min(#free, first + wanted - 1)) }
@@ -125,7 +124,7 @@ function Supply:settle(outcome)
     view:invalidate()
   end
   if outcome.taken or self.has_rivals then
-    self.contended_until = self.client.runtime:now() + CONTENDED
+    self.contended_until = self.client.runtime:now() + Tickets.LIFETIME
   end
 end
 

@@ -11,8 +11,9 @@ local retry = require "zklua.contender.retry"
 
 -- A change of the first idle consumer costs about ten requests, so in a long line it keeps its number for a few items.
 local WAITERS_PER_ITEM, TURN_MAX = 4, 16
-local TAKE_MAX = 1 -- seconds after which another consumer's `take` ticket no longer counts
-local REDRAW = 1 -- seconds before a deleted ticket is replaced, so that `deleteall` of the queue can finish
+-- Seconds for which a ticket counts after it was seen: a rival's `take` ticket, or the consumer's own after its deletion,
+-- so that `deleteall` of the queue can finish.
+local LIFETIME = 1
 local REFUSED = 30 -- seconds without tickets after the server has rejected one, as for an ACL or a quota
 local IDLE_FROM = 2 ^ 40 -- above all sequence numbers
 
@@ -29,19 +30,16 @@ local IDLE_FROM = 2 ^ 40 -- above all sequence numbers
 ---@field private has_waited boolean|nil
 ---@field private uses integer  tickets since it got that number
 ---@field private refused_until number|nil
-local Tickets = { FILTER = { prefix = "~" } }
+local Tickets = { FILTER = { prefix = "~" }, LIFETIME = LIFETIME }
 Tickets.__index = Tickets
 
---- Returns a ticket's sort key and how many items it stands for; nil for another name.
+--- Returns a ticket's sort key; nil for another name.
 ---@param name string
----@return number|nil key, integer count
+---@return number|nil key
 function Tickets.key(name)
-  local number = name:match("^~idle%-(%d+)%-%x+%-worker$")
-  if number then
-    return IDLE_FROM + tonumber(number) % IDLE_FROM, 1
-  end
-  local count, sequence = name:match("^~take%-(%d%d?)%-%x+%-(%-?%d+)$")
-  return tonumber(sequence), math.floor(tonumber(count) or 0)
+  local sequence = name:match("^~take%-%d%d?%-%x+%-(%-?%d+)$")
+  local number = not sequence and name:match("^~idle%-(%d+)%-%x+%-worker$")
+  return number and IDLE_FROM + tonumber(number) % IDLE_FROM or sequence and tonumber(sequence)
 end
 
 ---@param view zklua.QueueView
@@ -112,7 +110,7 @@ end
 function Tickets:ahead()
   local all, mine = self.view.tickets, self.node and self.node.name
   local now = self.view.place.client.runtime:now()
-  self.redraws_at = mine and not all[mine] and (self.redraws_at or now + REDRAW) or nil
+  self.redraws_at = mine and not all[mine] and (self.redraws_at or now + LIFETIME) or nil
   if mine and (not self.node.session.alive or now >= (self.redraws_at or math.huge)) then
     self:leave()
   end
@@ -121,10 +119,10 @@ function Tickets:ahead()
   self.seen, self.expired = {}, {}
   for name, key in pairs(all) do
     self.seen[name] = key < IDLE_FROM and name ~= mine and (seen_before[name] or now) or nil
-    if now > (self.seen[name] or now) + TAKE_MAX then
+    if now > (self.seen[name] or now) + LIFETIME then
       self.expired[#self.expired + 1] = name
     elseif key < my_key or key == my_key and name < mine then
-      count, names[#names + 1] = count + (key < IDLE_FROM and select(2, Tickets.key(name)) or 1), name
+      count, names[#names + 1] = count + (key < IDLE_FROM and tonumber(name:match("%d+")) or 1), name
       last = (not last or key > all[last] or key == all[last] and name > last) and name or last
     end
   end
