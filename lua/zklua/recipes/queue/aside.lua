@@ -24,14 +24,15 @@ function aside.add(transaction, item, reason)
   return transaction:without_stats():create(item._aside, item._data):create(item._aside .. "/reason", reason)
 end
 
---- Returns the results of `store(reason)`, which is repeated with a shorter reason while its request is too large.
+--- Returns the results of `store(reason)`, which is repeated with a shorter reason while that may be too large for a
+--- request or a quota.
 ---@param reason string
 ---@param store fun(reason: string): true|nil, string|nil, string|nil
 ---@return true|nil, string|nil message, string|nil code
 function aside.fit(reason, store)
   local ok, message, code = store(reason)
   for _, size in ipairs(CUT_SIZES) do
-    if code == "LIMIT" and #reason > size + #CUT_MARK then -- the last character may be incomplete
+    if (code == "LIMIT" or code == "QUOTAEXCEEDED") and #reason > size + #CUT_MARK then -- the last character may be incomplete
       ok, message, code = store(reason:sub(1, size):gsub("[\194-\244][\128-\191]*$", "") .. CUT_MARK)
     end
   end

@@ -126,7 +126,7 @@ function Taken:fail(reason)
   check.value(reason, "string", "reason")
   return finish_taken(self, function(place, client)
     local function add()
-      return aside.add(client:transaction(), self, reason):commit()
+      return aside.fit(reason, function(text) return aside.add(client:transaction(), self, text):commit() end)
     end
     local ok, message, code = create_below(client, place.failed, client:never(), add)
     if code == "NODEEXISTS" then

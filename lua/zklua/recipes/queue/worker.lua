@@ -3,7 +3,6 @@
 --- A try is counted before it begins, beside the item, since the worker may die of it. One that was
 --- stopped from outside, or by a lapse of its lease, takes its count back: the item had no part in that.
 local admit = require "zklua.recipes.queue.admit"
-local aside = require "zklua.recipes.queue.aside"
 local attempt = require "zklua.recipes.attempt"
 local bookkeeping = require "zklua.contender.bookkeeping"
 local counts = require "zklua.recipes.queue.tries"
@@ -82,21 +81,14 @@ local function keep(pool, item, step, why, message, code)
   return true
 end
 
-local function dead_letter(item, why)
-  if item.lost then
-    return item:fail(why)
-  end
-  return aside.fit(why, function(text) return item:fail(text) end)
-end
-
 -- Dead-letters an item. If that fails for a leased one, its count prevents another attempt.
 ---@param pool zklua.QueuePool
 local function put_aside(pool, item, why)
-  local ok, message, code = settle(item, dead_letter, why)
+  local ok, message, code = settle(item, item.fail, why)
   if not faults.OF_ITEM[code] then
     return ok, message, code
   elseif not item.lost then
-    return keep(pool, item, dead_letter, why, message, code)
+    return keep(pool, item, item.fail, why, message, code)
   end
   settle(item, item.release)
   return faults.skip(pool.queue, item._node.name, "dead-lettered", message, code)
