@@ -2629,7 +2629,9 @@ function Election:appoint(id, options) end
 ---@class zklua.QueueOptions
 ---@field lease boolean|nil  true (default): at-least-once delivery; an item is requeued if its consumer dies. false:
 ---  at-most-once delivery; an item is deleted when it is taken
----@field limit number|nil  number of items at which `put` fails with FULL; default: no limit
+---@field limit number|nil  number of items at which `put` fails with FULL; default: no limit. A client counts its own
+---  puts in flight, so only other producers can exceed it: by the items that they have in flight, at most `limit` each.
+---  Requeued items are never refused
 ---@field id string|nil  identifies the consumer of an item to people who inspect the queue; default: the client's `id`
 ---@field dialect zklua.QueueDialect|nil  item format, for sharing the queue with other libraries; default "apache". If
 ---  other consumers do not support leases, set `lease = false`
@@ -2800,7 +2802,7 @@ function Queue:items(options) end
 ---@return zklua.Code|nil code  error code
 function Queue:size(options) end
 
---- A copy of an item, as returned by `queue:peek`. It is not leased, so it has no `done` method.
+--- A copy of an item, as returned by `queue:peek` and `queue:remove`. It is not leased, so it has no `done` method.
 ---@class zklua.PeekedItem
 ---@field data string  the item's data
 ---@field path string  path of the item's node
@@ -2823,6 +2825,24 @@ function Queue:size(options) end
 ---@return zklua.Code|nil code  error code
 function Queue:peek(options) end
 
+--- Removes a ready or delayed item atomically, with its id and its count of attempts. If it succeeds, no consumer
+--- receives the item afterwards. A lost reply is resolved, as with `repeatable`. A batch in a Curator queue is removed
+--- whole. Like `take`, it creates nodes below `PATH-claims`, which needs permission and room in a hard quota.
+---
+--- ```lua
+--- local mail = c:queue("/mail")
+--- assert(mail:put("reminder", { delay = 3600, id = "order-7" }))
+--- print(assert(mail:remove({ id = "order-7" })).data) --> reminder
+--- ```
+---
+--- Errors: BUSY (the item is leased), NONODE (the queue has no such item).
+---@param item string|{ id: string }  the item's name or path, which a delayed retry changes, or the `id` of its `put`
+---@param options zklua.CallOptions|nil  time limit
+---@return zklua.PeekedItem|nil removed  the item's path, and its data if this client may read it
+---@return string|nil message  error message
+---@return zklua.Code|nil code  error code
+function Queue:remove(item, options) end
+
 --- Options of `queue:each`.
 ---@class zklua.EachOptions
 ---@field tasks integer|nil  number of items to process concurrently; default 1
@@ -2833,11 +2853,13 @@ function Queue:peek(options) end
 ---  with each attempt, and up to 25% is added at random. Not for kazoo's dialects, and other libraries' consumers
 ---  must support delays (see `zklua.QueueDialect`); default: no delay
 ---@field max_backoff number|nil  the longest such delay; default 3600, or the first delay if that is longer
+---@field timeout number|nil  seconds after which an attempt fails: its waits return TIMEOUT, which stops the processes
+---  of `zk.run`; default: no limit
 ---@field drain number|nil  at SIGTERM, seconds for which the items in progress may continue; default: they are cancelled
----@field isolate number|nil  seconds of each attempt during which an item that was running in a crash is kept apart from
----  others; at least the time of a job, or 0 for no isolation; default 300
----@field wait number|nil  return `true` after this many seconds without an item, once the server has confirmed
----  that none is ready; default: no limit
+---@field isolate number|nil  seconds of each attempt during which an item that may crash its worker runs alone;
+---  at least the time of a job, or 0 for no isolation; default 300
+---@field wait number|nil  return `true` when all tasks have been idle for this many seconds, and the server has
+---  confirmed that no item is ready; default: no limit
 ---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
 
 --- Runs a consumer: calls `fn(item)` for each item, in separate tasks. The item is complete when `fn` returns. `fn` can
@@ -2853,9 +2875,9 @@ function Queue:peek(options) end
 --- ```
 ---
 --- An attempt fails if `fn` raises an error, which is sent to `on_error`, or returns nil and a message, which is
---- logged. The item is then requeued for any consumer, or dead-lettered after `tries` attempts; see `queue:failed`. An
---- item that is too large to dead-letter stays in the queue, and this is logged. If `fn` has raised an error, the zklua
---- executable exits with status 1, even if a later attempt succeeded. Returning nil and a message does not cause that.
+--- logged. The item is then requeued for any consumer, or dead-lettered after `tries` attempts; see `queue:failed`. If
+--- `fn` has raised an error, the zklua executable exits with status 1, even if a later attempt succeeded. Returning nil
+--- and a message does not cause that.
 --- The manual's section "What a callback returns" (docs/developing/basics.md#what-a-callback-returns) has other results.
 ---
 --- With `tries` or `backoff`, an attempt is counted when it starts, across all consumers, and `item.tries` is its
@@ -2864,9 +2886,14 @@ function Queue:peek(options) end
 --- a lapse (see `zklua.Grace`). With `lease = false` an item is never retried: a failed item is dead-lettered, and an
 --- item that may have been lost (see `take`) is logged.
 ---
---- An item whose counted attempt has ended in a crash or a session expiry runs alone among its client's items of this
---- queue next time, for up to `isolate` seconds. A busy client may first leave it to others for 30 to 60 s. So an
---- item that crashes its worker costs each neighbour one attempt, and dead-letters a neighbour that was on its last.
+--- After two counted attempts in a row that a crash or a session expiry has ended, or one before its last attempt, an
+--- item runs alone among its client's items of this queue. A busy client may first leave it to others for 30 to 60 s.
+--- So a crash dead-letters only a neighbour that was on its last attempt.
+---
+--- An item that cannot be read, counted or dead-lettered is logged, skipped, and tried again every 10 s or more; over
+--- 10,000 of them end `each`. A failed acknowledgement, or dead letter with `lease = false`, is repeated until `each`
+--- returns, without running `fn` again; 100 of them pause the worker. After QUOTAEXCEEDED the worker logs it and keeps
+--- trying, and returns that error only when `wait` has passed.
 ---
 --- After `queue:close()`, `each` returns `true` once the items in progress are complete. If it is cancelled, it
 --- requeues them, even if `fn` returns normally after an interrupted wait. Call `item:done()` to mark such an item
@@ -2993,9 +3020,9 @@ function Item:release(options) end
 function Item:retry(options) end
 
 --- Dead-letters the item for manual inspection: moves it to a node under `PATH-failed`, with the reason in a child node
---- named `reason`.
+--- named `reason`. A reason that does not fit into the request is shortened, and ends with `[cut]`.
 ---
---- Errors: the same as `done`.
+--- Errors: those of `done`, and LIMIT (the data is too large).
 ---@param reason string  why the item failed
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
