@@ -7,8 +7,8 @@ local uv = require("luv")
 ---@class bench.FleetQueue
 ---@field put fun(data: string)
 ---@field put_all? fun(list: string[], delay: number|nil)
----@field each fun(handler: (fun(data: string): boolean), number: integer, count: integer)  acknowledges each item; stops
----  after the handler returns false
+---@field each fun(handler: (fun(data: string): boolean), number: integer, count: integer)  acknowledges each item;
+---  stops after the handler returns false
 ---@field size fun(): integer  items that are not acknowledged
 ---@field sleep fun(seconds: number)
 

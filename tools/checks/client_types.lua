@@ -48,9 +48,9 @@ function Client:listing(path, options) end
 
 ---@param list string[]
 ---@param options zklua.CallOptions
----@param with_stats boolean|nil
+---@param stats_of string[]|nil
 ---@return { listing: zklua.core.Listing?, stat: zklua.Stat?, code: string? }[]|nil, string|nil message, zklua.Code|nil
-function Client:listings(list, options, with_stats) end
+function Client:listings(list, options, stats_of) end
 
 ---@param list string[][]
 ---@param options zklua.CallOptions

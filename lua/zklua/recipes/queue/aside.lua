@@ -32,7 +32,8 @@ end
 function aside.fit(reason, store)
   local ok, message, code = store(reason)
   for _, size in ipairs(CUT_SIZES) do
-    if (code == "LIMIT" or code == "QUOTAEXCEEDED") and #reason > size + #CUT_MARK then -- the last character may be incomplete
+    if (code == "LIMIT" or code == "QUOTAEXCEEDED") and #reason > size + #CUT_MARK then
+      -- The last character may be incomplete.
       ok, message, code = store(reason:sub(1, size):gsub("[\194-\244][\128-\191]*$", "") .. CUT_MARK)
     end
   end

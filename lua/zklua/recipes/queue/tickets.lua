@@ -11,8 +11,8 @@ local retry = require "zklua.contender.retry"
 
 -- A change of the first idle consumer costs about ten requests, so in a long line it keeps its number for a few items.
 local WAITERS_PER_ITEM, TURN_MAX = 4, 16
--- Seconds for which a ticket counts after it was seen: a rival's `take` ticket, or the consumer's own after its deletion,
--- so that `deleteall` of the queue can finish.
+-- Seconds for which a ticket counts after it was seen: a rival's `take` ticket, or the consumer's own after its
+-- deletion, so that `deleteall` of the queue can finish.
 local LIFETIME = 1
 local REFUSED = 30 -- seconds without tickets after the server has rejected one, as for an ACL or a quota
 local IDLE_FROM = 2 ^ 40 -- above all sequence numbers
