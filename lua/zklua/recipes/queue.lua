@@ -4,7 +4,7 @@
 --- (items.lua, clock.lua). The same transaction creates its id, if any (ids.lua). limit.lua decides whether it fits.
 ---
 --- Take (`Queue:_take`) joins the client's one consumer of this queue (consumer.lua), whose `step`
----   1. updates its view of the first items (view.lua), by a listing (reading.lua), a probe (run.lua) or events
+---   1. updates its view of the first items (view.lua), by a listing (reading.lua), a probe (range.lua) or events
 ---      (feed.lua);
 ---   2. chooses items, or waits in line, by its ticket (supply.lua, tickets.lua);
 ---   3. creates `PATH-claims/NAME`, an ephemeral node, and reads the item (claim.lua). Only this excludes others.

@@ -164,16 +164,16 @@ describe("a fleet of queue workers", function()
 
     before_each(function()
       fill(40)
-      add_workers(5, 0.05)
+      add_workers(20, 0.1)
       run(1)
     end)
 
-    it("lists only the claims, also beyond the names that it has kept and while items are put", function()
+    it("rarely lists it, also beyond the names that it has kept and while items are put", function()
       produce(1000, 0.02)
-      local requests, names, items = measure(9)
-      at_least(800, items)
+      local requests, names, items = measure(4)
+      at_least(700, items)
       at_most(7, requests)
-      at_most(12, names)
+      at_most(400, names) -- over 1,000 with a listing each time that it expires
     end)
 
     for name, options in pairs({ urgent = { priority = 1 }, ["urgent, delayed"] = { priority = 1, delay = 0.1 } }) do
@@ -193,14 +193,23 @@ describe("a fleet of queue workers", function()
       assert.equal(1, times_handled("due"))
     end)
 
-    it("notices an item whose holder has gone", function()
-      operate(function(queue, c, zk)
-        assert(c:set(assert(queue:take()).path, "requeued"))
-        zk.spawn(function() zk.sleep(0.15) c:close() end)
+    for _, removes in ipairs({ false, true }) do
+      it("notices a requeued item" .. (removes and ", if another is deleted with it" or " at once"), function()
+        local operator = start("holder", function(zk)
+          local c = assert(zk.connect())
+          local item = assert(c:queue("/q"):take())
+          assert(c:set(item.path, "requeued") and zk.sleep(1))
+          local transaction = c:transaction():delete(item.path:gsub("/q", "/q-claims", 1) .. "")
+          assert((removes and transaction:delete("/q/qn-0000003999") or transaction):commit())
+          put_at.requeued = world.time
+        end, 30)
+        run(1.6)
+        assert.same({ 0, 1 }, { operator.status, times_handled("requeued") })
+        for _, one in ipairs(handled) do
+          at_most(removes and 0.4 or 0.05, one.data == "requeued" and one.delay or 0)
+        end
       end)
-      run(0.1)
-      assert.equal(1, times_handled("requeued"))
-    end)
+    end
 
     it("skips no item after later ones were removed", function()
       operate(function(queue)
@@ -213,7 +222,7 @@ describe("a fleet of queue workers", function()
       for _, change in ipairs(names) do
         local number = change.type == "created" and tonumber(change.path:match("^/q%-claims/qn%-(%d+)") or "")
         next_number = next_number + (number and number < 3000 and 1 or 0)
-        at_most(next_number + 5, number and number < 3000 and number or 0)
+        at_most(next_number + 20, number and number < 3000 and number or 0)
       end
       at_least(100, next_number)
     end)

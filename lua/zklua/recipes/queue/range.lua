@@ -1,12 +1,12 @@
 --- The last items of a view, whose names need no listing: one prefix with consecutive numbers.
 ---
 --- The parent's stat tells how many children were created, and a probe of the next names whether they belong to the
---- run. It also tells how many children there are. While both agree with the view, no item is urgent or requeued.
+--- range. It also tells how many children there are, which shows a requeued item.
 local items = require "zklua.recipes.queue.items"
 local same = require "zklua.client.same"
 local sequence = require "zklua.base.sequence"
 
----@class zklua.QueueRun
+---@class zklua.QueueRange
 ---@field prefix string
 ---@field priority number
 ---@field first integer  the number of its first item
@@ -15,18 +15,18 @@ local sequence = require "zklua.base.sequence"
 ---@field claimed table<integer, true>
 ---@field private gaps table<integer, true>  the numbers of other children, and of items that are gone
 ---@field private stat zklua.Stat  of the parent
----@field private others integer  the children that were in neither the run nor the names before it
-local Run = {}
-Run.__index = Run
+---@field private others integer  the children that were in neither the range nor the names before it
+local Range = {}
+Range.__index = Range
 
---- Returns the run that follows the first items of a listing, or nil if the other items cannot be computed.
+--- Returns the range that follows the first items of a listing, or nil if the other items cannot be computed.
 ---@param place zklua.QueuePlace
 ---@param list zklua.QueueList
----@param names string[]  the first items; those that the run includes are removed
+---@param names string[]  the first items; those that the range includes are removed
 ---@param kept integer  names that stay
 ---@param is_complete boolean  no other item is due
----@return zklua.QueueRun|nil
-function Run.after(place, list, names, kept, is_complete)
+---@return zklua.QueueRange|nil
+function Range.after(place, list, names, kept, is_complete)
   local layout, stat, listing = place.layout, list.stat, list.listing
   if not (stat and listing) or stat.data_length > stat.children_count -- each probe would read that data
     or place.client.connection.server.keeper then -- see sequence.next
@@ -44,14 +44,14 @@ function Run.after(place, list, names, kept, is_complete)
         names[i] = nil
       end
       return setmetatable({ prefix = prefix, priority = item.priority, first = first, stop = counter, is_exact = true,
-        gaps = {}, claimed = {}, stat = stat, others = listing:count() - last - (counter - first) }, Run)
+        gaps = {}, claimed = {}, stat = stat, others = listing:count() - last - (counter - first) }, Range)
     end
   end
 end
 
 --- Removes the first free item, and returns its name.
 ---@return string|nil
-function Run:shift()
+function Range:shift()
   local number, gaps, claimed = self.first, self.gaps, self.claimed
   while number < self.stop and (claimed[number] or gaps[number]) do
     number, gaps[number] = number + 1, nil
@@ -60,12 +60,12 @@ function Run:shift()
   return number < self.stop and ("%s%010d"):format(self.prefix, number) or nil
 end
 
---- Extends the run by the results of a probe of the numbers from `stop` on.
+--- Extends the range by the results of a probe of the numbers from `stop` on.
 ---@param stat zklua.Stat  read with them
 ---@param results zklua.QueueList[]
 ---@param from integer  the first of those results
 ---@return integer|nil created  the children from `stop` on; nil if the stat is not that of the parent
-function Run:extend(stat, results, from)
+function Range:extend(stat, results, from)
   if not same.node(stat, self.stat) then
     return nil
   end
@@ -81,18 +81,18 @@ function Run:extend(stat, results, from)
 end
 
 --- Whether the queue has as many children as expected.
----@param before integer  the claimed items, and the free ones before the run
+---@param before integer  the claimed items, and the free ones before the range
 ---@return boolean
-function Run:adds_up(before)
+function Range:adds_up(before)
   return self.stat.children_count == self.others + before + sequence.next(self.stat) - self.first
 end
 
 --- Returns whether a new listing would show nothing else. One unexplained change rules that out for good.
 ---@param is_explained any
 ---@return boolean
-function Run:confirm(is_explained)
+function Range:confirm(is_explained)
   self.is_exact = self.is_exact and is_explained and true or false
   return self.is_exact and self.stop == sequence.next(self.stat)
 end
 
-return Run
+return Range

@@ -4,7 +4,8 @@
 --- A view starts as a listing. An idle consumer keeps it current with a feed of watch events. A busy one would get all
 --- events of the fleet, so it probes instead: one request lists the claims, and tests whether the next items exist.
 --- Probes miss urgent and requeued items, so the listing expires; that of a long queue later, since it costs more.
---- It is renewed for as long as the parent's counters show that there is no such item (run.lua).
+--- In a fleet, it is renewed while the parent's counters show no such item (range.lua). They miss a requeue if another
+--- item is deleted at the same time, so the workers take turns to list the queue anyway.
 ---
 --- An item that this client has requeued is left out for the rest of the round, which ends when no other item is free
 --- or ROUND items are finished.
@@ -13,13 +14,14 @@ local Feed = require "zklua.recipes.queue.feed"
 local items = require "zklua.recipes.queue.items"
 local jitter = require "zklua.base.jitter"
 local reading = require "zklua.recipes.queue.reading"
-local Run = require "zklua.recipes.queue.range"
+local Range = require "zklua.recipes.queue.range"
 local sequence = require "zklua.base.sequence"
 local sorted_set = require "zklua.base.sorted_set"
 local Tickets = require "zklua.recipes.queue.tickets"
 
 local KEPT_MIN, KEPT_SHARE = 256, 1 / 8 -- free items kept from a listing: the sum of these items and this share
 local FRESH, FRESH_EACH = 0.1, 1e-4 -- seconds for which a listing is used: at least, and for each name
+local LISTERS = 4 -- workers of a fleet that list the queue within that time
 local WINDOW_MIN = 6 -- names in a probe
 local NAMES_PER_EVENT = 10 -- listed names that cost as much as one event or one probed name
 local EVENTS_MIN = 20 -- events that are worth following, however short the queue
@@ -33,10 +35,12 @@ local ROUND = 128 -- finished items after which the requeued ones get another tu
 ---@field changes number  children of both parents that were ever created or deleted
 ---@field events_max number  events that cost as much as a listing
 ---@field private expires number
+---@field private listed_at number|nil
 ---@field private probed_at number
+---@field private workers integer  of the fleet, at the last probe
 ---@field is_unmarked boolean|nil  see generation.lua
 ---@field private ready string[]  the first item is last, where it is cheap to remove
----@field private run zklua.QueueRun|nil  without a feed: the items after those of `ready`
+---@field private range zklua.QueueRange|nil  without a feed: the items after those of `ready`
 ---@field claimed table<string, true>
 ---@field private skipped table<string, true>  items that this consumer cannot run now
 ---@field private later zklua.SortedSet  delayed items, by due time
@@ -48,8 +52,8 @@ local ROUND = 128 -- finished items after which the requeued ones get another tu
 ---@field private requeued_count integer
 ---@field private finished integer  items that it has finished in this round
 ---@field private size integer
----@field private share number  random for the first listing, which it shortens; a fleet must not list in step
----@field private created integer  the children that the last probe has found after the run
+---@field private share number  random until the second listing, which it brings forward; a fleet must not list in step
+---@field private created integer  the children that the last probe has found after the range
 ---@field private window number  names to probe
 ---@field private is_one_shot boolean|nil  see `is_unfit` in feed.lua
 local View = {}
@@ -64,7 +68,7 @@ end
 ---@return zklua.QueueView
 function View.new(place)
   return setmetatable({ place = place, ready = {}, claimed = {}, tickets = {}, requeued = {}, requeued_count = 0,
-    finished = 0, size = 0, changes = 0, events_max = EVENTS_MIN, expires = 0, probed_at = 0,
+    finished = 0, size = 0, changes = 0, events_max = EVENTS_MIN, expires = 0, probed_at = 0, workers = 0,
     window = WINDOW_MIN, created = 0, share = jitter(1), skipped = {} }, View)
 end
 
@@ -116,10 +120,10 @@ end
 ---@param count integer
 ---@return string[]
 function View:free(count)
-  local ready, claimed, requeued, skipped, run = self.ready, self.claimed, self.requeued, self.skipped, self.run
+  local ready, claimed, requeued, skipped, range = self.ready, self.claimed, self.requeued, self.skipped, self.range
   local found, size, at, length = {}, 0, #ready, #ready
   while size < count do
-    local name = ready[at] or run and run:shift()
+    local name = ready[at] or range and range:shift()
     if not name then
       break
     elseif not (claimed[name] or requeued[name] or skipped[name]) then
@@ -151,7 +155,7 @@ end
 ---@param name string
 function View:added(name)
   local layout = self.place.layout
-  local last = not self.feed and (self.run or self.ready[1] and items.read(layout, self.ready[1]))
+  local last = not self.feed and (self.range or self.ready[1] and items.read(layout, self.ready[1]))
   local item = items.read(layout, name)
   if last and item and item.priority < last.priority then
     self.expires = 0
@@ -174,15 +178,16 @@ function View:next_change()
   return math.min(self.expires, (due + 1 - (self.offset or 0)) / 1000)
 end
 
---- Takes in a listing of the claims. Those of the run's items stay numbers, which cost much less than names.
+--- Takes in a listing of the claims. Those of the range's items stay numbers, which cost much less than names.
 ---@private
 ---@param list zklua.QueueList
----@param run zklua.QueueRun|nil
+---@param range zklua.QueueRange|nil
 ---@return integer count  without the tickets
-function View:set_claims(list, run)
+function View:set_claims(list, range)
   local listing, claimed, drawn = list.listing, {}, {}
-  local names = listing and run and listing:names({ below = run.first }) or reading.claims(list)
-  local count = listing and run and listing:count({ prefix = "_c_", others = true }) or #names
+  local names = listing and range and listing:names({ below = range.first }) or reading.claims(list)
+  local all = listing and range and listing:count({ prefix = "_c_", others = true }) or #names
+  local count = all
   for i = 1, #names do
     claimed[names[i]] = true
   end
@@ -190,8 +195,9 @@ function View:set_claims(list, run)
     drawn[name] = self.tickets[name] or Tickets.key(name)
     claimed[name], count = not drawn[name] or nil, count - 1
   end
-  if listing and run then
-    run.claimed = listing:numbers({ stems = { run.prefix }, from = run.first })
+  if listing and range then
+    range.claimed = listing:numbers({ stems = { range.prefix }, from = range.first })
+    self.workers = listing:count() - all
     listing:release()
   end
   self.claimed, self.tickets, self.probed_at = claimed, drawn, self.place.client.runtime:now()
@@ -296,17 +302,18 @@ function View:list(limit, feed)
   if not scan then
     return nil, message, code
   end
-  self.run = not feed and Run.after(place, lists.items, scan.names, count, #scan.names < most) or nil
+  self.range = not feed and Range.after(place, lists.items, scan.names, count, #scan.names < most) or nil
   if listing then
     listing:release()
   end
   self.offset = scan.now and scan.now - 1000 * runtime:now() or self.offset
   self.changes = (stat and stat.cversion or 0) + (lists.claims.stat and lists.claims.stat.cversion or 0)
   self.events_max, self.is_unmarked = EVENTS_MIN + self.size / NAMES_PER_EVENT, stat and stat.version == 0
+  self.share, self.listed_at = self.listed_at and 1 or self.share, runtime:now()
   self.expires = not feed and runtime:now() + math.max(FRESH, FRESH_EACH * self.size * self.share)
     or feed and feed.is_closed and 0 or math.huge
   self.beyond = scan.soonest or math.huge
-  self.known, self.later, self.share = {}, sorted_set.new(due_before), 1
+  self.known, self.later = {}, sorted_set.new(due_before)
   local ready = feed and {} or scan.names
   for _, name in ipairs(feed and scan.names or {}) do
     local item = items.read(place.layout, name)
@@ -348,26 +355,39 @@ function View:watch(limit, wake, expects_many)
   return ok, message, code
 end
 
---- The paths of a probe: the claims, `names`, and the items that may have joined the run, if that saves a listing which
---- would cost more: at once if the view runs short, and otherwise when it expires.
+--- The paths of a probe: the claims, `names`, and the items that may have joined the range, if that saves a listing
+--- which would cost more: at once if the view runs short, and otherwise when it expires.
 ---@private
 ---@param names string[]
 ---@param window integer
 ---@return string[]
 function View:paths_to_probe(names, window)
-  local place, run, list = self.place, self.run, { self.place.claims }
+  local place, range, list = self.place, self.range, { self.place.claims }
   for i = 1, #names do
     list[i + 1] = place.items .. "/" .. names[i]
   end
-  if run then
-    local is_short = #self.ready + run.stop - run.first < window + 2 * self.created
+  if range then
+    local is_short = #self.ready + range.stop - range.first < window + 2 * self.created
     local count = 2 * self.created + (is_short and WINDOW_MIN or 0)
-    local saved = is_short and self.size or run.is_exact and (place.client.runtime:now() - self.probed_at) / FRESH_EACH
+    local saved = is_short and self.size or range.is_exact and (place.client.runtime:now() - self.probed_at) / FRESH_EACH
     for i = 1, count * NAMES_PER_EVENT < (saved or 0) and count or 0 do
-      list[#list + 1] = ("%s/%s%010d"):format(place.items, run.prefix, run.stop + i - 1)
+      list[#list + 1] = ("%s/%s%010d"):format(place.items, range.prefix, range.stop + i - 1)
     end
   end
   return list
+end
+
+--- Renews the listing after a probe, unless a new one might show something else, or it is this worker's turn to list.
+---@private
+---@param adds_up any  the queue has as many items as the view expects
+---@param now number  before the probe
+function View:renew(adds_up, now)
+  local is_explained = adds_up and self.workers > LISTERS and 1000 * now + (self.offset or 0) < self.beyond
+  if self.range and self.range:confirm(is_explained) and self.expires > 0 then
+    local lifetime = math.max(FRESH, FRESH_EACH * self.size)
+    local turn = self.listed_at + lifetime * self.share * self.workers / LISTERS
+    self.expires = math.max(self.expires, math.min(now + lifetime, turn))
+  end
 end
 
 --- Makes sure that the first `needed()` free items are recent. Returns whether that took a listing.
@@ -375,7 +395,7 @@ end
 ---@param needed fun(): integer  depends on the tickets
 ---@return boolean|nil has_listed, string|nil message, string|nil code
 function View:update(limit, needed)
-  local place, run, now = self.place, self.run, self.place.client.runtime:now()
+  local place, range, now = self.place, self.range, self.place.client.runtime:now()
   if self.feed or now < math.min(self.expires, self.probed_at + FRESH / 2) and self:free(1)[1] then
     return false -- even a consumer without rivals probes in time to renew the listing, and so notices tickets
   end
@@ -383,12 +403,12 @@ function View:update(limit, needed)
   while now < self.expires and window * NAMES_PER_EVENT < self.size do
     local names, deleted, last_deleted = self:free(window), 0, 0
     local results, message, code = place.client:listings(self:paths_to_probe(names, window), limit,
-      run and { place.items })
+      range and { place.items })
     if not results then
       return nil, message, code
     end
-    local claims, stat = self:set_claims(results[1], run), results[1].stat
-    local created = run and stat and run:extend(stat, results, #names + 2)
+    local claims, stat = self:set_claims(results[1], range), results[1].stat
+    local created = range and stat and range:extend(stat, results, #names + 2)
     for i = 1, #names do
       if results[i + 1].code == "NONODE" then
         self.claimed[names[i]], deleted, last_deleted = true, deleted + 1, i
@@ -397,14 +417,12 @@ function View:update(limit, needed)
     self.created, self.size = created or 0, created and stat and stat.children_count or self.size
     local count = needed()
     local is_enough = self:free(math.max(count, #names - deleted) + WINDOW_MIN)[count]
-    local adds_up = created and run and run:adds_up(claims + #self.ready)
+    local adds_up = created and range and range:adds_up(claims + #self.ready)
     if not is_enough then
       break
     elseif adds_up or last_deleted <= 0.75 * window then -- a mistake costs a claim, and skips nothing
       self.window = math.max(0.8 * self.window, WINDOW_MIN + 1.5 * (passed + last_deleted))
-      if run and run:confirm(adds_up and 1000 * now + (self.offset or 0) < self.beyond) and self.expires > 0 then
-        self.expires = now + math.max(FRESH, FRESH_EACH * self.size)
-      end
+      self:renew(adds_up, now)
       return false
     end
     window, passed = 2 * window + count, passed + window
