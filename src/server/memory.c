@@ -26,6 +26,7 @@ enum { PARTS = 16, PENDING_DIVISOR = 32 };
 enum { FLOOD_MARK = 26, NODES_MARK = 28, PROGRESS_MARK = 29, RESERVE_MARK = 30 };
 /* What a client that has little may have. */
 enum { FEW = 100, SMALL_NODE_SIZE = 2048 };
+enum { COUNT_NODE_SIZE = 256 }; /* for a fenced write that deletes nothing */
 enum { CHILDREN_CACHE_DIVISOR = 64 };
 /* More than the sessions that are opened at a low rate within one timeout. */
 #define RATIONED_SIZE (1024 * 1024)
@@ -164,7 +165,8 @@ static bool admits_progress(const struct zkl_server *server, struct zkl_server_s
                             struct zkl_growth growth)
 {
     if (growth.is_sequential || !is_below(server, PROGRESS_MARK, growth.size)) return false;
-    if (growth.is_fenced && growth.size <= SMALL_NODE_SIZE + growth.deleted) return true;
+    size_t fenced_max = growth.deleted > 0 ? SMALL_NODE_SIZE + growth.deleted : COUNT_NODE_SIZE;
+    if (growth.is_fenced && growth.size <= fenced_max) return true;
     bool may_be_parent = growth.is_empty && growth.size <= SMALL_NODE_SIZE;
     if (!may_be_parent || session->reserve_parents == FEW) return false;
     session->reserve_parents++;

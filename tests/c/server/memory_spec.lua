@@ -106,7 +106,7 @@ describe("a limit of memory", function()
     end)
 
     it("admits a large one only in place of what it deletes", function()
-      assert.is_false(is_applied(worker, FENCE, create("/moved", 10000)))
+      assert.is_false(is_applied(worker, FENCE, create("/moved", 1000)))
       assert.is_true(is_applied(worker, FENCE, { op = host.op.delete, path = "/large1", version = -1 },
         create("/moved", 10000), create("/moved/reason", 1000)))
     end)
@@ -115,8 +115,8 @@ describe("a limit of memory", function()
       local number = 0
       repeat
         number = number + 1
-      until number == 100 or not is_applied(worker, FENCE, create("/count" .. number, 1000))
-      assert.is_true(number > 20 and number < 33, number .. " nodes")
+      until number == 500 or not is_applied(worker, FENCE, create("/count" .. number, 100))
+      assert.is_true(number > 80 and number < 330, number .. " nodes")
       for _ = 1, 20 do
         assert.is_true(is_applied(other, create("/lock-", 1000, 3)))
       end
