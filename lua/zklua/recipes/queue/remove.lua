@@ -113,8 +113,13 @@ end
 ---@return zklua.PeekedItem|nil item, string|nil message, string|nil code
 function M.by_name(place, item, limit)
   local name, removed, message, code = item:match("[^/%c]*$"), nil, nil, nil
-  if (item == name or item == place.items .. "/" .. name) and items.read(place.layout, name) then
+  local is_child = (item == name or item == place.items .. "/" .. name) and not paths.problem("/" .. name)
+  local dialect = is_child and items.foreign(name)
+  if is_child and items.read(place.layout, name) then
     removed, message, code = remove(place, name, nil, limit)
+  elseif dialect and place.client:exists(paths.child(place.items, name), limit) then
+    return nil, ("FOREIGN: %s/%s is an item in another dialect; use dialect = %s"):format(place.items, name, dialect),
+      "FOREIGN"
   end
   if removed or code then
     return removed or nil, message, code
