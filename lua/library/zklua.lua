@@ -2835,7 +2835,7 @@ function Queue:peek(options) end
 --- print(assert(mail:remove({ id = "order-7" })).data) --> reminder
 --- ```
 ---
---- Errors: BUSY (the item is leased), NONODE (the queue has no such item).
+--- Errors: BUSY (the item is leased), NONODE (the queue has no such item), FOREIGN.
 ---@param item string|{ id: string }  the item's name or path, which a delayed retry changes, or the `id` of its `put`
 ---@param options zklua.CallOptions|nil  time limit
 ---@return zklua.PeekedItem|nil removed  the item's path, and its data if this client may read it
@@ -2854,7 +2854,8 @@ function Queue:remove(item, options) end
 ---  must support delays (see `zklua.QueueDialect`); default: no delay
 ---@field max_backoff number|nil  the longest such delay; default 3600, or the first delay if that is longer
 ---@field timeout number|nil  seconds after which an attempt fails: its waits return TIMEOUT, which stops the processes
----  of `zk.run`; default: no limit
+---  of `zk.run`. As with `zk.timeout`, that reaches the tasks of a `zk.group` but not those of `zk.spawn`, and cleanup
+---  needs `zk.shield`; default: no limit
 ---@field drain number|nil  at SIGTERM, seconds for which the items in progress may continue; default: they are cancelled
 ---@field isolate number|nil  seconds of each attempt during which an item that may crash its worker runs alone;
 ---  at least the time of a job, or 0 for no isolation; default 300
@@ -2890,10 +2891,12 @@ function Queue:remove(item, options) end
 --- item runs alone among its client's items of this queue. A busy client may first leave it to others for 30 to 60 s.
 --- So a crash dead-letters only a neighbour that was on its last attempt.
 ---
---- An item that cannot be read, counted or dead-lettered is logged, skipped, and tried again every 10 s or more; over
---- 10,000 of them end `each`. A failed acknowledgement, or dead letter with `lease = false`, is repeated until `each`
---- returns, without running `fn` again; 100 of them pause the worker. After QUOTAEXCEEDED the worker logs it and keeps
---- trying, and returns that error only when `wait` has passed.
+--- An item that cannot be read, counted or dead-lettered is logged, skipped, and tried again every 10 s or more. `each`
+--- returns its error if no item has run when `wait` ends, or if over 10,000 items are skipped. A failed
+--- acknowledgement, or dead letter with `lease = false`, is repeated without running `fn` again, and the worker pauses
+--- while it has 100 such items. If one is left at the end, `each` returns its error; without a lease it is then lost.
+--- An item without a lease that is too large for a dead letter is requeued. After QUOTAEXCEEDED the worker logs it and
+--- keeps trying, and returns that error only when `wait` has passed.
 ---
 --- After `queue:close()`, `each` returns `true` once the items in progress are complete. If it is cancelled, it
 --- requeues them, even if `fn` returns normally after an interrupted wait. Call `item:done()` to mark such an item

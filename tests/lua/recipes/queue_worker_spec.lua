@@ -29,12 +29,13 @@ local function requests(c)
 end
 
 -- Runs `each`; an item whose data begin with "bad" fails. Returns the runs by the first four bytes, and the seconds.
-local function work(queue, zk, options)
+local function work(queue, zk, options, expected_code)
   local runs, began = {}, zk.now()
-  assert(queue:each(function(item)
+  local _, message, code = queue:each(function(item)
     runs[item.data:sub(1, 4)] = (runs[item.data:sub(1, 4)] or 0) + 1
     return nil, item.data:find("^bad") and "no paper" or nil
-  end, options))
+  end, options)
+  assert.equal(expected_code, code, message)
   return runs, zk.now() - began
 end
 
@@ -65,13 +66,13 @@ describe("an item with a fault", function()
   for name, case in pairs({
     ["cannot be read"] = { harm = forbid },
     ["cannot be read, without a lease"] = { harm = forbid, lease = false },
-    ["cannot be deleted"] = { harm = add_child, runs = 1 },
+    ["cannot be deleted"] = { harm = add_child, runs = 1, code = "NOTEMPTY" },
     ["cannot be deleted, without a lease"] = { harm = add_child, lease = false },
     ["has a count that cannot be read"] = { harm = count_with("wa") },
     ["has a count that cannot be written"] = { harm = count_with("ra") },
     ["cannot be dead-lettered"] = { harm = forbid_dead_letters, data = "bad", runs = 1 },
     ["cannot be dead-lettered, without a lease"] = { harm = forbid_dead_letters, data = "bad", runs = 1,
-      lease = false },
+      lease = false, code = "NOAUTH" },
     ["cannot be parsed or moved"] = { harm = forbid_dead_letters, unparsable = true },
     ["cannot be parsed or moved, without a lease"] = { harm = forbid_dead_letters, unparsable = true, lease = false },
   }) do
@@ -87,7 +88,7 @@ describe("an item with a fault", function()
       it(("does not end, spin or delay %d tasks: it %s"):format(tasks, name), function()
         program(function(queue, zk, c)
           prepare(queue, zk, c)
-          local runs, seconds = work(queue, zk, { tries = tries, wait = wait, tasks = tasks })
+          local runs, seconds = work(queue, zk, { tries = tries, wait = wait, tasks = tasks }, case.code)
           assert.same({ good = 2, [data] = case.runs }, runs)
           assert.near(wait, seconds, 0.5)
           assert.is_true(requests(c) < 100 + 4 * wait, requests(c))
@@ -108,13 +109,30 @@ describe("an item with a fault", function()
     end)
   end
 
+  it("is reported if no other item has run", function()
+    program(function(queue, zk, c)
+      forbid(zk, c, assert(queue:put("odd")))
+      assert.same({}, (work(queue, zk, { wait = 1 }, "NOAUTH")))
+    end)
+  end)
+
+  it("is back in the queue at once if it has no lease and is too large, so that it blocks nothing", function()
+    program(function(queue, zk)
+      for _ = 1, 105 do
+        assert(queue:put("bad!" .. ("x"):rep(19900)))
+      end
+      assert(queue:put("good"))
+      assert.same({ 1, 105 }, { work(queue, zk, { wait = 1 }).good, (queue:size()) })
+    end, { lease = false })
+  end)
+
   for _, lease in ipairs({ true, false }) do
     it("stays in the queue if it is too large to dead-letter, lease = " .. tostring(lease), function()
       program(function(queue, zk, c)
         assert(queue:put("bad!" .. ("x"):rep(19900)) and queue:put("good"))
-        assert.same({ ["bad!"] = 1, good = 1 }, (work(queue, zk, { tries = lease and 1 or nil, wait = 100 })))
+        assert.same({ ["bad!"] = 1, good = 1 }, (work(queue, zk, { tries = lease and 1 or nil, wait = 9 })))
         assert.same({ 1, 1 }, { queue:size(), count_logged("correct that") })
-        assert.is_true(requests(c) < 500, requests(c))
+        assert.is_true(requests(c) < 100, requests(c))
       end, { lease = lease })
     end)
 

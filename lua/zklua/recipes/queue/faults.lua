@@ -8,6 +8,7 @@ local SKIPPED_MAX = 10000 -- items; more are a fault of the whole queue
 ---@field names table<string, true>  the items of this round
 ---@field count integer
 ---@field logged table<string, true>  those of the round before
+---@field last { message: string, code: string }|nil
 ---@field timer zklua.Task|nil
 
 --- A queue's handle, with the private members that a worker uses.
@@ -35,6 +36,13 @@ function M.clear(queue)
     queue._faults = { names = {}, count = 0, logged = faults.names }
     queue._consumer:skip(nil)
   end
+end
+
+--- The error of an item that is skipped now. A worker that has run no item reports it, since the queue is not empty.
+---@param queue zklua.WorkedQueue
+---@return { message: string, code: string }|nil
+function M.last(queue)
+  return queue._faults and queue._faults.last
 end
 
 ---@param queue zklua.WorkedQueue
@@ -70,9 +78,9 @@ function M.skip(queue, name, action, message, code)
     return nil, ("%s; %d other items have faults too"):format(message, SKIPPED_MAX), code
   elseif not faults.logged[name] then
     queue._client.connection:log("warning", ("item %s/%s is skipped, because it cannot be %s: %s; correct that, or "
-      .. "delete the item"):format(queue._place.items, name, action, message))
+      .. "remove the item"):format(queue._place.items, name, action, message))
   end
-  faults.names[name], faults.count = true, faults.count + 1
+  faults.names[name], faults.count, faults.last = true, faults.count + 1, { message = message, code = code }
   return false
 end
 

@@ -33,6 +33,7 @@ local LOG_EVERY = 60 -- seconds between two warnings of such a refusal
 ---@field busy integer  those that have an item
 ---@field standby table<zklua.Scope, true>  the takes that outlast `wait`, because another task is busy
 ---@field kept integer
+---@field has_run boolean|nil  an item
 ---@field ended zklua.Flag
 ---@field quiet_until number|nil
 ---@field failure { message: string, code: string }|nil
@@ -54,8 +55,8 @@ local function settle(item, step, ...)
   return ok, message, code
 end
 
--- Keeps an item whose job must not run again, and repeats its last step in another task until the pool ends. Without a
--- lease, it is then requeued only if it is too large for any dead letter.
+-- Keeps an item whose job must not run again, and repeats its last step in another task. If that has not succeeded when
+-- the pool ends, `each` fails.
 ---@param pool zklua.QueuePool
 local function keep(pool, item, step, why, message, code)
   local connection = item._client.connection
@@ -71,27 +72,33 @@ local function keep(pool, item, step, why, message, code)
       settle(item, step, why)
     until item._over or is_last
     pool.kept = pool.kept - 1
-    if item.lost or code == "LIMIT" then
-      settle(item, item.release)
+    if not (item._over or item.lost and pool.queue:_is_closed()) then
+      pool.failure = pool.failure or { message = message, code = code }
     end
-    if not (item.lost or item._over) then
+    if item.lost then
+      settle(item, item.release)
+    elseif not item._over then
       connection:log("error", told .. "; the item is lost")
     end
   end)
   return true
 end
 
--- Dead-letters an item. If that fails for a leased one, its count prevents another attempt.
+-- Dead-letters an item. If that fails for a leased one, its count prevents another attempt. One without a lease is
+-- requeued only if it is too large for any dead letter.
 ---@param pool zklua.QueuePool
 local function put_aside(pool, item, why)
   local ok, message, code = settle(item, item.fail, why)
   if not faults.OF_ITEM[code] then
     return ok, message, code
-  elseif not item.lost then
-    return keep(pool, item, item.fail, why, message, code)
+  elseif item.lost then
+    settle(item, item.release)
+    return faults.skip(pool.queue, item._node.name, "dead-lettered", message, code)
+  elseif code == "LIMIT" and settle(item, item.release) and item._requeued then
+    pool.queue._consumer:skip(item._requeued)
+    return faults.skip(pool.queue, item._requeued, "dead-lettered", message, code)
   end
-  settle(item, item.release)
-  return faults.skip(pool.queue, item._node.name, "dead-lettered", message, code)
+  return keep(pool, item, item.fail, why, message, code)
 end
 
 -- Whether the failure `why` belongs to a lapse of the item's lease, or of a hold inside the function.
@@ -150,6 +157,7 @@ local function work(pool, item)
       return nil, message, code
     end
   end
+  pool.has_run = true
   fill(pool)
   local results, why, trace = attempt(item, fn, options.timeout, item.lost and options)
   why = why or client.runtime:current():cut_short() or item.lost and item.lost.reason -- it may not have looked
@@ -326,11 +334,12 @@ function M.each(runtime, queue, fn, options)
     pool.group = group
     fill(pool)
   end)
+  local failure = pool.failure or not (pool.has_run or queue:_is_closed()) and faults.last(queue)
   faults.clear(queue)
   if not ok then
     return nil, message, code
-  elseif pool.failure then
-    return nil, pool.failure.message, pool.failure.code
+  elseif failure then
+    return nil, failure.message, failure.code
   end
   return true
 end

@@ -3,6 +3,7 @@ local dead_letters = require "zklua.cli.verbs.hold.queue.dead_letters"
 local dialect = require "zklua.cli.verbs.hold.dialect"
 local drains = require "zklua.cli.verbs.hold.queue.drain"
 local duration = require "zklua.cli.display.duration"
+local faults = require "zklua.recipes.queue.faults"
 local hold = require "zklua.cli.verbs.hold.run"
 local input = require "zklua.cli.shell.input"
 local read_options = require "zklua.cli.verbs.hold.queue.options"
@@ -133,8 +134,11 @@ local function take(sh, client, path, args, wait)
   local queue, some = open(client, path, args), nil
   repeat
     local item, message, code = workers.take(queue, wait)
+    local fault = code == "EMPTY" and faults.last(queue)
     if code == "EMPTY" and some then
       return true
+    elseif fault then
+      return nil, fault.message, fault.code
     elseif not item then
       return nil, code == "EMPTY" and wait == 0 and empty_message(path) or message, code
     end
@@ -166,7 +170,7 @@ local function confirm(sh, what)
   if sh.production and sh.interactive then
     return sh:confirm(what)
   elseif sh.production and not sh.yes then
-    sh:warn(("%s is a production server: about to %s; use --yes to confirm this"):format(sh.production, what))
+    sh:warn(("%s is a production server, and this will %s; --yes hides this warning"):format(sh.production, what))
   end
   return true
 end
