@@ -34,12 +34,12 @@ local LOG_EVERY = 60 -- seconds between two warnings of such a refusal
 ---@field standby table<zklua.Scope, true>  the takes that outlast `wait`, because another task is busy
 ---@field kept integer
 ---@field has_run boolean|nil  an item
+---@field on_run fun()  called before each attempt
 ---@field ended zklua.Flag
 ---@field quiet_until number|nil
 ---@field failure { message: string, code: string }|nil
 
 local M = {}
-local fill ---@type fun(pool: zklua.QueuePool)
 
 -- step(item, ...), once more out of reach of cancellation if that was in the way.
 local function settle(item, step, ...)
@@ -157,8 +157,7 @@ local function work(pool, item)
       return nil, message, code
     end
   end
-  pool.has_run = true
-  fill(pool)
+  pool.on_run()
   local results, why, trace = attempt(item, fn, options.timeout, item.lost and options)
   why = why or client.runtime:current():cut_short() or item.lost and item.lost.reason -- it may not have looked
   local stopped = client.runtime:current():interrupted()
@@ -318,7 +317,8 @@ local function run_task(pool)
 end
 
 -- Starts the pool's tasks, or replaces those that have left while it was idle.
-function fill(pool)
+---@param pool zklua.QueuePool
+local function fill(pool)
   while pool.size < (pool.options.tasks or 1) and not pool.failure do
     pool.size = pool.size + 1
     pool.group:spawn(run_task, pool)
@@ -330,6 +330,10 @@ end
 function M.each(runtime, queue, fn, options)
   local pool = { queue = queue, fn = fn, options = options, size = 0, busy = 0, standby = {}, kept = 0,
     ended = flags.new(runtime) }
+  function pool.on_run()
+    pool.has_run = true
+    fill(pool)
+  end
   local ok, message, code = runtime:group(function(group)
     pool.group = group
     fill(pool)
