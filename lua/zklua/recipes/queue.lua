@@ -13,7 +13,8 @@
 --- that the queue is still the same one (generation.lua). That transaction can also create a dead letter (aside.lua)
 --- or a delayed retry (postpone.lua). With `lease = false`, `take` sends it at once (taken.lua).
 ---
---- `each` (worker.lua) repeats take and acknowledge, counts attempts (tries.lua) and isolates crashes (admit.lua).
+--- `each` (pool.lua, worker.lua) repeats take and acknowledge, counts attempts (tries.lua), isolates crashes
+--- (admit.lua) and skips faulty items (faults.lua).
 --- `remove` (remove.lua) deletes an item that has no claim.
 ---
 --- Requests: 1 to put; 2 to take a batch, and 2 more among other consumers; 2 to acknowledge. An id adds 2 to
@@ -40,7 +41,7 @@ local removal = require "zklua.recipes.queue.remove"
 local retry = require "zklua.contender.retry"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
-local workers = require "zklua.recipes.queue.worker"
+local workers = require "zklua.recipes.queue.pool"
 local wrong = require "zklua.base.wrong"
 
 local OPTIONS = { lease = "boolean", limit = "limit", id = "string", dialect = "string|table", container = "boolean",
@@ -248,7 +249,7 @@ function Queue:items(options)
   end
 end
 
---- Works on one item after the other, several at a time: see worker.lua.
+--- Works on one item after the other, several at a time: see pool.lua.
 function Queue:each(fn, options)
   check.value(fn, "function", "the first argument, fn,")
   options = check.options(options, EACH)

@@ -1,4 +1,4 @@
---- What `queue:each` does: takes items, calls a function with each, and sees to what becomes of them.
+--- What `queue:each` does with one item: calls the function, and sees to what becomes of the item.
 ---
 --- A try is counted before it begins, beside the item, since the worker may die of it. One that was
 --- stopped from outside, or by a lapse of its lease, takes its count back: the item had no part in that.
@@ -7,7 +7,6 @@ local attempt = require "zklua.recipes.attempt"
 local bookkeeping = require "zklua.contender.bookkeeping"
 local counts = require "zklua.recipes.queue.tries"
 local faults = require "zklua.recipes.queue.faults"
-local flags = require "zklua.task.flag"
 local graces = require "zklua.client.grace"
 local outage = require "zklua.contender.outage"
 local retry = require "zklua.contender.retry"
@@ -19,27 +18,7 @@ local PAUSE = 1 -- seconds; an item that fails at once would else be tried all t
 local BACKOFF_MAX, JITTER = 3600, 0.25 -- seconds, and the share of a delay that is added at random
 local ISOLATE = 300 -- seconds; see admit.lua
 local LAST = 5 -- seconds that a worker which is stopped has for what it has in hand
-local KEPT_MAX, KEPT_PAUSE = 100, 10 -- items in `keep` at which no more are taken; seconds between its tries
-local WAITS = { QUOTAEXCEEDED = true, LIMIT = true } -- refusals that pass when there is room again
-local LOG_EVERY = 60 -- seconds between two warnings of such a refusal
-
---- The tasks of one call of `each`.
----@class zklua.QueuePool
----@field queue zklua.WorkedQueue
----@field fn function
----@field options table
----@field group zklua.Group
----@field size integer  its tasks that take items
----@field busy integer  those that have an item
----@field standby table<zklua.Scope, true>  the takes that outlast `wait`, because another task is busy
----@field kept integer
----@field has_run boolean|nil  an item
----@field on_run fun()  called before each attempt
----@field ended zklua.Flag
----@field quiet_until number|nil
----@field failure { message: string, code: string }|nil
-
-local M = {}
+local KEPT_PAUSE = 10 -- seconds between the tries of `keep`
 
 -- step(item, ...), once more out of reach of cancellation if that was in the way.
 local function settle(item, step, ...)
@@ -201,151 +180,4 @@ local function work(pool, item)
   return item:release()
 end
 
---- As `queue:take`, for a caller that stops working at EMPTY. During a wait, a hung server looks like a queue to which
---- nothing is added, so the server must answer a read after it. If that takes a reconnection, the queue is read again.
---- An item with a fault is skipped.
----@param queue zklua.WorkedQueue
----@param wait number|nil  seconds; default: no limit
----@return zklua.Item|nil item, string|nil message, string|nil code
-function M.take(queue, wait)
-  local client = queue._client
-  local began = wait and client.runtime:now()
-  local item, message, code = queue:_take(wait or math.huge)
-  local fault = code and queue._consumer and queue._consumer.fault
-  if fault and fault.message == message then
-    message, code = select(2, faults.skip(queue, fault.name, "taken", message, code))
-    if not code then
-      return M.take(queue, wait and wait - (client.runtime:now() - began))
-    end
-  end
-  if code ~= "EMPTY" or wait <= 0 then
-    return item, message, code
-  end
-  local connected_at = client.connection.connected_at
-  local stat, why, failure = client:exists(queue._path)
-  if stat == nil then
-    return nil, why, failure
-  elseif client.connection.connected_at ~= connected_at then
-    return M.take(queue, 0)
-  end
-  return nil, message, code
-end
-
--- Takes an item without a time limit. Returns nothing when another task has left the pool.
----@param scope zklua.Scope
----@param pool zklua.QueuePool
----@return zklua.Item|nil item, string|nil message, string|nil code
-local function stand_by(scope, pool)
-  pool.standby[scope] = true
-  local item, message, code = M.take(pool.queue)
-  pool.standby[scope] = nil
-  return item, message, not (code == "CANCELLED" and scope.code) and code or nil
-end
-
--- Pauses after a refusal. The tasks spread out, since there may be room for some of them.
----@param pool zklua.QueuePool
----@param seconds number  at most
----@param message string
-local function wait_for_room(pool, seconds, message)
-  local client = pool.queue._client
-  if client.runtime:now() >= (pool.quiet_until or 0) then
-    pool.quiet_until = client.runtime:now() + LOG_EVERY
-    client.connection:log("warning", ("the worker of queue %s waits and tries again: %s"):format(pool.queue._path,
-      message))
-  end
-  pool.queue._closed:wait(math.min(seconds, PAUSE * (0.5 + retry.jitter(1 + pool.size / 10))))
-end
-
--- One task's share: true at the end of the work, or nil, message, code. After `wait` seconds without an item, a task
--- leaves only if no other is busy. The one that has finished last then waits for the whole pool.
----@param pool zklua.QueuePool
-local function share(pool)
-  local queue, wait = pool.queue, pool.options.wait
-  local runtime, is_spare = queue._client.runtime, false
-  local deadline = wait and runtime:now() + wait
-  while true do
-    local suspect = queue._consumer and queue._consumer.attempts.suspect
-    if suspect then
-      suspect:wait() -- an item that is taken now could not start
-    end
-    local item, message, code
-    if pool.kept >= KEPT_MAX then
-      message, code = ("LIMIT: %d items cannot be acknowledged or dead-lettered"):format(pool.kept), "LIMIT"
-    elseif is_spare and pool.busy > 0 then
-      item, message, code = runtime:scope(stand_by, pool)
-    else
-      item, message, code = M.take(queue, deadline and deadline - runtime:now())
-    end
-    if item then
-      local before, ok = item.tries, nil
-      pool.busy = pool.busy + 1
-      ok, message, code = work(pool, item)
-      pool.busy = pool.busy - 1
-      if wait and (ok ~= false and not WAITS[code] or item.tries ~= before) then -- otherwise it has not run
-        deadline, is_spare = runtime:now() + wait, false
-      end
-    end
-    local left = WAITS[code] and (deadline and pool.busy == 0 and deadline - runtime:now() or math.huge)
-    if code == "EMPTY" and pool.busy == 0 or queue:_is_closed() then
-      return true
-    elseif code == "EMPTY" then
-      is_spare = true
-    elseif left and left > 0 then
-      wait_for_room(pool, left, message)
-    elseif code and (code ~= "LOST" or runtime:current():interrupted()) then
-      if not retry.renewed(queue._client, code) then
-        return nil, message, code
-      end
-      queue._client.connection:log("warning", message) -- without leases an item may have gone with it
-    end
-  end
-end
-
----@param pool zklua.QueuePool
-local function run_task(pool)
-  local done, message, code = share(pool)
-  pool.size = pool.size - 1
-  if not done and (pool.size == 0 or not WAITS[code]) then -- another task may still find room
-    pool.failure = pool.failure or { message = message, code = code }
-    pool.group:cancel()
-  elseif pool.size == 0 then
-    pool.ended:set()
-  end
-  for scope in pairs(pool.standby) do
-    scope:cancel("CANCELLED: the other tasks are idle", "CANCELLED")
-  end
-end
-
--- Starts the pool's tasks, or replaces those that have left while it was idle.
----@param pool zklua.QueuePool
-local function fill(pool)
-  while pool.size < (pool.options.tasks or 1) and not pool.failure do
-    pool.size = pool.size + 1
-    pool.group:spawn(run_task, pool)
-  end
-end
-
---- fn(item) for each, by `options.tasks` at a time. When one of them cannot go on, none can.
----@return true|nil, string|nil message, string|nil code
-function M.each(runtime, queue, fn, options)
-  local pool = { queue = queue, fn = fn, options = options, size = 0, busy = 0, standby = {}, kept = 0,
-    ended = flags.new(runtime) }
-  function pool.on_run()
-    pool.has_run = true
-    fill(pool)
-  end
-  local ok, message, code = runtime:group(function(group)
-    pool.group = group
-    fill(pool)
-  end)
-  local failure = pool.failure or not (pool.has_run or queue:_is_closed()) and faults.last(queue)
-  faults.clear(queue)
-  if not ok then
-    return nil, message, code
-  elseif failure then
-    return nil, failure.message, failure.code
-  end
-  return true
-end
-
-return M
+return work

@@ -9,7 +9,7 @@ local input = require "zklua.cli.shell.input"
 local read_options = require "zklua.cli.verbs.hold.queue.options"
 local sorted_keys = require "zklua.base.sorted_keys"
 local values = require "zklua.cli.display.values"
-local workers = require "zklua.recipes.queue.worker"
+local workers = require "zklua.recipes.queue.pool"
 
 -- `id` is the consumer's id that other clients see; nil: the client's.
 local function open(client, path, args, id)
