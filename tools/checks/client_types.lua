@@ -175,6 +175,7 @@ function Runtime:log(level, message) end
 ---@field watches zklua.Watches
 ---@field state zklua.State
 ---@field closed boolean
+---@field connected_at number|nil
 ---@field timeout number
 ---@field fail_fast boolean|nil
 ---@field acl string|nil  encoded

@@ -58,6 +58,7 @@
 ---@field task zklua.Task
 ---@field lease zklua.Lease|nil
 ---@field told boolean|nil
+---@field code string|false|nil  why its waits end
 ---@field limit number|nil
 ---@field limit_message string|nil
 ---@field cancel fun(self: zklua.Scope, message: string, code: string)

@@ -38,8 +38,8 @@ function M.take(queue, wait)
   local began = wait and client.runtime:now()
   local item, message, code = queue:_take(wait or math.huge)
   local fault = code and queue._consumer and queue._consumer.fault
-  if fault and fault.message == message then
-    message, code = select(2, faults.skip(queue, fault.name, "taken", message, code))
+  if fault and code and fault.message == message then
+    message, code = select(2, faults.skip(queue, fault.name, "taken", fault.message, code))
     if not code then
       return M.take(queue, wait and wait - (client.runtime:now() - began))
     end
@@ -85,6 +85,7 @@ end
 -- One task's share: true at the end of the work, or nil, message, code. After `wait` seconds without an item, a task
 -- leaves only if no other is busy. The one that has finished last then waits for the whole pool.
 ---@param pool zklua.QueuePool
+---@return true|nil, string|nil message, string|nil code
 local function share(pool)
   local queue, wait = pool.queue, pool.options.wait
   local runtime, is_spare = queue._client.runtime, false
@@ -152,6 +153,10 @@ local function fill(pool)
 end
 
 --- fn(item) for each, by `options.tasks` at a time. When one of them cannot go on, none can.
+---@param runtime zklua.Runtime
+---@param queue zklua.WorkedQueue
+---@param fn function
+---@param options table
 ---@return true|nil, string|nil message, string|nil code
 function M.each(runtime, queue, fn, options)
   local pool = { queue = queue, fn = fn, options = options, size = 0, busy = 0, standby = {}, kept = 0,

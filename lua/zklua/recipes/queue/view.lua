@@ -369,7 +369,8 @@ function View:paths_to_probe(names, window)
   if range then
     local is_short = #self.ready + range.stop - range.first < window + 2 * self.created
     local count = 2 * self.created + (is_short and WINDOW_MIN or 0)
-    local saved = is_short and self.size or range.is_exact and (place.client.runtime:now() - self.probed_at) / FRESH_EACH
+    local saved = is_short and self.size
+      or range.is_exact and (place.client.runtime:now() - self.probed_at) / FRESH_EACH
     for i = 1, count * NAMES_PER_EVENT < (saved or 0) and count or 0 do
       list[#list + 1] = ("%s/%s%010d"):format(place.items, range.prefix, range.stop + i - 1)
     end
