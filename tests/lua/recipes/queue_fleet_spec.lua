@@ -206,7 +206,7 @@ describe("a fleet of queue workers", function()
         run(1.6)
         assert.same({ 0, 1 }, { operator.status, times_handled("requeued") })
         for _, one in ipairs(handled) do
-          at_most(removes and 0.4 or 0.05, one.data == "requeued" and one.delay or 0)
+          at_most(removes and 0.8 or 0.05, one.data == "requeued" and one.delay or 0)
         end
       end)
     end
@@ -226,6 +226,15 @@ describe("a fleet of queue workers", function()
       end
       at_least(100, next_number)
     end)
+  end)
+
+  it("lists a backlog by the clock if the other workers are in long jobs", function()
+    fill(20)
+    add_workers(20, 1000)
+    add_workers(1, 0.02)
+    run(1)
+    local _, names, items = measure(2)
+    at_least(8 * 1800, names * items) -- every 0.2 s
   end)
 
   it("does not list the delayed items for each job of workers that are never idle", function()

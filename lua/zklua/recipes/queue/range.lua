@@ -11,6 +11,7 @@ local sequence = require "zklua.base.sequence"
 ---@field priority number
 ---@field first integer  the number of its first item
 ---@field stop integer  the first number that is not known to be an item's
+---@field deleted number|nil  the children that were deleted between the last two readings
 ---@field is_exact boolean  the view has accounted for every change since the listing
 ---@field claimed table<integer, true>
 ---@field private gaps table<integer, true>  the numbers of other children, and of items that are gone
@@ -76,6 +77,7 @@ function Range:extend(stat, results, from)
     end
     self.stop = self.stop + 1
   end
+  self.deleted = (stat.cversion - self.stat.cversion - stat.children_count + self.stat.children_count) / 2
   self.stat = stat
   return created
 end

@@ -35,8 +35,9 @@ local ROUND = 128 -- finished items after which the requeued ones get another tu
 ---@field changes number  children of both parents that were ever created or deleted
 ---@field events_max number  events that cost as much as a listing
 ---@field private expires number
----@field private listed_at number|nil
+---@field private first_expiry number|nil  `expires` before any renewal
 ---@field private probed_at number
+---@field private next_probe number  even a consumer without rivals probes then, and so notices tickets
 ---@field private workers integer  of the fleet, at the last probe
 ---@field is_unmarked boolean|nil  see generation.lua
 ---@field private ready string[]  the first item is last, where it is cheap to remove
@@ -51,6 +52,7 @@ local ROUND = 128 -- finished items after which the requeued ones get another tu
 ---@field private requeued table<string, number|true>  items that this client has requeued in this round, with czxids
 ---@field private requeued_count integer
 ---@field private finished integer  items that it has finished in this round
+---@field private own integer  and since its last probe
 ---@field private size integer
 ---@field private share number  random until the second listing, which it brings forward; a fleet must not list in step
 ---@field private created integer  the children that the last probe has found after the range
@@ -68,8 +70,8 @@ end
 ---@return zklua.QueueView
 function View.new(place)
   return setmetatable({ place = place, ready = {}, claimed = {}, tickets = {}, requeued = {}, requeued_count = 0,
-    finished = 0, size = 0, changes = 0, events_max = EVENTS_MIN, expires = 0, probed_at = 0, workers = 0,
-    window = WINDOW_MIN, created = 0, share = jitter(1), skipped = {} }, View)
+    finished = 0, size = 0, changes = 0, events_max = EVENTS_MIN, expires = 0, probed_at = 0, next_probe = 0,
+    workers = 0, own = 0, window = WINDOW_MIN, created = 0, share = jitter(1), skipped = {} }, View)
 end
 
 --- Makes the next update list the queue.
@@ -79,7 +81,7 @@ end
 
 --- Makes the next update probe, or list the queue.
 function View:probe_next()
-  self.probed_at = -math.huge
+  self.next_probe = 0
 end
 
 --- Leaves an item to other consumers. nil ends that for all items.
@@ -100,7 +102,7 @@ end
 
 --- Counts a finished item. A steady supply of new items must not starve the requeued ones.
 function View:count_finished()
-  self.finished = next(self.requeued) and self.finished + 1 or 0
+  self.finished, self.own = next(self.requeued) and self.finished + 1 or 0, self.own + 1
   if self.finished >= ROUND then
     self:rewind()
   end
@@ -201,6 +203,7 @@ function View:set_claims(list, range)
     listing:release()
   end
   self.claimed, self.tickets, self.probed_at = claimed, drawn, self.place.client.runtime:now()
+  self.next_probe = self.probed_at + FRESH / 2 -- in time to renew the listing
   return count
 end
 
@@ -309,9 +312,9 @@ function View:list(limit, feed)
   self.offset = scan.now and scan.now - 1000 * runtime:now() or self.offset
   self.changes = (stat and stat.cversion or 0) + (lists.claims.stat and lists.claims.stat.cversion or 0)
   self.events_max, self.is_unmarked = EVENTS_MIN + self.size / NAMES_PER_EVENT, stat and stat.version == 0
-  self.share, self.listed_at = self.listed_at and 1 or self.share, runtime:now()
-  self.expires = not feed and runtime:now() + math.max(FRESH, FRESH_EACH * self.size * self.share)
-    or feed and feed.is_closed and 0 or math.huge
+  self.share = self.first_expiry and 1 or self.share
+  self.first_expiry = runtime:now() + math.max(FRESH, FRESH_EACH * self.size * self.share)
+  self.expires = not feed and self.first_expiry or feed and feed.is_closed and 0 or math.huge
   self.beyond = scan.soonest or math.huge
   self.known, self.later = {}, sorted_set.new(due_before)
   local ready = feed and {} or scan.names
@@ -378,17 +381,24 @@ function View:paths_to_probe(names, window)
   return list
 end
 
---- Renews the listing after a probe, unless a new one might show something else, or it is this worker's turn to list.
+--- Renews the listing after a probe, until it is this worker's turn to list. If a new listing might show something
+--- else, this one expires at the next multiple of its lifetime, which differs among the workers.
 ---@private
+---@param range zklua.QueueRange
 ---@param adds_up any  the queue has as many items as the view expects
+---@param since number  the time of the reading before
 ---@param now number  before the probe
-function View:renew(adds_up, now)
+function View:renew(range, adds_up, since, now)
+  local lifetime = math.max(FRESH, FRESH_EACH * self.size)
   local is_explained = adds_up and self.workers > LISTERS and 1000 * now + (self.offset or 0) < self.beyond
-  if self.range and self.range:confirm(is_explained) and self.expires > 0 then
-    local lifetime = math.max(FRESH, FRESH_EACH * self.size)
-    local turn = self.listed_at + lifetime * self.share * self.workers / LISTERS
+  if range:confirm(is_explained) and self.expires > 0 then
+    local active = math.min(self.workers, range.deleted - self.own) -- a worker in a long job misses its turn
+    local turn = self.first_expiry + lifetime * self.share * (active / LISTERS - 1)
     self.expires = math.max(self.expires, math.min(now + lifetime, turn))
+  else
+    self.expires = math.min(self.expires, math.max(self.first_expiry, since + (self.first_expiry - since) % lifetime))
   end
+  self.own = 0
 end
 
 --- Makes sure that the first `needed()` free items are recent. Returns whether that took a listing.
@@ -397,10 +407,10 @@ end
 ---@return boolean|nil has_listed, string|nil message, string|nil code
 function View:update(limit, needed)
   local place, range, now = self.place, self.range, self.place.client.runtime:now()
-  if self.feed or now < math.min(self.expires, self.probed_at + FRESH / 2) and self:free(1)[1] then
-    return false -- even a consumer without rivals probes in time to renew the listing, and so notices tickets
+  if self.feed or now < math.min(self.expires, self.next_probe) and self:free(1)[1] then
+    return false
   end
-  local window, passed = math.floor(self.window), 0
+  local window, passed, since = math.floor(self.window), 0, self.probed_at
   while now < self.expires and window * NAMES_PER_EVENT < self.size do
     local names, deleted, last_deleted = self:free(window), 0, 0
     local results, message, code = place.client:listings(self:paths_to_probe(names, window), limit,
@@ -423,8 +433,13 @@ function View:update(limit, needed)
       break
     elseif adds_up or last_deleted <= 0.75 * window then -- a mistake costs a claim, and skips nothing
       self.window = math.max(0.8 * self.window, WINDOW_MIN + 1.5 * (passed + last_deleted))
-      self:renew(adds_up, now)
-      return false
+      if range then
+        self:renew(range, adds_up, since, now)
+      end
+      if now < self.expires or self.expires == 0 then
+        return false
+      end
+      return self:list(limit)
     end
     window, passed = 2 * window + count, passed + window
   end
