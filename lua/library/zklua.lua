@@ -2895,8 +2895,8 @@ function Queue:remove(item, options) end
 --- returns its error if no item has run when `wait` ends, or if over 10,000 items are skipped. A failed
 --- acknowledgement, or dead letter with `lease = false`, is repeated without running `fn` again, and the worker pauses
 --- while it has 100 such items. If one is left at the end, `each` returns its error; without a lease it is then lost.
---- An item without a lease that is too large for a dead letter is requeued. After QUOTAEXCEEDED the worker logs it and
---- keeps trying, and returns that error only when `wait` has passed.
+--- An item without a lease that is too large for a dead letter is requeued with a delay of an hour. After QUOTAEXCEEDED
+--- the worker logs it and keeps trying, and returns that error only when `wait` has passed.
 ---
 --- After `queue:close()`, `each` returns `true` once the items in progress are complete. If it is cancelled, it
 --- requeues them, even if `fn` returns normally after an interrupted wait. Call `item:done()` to mark such an item

@@ -51,7 +51,8 @@ function M.take(queue, wait)
   local stat, why, failure = client:exists(queue._path)
   if stat == nil then
     return nil, why, failure
-  elseif client.connection.connected_at ~= connected_at then
+  elseif client.connection.connected_at ~= connected_at or faults.last(queue) then
+    faults.clear(queue) -- a skipped item may have been repaired or removed
     return M.take(queue, 0)
   end
   return nil, message, code

@@ -107,7 +107,6 @@ function Taken:release(options)
     if not path then
       return exhausted.explain(client, place.items, nil, message --[[@as string]], code)
     end
-    self._requeued = paths.name(path)
     return path
   end)
 end

@@ -63,8 +63,16 @@ local function keep(pool, item, step, why, message, code)
   return true
 end
 
+-- The pause after a failure. With the options of 0.5 alone, closing the handle does not end it.
+local function pause_for(seconds, queue, options)
+  if options.backoff or options.drain then
+    return queue._closed:wait(seconds)
+  end
+  return queue._client.runtime:sleep(seconds)
+end
+
 -- Dead-letters an item. If that fails for a leased one, its count prevents another attempt. One without a lease is
--- requeued only if it is too large for any dead letter.
+-- requeued, for much later, only if it is too large for any dead letter.
 ---@param pool zklua.QueuePool
 local function put_aside(pool, item, why)
   local ok, message, code = settle(item, item.fail, why)
@@ -73,9 +81,11 @@ local function put_aside(pool, item, why)
   elseif item.lost then
     settle(item, item.release)
     return faults.skip(pool.queue, item._node.name, "dead-lettered", message, code)
-  elseif code == "LIMIT" and settle(item, item.release) and item._requeued then
-    pool.queue._consumer:skip(item._requeued)
-    return faults.skip(pool.queue, item._requeued, "dead-lettered", message, code)
+  elseif code == "LIMIT" and (settle(item, item.release, { delay = BACKOFF_MAX }) or settle(item, item.release)) then
+    item._client.connection:log("warning", ("item %s was requeued, because it cannot be dead-lettered: %s; correct "
+      .. "that, or remove the item"):format(item._path, message))
+    pause_for(pool.options.pause or PAUSE, pool.queue, pool.options) -- its dialect may have no delays
+    return true
   end
   return keep(pool, item, item.fail, why, message, code)
 end
@@ -92,14 +102,6 @@ local function backoff(options, nth)
   local most = options.max_backoff or math.max(BACKOFF_MAX, options.backoff * (1 + JITTER))
   local least = math.min(options.backoff * 2 ^ math.min(nth - 1, 100), most / (1 + JITTER))
   return math.max(options.backoff, least * (1 + retry.jitter(JITTER)))
-end
-
--- The pause after a failure. With the options of 0.5 alone, closing the handle does not end it.
-local function pause_for(seconds, queue, options)
-  if options.backoff or options.drain then
-    return queue._closed:wait(seconds)
-  end
-  return queue._client.runtime:sleep(seconds)
 end
 
 -- Releases an item whose attempt does not count.
