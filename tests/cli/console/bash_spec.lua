@@ -43,7 +43,7 @@ describe("the completion for bash #once", function()
     { "zklua -e f ge", "files" },
     { "zklua ./jo", "files" },
     { "zklua run ", "files" },
-    { "zklua queue ", "discard failed put retry take" },
+    { "zklua queue ", "discard failed put remove retry take" },
     { "zklua --readonly queue --tries 3 t", "take" },
     { "zklua queue take /a -- ./wo", "files" },
     { "zklua elect --dialect c", "curator curator-latch" },

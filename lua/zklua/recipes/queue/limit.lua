@@ -21,7 +21,7 @@ function M.puts(place, has_limit)
   end
   local all, key = connection.queue_puts or setmetatable({}, { __mode = "v" }), place.client:resolve(place.items)
   local puts = all[key] or has_limit and { started = 0, ended = 0 } or nil
-  connection.queue_puts, all[key] = all, puts
+  all[key], connection.queue_puts = puts, all
   return puts
 end
 
