@@ -281,7 +281,7 @@ describe("bench/report --saved #once", function()
       local page = report().page
       assert.equal(introduction, page:match("^.-\n## "))
       has(page, "64 CPUs (Z80)")
-      has(page, "| backlog | 100 | zklua | 450 | 7 | 2 | - | - | 8 | rate 0.9 |")
+      has(page, "| backlog | 100 | zklua | 450 | 7 | 2 | - | - | - | 8 | rate 0.9 | - |")
       has(page, "| idle, 100 workers: median delay, ms | Redis | 4 | behind |")
 
       results.locks = locks
