@@ -56,7 +56,8 @@ function tasks(list) {
 
 /**
  * All who are at a thing, in their order, as a table. `roles` are the words for who has it, and who waits. With `page` it
- * can be taken from who has it, if that may write. `cells` replace the ids of the waiting: the data of a queue's items.
+ * can be taken from who has it, if that may write.
+ * In a queue's table, `cells` show the data of each waiting item in place of an id.
  */
 export function everybody(thing, roles, page, cells) {
   const heads = ["role", cells ? "id or data" : "id", "host", "age", "session", "node"].map((name) =>
