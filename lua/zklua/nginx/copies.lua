@@ -13,12 +13,13 @@ local new_copy = require("zklua.nginx.copy").new
 local pace = require "zklua.base.pace"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
+local retainers = require "zklua.base.retainer"
 local shelves = require "zklua.nginx.shelf"
 
 --- Seconds without news of the reader after which what it has put on the shelf may be old.
 local FRESH = 1
 
---- Handles that are kept for who asks for the same path again. Paths may come from requests: then all are made anew.
+--- Handles of existing nodes that are kept for the next call with the same path.
 local HANDLES_MAX = 1000
 
 --- Where a strict live value finds `exists` before the first load: it is neither true nor false.
@@ -37,9 +38,14 @@ function M.new(runtime, shelf, roots, is_strict, kept)
   for _, root in ipairs(roots) do
     firsts[root] = first_loads.new(runtime, shelf, root, is_strict)
   end
-  return setmetatable({ runtime = runtime, shelf = shelf, roots = roots, caches = {}, replicas = {}, values = {},
-    count = 0, firsts = firsts, is_strict = is_strict, overlay = kept and kept.seconds > 0 and kept:overlay(),
+  return setmetatable({ runtime = runtime, shelf = shelf, roots = roots,
+    caches = retainers.weak_table(), values = retainers.weak_table(),
+    handles = retainers.new(HANDLES_MAX, function(kept_handle)
+      return shelf:has(kept_handle.path)
+    end),
+    firsts = firsts, is_strict = is_strict, overlay = kept and kept.seconds > 0 and kept:overlay(),
     copies = setmetatable({}, { __mode = "v" }), -- by path, for as long as there is a handle
+    unloaded = retainers.weak_table(), -- those of them that are new, or wait for ZooKeeper
     finders = setmetatable({}, { __mode = "k" }), -- of live values
     queue = {}, queued = {}, -- the copies that the background task updates in turn: a list, and a set
     steps = 0, steps_seen = 0 }, Copies)
@@ -154,10 +160,10 @@ end
 -- Handles --------------------------------------------------------------------
 
 local function keep(self, kind, path, handle)
-  if self.count == HANDLES_MAX then
-    self.caches, self.replicas, self.values, self.count = {}, {}, {}, 0
+  if kind ~= "replicas" then
+    self[kind][path] = handle
+    self.handles:add({ path = path, handle = handle })
   end
-  self[kind][path], self.count = handle, self.count + 1
   rawset(handle, "close", function(_, ...)
     ignored.surplus(self, kind == "values" and "live:close" or "cache:close", 0, ...)
     return true -- it is there for all requests
@@ -244,7 +250,7 @@ local function new_cache(self, kind, path)
   local name = overlay and "kept " .. path or path
   local copy = self.copies[name] or new_copy(self.runtime, overlay or self.shelf, root, path)
   local state, first = copy.state, self.firsts[root]
-  self.copies[name] = copy
+  self.copies[name], self.unloaded[name] = copy, copy
   local function find(key)
     if key == "_state" then
       load(self, copy)
@@ -346,9 +352,9 @@ function Copies:cache(path)
   return self.caches[path] or new_cache(self, "caches", path)
 end
 
---- The same for a recipe that follows the changes of the copy: it reads only that, and waits for its first load.
+--- A new handle for a recipe that follows the changes of the copy: it reads only that, and waits for its first load.
 function Copies:replica(path)
-  return self.replicas[path] or new_cache(self, "replicas", path)
+  return new_cache(self, "replicas", path)
 end
 
 --- The live value of a node in a subtree that is followed; nil where it is not.
@@ -368,6 +374,36 @@ local function end_first_second(self)
   end
 end
 
+-- The paths that have changed between two revisions, and their ancestors; nil if the log does not have them.
+local function changed_subtrees(shelf, from, to)
+  local changes, set = from and shelf:changes(from, to), {}
+  for _, changed in ipairs(changes or {}) do
+    local path = changed ---@type string|nil
+    while path and not set[path] do
+      set[path], path = true, paths.parent(path)
+    end
+  end
+  return changes and set
+end
+
+-- Reads the log once for all copies, so that a change costs a step only in those that contain it.
+local function enqueue_outdated(self)
+  local from, to = self.revision, self.shelf:revision()
+  local changed = from ~= to and changed_subtrees(self.shelf, from, to)
+  for name, copy in pairs(from == to and self.unloaded or self.copies) do
+    if changed and copy.seen and copy.seen >= from and not changed[copy.state.path] then
+      copy.seen = to
+    end
+    if copy:is_available() then
+      self.unloaded[name] = nil
+      if (copy.seen ~= to or copy.behind or not copy.state.loaded) and not copy:is_suspended() then
+        enqueue(self, copy)
+      end
+    end
+  end
+  self.revision = to
+end
+
 --- Has those copies updated that no request has looked at, and wakes the tasks that wait for a change.
 function Copies:refresh()
   if not self.has_waited then
@@ -377,11 +413,7 @@ function Copies:refresh()
     step_next(self)
   end
   self.steps_seen = self.steps
-  for _, copy in pairs(self.copies) do
-    if not copy:is_current() and copy:is_available() and not copy:is_suspended() then
-      enqueue(self, copy)
-    end
-  end
+  enqueue_outdated(self)
   for find, value in pairs(self.finders) do
     if next(value.waiters) then
       find()

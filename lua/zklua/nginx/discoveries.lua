@@ -7,15 +7,23 @@ local ignored = require "zklua.base.ignored"
 local instances = require "zklua.nginx.instances"
 local parents = require "zklua.contender.parents"
 local readable = require "zklua.base.readable"
+local retainers = require "zklua.base.retainer"
 local sorted_keys = require "zklua.base.sorted_keys"
 
---- Discoveries that are kept for who asks for the same path again, and services that each of them keeps. Both names
---- may come from requests.
-local KEPT_MAX = 1000
+--- Services with instances that a worker keeps, in all registries; and registries besides those of such services.
+local SERVICES_MAX, REGISTRIES_MAX = 10000, 1000
+
+--- Services whose first request goes to their first instance, as in nginx's upstream module. With more, that instance
+--- would get more than its share, so later ones start at random.
+local IN_ORDER_MAX = 100
 
 local CALL = check.kinds({})
 
 local M = {}
+
+local function has_instances(followed)
+  return followed.view.all.count > 0 and not followed.is_closed
+end
 
 -- What a discovery asks of its client, answered from memory, but for registrations.
 local function client_from_memory(self, container)
@@ -24,7 +32,11 @@ local function client_from_memory(self, container)
     runtime = runtime,
     keeps_parents = container == false,
     discovery_host = self.instances,
-    count = 0, -- of services that its discovery keeps
+    retain_service = function(client, followed)
+      local services = self.discoveries.services
+      services:add(followed)
+      followed.registry, followed.view.starts_at_random = client.discovery, services.count > IN_ORDER_MAX
+    end,
     limits = function(_, options)
       options = options or {}
       return { deadline = options.deadline or runtime:deadline(options.timeout or self.options.timeout) }
@@ -32,16 +44,15 @@ local function client_from_memory(self, container)
     connection = { log = function(_, _, message)
       ngx.log(ngx.WARN, "zklua: ", message)
     end },
-    ---@param client { count: integer, discovery: zklua.Discovery }
+    ---@param client { discovery: { _path: string }, whole: table|nil }
     ---@param path string
     ---@return table
     cache = function(client, path)
-      if client.count == KEPT_MAX then
-        client.discovery:close()
-        client.count = 0
+      if path ~= client.discovery._path then
+        return self.copies:replica(path)
       end
-      client.count = client.count + 1
-      return self.copies:replica(path)
+      client.whole = client.whole or self.copies:replica(path) -- not to be copied again for each `changes`
+      return client.whole
     end,
     names_below = function(client, path, options)
       if options then
@@ -69,6 +80,16 @@ local function client_from_memory(self, container)
   }
 end
 
+--- The field `discoveries` of an ensemble.
+---@param ensemble table  a zklua.nginx.Ensemble
+---@return table
+function M.new(ensemble)
+  return { by_key = retainers.weak_table(), services = retainers.new(SERVICES_MAX, has_instances),
+    registries = retainers.new(REGISTRIES_MAX, function(registry)
+      return ensemble.shelf:has(registry._path)
+    end) }
+end
+
 --- The registry at a cached path.
 ---@param self table  a zklua.nginx.Ensemble
 ---@param path string
@@ -77,16 +98,14 @@ end
 function M.get(self, path, options)
   local container = options and options.container
   local key = (container == false and "kept " or "") .. path .. " " .. (options and options.dialect or "")
-  local registry = self.discoveries[key]
+  local registry = self.discoveries.by_key[key]
   if not registry then
     self.instances = self.instances or instances.new(self.runtime, self.shelf)
     local client = client_from_memory(self, container) ---@type { discovery: zklua.Discovery }
     registry = discovery.new(client, path, options)
     client.discovery, registry.balance, registry.report = registry, balancer.balance, balancer.report
-    if self.discovery_count == KEPT_MAX then
-      self.discoveries, self.discovery_count = {}, 0
-    end
-    self.discoveries[key], self.discovery_count = registry, self.discovery_count + 1
+    self.discoveries.by_key[key], registry._followed = registry, retainers.weak_table()
+    self.discoveries.registries:add(registry)
   elseif type(options) == "table" then -- the first call has raised an error for them
     ignored.options(self.runtime, "zk.discovery", options, discovery.OPTIONS)
   end

@@ -83,8 +83,8 @@ local function default_id()
 end
 
 function M.new(runtime, name)
-  local self = setmetatable({ runtime = runtime, name = name, discoveries = {}, discovery_count = 0,
-    finished = runtime:event() }, Ensemble)
+  local self = setmetatable({ runtime = runtime, name = name, finished = runtime:event() }, Ensemble)
+  self.discoveries = discoveries.new(self)
   self.client = setmetatable({ ensemble = self, runtime = runtime, id = default_id() }, Waiting)
   return self
 end

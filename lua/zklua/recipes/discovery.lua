@@ -134,6 +134,9 @@ local function follow(self, service)
     local cache = self._client:cache(path_of(self, service))
     followed = { cache = cache, tracker = trackers.new(cache), view = choices.view(self._host, self._client) }
     self._followed[service] = followed
+    if self._host then -- `_followed` has weak values there
+      self._client:retain_service(followed)
+    end
   end
   return followed
 end
@@ -275,12 +278,15 @@ end
 
 function Discovery:close()
   for _, service in ipairs(sorted_keys(self._followed)) do
-    self._followed[service].cache:close()
+    local followed = self._followed[service]
+    if followed then
+      self._followed[service], followed.is_closed = nil, true
+      followed.cache:close()
+    end
   end
   for _, cache in ipairs(in_order(self._surveys)) do
     cache:close()
   end
-  self._followed = {}
   return true
 end
 

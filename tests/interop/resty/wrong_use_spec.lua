@@ -270,20 +270,58 @@ describe("resty.zklua #once", function()
     end), kept)
   end)
 
-  it("forgets discoveries and services whose names came from requests", function()
+  it("forgets discoveries, services and handles whose names came from requests, but not those in use", function()
+    assert(client:set("/flags/shop/1", '{"id": "1", "address": "10.0.0.7", "port": 80}', { create = true }))
     start({ locations = { pick = [[
-      local first = zk.discovery("/flags")
-      first:pick("a")
-      for i = 1, 2500 do
-        first:pick("service-" .. i)
-        zk.discovery("/flags/" .. i):pick("a")
+      assert(zk.cache("/flags"):ready(20))
+      local alive, count = setmetatable({}, { __mode = "v" }), 0
+      local function in_use()
+        return zk.discovery("/flags"):instances("shop"), zk.live("/flags/a"), zk.cache("/flags/shop")
       end
-      local count = 0
-      for _ in pairs(first._followed) do count = count + 1 end
-      for _ in pairs(zk.client().ensemble.discoveries) do count = count + 1 end
-      ngx.say(count <= 2000)
+      alive.instances, alive.live, alive.cache = in_use()
+      for i = 1, 3000 do
+        zk.discovery("/flags"):pick("service-" .. i)
+        alive[i] = zk.discovery("/flags/" .. i)
+        zk.discovery("/flags/" .. i):pick("a")
+        alive[-i] = zk.live("/flags/" .. i)
+      end
+      collectgarbage()
+      for _ in pairs(alive) do count = count + 1 end
+      for _ in pairs(zk.discovery("/flags")._followed) do count = count + 1 end
+      local instances, live, cache = in_use()
+      ngx.say(count < 3000, " ", instances == alive.instances, " ", live == alive.live, " ", cache == alive.cache)
     ]] } })
-    assert(apache.wait_for(20, function() return server:get("/pick") == "true\n" end))
+    assert.equal("true true true true\n", (server:get("/pick")))
+    assert(client:delete("/flags/shop/1") and client:delete("/flags/shop"))
+  end)
+
+  it("spreads the first requests of many services over their instances, and follows each", function()
+    local function record(port)
+      return ('{"id": "%d", "address": "10.0.0.7", "port": %d}'):format(port, port)
+    end
+    local transaction = client:transaction():create("/many", "")
+    for i = 1, 1200 do
+      transaction:create("/many/" .. i, ""):create(("/many/%d/1"):format(i), record(1))
+        :create(("/many/%d/2"):format(i), record(2))
+    end
+    assert(transaction:commit())
+    start({ start = ('servers = "%s", cache = { "/many" }'):format(zookeeper.connect_string),
+      dictionary = "lua_shared_dict zklua 5m;", locations = { round = [[
+        assert(zk.cache("/many"):ready(20))
+        local count = 0
+        for i = 1, 1200 do
+          count = count + zk.discovery("/many"):pick(tostring(i), { by = ngx.var.args }).port - 1
+        end
+        collectgarbage()
+        ngx.print(count)
+      ]] } })
+    for _, by in ipairs({ "round_robin", "weighted" }) do
+      local second = tonumber((server:get("/round?" .. by)))
+      assert.near(550, second, 100) -- the first 100 services start at their first instance
+      assert.equal(1200 - second, tonumber((server:get("/round?" .. by))))
+    end
+    assert(client:set("/many/7/2", record(10002)))
+    assert(apache.wait_for(20, function() return tonumber((server:get("/round?weighted"))) > 10000 end))
   end)
 
   it("has several ensembles", function()

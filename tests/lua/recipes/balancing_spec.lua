@@ -271,6 +271,37 @@ describe("a pick with metadata", function()
     assert.is_true(memory_after(1001, 21000) - before < 2000)
     assert.equal(2, services:pick("shop").port)
   end))
+
+  it("keeps a filter's turn during a flood of filters that match nothing", with_services(function(services)
+    register_all(services, repeated({ zone = "a" }, 10))
+    for turn = 1, 5 do
+      assert.equal(turn, services:pick("shop", { metadata = { zone = "a" } }).port)
+      for i = 1, 600 do
+        services:pick("shop", { metadata = { zone = turn * 1000 + i } })
+      end
+      collectgarbage()
+    end
+  end))
+
+  it("keeps the shares with more filters than it remembers", with_services(function(services)
+    for port, weight in ipairs({ 1, 1, 2 }) do
+      local payload = { weight = weight }
+      for i = 1, 2000 do
+        payload["key" .. i] = "yes"
+      end
+      register(services, port, payload)
+    end
+    for by, share in pairs({ round_robin = 1 / 3, least = 1 / 3, weighted = 1 / 4 }) do
+      local list = {}
+      for i = 1, 4000 do
+        local one = services:pick("shop", { by = by, metadata = { ["key" .. i % 2000 + 1] = "yes" } })
+        list[i] = one:done() and one.port
+      end
+      assert.near(share, tally(list)[1] / #list, 0.07, by)
+      assert.near(share, tally(list)[2] / #list, 0.07, by)
+      collectgarbage()
+    end
+  end))
 end)
 
 describe("the cost of a pick #once", function()

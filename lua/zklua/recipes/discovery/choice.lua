@@ -7,10 +7,11 @@ local core = require "zklua.core"
 local metadata = require "zklua.layouts.metadata"
 local pools = require "zklua.recipes.discovery.pool"
 local readable = require "zklua.base.readable"
+local retainers = require "zklua.base.retainer"
 local sorted_set = require "zklua.base.sorted_set"
 
 local LEFT_OUT_MAX = 30 -- seconds
-local POOLS_MAX = 256 -- of one service, with a metadata filter
+local POOLS_MAX = 256 -- of one service, with a metadata filter and members
 local ADOPTED_SINGLY = 3 -- failures of other processes that one pick finds before it looks for all of them
 
 ---@class zklua.discovery.Entry
@@ -112,7 +113,7 @@ function M.view(host, client)
   local names = {} -- instance -> the name of its node; a program may modify the instance itself
   return setmetatable({ known = {}, names = names, enabled = sorted_set.new(by_name), failed = {},
     all = sorted_set.new(function(a, b) return names[a] < names[b] end),
-    host = host, client = client, pools = {}, pool_count = 0, version = 0, failure_count = 0,
+    host = host, client = client, pools = {}, version = 0, failure_count = 0,
     counting = setmetatable({}, { __mode = "k" }), -- the pools that pick the least used
     chance = tonumber(core.random_hex(3), 16) + 1 }, View)
 end
@@ -158,20 +159,27 @@ function View:instances()
   return self.listed
 end
 
--- The pool of a filter. Its values may come from requests, so the number of pools has a limit.
-function View:pool(key, filter)
-  local pool = self.pools[key]
-  if not pool then
-    if self.pool_count == POOLS_MAX then
-      for other, old in pairs(self.pools) do
-        self.pools[other] = not old.filter.metadata and old or nil
-      end
-      self.pool_count = 0
-    end
-    pool = pools.new(self, filter)
-    self.pools[key], self.pool_count = pool, self.pool_count + (filter.metadata and 1 or 0)
+local function has_members(pool)
+  return pool.members[1]
+end
+
+-- The values of a metadata filter may come from requests, so the number of such pools has a limit.
+local function new_pool(view, key, filter)
+  local pool = pools.new(view, filter, view.starts_at_random or view.retainer and view.retainer.count >= POOLS_MAX)
+  if not filter.metadata then
+    view.pools[key] = pool
+    return pool
+  elseif not view.retainer then
+    view.filtered, view.retainer = retainers.weak_table(), retainers.new(POOLS_MAX, has_members)
   end
+  view.filtered[key] = pool
+  view.retainer:add(pool)
   return pool
+end
+
+-- The pool of a filter.
+function View:pool(key, filter)
+  return self.pools[key] or self.filtered and self.filtered[key] or new_pool(self, key, filter)
 end
 
 --- Counts a success or failure of an entry that was chosen without being picked.

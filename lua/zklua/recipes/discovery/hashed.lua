@@ -14,12 +14,12 @@ local BLOCKS, SLOTS = 256, 256 -- blocks, and slots in each
 local CLAIMS = 8 * SLOTS -- in a first attempt at a block; that leaves no slot free in nine blocks of ten
 local MODULUS, MULTIPLIER = 2147483647, 48271 -- the "minimal standard" generator, whose products fit a double
 
-local floor = math.floor
+local floor, unpack = math.floor, table.unpack or unpack
 
 ---@class zklua.discovery.Hashed
 ---@field private entries zklua.discovery.Entry[]
 ---@field private total number  the sum of the weights
----@field private blocks table<integer, zklua.discovery.Entry[]>
+---@field private blocks table<integer, integer[]|string>  for each slot, the index of its owner
 local Hashed = {}
 Hashed.__index = Hashed
 
@@ -41,7 +41,8 @@ function M.new(entries)
   return setmetatable({ entries = entries, total = total, blocks = {} }, Hashed)
 end
 
--- The owners of a block's slots, or nil if the claims before the time `horizon` leave a slot free.
+-- The owners of a block's slots, or nil if the claims before the time `horizon` leave a slot free. As a string, they
+-- take an eighth of the memory or less.
 local function claim(entries, block, horizon)
   local owners, times = {}, {}
   for slot = 1, SLOTS do
@@ -55,7 +56,7 @@ local function claim(entries, block, horizon)
       random = random * MULTIPLIER % MODULUS
       local slot = random % SLOTS + 1
       if count / weight < times[slot] then
-        owners[slot], times[slot] = entry, count / weight
+        owners[slot], times[slot] = i, count / weight
       end
       count = count + 1
     end
@@ -65,7 +66,7 @@ local function claim(entries, block, horizon)
       return nil
     end
   end
-  return owners
+  return #entries < 256 and string.char(unpack(owners)) or owners
 end
 
 --- The instance that owns a key.
@@ -78,7 +79,8 @@ function Hashed:find(key, attempt)
   while not self.blocks[block] do
     self.blocks[block], claims = claim(self.entries, block, claims / self.total), 2 * claims
   end
-  return self.blocks[block][floor(number / BLOCKS) + 1]
+  local owners, slot = self.blocks[block], floor(number / BLOCKS) + 1
+  return self.entries[type(owners) == "string" and owners:byte(slot) or owners[slot]]
 end
 
 return M

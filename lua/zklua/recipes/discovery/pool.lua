@@ -25,6 +25,7 @@ local SKIPS_MAX = 20 -- failed members in one pick
 ---@field usable zklua.discovery.Entry[]
 ---@field back number|nil  when the first failed member is due again
 ---@field turn integer  the position in `usable` of the last choice
+---@field start integer  0, or a random number of turns to skip
 ---@field stuck zklua.discovery.Entry|nil
 ---@field stuck_in table|nil  the list in which `stuck` was found
 ---@field fewest integer  no member of the list `fewest_in` has fewer uses
@@ -35,12 +36,20 @@ Pool.__index = Pool
 
 local M = {}
 
+-- math.random would give every process the same sequence on some Lua versions.
+local function random(view)
+  view.chance = view.chance * 16807 % 2147483647
+  return view.chance
+end
+
 ---@param view table  of choice.lua
 ---@param filter zklua.discovery.Filter
+---@param starts_at_random boolean|nil  for a pool that may be evicted and made again, which must not favour one member
 ---@return zklua.discovery.Pool
-function M.new(view, filter)
-  return setmetatable({ view = view, filter = filter, members = {}, usable = {}, turn = 0, fewest = 0,
-    derived = {} }, Pool)
+function M.new(view, filter, starts_at_random)
+  local start = starts_at_random and random(view) or 0
+  return setmetatable({ view = view, filter = filter, members = {}, usable = {}, turn = start, start = start,
+    fewest = 0, derived = {} }, Pool)
 end
 
 local function passes(filter, entry)
@@ -120,7 +129,7 @@ end
 local function derived(pool, name, list, new)
   local kept = pool.derived[name]
   if not kept or kept.list ~= list then
-    kept = { list = list, value = new(list, kept and kept.value) }
+    kept = { list = list, value = new(list, kept and kept.value, pool.start) }
     pool.derived[name] = kept
   end
   return kept.value
@@ -140,11 +149,9 @@ function by.round_robin(pool)
   return next_in(pool, usable_of(pool))
 end
 
--- math.random would give every process the same sequence on some Lua versions.
 function by.random(pool)
-  local view, usable = pool.view, usable_of(pool)
-  view.chance = view.chance * 16807 % 2147483647
-  return usable[view.chance % #usable + 1]
+  local usable = usable_of(pool)
+  return usable[random(pool.view) % #usable + 1]
 end
 
 -- Among equals, it continues after the last choice. No member has fewer uses than `fewest`, so the search can stop at

@@ -5,6 +5,9 @@
 --- each level chooses among at most FAN_OUT groups: 1,000 instances need three levels.
 local FAN_OUT = 10
 
+--- Picks among which a random start lies, rounded up to whole rounds. Their shares are exact to about one in this many.
+local STARTS = 1000
+
 --- An instance, or a list of further nodes.
 ---@class zklua.discovery.Node
 ---@field name string|nil
@@ -43,8 +46,9 @@ end
 
 ---@param entries zklua.discovery.Entry[]  at least one; their weights are positive
 ---@param before zklua.discovery.Weighted|nil  the schedule that this one continues
+---@param start integer  without `before`: 0, or a random number that selects the first pick
 ---@return zklua.discovery.Weighted
-function M.new(entries, before)
+function M.new(entries, before, start)
   local self, level, depth = setmetatable({ nodes = {} }, Weighted), {}, 0
   for i, entry in ipairs(entries) do
     level[i] = { name = entry.name, weight = entry.weight, credit = 0, entry = entry }
@@ -58,6 +62,9 @@ function M.new(entries, before)
     level, depth = groups, depth + 1
   until #level == 1
   self.root = level[1]
+  for _ = 1, before and 0 or start % (#entries * math.ceil(STARTS / #entries)) do
+    self:next()
+  end
   return self
 end
 
