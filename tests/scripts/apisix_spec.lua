@@ -15,9 +15,10 @@ local LUA = [==[
     local config = { discovery = { zklua = require("zklua.base.json").decode([=[%s]=]) } }
     package.loaded["apisix.core.config_local"] = { local_conf = function() return config end }
     hosts = { ["shop.test"] = "10.0.0.1" }
-    lookups = 0
+    lookups, delayed = 0, {}
     package.loaded["apisix.core.resolver"] = { parse_domain = function(name)
       lookups = lookups + 1
+      while delayed[name] do ngx.sleep(0.01) end
       return hosts[name]
     end }
     discovery = require "apisix.discovery.zklua"
@@ -32,6 +33,7 @@ local LUA = [==[
 local LOCATIONS = [[
   location /nodes { content_by_lua_block { ngx.print(nodes(ngx.var.args)) } }
   location /move { content_by_lua_block { hosts["shop.test"] = ngx.var.args } }
+  location /delay { content_by_lua_block { delayed[ngx.var.args] = not delayed[ngx.var.args] } }
   location /same { content_by_lua_block { ngx.print(discovery.nodes("names") == discovery.nodes("names")) } }
   location /lookups { content_by_lua_block {
     nodes("many")
@@ -53,9 +55,12 @@ local LOCATIONS = [[
     ngx.print(problem or table.concat(ports, " "))
   } }
   location /flood { content_by_lua_block {
-    local first = nodes("names") and discovery.nodes("names", { version = 0 })
-    for i = 1, 2200 do discovery.nodes("names", { version = i % 1100 + 1, ["key" .. i % 1100] = true }) end
-    ngx.print(discovery.nodes("names", { version = 0 }) == first)
+    local lists, kept = { nodes("names") }, 0
+    for i = 0, 2199 do
+      local list = discovery.nodes("names", { version = i % 1100, ["key" .. i % 1100] = true })
+      lists[i], kept = list, kept + (list == lists[i - 1100] and 1 or 0)
+    end
+    ngx.print(kept)
   } }
   location /ready { content_by_lua_block { ngx.print(initialized, " ", discovery.check_discovery_ready()) } }
   location /linger { content_by_lua_block {
@@ -148,7 +153,7 @@ describe("scripts/nginx/apisix #once", function()
     zookeeper:stop()
   end)
 
-  it("returns whole weights, also from payload.metadata", function()
+  it("returns whole weights, also from payload.metadata, and sslPort if there is no port", function()
     local instances = {}
     for i, payload in ipairs({ { metadata = { weight = "7" } }, { weight = 3, metadata = { weight = "7" } },
       { metadata = { weight = "2.5" } }, { weight = 0.1 }, { weight = 0 }, { weight = -1 }, { weight = "nan" },
@@ -156,7 +161,10 @@ describe("scripts/nginx/apisix #once", function()
       instances[i] = { address = "10.0.0.7", port = i, payload = payload }
     end
     register("weights", instances)
+    register("tls", { { address = "10.0.0.7", sslPort = 8443 }, { address = "10.0.0.7", port = 8080, sslPort = 8443 },
+      { address = "10.0.0.7" }, { address = "10.0.0.7", sslPort = "x" } })
     start({ http = DICTIONARY })
+    assert.same({ 8443, 8080, false, false }, column("tls", "port"))
     assert.same({ 7, 3, 3, 1, 0, 100, 100, 100, 100, 100 }, column("weights", "weight"))
     server:logs("/services/weights/06: the weight is not a number from 0 to")
   end)
@@ -169,6 +177,26 @@ describe("scripts/nginx/apisix #once", function()
     server:get("/move?10.0.0.9")
     assert.same({ "10.0.0.9", "::1" }, column("names", "host"))
     server:logs("/services/names/04: skipping this instance")
+  end)
+
+  it("waits for a name server only if no instance has an address", function()
+    register("mixed", { { address = "shop.test", port = 1 }, { address = "10.0.0.2", port = 2 } })
+    register("named", { { address = "shop.test", port = 1 },
+      { address = "10.0.0.2", port = 2, payload = { weight = 0 } } })
+    start({ http = DICTIONARY })
+    server:get("/delay?shop.test")
+    local waiting = server:request("/nodes?named")
+    assert.same({ "10.0.0.2" }, column("mixed", "host"))
+    assert.same({ "10.0.0.2" }, column("mixed", "host"))
+    server:get("/delay?shop.test")
+    waiting:says("10%.0%.0%.1")
+    assert.same({ "10.0.0.1", "10.0.0.2" }, column("mixed", "host"))
+
+    server:get("/delay?shop.test") -- the last address stays, also when the instances change
+    assert(client:delete("/services/mixed/02"))
+    assert(zkserver.wait_for(20, function() return #column("mixed", "host") == 1 end))
+    assert.same({ "10.0.0.1" }, column("mixed", "host"))
+    server:get("/delay?shop.test")
   end)
 
   it("does not look up many host names for each request, but follows their addresses", function()
@@ -254,7 +282,7 @@ describe("scripts/nginx/apisix #once", function()
       for _ = 1, 2 do
         assert.equal("1 3", filtered("names", '{"group_name": "blue"}'))
       end
-      assert.equal("false", (server:get("/flood")))
+      assert.near(750, tonumber((server:get("/flood"))), 250) -- of 1,100 filters, in the second round
       local log = server:quit().stderr
       local function count(pattern)
         return select(2, log:gsub(pattern, ""))

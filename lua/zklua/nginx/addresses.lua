@@ -76,9 +76,16 @@ local function literal(address)
   return is_ipv4(address) and address or is_ipv6(bare) and "[" .. bare .. "]" or nil
 end
 
+--- The port to connect to; nil if the instance has no valid one.
+---@param instance zklua.Instance
+---@return integer|nil
+function M.port(instance)
+  local port = instance.port or instance.ssl_port
+  return type(port) == "number" and port >= 1 and port <= 65535 and port % 1 == 0 and port or nil
+end
+
 local function assign(entry, ip)
-  local port = entry.instance.port or entry.instance.ssl_port
-  local is_reachable = ip ~= nil and type(port) == "number" and port >= 1 and port <= 65535 and port % 1 == 0
+  local is_reachable = ip ~= nil and M.port(entry.instance) ~= nil
   if entry.is_resolving or is_reachable ~= entry.is_reachable then
     entry.view.version = entry.view.version + 1
   end

@@ -1,7 +1,6 @@
 --- ZooKeeper service discovery for Apache APISIX. It runs in the gateway and needs no sidecar process.
 --- docs/developing/apisix.md has the setup. The packages install this directory as the module `apisix.discovery.zklua`.
 local config = require "apisix.core.config_local"
-local nodes = require "apisix.discovery.zklua.nodes"
 local process = require "ngx.process"
 local settings = require "apisix.discovery.zklua.settings"
 
@@ -14,7 +13,7 @@ local M = {}
 
 -- APISIX calls plain functions, so the state of a worker is kept here.
 local zk -- resty.zklua, once it has started
-local filters -- filter.lua, which needs the library too
+local filters, nodes -- modules that need the library too
 local problem = "zklua discovery has not been started"
 -- A list of instances, which is replaced on a change -> its nodes by the text of a filter, and the number of those.
 local converted = setmetatable({}, { __mode = "k" })
@@ -30,7 +29,7 @@ end
 local function start()
   local module = require "resty.zklua"
   module.start(settings.start_options(options()))
-  filters = require "apisix.discovery.zklua.filter"
+  filters, nodes = require "apisix.discovery.zklua.filter", require "apisix.discovery.zklua.nodes"
   zk = module
 end
 
@@ -77,9 +76,11 @@ function M.init_worker()
 end
 
 local function nodes_of(instances, filter)
-  local kept = converted[instances]
-  if not (kept and kept.nodes[filter.text]) then
-    kept = kept and kept.count < FILTERS_MAX and kept or { nodes = {}, count = 0 }
+  local kept = converted[instances] or { nodes = {}, count = 0 }
+  if not kept.nodes[filter.text] then
+    if kept.count == FILTERS_MAX then
+      kept.nodes[next(kept.nodes)], kept.count = nil, kept.count - 1
+    end
     kept.nodes[filter.text], kept.count = nodes.new(filters.select(filter, instances)), kept.count + 1
     converted[instances] = kept
   end
