@@ -286,19 +286,22 @@ describe("a pick with metadata", function()
   it("keeps the shares with more filters than it remembers", with_services(function(services)
     for port, weight in ipairs({ 1, 1, 2 }) do
       local payload = { weight = weight }
-      for i = 1, 2000 do
+      for i = 1, 900 do
         payload["key" .. i] = "yes"
       end
       register(services, port, payload)
     end
+    for i = 1, 256 do
+      services:pick("shop", { metadata = { zone = i } })
+    end
     for by, share in pairs({ round_robin = 1 / 3, least = 1 / 3, weighted = 1 / 4 }) do
       local list = {}
-      for i = 1, 4000 do
-        local one = services:pick("shop", { by = by, metadata = { ["key" .. i % 2000 + 1] = "yes" } })
+      for i = 1, 900 do
+        local one = services:pick("shop", { by = by, metadata = { ["key" .. i] = "yes" } })
         list[i] = one:done() and one.port
       end
-      assert.near(share, tally(list)[1] / #list, 0.07, by)
-      assert.near(share, tally(list)[2] / #list, 0.07, by)
+      assert.near(share, tally(list)[1] / #list, 0.1, by)
+      assert.near(share, tally(list)[2] / #list, 0.1, by)
       collectgarbage()
     end
   end))

@@ -6,7 +6,7 @@
 local FAN_OUT = 10
 
 --- Picks among which a random start lies, rounded up to whole rounds. Their shares are exact to about one in this many.
-local STARTS = 1000
+local STARTS = 300
 
 --- An instance, or a list of further nodes.
 ---@class zklua.discovery.Node
