@@ -168,7 +168,7 @@ function M.balance(self, service, options, surplus)
   end
   state.attempts, state.is_counted = state.attempts + 1, false
   local one = entry.instance
-  local port = one.port or one.ssl_port
+  local port = addresses.port(one)
   -- Unless `report` sees the successes, failures are in a row only if the first attempt after an exclusion fails.
   state.is_in_a_row = view.sees_successes or entry.probed ~= entry.back
   state.entry, state.ip, state.address, entry.probed = entry, one.ip, one.ip .. ":" .. port, entry.back
