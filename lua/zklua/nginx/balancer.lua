@@ -6,6 +6,7 @@
 local addresses = require "zklua.nginx.addresses"
 local check = require "zklua.base.check"
 local discovery = require "zklua.recipes.discovery"
+local ffi = require "ffi"
 local ignored = require "zklua.base.ignored"
 local lives = require "zklua.scheduler.ngx_life"
 local readable = require "zklua.base.readable"
@@ -21,6 +22,13 @@ local WEIGHTED = requests.new(NONE, "weighted", true)
 --- NGX_BUSY. nginx then acts as for an upstream without live servers: status 502, `error_page` and
 --- `proxy_cache_use_stale`. Any other way to fail in this phase gives status 500.
 local NO_LIVE_UPSTREAMS = -3
+
+-- nginx retries after a stale keep-alive connection even if it has no try left. OpenResty's patches take that away from
+-- lua-nginx-module 0.10.27 on. No API reveals them, but one of them adds this variable.
+ffi.cdef "extern char zklua_nginx_patched __asm__(\"ngx_is_privileged_agent\");"
+local NEEDS_SPARE = ngx.config.subsystem == "http" and ngx.config.ngx_lua_version >= 10027
+  and pcall(function() return ffi.C.zklua_nginx_patched end)
+local NOT_IDEMPOTENT = { POST = true, LOCK = true, PATCH = true }
 
 local M = {}
 
@@ -122,6 +130,19 @@ local function allow_retries(nginx, tries, address_count)
   return tries
 end
 
+-- Keeps a spare try for a stale connection, beyond the `regular` ones: one for each address and for each stale
+-- connection so far. Returns false if nginx has taken the spare for another failure, and the request must end.
+local function allow_spare(nginx, state, status)
+  local has_response = status and ngx.var.upstream_header_time:find("%d : $")
+  -- No API tells whether a connection was reused, but a reused one takes no time to connect.
+  if status == 502 and not has_response and ngx.var.upstream_connect_time:find("%f[%d]0%.000 : $") then
+    state.regular = state.regular + 1
+  end
+  local left = state.regular - state.attempts
+  nginx.set_more_tries(state.attempts + 1 < state.limit and left > (has_response and 1 or 0) and 1 or 0)
+  return left > 0 or has_response -- nginx has discarded that response, and the client needs one
+end
+
 --- The method `balance` of a registry.
 ---@param self table
 ---@param service string
@@ -135,7 +156,7 @@ function M.balance(self, service, options, surplus)
   end
   local request, tries = check_request(options)
   local nginx, context = require "ngx.balancer", ngx.ctx
-  local failure = nginx.get_last_failure()
+  local failure, status = nginx.get_last_failure()
   local state = failure and context[lives.number()]
   if state then
     if failure == "failed" then -- "next" is a status such as 404, and blames no server
@@ -145,6 +166,10 @@ function M.balance(self, service, options, surplus)
     if state.attempts == state.limit then
       return give_up(("giving up on %s after attempt %d of %d"):format(readable.words(service), state.attempts,
         state.limit))
+    elseif state.regular and not allow_spare(nginx, state, status) then
+      nginx.set_current_peer(state.address) -- unused, but the caller's code continues and may expect a peer
+      ngx.exit(ngx.var.upstream_cache_status == "EXPIRED" and NO_LIVE_UPSTREAMS or status)
+      return state.entry.instance
     end
   end
   local view, message = discovery.look(self, service, nil, NONE)
@@ -163,8 +188,13 @@ function M.balance(self, service, options, surplus)
     entry = choose_admitted(entry, pool, request, state and state.tried)
   end
   if not state then
-    state = { attempts = 0, limit = allow_retries(nginx, tries, #pool.members + addresses.count(entry) - 1) }
+    local address_count = #pool.members + addresses.count(entry) - 1
+    state = { attempts = 0, limit = allow_retries(nginx, tries, address_count) }
     context[lives.number()] = state
+    if NEEDS_SPARE and address_count < state.limit and not NOT_IDEMPOTENT[ngx.req.get_method()] then
+      state.regular = address_count
+      allow_spare(nginx, state)
+    end
   end
   state.attempts, state.is_counted = state.attempts + 1, false
   local one = entry.instance

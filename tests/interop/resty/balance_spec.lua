@@ -4,6 +4,7 @@ local files = require("support.file")
 local http = dofile("scripts/http.lua")
 local nginx = require("support.nginx")
 local ports = require("support.ports")
+local program = require("support.program")
 local uv = require("luv")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
@@ -103,7 +104,8 @@ describe("load balancing in nginx #once", function()
 
   local function start(options)
     options = options or {}
-    options.http = START:format("zklua", zookeeper.connect_string, BALANCE:format(service), options.upstream or "")
+    options.http = START:format("zklua", zookeeper.connect_string, BALANCE:format(service) .. (options.after or ""),
+      options.upstream or "")
     options.server = LOCATIONS .. (options.server or "")
     server = nginx.start(options)
     assert.equal("true", (eval('require("resty.zklua").cache("/services"):ready(20)')))
@@ -299,8 +301,13 @@ describe("load balancing in nginx #once", function()
   describe("with keepalive", function()
     local other
 
-    -- Registers instances, and leaves 8 idle connections. /stale closes a reused connection, and /drop any.
-    local function start_with(ports_, lines)
+    -- OpenResty gets a spare try in place of nginx's retry, and cannot always tell what has used it.
+    local is_openresty = program.run({ nginx.EXECUTABLE, "-v" }, { env = { LD_PRELOAD = false } }).stderr
+      :find("openresty")
+
+    -- Registers instances, and leaves 8 idle connections. /stale closes the first `count` reused connections, and /drop
+    -- any.
+    local function start_with(ports_, lines, after)
       other = nginx.start({ http = ([[
         lua_shared_dict seen 1m;
         server {
@@ -311,14 +318,22 @@ describe("load balancing in nginx #once", function()
           } }
           location /drop { content_by_lua_block { ngx.shared.seen:incr("drop", 1, 0) ngx.exit(444) } }
           location /stale { content_by_lua_block {
-            if ngx.var.connection_requests ~= "1" and ngx.shared.seen:add("stale", true) then ngx.exit(444) end
+            local count = tonumber(ngx.var.arg_count or 1)
+            if ngx.var.connection_requests ~= "1" and ngx.shared.seen:incr("stale", 1, 0) <= count then
+              ngx.exit(444)
+            end
+          } }
+          location /slow { content_by_lua_block { ngx.shared.seen:incr("drop", 1, 0) ngx.sleep(20) } }
+          location /missing { content_by_lua_block {
+            ngx.status = 404
+            ngx.print("missing ", (ngx.shared.seen:incr("drop", 1, 0)))
           } }
         }]]):format(table.concat(ports_, "; listen 127.0.0.1:")),
         server = [[ location / { content_by_lua_block { ngx.print(ngx.shared.seen:get("drop")) } } ]] })
       for i, port in ipairs(ports_) do
         add("i" .. i, { port = port })
       end
-      start({ upstream = "keepalive 16;",
+      start({ upstream = "keepalive 16;", after = after,
         server = 'proxy_http_version 1.1; proxy_set_header Connection "";' .. (lines or "") })
       local requests = {}
       for i = 1, 8 do
@@ -352,8 +367,41 @@ describe("load balancing in nginx #once", function()
     it("stops at a new connection that the only instance closes too", function()
       start_with({ dead[1] })
       assert.equal(502, (select(2, ask("/drop?report=1&tries=20"))))
-      assert.equal("9", (other:get("/")))
+      local sent = tonumber((other:get("/")))
+      assert.is_true(sent >= 9 and sent <= (is_openresty and 20 or 9), sent)
     end)
+
+    for instances = 1, 2 do
+      it(("retries after four stale connections in a row to %d instances"):format(instances), function()
+        start_with({ table.unpack(dead, 1, instances) })
+        local _, status, tried = ask("/stale?count=4&tries=9")
+        assert.same({ 200, 4 }, { status, select(2, tried:gsub(",", "")) })
+      end)
+    end
+
+    it("does not repeat a POST, a timeout or a refused connection on the only instance", function()
+      start_with({ dead[1] }, [[
+        location /slow { proxy_pass http://backend; proxy_read_timeout 100ms; }
+        location /drop { proxy_pass http://backend; }
+        location /post { content_by_lua_block {
+          ngx.print(ngx.location.capture("/drop", { method = ngx.HTTP_POST, body = "x" }).status)
+        } }]], ".address:upper()") -- code after `balance` uses its result
+      assert.same({ "502", "1" }, { (ask("/post")), (other:get("/")) })
+      assert.equal(504, (select(2, ask("/slow"))))
+      server:logs("upstream timed out")
+      assert.equal(1, select(2, server:log():gsub("upstream timed out", "")))
+      other:stop()
+      assert.equal(502, (select(2, ask("/?tries=20"))))
+      server:logs("connect%(%) failed")
+      assert.equal(1, select(2, server:log():gsub("connect%(%) failed", "")))
+    end)
+
+    for instances, sent in ipairs({ is_openresty and 2 or 1, 2 }) do
+      it(("passes on the last 404 of %d instances"):format(instances), function()
+        start_with({ table.unpack(dead, 1, instances) })
+        assert.same({ "missing " .. sent, 404 }, { table.unpack({ ask("/missing?tries=9") }, 1, 2) })
+      end)
+    end
   end)
 
   describe("with an instance that has failed, and `report`", function()
