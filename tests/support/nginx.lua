@@ -8,7 +8,7 @@
 --- Three variables select another nginx than the one that `tools/setup nginx` unpacks:
 ---
 ---   ZKLUA_SPECS_NGINX          its executable
----   ZKLUA_SPECS_NGINX_MODULES  the directory of its dynamic modules; those that are not there must be built in
+---   ZKLUA_SPECS_NGINX_MODULES  the directory of its dynamic modules, unless all are built in
 ---   ZKLUA_SPECS_NGINX_LUALIB   the directory with its resty/core.lua
 local uv = require("luv")
 local apache = require("support.apache")
@@ -19,7 +19,8 @@ local nginx = {}
 -- The specs of earlier releases run a copy of this file in a directory whose `lua` is a link into this clone.
 local ROOT = os.getenv("ZKLUA_SPECS_NGINX") and "" or dofile("lua/../tests/support/unpacked.lua").root("nginx")
 
-local MODULES = os.getenv("ZKLUA_SPECS_NGINX_MODULES") or ROOT .. "/usr/lib/nginx/modules"
+local MODULES = os.getenv("ZKLUA_SPECS_NGINX_MODULES")
+  or not os.getenv("ZKLUA_SPECS_NGINX") and ROOT .. "/usr/lib/nginx/modules"
 local LUALIB = os.getenv("ZKLUA_SPECS_NGINX_LUALIB") or ROOT .. "/usr/share/lua/5.1"
 
 nginx.EXECUTABLE = os.getenv("ZKLUA_SPECS_NGINX") or ROOT .. "/usr/sbin/nginx"
@@ -66,8 +67,8 @@ stream {
 ]]
 
 local function module_file(name)
-  local path = ("%s/%s_module.so"):format(MODULES, name)
-  return uv.fs_stat(path) and path
+  local path = MODULES and ("%s/%s_module.so"):format(MODULES, name)
+  return path and uv.fs_stat(path) and path or nil
 end
 
 local function load_modules(names)
@@ -108,7 +109,7 @@ local function write_configuration(self)
   if options.path and ROOT ~= "" then -- the Lua module does not start without its own lua-resty-core
     path = LUALIB .. "/?.lua;" .. path
   end
-  local cpath = options.cpath or program.build() .. "/luajit/?.so;;"
+  local cpath = options.cpath or ("%s/luajit/?.so;%s/?.so;;"):format(program.build(), LUALIB)
   local modules = load_modules({ "ndk_http", "ngx_http_lua" })
     .. load_modules(options.stream and { "ngx_stream", "ngx_stream_lua" } or {})
   local main = (uv.getuid() == 0 and "user root;\n" or "") .. (options.main or "")
