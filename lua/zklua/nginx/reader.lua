@@ -27,6 +27,7 @@ local M = {}
 ---@param ensemble zklua.nginx.Ensemble
 function M.new(ensemble)
   ensemble.shelf:delete("left/" .. core.pid()) -- who had this number before
+  ensemble.shelf:set("newest", core.pid())
   return setmetatable({ ensemble = ensemble, shelf = ensemble.shelf, runtime = ensemble.runtime,
     name = tostring(core.pid()), client = nil, since = nil, leaving = false, followed = {}, revision = nil,
     told = {}, denied = {},
@@ -222,23 +223,28 @@ local function begin(self, client)
   enlist_all(self, client, before)
 end
 
--- Whether a worker is there that may take the part: when nginx ends none is, when it reads its configuration anew the
--- next ones are, though they may not have begun.
-local function has_successor(self)
-  for _, pid in ipairs(ngx.worker.pids()) do -- luacheck: ignore 143 (long gone ones are among them)
+-- Whether another worker can become the reader: true at a reload, false when nginx exits. Only ngx.worker.pids knows
+-- the workers that have not started yet. Before lua-nginx-module 0.10.23 it is missing, and later versions cut its list
+-- at four processes for each worker; then those workers get PAUSE to start.
+local function has_successor(self, waited)
+  local pids = ngx.worker.pids and ngx.worker.pids() or {} -- luacheck: ignore 143
+  local is_complete = pids[1] and #pids < 4 * ngx.worker.count()
+  pids[#pids + 1] = self.shelf:get("newest")
+  for _, pid in ipairs(pids) do -- some have exited
     if not self.shelf:get("left/" .. pid) and is_there(pid) then
       return true
     end
   end
-  return false
+  return not is_complete and waited < PAUSE
 end
 
 -- Ends the session, once somebody who had the part later has the members, if there is a successor. Who was about to
 -- take them over waits as well: he may have some.
 local function retire(self, client)
-  local runtime, since = self.runtime, self.since
-  local deadline = runtime:now() + client.connection.session_timeout
-  while (self.shelf:get("members") or 0) <= since and runtime:now() < deadline and has_successor(self) do
+  local runtime, since, start = self.runtime, self.since, self.runtime:now()
+  local deadline = start + client.connection.session_timeout
+  while (self.shelf:get("members") or 0) <= since and runtime:now() < deadline
+    and has_successor(self, runtime:now() - start) do
     runtime:sleep(0.02)
   end
   client:close()
