@@ -26,7 +26,7 @@ local LUALIB = os.getenv("ZKLUA_SPECS_NGINX_LUALIB") or ROOT .. "/usr/share/lua/
 nginx.EXECUTABLE = os.getenv("ZKLUA_SPECS_NGINX") or ROOT .. "/usr/sbin/nginx"
 
 --- The end of a lua_package_path: lua-resty-core, and the system's modules.
-nginx.SYSTEM_PATH = LUALIB .. "/?.lua;/usr/share/lua/5.1/?.lua;;"
+nginx.SYSTEM_PATH = LUALIB .. "/?.lua;/usr/share/lua/5.1/?.lua;/usr/share/lua/5.1/?/init.lua;;"
 
 local START_ATTEMPTS = 3 -- another program may take a chosen port first
 
