@@ -22,5 +22,7 @@ files["scripts/nginx"] = { std = "ngx_lua" }
 files["tests"] = { std = "max+busted" }
 files["tests/lua/scheduler/ngx_cases.lua"] = { std = "+ngx_lua" }
 files["tests/interop/resty/overload.lua"] = { std = "+ngx_lua" }
+files["tests/interop/resty/exiting.lua"] = { std = "+ngx_lua" }
+files["tests/interop/resty/light_threads.lua"] = { std = "+ngx_lua" }
 files["bench"] = { std = "max" }
 files["tools"] = { std = "max" }

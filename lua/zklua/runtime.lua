@@ -29,6 +29,8 @@ local LAST_CONNECTION = 3
 local NEEDS_ADAPTER = '. If the coroutine belongs to another event loop, zklua needs an adapter for that loop, such as '
   .. 'zklua.cqueues or resty.zklua: see "Embedding in a Lua program" in the manual'
 
+local WEAK_KEYS = { __mode = "k" }
+
 local Runtime = {}
 Runtime.__index = Runtime
 
@@ -80,6 +82,7 @@ function M.new(options)
     private_count = 0,
     drains = nil, -- see task/drain.lua
     interrupted = false, -- by Ctrl-C, which ends the waits of the main thread
+    on_contend = nil, -- see nginx/step_down.lua
     dropped = {}, -- functions that finalizers have left to do
   }, Runtime)
   self.scheduler = options.scheduler
@@ -219,6 +222,9 @@ local function adopt(self, co)
   if visitor and not task then
     task = tasks.new(self, "a host coroutine")
     task.is_hosts, task.background = true, true
+    if type(visitor) == "table" and visitor.is_light then -- see nginx/stopped_threads.lua
+      task.ties = setmetatable({}, WEAK_KEYS)
+    end
     self.tasks[visitor] = task
   end
   return task
@@ -343,6 +349,12 @@ function Runtime:spawn(fn, ...)
   check.value(fn, "function", "fn")
   local task = tasks.new(self)
   task.fn = fn
+  local parent = self.scheduler.serves_requests and self:current()
+  local origin = parent and (parent.is_hosts and parent or parent.origin)
+  if origin and not origin.ended then -- the request that has started it, perhaps through other tasks
+    task.origin, origin.started = origin, origin.started or setmetatable({}, WEAK_KEYS)
+    origin.started[task] = true
+  end
   self.scheduler.spawn(body, self, task, fn, ...)
   return task
 end

@@ -373,6 +373,7 @@ local function take_part(scope, self, group, fn)
 end
 
 local function lead(group, self, fn)
+  group.is_one_job = true -- see nginx/step_down.lua
   local _, message, code = self._client.runtime:scope(take_part, self, group, fn)
   if self._has_spared then -- a function that has called `close` may finish its last write
     self._client.runtime:sleep(SPREAD)

@@ -7,6 +7,7 @@ local ignored = require "zklua.base.ignored"
 local runtimes = require "zklua.runtime"
 local sorted_keys = require "zklua.base.sorted_keys"
 local step_down = require "zklua.nginx.step_down"
+local stopped_threads = require "zklua.nginx.stopped_threads"
 local workers = require "zklua.nginx.workers"
 local wrong = require "zklua.base.wrong"
 
@@ -59,12 +60,17 @@ function M.new()
     end
   end
 
+  scheduler.on_exiting = step_down.contenders(runtime)
+  function scheduler.on_stopped(...)
+    stopped_threads(runtime, ...)
+  end
+
   -- No request uses a session any more, and the worker is to end.
   function scheduler.on_exit(done)
     runtime:daemon(function()
       for_each("leave")
       wait_for_late_requests()
-      step_down(runtime)
+      step_down.all(runtime)
       wait_for_late_requests()
       for_each("finish")
       leave(function()

@@ -26,7 +26,7 @@ ffi.cdef [[
 
 local C = ffi.C
 local new_life = ffi.typeof("zklua_ngx_life")
-local new_number = ffi.typeof("int[1]")
+local number = ffi.new("int[1]")
 local cleanup_add = C[("zklua_ngx_%s_cleanup_add"):format(ngx.config.subsystem)]
 
 --- The phases in which `ngx.req.set_uri` can jump. stream {} has none.
@@ -57,7 +57,6 @@ end
 ---@param life ffi.cdata*
 ---@return boolean
 function M.ended(life)
-  local number = new_number()
   C.zklua_sem_getvalue(life, number)
   return number[0] > 0
 end

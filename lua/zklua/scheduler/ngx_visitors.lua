@@ -5,6 +5,7 @@
 --- *visitor*, a table for each of their lives. A timer looks after those whose request goes on. It runs until the
 --- worker exits, because an overloaded nginx would not start another.
 local lives = require "zklua.scheduler.ngx_life"
+local threads = require "zklua.scheduler.ngx_threads"
 local timers = require "zklua.scheduler.ngx_timers"
 
 local running = coroutine.running
@@ -13,6 +14,9 @@ local place_of = require "thread.exdata2" -- where nginx keeps what it knows of 
 --- Seconds between looks at who is gone.
 local LOOK = 0.05
 
+--- Seconds between the checks that cost more: of light threads, and of the tasks of an exiting worker.
+local SLOW_LOOK = 0.2
+
 --- Seconds that sessions may take to end with the worker.
 local LAST = 5
 
@@ -20,14 +24,17 @@ local M = {}
 
 local function nothing() end
 
---- Adds `visitor` to a scheduler, and calls its `on_gone` and `on_exit`.
+--- Adds `visitor` to a scheduler, and calls its `on_gone` and `on_exit`. These two must not wait:
+--- `on_stopped(visitors, light, gone)` gets the killed and failed light threads until it removes them from `light`;
+--- `on_exiting()` is called repeatedly while requests delay the worker's exit.
 function M.attach(scheduler)
   local visitors = setmetatable({}, { __mode = "k" }) -- coroutine -> its last visitor
   local present, count = {}, 0 -- visitors whose request goes on
-  local looking, watching = false, false
+  local light = {} -- those that are light threads which may yet be stopped -> { co, request, ctx }
+  local looking, watching, due = false, false, 0
   local looker, needed = nil, scheduler.event() -- the coroutine of that timer while it runs, and what wakes it
 
-  scheduler.on_gone = nothing
+  scheduler.on_gone, scheduler.on_stopped, scheduler.on_exiting = nothing, nothing, nothing
   function scheduler.on_exit(done)
     done()
   end
@@ -38,19 +45,41 @@ function M.attach(scheduler)
     end
   end
 
+  local function find_stopped(gone)
+    local stopped = {}
+    for visitor, thread in pairs(light) do
+      local state = threads.state(thread.co)
+      if state == "stopped" then
+        stopped[#stopped + 1] = visitor
+      elseif state == "returned" then -- it may have returned a hold
+        light[visitor] = nil
+      end
+    end
+    if stopped[1] then
+      scheduler.on_stopped(stopped, light, gone)
+    end
+  end
+
   local function look()
     local gone, kept = {}, 0
     for i = 1, count do
       local visitor = present[i]
       present[i] = nil
       if lives.ended(visitor.life) then
-        gone[#gone + 1] = visitor
+        light[visitor], gone[#gone + 1] = nil, visitor
       else
         kept = kept + 1
         present[kept] = visitor
       end
     end
     count = kept
+    if scheduler.now() >= due then
+      due = scheduler.now() + SLOW_LOOK
+      find_stopped(gone)
+      if timers.is_exiting and count > 0 then
+        scheduler.on_exiting()
+      end
+    end
     scheduler.find_ended(gone)
     if gone[1] then
       scheduler.daemon(let_go, gone) -- this coroutine would be a visitor itself
@@ -63,6 +92,7 @@ function M.attach(scheduler)
     scheduler.on_exit(function()
       done:set()
     end)
+    looking, looker = false, nil -- only now, or starting a task would make this timer a visitor
     while not done:wait(math.min(deadline, scheduler.now() + timers.RETRY)) and scheduler.now() < deadline do
       timers.recover()
     end
@@ -81,7 +111,6 @@ function M.attach(scheduler)
       timers.substitute()
       look()
     until count == 0 and timers.is_exiting
-    looking, looker = false, nil
     leave()
   end
 
@@ -116,6 +145,9 @@ function M.attach(scheduler)
       local place, phase = place_of(), ngx.get_phase()
       if not visitor or visitor.place ~= place or visitor.phase ~= phase or lives.moved(visitor.life) then
         visitor = { place = place, phase = phase, life = lives.here() }
+        if threads.is_running_here(co, place) then
+          visitor.is_light, light[visitor] = true, { co = co, request = lives.number(), ctx = ngx.ctx }
+        end
         visitors[co] = visitor
         count = count + 1
         present[count] = visitor

@@ -1,5 +1,7 @@
 -- Requests that are aborted during a wait. nginx then resets their coroutine, and with it the locals of its functions.
+local nginx = require("support.nginx")
 local patience = require("support.patience")
+local ports = require("support.ports")
 local proxy = require("support.proxy")
 local workers = require("interop.resty.workers")
 local zk = require("zklua")
@@ -65,4 +67,26 @@ describe("an aborted request of nginx #once", function()
       patience.eventually(zk, function() return server:get("/watches") == "0\n" end)
     end)
   end
+end)
+
+describe("a light thread of nginx #once", function()
+  it("gives up what it holds or waits for once it is stopped and no code can use that", function()
+    local zookeeper, port = zkserver.start(), nginx.has_stream_lua() and ports.reserve(1)[1]
+    local start = ([[ init_worker_by_lua_block {
+      require("resty.zklua").start{ servers = "%s", timeout = 20, session_timeout = 40 }
+    } ]]):format(zookeeper.connect_string)
+    finally(function() zookeeper:stop() end)
+    nginx.with({
+      http = start,
+      server = [[ location / { content_by_lua_block { ngx.print(require("interop.resty.light_threads")()) } } ]],
+      stream = port and start .. ([[ server { listen 127.0.0.1:%d; content_by_lua_block {
+        ngx.req.socket():receiveuntil("\r\n\r\n")()
+        ngx.print("HTTP/1.0 200 OK\r\n\r\n", require("interop.resty.light_threads")())
+      } } ]]):format(port) or nil,
+    }, function(server)
+      for _, request in ipairs({ server:request("/"), port and server:request("/", nil, port) or nil }) do
+        assert.same({ "", 200 }, { request:finish() })
+      end
+    end)
+  end)
 end)

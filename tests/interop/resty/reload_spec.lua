@@ -299,6 +299,47 @@ for _, kind in ipairs({ zkserver, apache }) do
 end
 
 describe("an exiting nginx worker #once", function()
+  it("cancels the holders and candidates that no open request awaits, and fails no request", function()
+    local zookeeper = zkserver.start()
+    local client = assert(zk.connect(zookeeper.connect_string))
+    local server = workers({ workers = 1,
+      start = ([[ servers = "%s", cache = { "/go" }, timeout = 20 ]]):format(zookeeper.connect_string),
+      locations = {
+        start = [[ require("interop.resty.exiting").start() ]],
+        run = [[ ngx.print(assert(require("interop.resty.exiting").requests[ngx.var.args]()) and "done") ]],
+      } })
+    finally(function()
+      server:stop()
+      client:close()
+      zookeeper:stop()
+    end)
+    local ending = { leader = 1, standby = 2, latch = 1, polling = 1, lock = 1 }
+    local staying, requests = { spawned = 1, awaited = 1, served = 1 }, {}
+    local function await_nodes(folder, counts, count)
+      for name, usual in pairs(counts) do
+        assert(zkserver.wait_for(20, function()
+          return #(client:children(folder .. name) or {}) == (count or usual)
+        end), name)
+      end
+    end
+    assert(server:get("/start"))
+    for i, name in ipairs({ "spawned", "awaited", "served", "later", "cached" }) do
+      requests[i] = server:request("/run?" .. name)
+    end
+    await_nodes("/ends/", ending)
+    await_nodes("/stays/", staying)
+    local old = server:workers()[1]
+    server:reload()
+    server:logs("the late campaign has ended")
+    await_nodes("/ends/", ending, 0)
+    await_nodes("/stays/", staying)
+    assert(client:create("/go", "now"))
+    for _, request in ipairs(requests) do
+      assert.same({ "done", 200 }, { request:finish() })
+    end
+    server:worker_ends(old)
+  end)
+
   it("exits although a reconnection begins in the turn in which it gives up its sessions", function()
     local zookeeper = zkserver.start()
     local way = proxy.start(zookeeper)

@@ -1,0 +1,89 @@
+--- What nginx knows of its light threads, and reports to nobody: which have been stopped, and which started which.
+--- Ask only about the threads of a request that has not ended: nginx's records of them are freed with it.
+local ffi = require "ffi"
+
+-- The first fields of nginx's record of a coroutine, in http {} and in stream {}. `is_running_here` verifies them.
+ffi.cdef [[
+  typedef struct zklua_ngx_coroutine { void *data; uintptr_t co; struct zklua_ngx_coroutine *parent; }
+    zklua_ngx_coroutine;
+  uintptr_t zklua_ngx_request_of(uintptr_t co) __asm__("lua_getexdata");
+  zklua_ngx_coroutine *zklua_ngx_record_of(uintptr_t co) __asm__("lua_getexdata2");
+]]
+
+local C = ffi.C
+local RECORD = ffi.typeof("zklua_ngx_coroutine *")
+local DEPTH_MAX = 100 -- a coroutine that resumes its own parent makes a cycle
+
+local M = {}
+
+local function address(co)
+  return tonumber(("%p"):format(co))
+end
+
+--- Whether the running coroutine is from `ngx.thread.spawn`. A thread cannot kill itself, and the refusal says why.
+---@param co thread
+---@param place ffi.cdata*  nginx's record of it
+---@return boolean
+function M.is_running_here(co, place)
+  local record = ffi.cast(RECORD, place)
+  return record ~= nil and record.parent ~= nil and record.co == address(co)
+    and select(2, ngx.thread.kill(co)) == "killer not parent"
+end
+
+--- A thread that is killed inside `coroutine.resume` or `wrap` is "alive": the inner coroutine runs on, and resumes it.
+---@param co thread
+---@return "alive"|"returned"|"stopped"  stopped: killed, or ended by an error
+function M.state(co)
+  local status = coroutine.status(co)
+  if status ~= "dead" and status ~= "zombie" then
+    return "alive"
+  end
+  local top = debug.getinfo(co, 0, "fS")
+  if not top then
+    return "returned"
+  end
+  local _, wrapped = debug.getupvalue(top.func, 1)
+  local resumes = top.func == rawget(coroutine, "__resume")
+    or top.what == "C" and type(wrapped) == "thread" and coroutine.status(wrapped) ~= "dead"
+  return resumes and "alive" or "stopped"
+end
+
+--- Returns the handlers and light threads that can still run, as a list for each request.
+---@param requests table<integer, any>  has the numbers of the requests as keys: see ngx_life.lua
+---@return table<integer, thread[]>
+function M.alive(requests)
+  local lists = {}
+  for number in pairs(requests) do
+    lists[number] = {}
+  end
+  for key, anchors in pairs(debug.getregistry()) do -- nginx anchors them in a table under a light userdata
+    for _, co in pairs(type(key) == "userdata" and type(anchors) == "table" and anchors or {}) do
+      local list = type(co) == "thread" and lists[tonumber(C.zklua_ngx_request_of(address(co)))]
+      if list and debug.getinfo(co, 0, "") and M.state(co) == "alive" then
+        list[#list + 1] = co
+      end
+    end
+  end
+  return lists
+end
+
+--- Returns one of `threads` that `ancestor` has started, directly or through others.
+---@param ancestor thread
+---@param threads thread[]
+---@return thread|nil
+function M.descendant(ancestor, threads)
+  local wanted = address(ancestor)
+  for _, co in ipairs(threads) do
+    local record = C.zklua_ngx_record_of(address(co))
+    for _ = 1, DEPTH_MAX do
+      record = record.parent
+      if record == nil then
+        break
+      elseif record.co == wanted then
+        return co
+      end
+    end
+  end
+end
+
+return M
