@@ -488,11 +488,11 @@ function Held:_lose_because(reason)
     what = "timeouts are checked before pending input is read",
     { file = "lua/zklua/session/driver.lua",
       from = [[
-    if not self.event:wait(deadline) then
+    if not is_woken then
       scheduler.sleep(0)
 ]],
       to = [[
-    if not self.event:wait(deadline) then
+    if not is_woken then
 ]] },
   },
   {

@@ -180,6 +180,9 @@ function Runtime:log(level, message) end
 ---@field fail_fast boolean|nil
 ---@field acl string|nil  encoded
 ---@field ephemerals table<string, true>  by path
+---@field recreated table<string, true>  the paths of members' nodes
+---@field check_at number  see session/absence.lua
+---@field settling table|nil  likewise
 ---@field waiting zklua.Task|nil  the task that waits for the first connection
 ---@field unusable { message: string, code: string }|nil
 ---@field before_close fun(timeout: number)|nil
@@ -199,8 +202,12 @@ local Connection = {}
 function Connection:log(level, message) end
 
 ---@param op string
+---@param path string|nil
+---@param deadline number|nil
+---@param is_plain_write boolean|nil
+---@param is_bound boolean|nil
 ---@return zklua.Task|nil, string|nil message, zklua.Code|nil
-function Connection:enter(op) end
+function Connection:enter(op, path, deadline, is_plain_write, is_bound) end
 
 ---@param options zklua.CallOptions|nil
 ---@param kinds table<string, string>|nil
@@ -247,6 +254,7 @@ function Connection:close_soon(timeout) end
 ---@field id string|nil  nil until a server has granted it
 ---@field timeout number|nil  likewise
 ---@field ended_code zklua.Code|nil
+---@field had_nodes boolean|nil  it has expired with ephemeral nodes that nothing recreates
 ---@field renewal zklua.Renewal|nil
 ---@field young table<number, zklua.Held[]>|nil  see contender/node_watch.lua
 ---@field young_at number|nil  when the last of them began; only with max_block
@@ -306,6 +314,13 @@ function Session:on_end(fn) end
 ---@class zklua.Driver
 ---@field event zklua.SchedulerEvent
 ---@field tries integer  attempts since a session was granted
+---@field tries_before integer|nil
+---@field not_before number|nil
+---@field armed_for number|nil
+---@field is_overdue fun(self: zklua.Driver): boolean
+---@field is_cut_off fun(self: zklua.Driver): boolean
+---@field is_detecting fun(self: zklua.Driver): boolean
+---@field notice_absence fun(self: zklua.Driver): boolean
 local Driver = {}
 
 ---@return string|nil

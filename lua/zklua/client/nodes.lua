@@ -5,6 +5,7 @@
 --- reading twice harms nobody; writes only as repeatable.lua does it.
 local acl_rejection = require "zklua.client.acl_rejection"
 local acls = require "zklua.client.acl"
+local by_caller = require "zklua.base.by_caller"
 local ignored = require "zklua.base.ignored"
 local null = require "zklua.client.null"
 local check = require "zklua.base.check"
@@ -132,7 +133,7 @@ local function read(op, method)
     local watcher = options and watcher_of(self, op, full, options.watch) or nil
     if not task then
       local message, why
-      task, message, why = connection:enter(op)
+      task, message, why = connection:enter(op, path, deadline)
       if not task then
         return nil, message, why
       end
@@ -150,7 +151,7 @@ local function read(op, method)
     local runtime = connection.runtime
     local task, time = begin_call(runtime.tasks, path)
     if not task or task.code or task.scope ~= task or connection.closed or runtime.dropped[1]
-      or runtime.interrupted or runtime.kept then
+      or runtime.interrupted or runtime.kept or time >= connection.check_at then
       return with_options(self, path, options)
     elseif options ~= nil or self.prefix then
       return with_options(self, path, options, task)
@@ -272,7 +273,8 @@ local function create(self, path, data, options, siblings)
   if options and options.parents_acl and not options.parents then
     wrong("parents_acl requires parents = true")
   end
-  local task, message, why = connection:enter("create")
+  local task, message, why =
+    connection:enter("create", path, deadline, not once, once == by_caller and options.ephemeral)
   if not task then
     return nil, message, why
   end
@@ -342,7 +344,7 @@ local function set(self, path, data, options, surplus)
   local deadline, fail_fast, once = connection:limits(options, SET)
   local version = options and options.version
   M.check_creation_acls(options)
-  local task, message, why = connection:enter("set")
+  local task, message, why = connection:enter("set", path, deadline, not once)
   if not task then
     return nil, message, why
   end
@@ -387,7 +389,7 @@ local function delete(self, path, options)
   local full = full_path(self, path)
   local deadline, fail_fast, once = connection:limits(options, DELETE)
   local version = options and options.version
-  local task, message, why = connection:enter("delete")
+  local task, message, why = connection:enter("delete", path, deadline, not once)
   if not task then
     return nil, message, why
   end
@@ -423,7 +425,7 @@ end
 local function ask(self, op, path, options, allowed, repeats, submit, watcher)
   local connection = self.connection
   local deadline, fail_fast = connection:limits(options, allowed)
-  local task, message, why = connection:enter(op)
+  local task, message, why = connection:enter(op, path, deadline, not repeats)
   if not task then
     return nil, message, why
   end

@@ -1,5 +1,6 @@
 --- The builder of a multi: operations that happen all or not at all.
 local added_argument = require "zklua.base.added_argument"
+local by_caller = require "zklua.base.by_caller"
 local colon = require "zklua.base.colon"
 local errors = require "zklua.base.errors"
 local multi = require "zklua.client.multi"
@@ -53,6 +54,9 @@ function Transaction:create(path, data, options)
   check.options(options, CREATE)
   local acl = nodes.create_acl(self.client.connection, options)
   local mode, ttl = nodes.create_mode(options)
+  if options and options.ephemeral then
+    self.has_ephemeral = true
+  end
   return add(self, path, options and options.sequential, {
     "create", path, nodes.core_data(data), acl, mode, ttl,
   })
@@ -165,7 +169,8 @@ function Transaction:commit(options)
   end
   local client = self.client
   local deadline, fail_fast, once = client.connection:limits(options, COMMIT)
-  local task, message, why = client.connection:enter("transaction")
+  local task, message, why = client.connection:enter("transaction", self.paths[self.guards + 1], deadline, not once,
+    once == by_caller and self.has_ephemeral)
   if not task then
     return nil, message, why
   end

@@ -44,7 +44,10 @@ function M.new(client, path, data, options)
   data = data == nil and client.id or data
   check.value(data, "string", "data")
   local call, message, code = retry.begin(client, "create_protected", path, options, OPTIONS)
-  if not call then
+  if call then
+    message, code = select(2, client.connection:enter("create_protected", path, call.deadline))
+  end
+  if not call or code then
     return nil, message, code
   end
   client = parents.client_for(client, options and options.container)

@@ -91,7 +91,9 @@ local function make(self, deadline)
         made, message, code = client:transaction():without_stats():delete(path, { version = stat.version })
           :create(path, self._data, { ephemeral = true }):commit({ deadline = deadline, repeatable = by_caller })
       elseif stat then
-        return nil, ("NODEEXISTS: %s already exists and does not belong to this session"):format(path), "NODEEXISTS"
+        local advice = stat.ephemeral_owner and not self._keeper and "; " .. errors.WAIT_FOR_NAME or ""
+        return nil, ("NODEEXISTS: %s already exists and does not belong to this session%s"):format(path, advice),
+          "NODEEXISTS"
       end
     elseif code == "NONODE" then
       made, message, code = parents.ensure(client, paths.parent(path), deadline)
@@ -252,6 +254,7 @@ function M.new(client, path, data, options)
     return nil, message, code
   end
   self._replaces = {} -- or two members that name each other would replace each other without end
+  client.connection.recreated[client:resolve(path)] = true
   self._keeper = client.runtime:daemon(keep, self)
   return self
 end
@@ -300,6 +303,7 @@ function Member:_stop()
   end
   self._closed = true
   if self._keeper then
+    client.connection.recreated[client:resolve(self._path)] = nil
     self._keeper:cancel() -- this withdraws a request that waits for a connection
   end
   if self._may_have_node and not client:is_closed() then -- otherwise a node of this session is the program's

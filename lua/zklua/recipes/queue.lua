@@ -99,7 +99,10 @@ local function new_item(self, options, call)
   local layout, due, message, code = self._place.layout, nil, nil, nil
   items.check(layout, priority, delay)
   if delay and delay > 0 then
-    due, message, code = clock.due(self._client, delay, call.deadline)
+    due, message, code = self._client.connection:enter("put", self._path, call.deadline)
+    if due then
+      due, message, code = clock.due(self._client, delay, call.deadline)
+    end
   end
   return not code and paths.child(self._place.items, items.name(layout, priority, due)), message, code
 end

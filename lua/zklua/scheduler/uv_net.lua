@@ -14,6 +14,7 @@ local M = {}
 --- leaves the rest in the socket, where it gathers without waking anybody.
 local READ_AHEAD_MAX = 1
 
+local LOOK_AHEAD_MAX = 64 -- chunks that `has_ended` reads
 local CHUNK_MAX = 65536
 local LOOP_PATIENCE = 0.5 -- seconds for which a connection attempt that a read has started waits for the loop
 
@@ -103,6 +104,19 @@ function Stream:write(bytes)
     return nil, sentence(failure), "IO"
   end
   return true
+end
+
+--- Whether the peer has ended the stream. It reads ahead to find out, without the loop and without waiting.
+function Stream:has_ended()
+  while not (self.ended or self.closed or self.chunks[LOOK_AHEAD_MAX]) do
+    local chunk, _, name = uv.fs_read(uv.fileno(self.handle), CHUNK_MAX, -1)
+    if not chunk or chunk == "" then
+      return name ~= "EAGAIN"
+    end
+    self.chunks[#self.chunks + 1] = chunk
+    self.readable:set()
+  end
+  return self.ended ~= nil
 end
 
 --- What the socket takes at once and without the loop; for a process that is about to end.

@@ -1,5 +1,6 @@
 --- A client's life over several sessions: the first connection, renewal after an expiry, what is
 --- news to the user, and the end.
+local absence = require "zklua.session.absence"
 local check = require "zklua.base.check"
 local connect_string = require "zklua.session.connect_string"
 local core = require "zklua.core"
@@ -78,6 +79,9 @@ function M.new(runtime, options)
     },
     ephemerals = {},
     ephemeral_count = 0,
+    recreated = {}, -- the paths of members' nodes, which the next session gets too
+    check_at = runtime.scheduler.refresher and 0 or math.huge, -- see absence.lua; only luv's loop can be absent
+    settling = nil, -- the wake-up events of the calls that wait there
     observers = handlers.new(),
     closed = false,
     unusable = nil, -- { message, code }: why keepalive.lua has closed it
@@ -212,7 +216,12 @@ end
 --- The running task, at the beginning of a call; nil, message, CODE when its waits must end, or
 --- when another task has closed the client, which this one need not have heard of. A call after
 --- one's own close is wrong use and raises.
-function Connection:enter(op)
+---
+--- With a `deadline`, it first settles the connection (absence.lua). If the session has expired meanwhile, the call
+--- uses the next one, unless it is bound to its session or the program may rely on an ephemeral node that was lost.
+---@param is_plain_write boolean|nil  a lost connection fails it
+---@param is_bound boolean|nil  it creates an ephemeral node that a recipe attributes to the present session
+function Connection:enter(op, path, deadline, is_plain_write, is_bound)
   local task, message, code = self.runtime:waiter(op)
   if self.closed then
     if self.closed_by == task.root then
@@ -222,6 +231,8 @@ function Connection:enter(op)
   end
   if code then
     return nil, message, code
+  elseif deadline and self.check_at < math.huge and core.now() >= self.check_at then
+    return absence.await(self, task, op, path, deadline, is_plain_write, is_bound)
   end
   return task
 end
@@ -366,7 +377,11 @@ end
 -- The session is gone, and what hung on it is told for certain.
 local function expired(self, reason)
   local lost = sorted_keys(self.ephemerals)
-  self.ephemerals, self.ephemeral_count = {}, 0
+  local had_nodes = self.options.session ~= nil and self.counted.expiries == 0 -- those of a resumed one are not known
+  for _, path in ipairs(lost) do
+    had_nodes = had_nodes or not self.recreated[path]
+  end
+  self.session.had_nodes, self.ephemerals, self.ephemeral_count = had_nodes, {}, 0
   self.counted.expiries = self.counted.expiries + 1
   local renew = self.options.on_expire ~= "stop" and not self.closed
   self:log("warning", ("session %s has expired%s; ephemeral nodes lost: %d%s"):format(

@@ -40,6 +40,8 @@ local GATHER = 0.001 -- seconds; a small part of the time that BULK_MIN requests
 
 local LAST_WORDS = 0.2 -- seconds that the end of a process waits for the server to end the session
 
+local OVERDUE = 0.1 -- seconds after the core's deadline from which the event loop counts as absent
+
 local LOOK_AFTER = 0.5 -- seconds without a connection until a first look at what keeps it away
 local PATIENCE = 1 -- and until that is told
 local PATIENCE_SILENT = 2.5 -- the same if a server of a list is silent: the others are tried only after a second
@@ -73,6 +75,7 @@ function M.new(runtime, core, transports, timeout, handler)
     handler = handler,
     links = {}, -- number -> { transport, stream, output, dropped, failure, is_probe, token }
     tries = 0, -- since a session was granted
+    tries_before = nil, -- `tries` at the end of an absence, until the session is confirmed: see absence.lua
     back = nil, -- an event while there is no connection: set when there is one, or never will be
     failures = {}, -- transport -> why it gave no session last time; of those that were tried
     event = runtime.scheduler.event(),
@@ -279,6 +282,21 @@ local function patience(self)
   return PATIENCE
 end
 
+--- Whether version detection is what delays the connection.
+function Driver:is_detecting()
+  return self.scheduler.now() < self.detected_at + PATIENCE
+end
+
+--- Whether the server has closed the session's connection, even if the event loop has not seen that yet.
+function Driver:is_cut_off()
+  for _, link in pairs(self.links) do
+    if self.handler.connected and link.output == self.output and link.stream.has_ended then
+      return link.stream:has_ended()
+    end
+  end
+  return false
+end
+
 --- Looks after a connection that does not come, less and less often. A process that is stopped lets
 --- everybody in and answers nobody. And whoever waits hears early, and once, what he waits for.
 function Driver:look(back)
@@ -293,8 +311,7 @@ function Driver:look(back)
         self.handler:trouble(link.transport.endpoint .. ": " .. why, true)
       end
     end
-    local is_detecting = self.scheduler.now() < self.detected_at + PATIENCE -- the delay is our own
-    if not is_told and not is_detecting and waited >= patience(self) then
+    if not is_told and not self:is_detecting() and waited >= patience(self) then
       is_told = true
       self.handler:trouble(self:explain(), false)
     end
@@ -302,6 +319,20 @@ function Driver:look(back)
 end
 
 -- Time -----------------------------------------------------------------------
+
+function Driver:is_overdue()
+  return self.armed_for ~= nil and self.scheduler.now() > self.armed_for + OVERDUE
+end
+
+--- Returns whether the event loop has been absent since a server last confirmed the session.
+function Driver:notice_absence()
+  if self:is_overdue() then
+    self.tries_before = self.tries
+  elseif self.tries_before and self.handler.connected and self.core:valid() then
+    self.tries_before = nil
+  end
+  return self.tries_before ~= nil
+end
 
 function Driver:pump()
   local core, scheduler = self.core, self.scheduler
@@ -318,7 +349,11 @@ function Driver:pump()
     end
     local deadline = core:deadline()
     self.armed_for = deadline
-    if not self.event:wait(deadline) then
+    local is_woken = self.event:wait(deadline)
+    if not self.handler:forked() then
+      self:notice_absence()
+    end
+    if not is_woken then
       scheduler.sleep(0)
       if not self.handler:forked() then
         core:tick()

@@ -168,6 +168,10 @@ function Stream:write(bytes)
   return true
 end
 
+function Stream:has_ended()
+  return self.inner.has_ended ~= nil and self.inner:has_ended()
+end
+
 function Stream:write_last(bytes)
   self.tls:write(bytes)
   local records = self.tls:output()

@@ -156,7 +156,7 @@ describe("a directory of services", function()
     local none, message, code = services.offer(assert(server:client()), "mail", "a", "b:25")
     assert.is_nil(none)
     assert.equal("NODEEXISTS", code)
-    assert.matches("does not belong to this session", message)
+    assert.matches("does not belong to this session; after a restart, use { wait = SECONDS }", message)
     assert.equal("a:25", find():pick())
   end))
 

@@ -241,7 +241,7 @@ end
 function writers.change(client, path, op, apply, options, is_spare)
   local connection = client.connection
   local deadline, fail_fast = connection:limits(options)
-  local waiter, message, code = connection:enter(op)
+  local waiter, message, code = connection:enter(op, path, deadline)
   if not waiter then
     return nil, message, code
   elseif connection.session:forked() then

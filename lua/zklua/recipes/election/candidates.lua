@@ -124,6 +124,10 @@ end
 
 local function appoint_persistently(line, id, deadline)
   local client = line.client
+  local task, message, code = client.connection:enter("appoint", line.path, deadline)
+  if not task then
+    return nil, message, code
+  end
   return retry.persist(client, client:present_session(), "while appointing " .. id, appoint, line, id, deadline)
 end
 

@@ -121,9 +121,13 @@ local function try(self, back, limit)
 end
 
 local function finish(self, options, back)
-  local client = self._client
+  local client, deadline = self._client, self._client:deadline(options)
+  local task, message, code = client.connection:enter(back and "release" or "done", self._path, deadline)
+  if not task then
+    return nil, message, code
+  end
   return retry.persist(client, client:present_session(), "while requeuing or deleting " .. self._path, try, self, back,
-    { deadline = client:deadline(options), repeatable = true })
+    { deadline = deadline, repeatable = true })
 end
 
 --- Gives it back, to the end of the queue.
