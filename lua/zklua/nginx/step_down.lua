@@ -5,6 +5,13 @@ local LIMIT = 3 -- seconds for a cancelled function to return; scheduler/ngx_vis
 local BRIEF = 5 -- seconds for which a task may want and hold a lock, perhaps for a request, before it is cancelled
 local CANCELLED = "CANCELLED: the host is shutting down"
 
+---@class zklua.Runtime
+---@field tasks table<any, table>  by coroutine or visitor
+---@field on_contend (fun(what: string): zklua.Contest|nil)|nil
+
+---@class zklua.Scheduler
+---@field resumer fun(co: thread): thread|string|nil
+
 local M = {}
 
 --- Cancels the program's tasks, and waits until none of them runs under a hold. For when no request is left.
@@ -38,6 +45,9 @@ local function is_for_request(task, visited)
 end
 
 -- Whether a request waits for the task, or on an event or channel that the task can reach.
+---@param runtime zklua.Runtime
+---@param task table
+---@return boolean
 local function is_awaited(runtime, task)
   if is_for_request(task, {}) then
     return true
@@ -55,11 +65,12 @@ local function is_awaited(runtime, task)
 end
 
 ---@class zklua.Contest  one call of a task that waits for a lock, permit or term, and then the hold
----@field task zklua.Task
+---@field task table
 ---@field due number  when an exiting worker may cancel the task
 ---@field held zklua.Held|false|nil  nil while it waits; false if it has given up
 
 ---@param contest zklua.Contest
+---@return boolean|nil
 local function is_open(contest)
   return contest.held == nil or contest.held and not contest.held._over
 end
@@ -73,7 +84,7 @@ function M.contenders(runtime)
 
   function runtime.on_contend(what)
     local co = coroutine.running()
-    local task = runtime.tasks[co] or runtime.scheduler.resumer(co) and runtime:current()
+    local task = runtime.tasks[co] or runtime.scheduler.resumer(co) and runtime:current() --[[@as table]]
     if task and not task.background then
       local contest = { task = task.group and task.group.is_one_job and task.group.owner.root or task,
         due = runtime:now() + (what == "election" and 0 or BRIEF) }

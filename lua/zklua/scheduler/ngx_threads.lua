@@ -22,7 +22,7 @@ end
 
 --- Whether the running coroutine is from `ngx.thread.spawn`. A thread cannot kill itself, and the refusal says why.
 ---@param co thread
----@param place ffi.cdata*  nginx's record of it
+---@param place any  nginx's record of it
 ---@return boolean
 function M.is_running_here(co, place)
   local record = ffi.cast(RECORD, place)
