@@ -32,6 +32,8 @@ local function client_from_memory(self, container)
     runtime = runtime,
     keeps_parents = container == false,
     discovery_host = self.instances,
+    ---@param client { discovery: zklua.Discovery }
+    ---@param followed table  a service of that discovery
     retain_service = function(client, followed)
       local services = self.discoveries.services
       services:add(followed)
