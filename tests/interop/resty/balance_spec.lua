@@ -301,9 +301,9 @@ describe("load balancing in nginx #once", function()
   describe("with keepalive", function()
     local other
 
-    -- OpenResty gets a spare try in place of nginx's retry, and cannot always tell what has used it.
-    local is_openresty = program.run({ nginx.EXECUTABLE, "-v" }, { env = { LD_PRELOAD = false } }).stderr
-      :find("openresty")
+    -- From 1.27 on, OpenResty gets a spare try in place of nginx's retry, and cannot always tell what has used it.
+    local version = program.run({ nginx.EXECUTABLE, "-v" }, { env = { LD_PRELOAD = false } }).stderr
+    local has_spare = tonumber(version:match("openresty/1%.(%d+)") or 0) >= 27
 
     -- Registers instances, and leaves 8 idle connections. /stale closes the first `count` reused connections, and /drop
     -- any.
@@ -368,7 +368,7 @@ describe("load balancing in nginx #once", function()
       start_with({ dead[1] })
       assert.equal(502, (select(2, ask("/drop?report=1&tries=20"))))
       local sent = tonumber((other:get("/")))
-      assert.is_true(sent >= 9 and sent <= (is_openresty and 20 or 9), sent)
+      assert.is_true(sent >= 9 and sent <= (has_spare and 20 or 9), sent)
     end)
 
     for instances = 1, 2 do
@@ -396,7 +396,7 @@ describe("load balancing in nginx #once", function()
       assert.equal(1, select(2, server:log():gsub("connect%(%) failed", "")))
     end)
 
-    for instances, sent in ipairs({ is_openresty and 2 or 1, 2 }) do
+    for instances, sent in ipairs({ has_spare and 2 or 1, 2 }) do
       it(("passes on the last 404 of %d instances"):format(instances), function()
         start_with({ table.unpack(dead, 1, instances) })
         assert.same({ "missing " .. sent, 404 }, { table.unpack({ ask("/missing?tries=9") }, 1, 2) })
