@@ -86,6 +86,7 @@ end
 ---@field data string|nil     of a pair: see pair.lua
 ---@field delete function|nil  of a pair: deletes it in place of `delete_all`
 ---@field is_chosen boolean|nil  of a candidate: it no longer steps back for a preferred one
+---@field member zklua.CrowdMember|nil  of a contender in a wait queue
 ---@field untie function|nil  see ephemeral.tie
 ---@field proof string|nil   its data, where others may make a node of the same name once it is gone
 ---@field parent_version integer|nil  another client may delete it when it changes this data version of the parent
@@ -97,6 +98,9 @@ end
 
 --- It was handed on, or has gone.
 function ephemeral.untie(node)
+  if node.member then
+    node.member:leave()
+  end
   if node.untie then
     node.untie()
     node.untie = nil
@@ -173,12 +177,12 @@ end
 ---
 --- On failure none is left behind: what may exist is swept up in the background.
 ---@param want { parent: string, id: string, suffix: string, data: string, sequential: boolean,
----  proof: string|nil, siblings: string|nil }
+---  proof: string|nil, siblings: string|nil, member: zklua.CrowdMember|nil }
 ---  siblings: as create in client/nodes.lua, a second result for Client:siblings
 ---@return zklua.Ephemeral|nil, string|nil, string|nil
 function ephemeral.make(client, want, deadline)
   local node = { parent = want.parent, id = want.id, session = client:present_session(),
-    unsure = false, proof = want.proof }
+    unsure = false, proof = want.proof, member = want.member }
   parents.used(client)
   ephemeral.tie(client, node)
   while true do

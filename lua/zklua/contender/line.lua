@@ -3,7 +3,8 @@
 --- A contender is an ephemeral sequential node; the server's numbers give the order of arrival.
 --- Whoever has none before it that excludes it is at the front. Each waits on the one node that
 --- stands right before it, so one departure wakes one contender, however long the line. Requests:
---- to join two at the front and three behind it, one when the turn comes, one to leave.
+--- to join two at the front and three behind it, one when the turn comes, one to leave. Many contenders of one session
+--- need fewer: see crowd.lua.
 ---
 --- Guarantees: one node at most for each `join`, whatever replies are lost (see ephemeral.lua); on every
 --- way out but success the node is taken away; no wake-up is missed, because the watch is set by a
@@ -17,6 +18,7 @@
 --- knows, would be overlooked, and would overlook us: FOREIGN (see siblings.lua). Joining fails with LIMIT when the
 --- sequence counter is exhausted (see exhausted.lua).
 local by_caller = require "zklua.base.by_caller"
+local crowds = require "zklua.contender.crowd"
 local dialects = require "zklua.contender.dialect"
 local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.exhausted"
@@ -31,6 +33,7 @@ local paths = require "zklua.base.path"
 
 local WRAP, HALF = 2 ^ 32, 2 ^ 31
 local JITTER = 0.01 -- seconds, for readers: a writer that goes wakes all of them
+local FAMILIES = { lock = "lock", latch = "latch", read = "write", write = "write" }
 
 local Line = {}
 Line.__index = Line
@@ -71,6 +74,8 @@ function Line.new(client, path, options)
     client = client,
     words = words,
     kind = kind,
+    -- Equal for the lines whose contenders block each other.
+    key = (client.prefix or "") .. path .. "//" .. (words.prefix or dialect .. "/" .. FAMILIES[kind]),
     _excludes = excludes,
     id = options.id or client.id,
   }, Line)
@@ -96,6 +101,13 @@ function Line:read(deadline, watch, count)
   return siblings.contenders(self, names, { stats = {}, counter = sequences.next(stat) }, deadline)
 end
 
+-- As `ephemeral.make`. A follower asks for no listing.
+local function make_node(line, want, deadline)
+  want.member = crowds.enter(line)
+  want.siblings = not want.member.follows and line.path or nil
+  return ephemeral.make(line.client, want, deadline)
+end
+
 --- Takes a place at the end of the line.
 ---@param is_try boolean|nil  the caller will not wait
 ---@return table|nil place, string|nil message, string|nil code
@@ -108,12 +120,12 @@ function Line:join(deadline, is_try, mark)
   -- Where the name is not unique the data are.
   local proof = self.words.prefix and roster.sign(self.id) .. (is_candidate and layouts.SIGNED_CANDIDATE or "") or nil
   local want = { parent = self.path, id = id, suffix = suffix, sequential = true, data = proof or self.id,
-    proof = proof, siblings = self.path }
-  local node, list, code = ephemeral.make(self.client, want, deadline)
+    proof = proof, siblings = false, member = false }
+  local node, list, code = make_node(self, want, deadline)
   while code == "NODEEXISTS" do -- with a custom prefix, another node can have the next name
     list, code = select(2, retry.pass_number(self.client, self.path, deadline))
     if not code or retry.PASSING[code] then
-      node, list, code = ephemeral.make(self.client, want, deadline)
+      node, list, code = make_node(self, want, deadline)
     elseif code == "NODEEXISTS" then
       break
     end
@@ -126,6 +138,7 @@ function Line:join(deadline, is_try, mark)
     ephemeral.remove(self.client, node)
     return exhausted.failure(self.path)
   end
+  node.member:created(node)
   return setmetatable({ node = node, sequence = sequence, _line = self, _client = self.client,
     _list = list, _crowded = proof and node.unsure, _view = { stats = {}, counter = sequence, mine = sequence },
     _alike = {} }, Place) -- names of others that begin as ours does
@@ -143,16 +156,27 @@ local function neighbours(self, deadline)
     return entries, listing
   end
   local stat, message, code
-  listing, stat, code = self._client:listing(line.path, { deadline = deadline })
+  if node.member.follows then
+    listing, stat, code = node.member:listing(deadline)
+  else
+    listing, stat, code = self._client:listing(line.path, { deadline = deadline })
+  end
   if not listing then
     return nil, stat, code
   end
+  self._shares_listing = code
   if not self._client.connection.server.keeper then -- there it is only an upper bound
     self._view.counter = sequences.next(stat)
   end
   entries, message, code =
     siblings.contenders(line, siblings.around(line, listing, node, self.sequence), self._view, deadline)
   return entries, entries and listing or message, code
+end
+
+function Place:_release(listing)
+  if not self._shares_listing then
+    listing:release()
+  end
 end
 
 local function deleted(node)
@@ -201,10 +225,11 @@ function Place:_look(deadline)
     return deleted(node)
   end
   self._first, self.was_blocked = first and first.name, self.was_blocked or first ~= nil
+  node.member.crowd.first = self._first or node.name
   if not near then
     return false, listing
   end
-  listing:release()
+  self:_release(listing)
   return near.name, self._first
 end
 
@@ -223,10 +248,36 @@ function Place:_thin_out(deadline)
   return found and true, message, code
 end
 
+-- As `_step`, for a follower behind `blocker`.
+function Place:_follow(blocker, deadline, stay)
+  local crowd, has_left, message, code = blocker.crowd, false, nil, nil
+  self.was_blocked, self._first_at_join = true, self._first_at_join or crowd.first or blocker.node.name
+  if stay then
+    has_left, message, code = blocker:wait(deadline)
+  end
+  self._first = crowd.first or blocker.node.name
+  if has_left == false then
+    return false, self._first
+  end
+  return nil, message, code
+end
+
+--- Returns `deadline`, or the end of its last chance if it is a follower whose blockers have left.
+function Place:extend(deadline)
+  local member = self.node.member
+  return self._first_at_join and not member:blocker() and member:extend(deadline) or deadline
+end
+
 -- Looks once and waits once. true: at the front. false, name: the time is over, and who is first.
 -- nil: look again, or a failure with message and code. The first look has until `answered`, if that is given.
 function Place:_step(deadline, stay, answered)
-  local client, limit = self._client, not self.was_blocked and answered or deadline
+  local client, member = self._client, self.node.member
+  local blocker = member.follows and member:blocker()
+  -- A reader's try needs the real first writer: see reader_tries.lua.
+  if blocker and (stay and self.was_blocked or (stay or self._line.kind ~= "read") and member:is_informed()) then
+    return self:_follow(blocker, deadline, stay)
+  end
+  local limit = self:extend(not self.was_blocked and answered or deadline)
   local near, first, code = self:_look(limit)
   if self._crowded and near then
     local ok, message, what = self:_thin_out(deadline)
@@ -237,12 +288,16 @@ function Place:_step(deadline, stay, answered)
     if front and line.may_lead then -- of candidates.lua
       front, message, what, self.made_way = line:may_lead(self.node, listing, limit)
     end
-    listing:release()
+    self:_release(listing)
     return front, message, what
   elseif near == nil then
     return nil, first, code
   elseif not stay then
     return tries.outlast(self, first, deadline)
+  elseif member.follows and member:blocker() then
+    return nil
+  elseif first ~= self._first_at_join then -- the queue moves
+    deadline = self:extend(deadline)
   end
   local path = paths.child(self.node.parent, near)
   -- A get and not `exists`: if the node is gone already, no watch stays behind.
@@ -265,7 +320,7 @@ function Place:_step(deadline, stay, answered)
   end
   if woken == false then
     return false, first
-  elseif woken and self._line.kind == "read" then
+  elseif woken and self._line.kind == "read" and not member.follows then
     woken, why, reason = client.runtime:sleep(retry.jitter(JITTER))
   end
   return nil, why, reason

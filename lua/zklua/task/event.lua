@@ -44,6 +44,9 @@ local function leave(self, place)
   else
     self.queue[place] = false
   end
+  while self.queue[self.head] == false do
+    self.queue[self.head], self.head = nil, self.head + 1
+  end
 end
 
 --- The task will never go on: what it has waited for is there for the next.

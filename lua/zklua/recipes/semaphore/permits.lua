@@ -284,6 +284,7 @@ function Place:wait(deadline, stay, answered)
   local ours, message, code = turn.wait(permits, self._place, stay and deadline or nil, answered)
   self.was_blocked, permits.is_first = self._place.was_blocked, ours
   if ours then
+    answered = self._place:extend(answered)
     local event = stay and client.runtime:event() or nil
     ours, message, code = retry.persist(client, self._place.node.session, "waiting for " .. permits.path,
       self._step, self, event, deadline, answered)
