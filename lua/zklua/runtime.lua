@@ -419,7 +419,8 @@ end
 --- fn(...), which cancellation from outside does not reach: true and its results.
 function Runtime:shield(fn, ...)
   check.value(fn, "function", "fn")
-  return true, tasks.enter(tasks.scope(self:waiter("shield"), { barrier = true }), fn, ...)
+  local fields = { barrier = true, task = nil, outer = nil, ended = nil } -- with places for these
+  return true, tasks.enter(tasks.scope(self:waiter("shield"), fields), fn, ...)
 end
 
 -- Servers --------------------------------------------------------------------

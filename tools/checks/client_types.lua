@@ -256,8 +256,9 @@ function Connection:close_soon(timeout) end
 ---@field ended_code zklua.Code|nil
 ---@field had_nodes boolean|nil  it has expired with ephemeral nodes that nothing recreates
 ---@field renewal zklua.Renewal|nil
----@field young table<number, zklua.Held[]>|nil  see contender/node_watch.lua
----@field young_at number|nil  when the last of them began; only with max_block
+---@field young table<number, zklua.YoungHolds>|nil  see contender/node_watch.lua
+---@field contenders table<string, integer>  see contender/crowd.lua
+---@field crowds table<string, zklua.Crowd>
 ---@field is_responsive fun(self: zklua.Session): boolean
 local Session = {}
 

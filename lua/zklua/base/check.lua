@@ -83,6 +83,8 @@ function check.options(given, kinds)
     wrong(("options must be a table%s, not a %s"):format(
       kinds.timeout and ", such as { timeout = 5 }"
       or next(kinds) and (" such as { %s }"):format((names_of(kinds):gsub("[%w_]+", "%0 = ..."))) or "", type(given)))
+  elseif given.repeatable == by_caller then -- the library's own
+    return given
   end
   for name, value in pairs(given) do
     local kind = kinds[name]
@@ -91,7 +93,7 @@ function check.options(given, kinds)
         .. "parentheses, (c:get(path)), to pass only the data")
     elseif not kind then
       wrong(("unknown option %q; valid options: %s"):format(tostring(name), names_of(kinds)))
-    elseif type(value) ~= kind and value ~= by_caller then
+    elseif type(value) ~= kind then
       check.value(value, kind, name)
     end
   end

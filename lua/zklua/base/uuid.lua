@@ -8,5 +8,5 @@ return function(dashes)
   if not dashes then
     return digits
   end
-  return (digits:gsub("^(%x%x%x%x%x%x%x%x)(%x%x%x%x)(%x%x%x%x)(%x%x%x%x)", "%1-%2-%3-%4-"))
+  return (digits:gsub("^(........)(....)(....)(....)", "%1-%2-%3-%4-"))
 end

@@ -286,7 +286,8 @@ function Client:deadline(options)
   if options == nil then
     return now + patience
   elseif type(options) == "number" then
-    options = { wait = options }
+    check.value(options, "seconds", "wait")
+    return now + math.max(math.min(options, FOREVER), 0)
   end
   check.options(options, check.WAIT)
   if options.wait or options.timeout or options.deadline then

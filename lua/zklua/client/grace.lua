@@ -76,8 +76,8 @@ end
 ---@param held zklua.Held
 ---@param grace zklua.Grace
 function M.check_granted(held, grace)
-  local timeout = held._client.connection.session.timeout
-  if grace and timeout and grace > longest(timeout) then
+  local timeout = grace and grace > 0 and held._client.connection.session.timeout
+  if timeout and grace > longest(timeout) then
     held:release()
     check_fit(grace, timeout, "grace")
   end
@@ -104,8 +104,8 @@ end
 ---@param timeout number  of the session; another server may grant less than the one that `grace` was checked against
 ---@return number stop, number kill
 function M.margins(grace, timeout)
-  local least = math.min(1, timeout / 10)
-  return math.max(least, math.min(grace, longest(timeout))), least / 4
+  local least = timeout < 10 and timeout / 10 or 1
+  return grace > least and math.min(grace, longest(timeout)) or least, least / 4
 end
 
 return M

@@ -3,26 +3,26 @@
 --- A listing of the queue costs as much as the queue is long. So a contender that arrives in a crowd is a *follower*.
 --- It creates its node like any other, which keeps the order of arrival, and then:
 ---
---- * waits without a request while a contender of its own session blocks it;
+--- * waits without a request while another follower blocks it;
 --- * shares its listings with the other followers, one request at a time;
 --- * gets LAST_CHANCE when the last of those blockers has left. In an overloaded queue with equal timeouts, every
 ---   contender reaches the front just as its time runs out, so otherwise none would get the lock.
 ---
---- Only a listing ever admits a contender, so it is always safe to consider a member gone.
+--- Only a listing ever admits a contender, so it is always safe to consider a follower gone.
 local flags = require "zklua.task.flag"
 
 local SIZE = 4 -- contenders that make a crowd
 local FRESH = 0.1 -- seconds for which one follower's listing shows the first contender, or FOREIGN, for all
-local UNWATCHED = 1 -- seconds of waiting for a member, before a watch checks that nobody deletes its node
+local UNWATCHED = 1 -- seconds of waiting for a follower, before a watch checks that nobody deletes its node
 local LAST_CHANCE = 0.1 -- seconds
 
 ---@class zklua.Crowd
----@field count integer  members that have not left
----@field last zklua.CrowdMember|nil  the latest to get its node
+---@field last zklua.Follower|nil  the latest to get its node
 ---@field first string|nil  name of the queue's first contender, as last seen
+---@field moves integer  how often that has changed
 ---@field listed number  when a follower last asked for a listing
 ---@field round zklua.ListingRound|nil  the next listing, which has not been requested yet
----@field is_listing boolean
+---@field is_listing boolean|nil
 
 ---@class zklua.ListingRound
 ---@field done zklua.Flag
@@ -31,118 +31,141 @@ local LAST_CHANCE = 0.1 -- seconds
 ---@field stat any  or the message of the failure
 ---@field code string|nil
 
----@class zklua.CrowdMember
----@field crowd zklua.Crowd
----@field follows boolean
----@field chance number|nil  when its LAST_CHANCE ends
----@field node zklua.Ephemeral|false
+---@class zklua.Follower
+---@field node zklua.Ephemeral
+---@field _crowd zklua.Crowd
 ---@field _line zklua.Line
----@field _crowds table<string, zklua.Crowd>
----@field _before zklua.CrowdMember|false|nil  the previous member
----@field _writer zklua.CrowdMember|false|nil  the previous one that is not a reader
----@field _has_left boolean
----@field _left zklua.Flag|nil
+---@field _before zklua.Follower|nil  the previous follower
+---@field _writer zklua.Follower|nil  the previous one that is not a reader
+---@field _left zklua.Flag  set when its node is, or is about to be, deleted
 ---@field _is_watched boolean|nil
-local Member = {}
-Member.__index = Member
+---@field _moves integer|nil  of the crowd, when it was first blocked by a follower
+---@field _chance number|nil  when its LAST_CHANCE ends
+local Follower = {}
+Follower.__index = Follower
 
 local M = {}
 
---- Adds a contender that is about to create its node.
----@param line zklua.Line
----@return zklua.CrowdMember
-function M.enter(line)
-  local crowds = line.client.connection.session.crowds
-  local crowd = crowds[line.key] or { count = 0, listed = -math.huge, is_listing = false }
-  crowds[line.key], crowd.count = crowd, crowd.count + 1
-  return setmetatable({ crowd = crowd, follows = crowd.count > SIZE, node = false, _line = line, _crowds = crowds,
-    _before = false, _writer = false, _has_left = false }, Member)
+--- Counts a contender that is about to create its node. Returns whether it is a follower.
+---@param node zklua.Ephemeral
+---@param key string  of its line
+---@return boolean
+function M.enter(node, key)
+  local counts = node.session.contenders
+  local count = (counts[key] or 0) + 1
+  counts[key], node.queue = count, key
+  return count > SIZE
 end
 
--- Follows the links of `field`, from `member` on, to one that has not left and is older than `czxid`. Replies can come
--- out of order after a retry.
----@param member zklua.CrowdMember|false|nil
+--- Takes it off the count again, and wakes the followers that wait for it.
+---@param node zklua.Ephemeral
+function M.leave(node)
+  local session, key = node.session, node.queue --[[@as string]]
+  local count = session.contenders[key] - 1
+  session.contenders[key], node.queue = count > 0 and count or nil, nil
+  if count == 0 then
+    session.crowds[key] = nil
+  end
+  if node.follower then
+    node.follower:_leave()
+  end
+end
+
+-- Follows the links of `field`, from `follower` on, to one that has not left and is older than `czxid`. Nodes can be
+-- reported out of order after a retry.
+---@param follower zklua.Follower|nil
 ---@param field "_before"|"_writer"
 ---@param czxid number
----@return zklua.CrowdMember|false|nil
-local function present(member, field, czxid)
-  while member and (member._has_left or member.node.czxid >= czxid) do
-    member = member[field]
+---@return zklua.Follower|nil
+local function present(follower, field, czxid)
+  while follower and (follower._left.reason or follower.node.czxid >= czxid) do
+    follower = follower[field]
   end
-  return member
+  return follower
 end
 
+--- Makes a follower of a contender that has got its node.
+---@param line zklua.Line
 ---@param node zklua.Ephemeral
-function Member:created(node)
-  local crowd = self.crowd
+---@return zklua.Follower
+function M.follow(line, node)
+  local crowd = node.session.crowds[line.key] or { moves = 0, listed = -math.huge }
   local last = present(crowd.last, "_before", math.huge)
-  crowd.last, self.node, self._before = self, node, last
-  self._writer = last and (last._line.kind == "read" and last._writer or last._line.kind ~= "read" and last)
+  local self = setmetatable({ node = node, _crowd = crowd, _line = line, _left = flags.new(line.client.runtime),
+    _before = last, _writer = last and last._line.kind ~= "read" and last or last and last._writer }, Follower)
+  node.session.crowds[line.key], crowd.last, node.follower = crowd, self, self
+  return self
 end
 
---- Takes it out of the crowd, and wakes those who wait for it.
-function Member:leave()
-  if self._has_left then
-    return
-  end
-  local crowd = self.crowd
-  self._has_left, crowd.count = true, crowd.count - 1
-  if crowd.count == 0 then
-    self._crowds[self._line.key] = nil
-  end
-  -- Or a chain of members that have left would stay in memory.
+function Follower:_leave()
+  -- Or a chain of followers that have left would stay in memory.
   self._before, self._writer = present(self._before, "_before", math.huge), present(self._writer, "_writer", math.huge)
-  if self._left then
-    self._left:set()
-  end
+  self._left:set()
 end
-Member.set = Member.leave -- as the watcher of its node
 
---- Returns the nearest member that blocks this follower. A node that may have a duplicate needs a listing to find it.
----@return zklua.CrowdMember|false|nil
-function Member:blocker()
+--- Returns the nearest follower that blocks this one. A node that may have a duplicate needs a listing to find that.
+---@return zklua.Follower|nil
+function Follower:blocker()
   local field = self._line.kind == "read" and "_writer" or "_before"
   self[field] = present(self[field], field, self.node.czxid)
-  return not self.node.unsure and self[field]
+  return not self.node.unsure and self[field] or nil
 end
 
 --- Whether another follower has just listed the queue.
 ---@return boolean
-function Member:is_informed()
-  return self._line.client.runtime:now() < self.crowd.listed + FRESH
+function Follower:is_informed()
+  return self._line.client.runtime:now() < self._crowd.listed + FRESH
 end
 
---- Returns `deadline`, or the end of the last chance, which begins with the first call.
+--- Notes the first contender of a listing.
+---@param name string
+function Follower:saw_first(name)
+  local crowd = self._crowd
+  crowd.moves, crowd.first = crowd.moves + (name == (crowd.first or name) and 0 or 1), name
+end
+
+--- Returns `deadline`, or the end of the last chance if its blockers have left. That begins with the first such call.
 ---@param deadline number
+---@param if_moving boolean|nil  only if the queue has had another first contender since this one arrived
 ---@return number
-function Member:extend(deadline)
-  self.chance = self.chance or self._line.client.runtime:now() + LAST_CHANCE
-  return math.max(deadline, self.chance)
+function Follower:extend(deadline, if_moving)
+  if not self._moves or self:blocker() or if_moving and self._moves == self._crowd.moves then
+    return deadline
+  end
+  self._chance = self._chance or self._line.client.runtime:now() + LAST_CHANCE
+  return math.max(deadline, self._chance)
 end
 
----@param member zklua.CrowdMember
-local function watch(member)
-  local client, node = member._line.client, member.node
-  local data, stat = client:get(node.path, { watch = member, deadline = client:never() })
+---@param follower zklua.Follower
+local function watch(follower)
+  local client, node = follower._line.client, follower.node
+  local data, stat = client:get(node.path, { watch = follower._left, deadline = client:never() })
   if not (data and stat.czxid == node.czxid) then
-    member:leave()
+    follower._left:set()
   end
 end
 
---- Waits until this member has left: true, false at `deadline`, or nil, message, code.
+--- Waits until `blocker` has left.
+---@param blocker zklua.Follower
 ---@param deadline number
----@return boolean|nil, string|nil message, string|nil code
-function Member:wait(deadline)
-  local runtime = self._line.client.runtime
-  self._left = self._left or flags.new(runtime)
-  local has_left, message, code = self._left:wait(math.min(deadline - runtime:now(), UNWATCHED))
-  if has_left ~= false or runtime:now() >= deadline then
-    return has_left, message, code
-  elseif not self._is_watched then
-    self._is_watched = true
-    runtime:daemon(watch, self)
+---@return false|nil  false at `deadline`, with the name of the first contender
+---@return string|nil message, string|nil code
+function Follower:wait_for(blocker, deadline)
+  local runtime, crowd = self._line.client.runtime, self._crowd
+  local has_left, message, code = false, nil, nil
+  self._moves = self._moves or crowd.moves
+  while has_left == false and runtime:now() < deadline do
+    has_left, message, code = blocker._left:wait(math.min(deadline - runtime:now(), blocker._is_watched and math.huge
+      or UNWATCHED))
+    if has_left == false and not blocker._is_watched and runtime:now() < deadline then
+      blocker._is_watched = true
+      runtime:daemon(watch, blocker)
+    end
   end
-  return self._left:wait(deadline - runtime:now())
+  if has_left == false then
+    return false, crowd.first or blocker.node.name
+  end
+  return nil, message, code
 end
 
 -- A task of its own, since any follower may be cancelled.
@@ -162,8 +185,8 @@ end
 --- others use the listing too, so that it must not be released.
 ---@param deadline number
 ---@return zklua.core.Listing|nil, any stat, any code
-function Member:listing(deadline)
-  local crowd, line = self.crowd, self._line
+function Follower:listing(deadline)
+  local crowd, line = self._crowd, self._line
   local runtime = line.client.runtime
   local round = crowd.round or { done = flags.new(runtime), users = 0 }
   crowd.round, crowd.listed, round.users = round, runtime:now(), round.users + 1

@@ -11,6 +11,7 @@
 --- reconnection, and it ends with the session, because the node does too. Nothing is ever done
 --- on a later session.
 local by_caller = require "zklua.base.by_caller"
+local crowds = require "zklua.contender.crowd"
 local deadlines = require "zklua.task.deadline"
 local errors = require "zklua.base.errors"
 local parents = require "zklua.contender.parents"
@@ -86,7 +87,8 @@ end
 ---@field data string|nil     of a pair: see pair.lua
 ---@field delete function|nil  of a pair: deletes it in place of `delete_all`
 ---@field is_chosen boolean|nil  of a candidate: it no longer steps back for a preferred one
----@field member zklua.CrowdMember|nil  of a contender in a wait queue
+---@field queue string|nil   the wait queue in which it counts as a contender: see crowd.lua
+---@field follower zklua.Follower|nil
 ---@field untie function|nil  see ephemeral.tie
 ---@field proof string|nil   its data, where others may make a node of the same name once it is gone
 ---@field parent_version integer|nil  another client may delete it when it changes this data version of the parent
@@ -98,8 +100,8 @@ end
 
 --- It was handed on, or has gone.
 function ephemeral.untie(node)
-  if node.member then
-    node.member:leave()
+  if node.queue then
+    crowds.leave(node)
   end
   if node.untie then
     node.untie()
@@ -160,7 +162,7 @@ local function try(client, node, want, deadline)
     end
     local path, stat, code = create(client, node, want, deadline)
     if path then
-      return settle(node, paths.name(path), path, stat), code
+      return settle(node, path:sub(node.parent == "/" and 2 or #node.parent + 2), path, stat), code
     elseif code == "NONODE" then
       local ok, message, what = parents.ensure(client, node.parent, deadline)
       if not ok then
@@ -177,12 +179,13 @@ end
 ---
 --- On failure none is left behind: what may exist is swept up in the background.
 ---@param want { parent: string, id: string, suffix: string, data: string, sequential: boolean,
----  proof: string|nil, siblings: string|nil, member: zklua.CrowdMember|nil }
----  siblings: as create in client/nodes.lua, a second result for Client:siblings
+---  proof: string|nil, queue: string|nil, siblings: string|false|nil }
+---  queue: the key of a line. Sets `siblings`, except in a crowd; the second result is then for Client:siblings
 ---@return zklua.Ephemeral|nil, string|nil, string|nil
 function ephemeral.make(client, want, deadline)
-  local node = { parent = want.parent, id = want.id, session = client:present_session(),
-    unsure = false, proof = want.proof, member = want.member }
+  local node = { parent = want.parent, id = want.id, session = client.connection.session, unsure = false,
+    proof = want.proof, queue = nil, name = nil, path = nil, czxid = nil } -- with places for these
+  want.siblings = want.queue and not crowds.enter(node, want.queue) and want.parent
   parents.used(client)
   ephemeral.tie(client, node)
   while true do

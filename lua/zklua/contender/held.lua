@@ -24,18 +24,23 @@ local SESSION_ENDED = "the session has ended"
 local RECHECK = 1 / 100 -- of the session timeout: how often `sleep` looks for a renewal
 local VALID = { strict = "boolean" }
 
-local Held = { _depth = 1 } -- how often it was acquired, and not yet released
+local Held = {}
 
 local function methods_of(class)
   return function(held, key)
-    if key == "doubt" then
+    local method = class[key]
+    if method then
+      return method
+    elseif key == "asked" then -- few holds are ever asked for
+      held.asked = flags.new(held._client.runtime)
+      return held.asked
+    elseif key == "doubt" then
       return not held._node.session.connected
     elseif key == "token" then
       return held._node.token or held._node.czxid
     elseif key == "token_text" then
       return core.format_zxid(held.token)
     end
-    return class[key]
   end
 end
 
@@ -80,7 +85,7 @@ end
 local function set_lost(held, message)
   held._client.runtime.lost_at = held._client.runtime:now() -- for outage.lua
   held.lost:set(message)
-  for _, lease in ipairs(held._leases or {}) do
+  for _, lease in ipairs(held._leases) do
     lease:stop(message)
   end
 end
@@ -125,7 +130,7 @@ end
 --- Whether its task has stopped using it. A new acquire then waits behind the node, which is deleted in the background.
 ---@return boolean
 function Held:_is_leaving()
-  return self._over ~= nil or self._depth == self._pending_writes or self.lost:is_set() and (self._scopes or 0) == 0
+  return self._over ~= false or self._depth == self._pending_writes or self.lost:is_set() and self._scopes == 0
 end
 
 -- Loses it unless `stat`, which is false for a missing node, shows our node at `path`.
@@ -155,16 +160,21 @@ end
 ---@param options zklua.HeldOptions|nil
 ---@return zklua.Held
 function Held.new(client, node, of, options)
-  local held = setmetatable({
+  local held = setmetatable({ -- with all the usual fields, since each missing one costs a call of a metamethod
     lost = flags.new(client.runtime),
-    asked = flags.new(client.runtime),
     _client = client,
     _node = node,
     _of = of,
     _since = client.runtime:now(),
-    _guards = options and options.guards, -- nil: the paths of the node
-    _over = nil, -- "released" or "lost"
-    _off = nil, -- takes off what `on_end` of the session tells
+    _guards = options and options.guards or false, -- default: the paths of the node
+    _over = false, -- "released" or "lost"
+    _off = false, -- takes off what `on_end` of the session tells
+    _depth = 1, -- how often it was acquired, and not yet released
+    _leases = {},
+    _scopes = 0, -- functions that run under it
+    _scoped = false, _released = false, _is_shared = false, -- see reentry.lua
+    _times = false,
+    _wake = false, -- of node_watch.lua
   }, options and options.meta or meta)
   held._off = node.session:on_end(function()
     held:_lose_because(SESSION_ENDED)
@@ -181,7 +191,7 @@ end
 ---@return boolean
 local function has_work(held)
   local leases = held._leases
-  for i = 1, leases and #leases or 0 do
+  for i = 1, #leases do
     if leases[i]._grace then
       return true
     end
@@ -239,7 +249,7 @@ end
 -- Whether the program has chosen `grace = false`, for its innermost work under the hold or for the client.
 ---@return boolean
 function Held:_ignores_lease()
-  local lease = self._leases and self._leases[#self._leases]
+  local lease = self._leases[#self._leases]
   if lease then
     return not lease:margins()
   end
@@ -278,7 +288,7 @@ function Held:_end()
   times.ended(self)
   ephemeral.untie(self._node)
   self._off()
-  while self._leases and self._leases[1] do
+  while self._leases[1] do
     self._leases[1]:close()
   end
   if self._wake then

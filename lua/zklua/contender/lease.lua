@@ -57,12 +57,8 @@ function M.new(held, grace, sets_lost)
   local session = held._node.session
   local margin = grace and graces.margins(grace, session.timeout)
   local self = setmetatable({ held = held, session = session, is_over = held._over == "released",
-    _grace = grace, _sets_lost = sets_lost }, Lease)
-  if held.lost.reason then
-    self.reason = held.lost.reason
-  end
-  held._leases = held._leases or {}
-  table.insert(held._leases, self)
+    reason = held.lost.reason, _grace = grace, _sets_lost = sets_lost }, Lease)
+  held._leases[#held._leases + 1] = self
   if margin and not held._over then
     self._stop_renewing, self._renewal = renewals.add(session, margin, function(has_changed)
       if has_changed then
@@ -98,7 +94,8 @@ function Lease:margins()
     return nil, nil
   end
   local stop, kill = graces.margins(self._grace, self.session.timeout)
-  return self._renewal and math.min(stop, self._renewal.plan.margin_max) or stop, kill
+  local most = self._renewal and self._renewal.plan.margin_max or stop
+  return most < stop and most or stop, kill
 end
 
 --- Calls fn() when the lease has moved, or `reason` or `is_over` was set. It must not wait.
@@ -178,7 +175,7 @@ function Lease:close()
   if self._stop_renewing then
     self._stop_renewing()
   end
-  local leases = self.held._leases or {}
+  local leases = self.held._leases
   for i = #leases, 1, -1 do
     if leases[i] == self then
       table.remove(leases, i)

@@ -23,6 +23,7 @@ local dialects = require "zklua.contender.dialect"
 local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.exhausted"
 local layouts = require "zklua.layouts.layouts"
+local nodes = require "zklua.client.nodes"
 local retry = require "zklua.contender.retry"
 local roster = require "zklua.contender.roster"
 local sequences = require "zklua.base.sequence"
@@ -33,6 +34,7 @@ local paths = require "zklua.base.path"
 
 local WRAP, HALF = 2 ^ 32, 2 ^ 31
 local JITTER = 0.01 -- seconds, for readers: a writer that goes wakes all of them
+local ALONE = {} -- the neighbours of a contender that has none
 local FAMILIES = { lock = "lock", latch = "latch", read = "write", write = "write" }
 
 local Line = {}
@@ -68,14 +70,16 @@ function Line.new(client, path, options)
   if not excludes then
     wrong(("unknown dialect %q in sees"):format(unknown))
   end
+  local full = nodes.full_path(client, path)
   return setmetatable({
     path = path,
+    full = full,
     what = options.what or "lock",
     client = client,
     words = words,
     kind = kind,
     -- Equal for the lines whose contenders block each other.
-    key = (client.prefix or "") .. path .. "//" .. (words.prefix or dialect .. "/" .. FAMILIES[kind]),
+    key = full .. "//" .. (words.prefix or dialect .. "/" .. FAMILIES[kind]),
     _excludes = excludes,
     id = options.id or client.id,
   }, Line)
@@ -101,13 +105,6 @@ function Line:read(deadline, watch, count)
   return siblings.contenders(self, names, { stats = {}, counter = sequences.next(stat) }, deadline)
 end
 
--- As `ephemeral.make`. A follower asks for no listing.
-local function make_node(line, want, deadline)
-  want.member = crowds.enter(line)
-  want.siblings = not want.member.follows and line.path or nil
-  return ephemeral.make(line.client, want, deadline)
-end
-
 --- Takes a place at the end of the line.
 ---@param is_try boolean|nil  the caller will not wait
 ---@return table|nil place, string|nil message, string|nil code
@@ -120,12 +117,12 @@ function Line:join(deadline, is_try, mark)
   -- Where the name is not unique the data are.
   local proof = self.words.prefix and roster.sign(self.id) .. (is_candidate and layouts.SIGNED_CANDIDATE or "") or nil
   local want = { parent = self.path, id = id, suffix = suffix, sequential = true, data = proof or self.id,
-    proof = proof, siblings = false, member = false }
-  local node, list, code = make_node(self, want, deadline)
+    proof = proof, queue = self.key, siblings = false }
+  local node, list, code = ephemeral.make(self.client, want, deadline)
   while code == "NODEEXISTS" do -- with a custom prefix, another node can have the next name
     list, code = select(2, retry.pass_number(self.client, self.path, deadline))
     if not code or retry.PASSING[code] then
-      node, list, code = make_node(self, want, deadline)
+      node, list, code = ephemeral.make(self.client, want, deadline)
     elseif code == "NODEEXISTS" then
       break
     end
@@ -138,10 +135,9 @@ function Line:join(deadline, is_try, mark)
     ephemeral.remove(self.client, node)
     return exhausted.failure(self.path)
   end
-  node.member:created(node)
   return setmetatable({ node = node, sequence = sequence, _line = self, _client = self.client,
-    _list = list, _crowded = proof and node.unsure, _view = { stats = {}, counter = sequence, mine = sequence },
-    _alike = {} }, Place) -- names of others that begin as ours does
+    _list = list, _crowded = proof and node.unsure, _follower = not want.siblings and crowds.follow(self, node),
+    was_blocked = false }, Place)
 end
 
 -- Returns the contenders that matter to this place, and the listing that they are from. The first call uses the
@@ -150,14 +146,20 @@ local function neighbours(self, deadline)
   local node, line, list = self.node, self._line, self._list
   self._list = nil
   local listing = list and not node.unsure and self._client:siblings(list)
-  local entries = listing and listing:contains(node.name)
+  local is_listed = listing and listing:contains(node.name)
+  if is_listed and listing:count() == 1 then
+    return ALONE, listing
+  end
+  self._view = self._view or { stats = {}, counter = self.sequence, mine = self.sequence }
+  self._alike = self._alike or {} -- names of others that begin as ours does
+  local entries = is_listed
     and siblings.contenders(line, siblings.around(line, listing, node, self.sequence), self._view, deadline)
   if entries then
     return entries, listing
   end
   local stat, message, code
-  if node.member.follows then
-    listing, stat, code = node.member:listing(deadline)
+  if self._follower then
+    listing, stat, code = self._follower:listing(deadline)
   else
     listing, stat, code = self._client:listing(line.path, { deadline = deadline })
   end
@@ -204,7 +206,9 @@ end
 function Place:_look(deadline)
   local node = self.node
   local entries, listing, code = neighbours(self, deadline)
-  if not entries and code ~= "NONODE" then
+  if entries == ALONE then
+    return false, listing
+  elseif not entries and code ~= "NONODE" then
     return nil, listing, code
   end
   local near, first, present
@@ -225,7 +229,9 @@ function Place:_look(deadline)
     return deleted(node)
   end
   self._first, self.was_blocked = first and first.name, self.was_blocked or first ~= nil
-  node.member.crowd.first = self._first or node.name
+  if self._follower then
+    self._follower:saw_first(self._first or node.name)
+  end
   if not near then
     return false, listing
   end
@@ -248,36 +254,23 @@ function Place:_thin_out(deadline)
   return found and true, message, code
 end
 
--- As `_step`, for a follower behind `blocker`.
-function Place:_follow(blocker, deadline, stay)
-  local crowd, has_left, message, code = blocker.crowd, false, nil, nil
-  self.was_blocked, self._first_at_join = true, self._first_at_join or crowd.first or blocker.node.name
-  if stay then
-    has_left, message, code = blocker:wait(deadline)
-  end
-  self._first = crowd.first or blocker.node.name
-  if has_left == false then
-    return false, self._first
-  end
-  return nil, message, code
-end
-
---- Returns `deadline`, or the end of its last chance if it is a follower whose blockers have left.
+--- Returns `deadline`, or a little later for a follower: see crowd.lua.
 function Place:extend(deadline)
-  local member = self.node.member
-  return self._first_at_join and not member:blocker() and member:extend(deadline) or deadline
+  return self._follower and self._follower:extend(deadline) or deadline
 end
 
 -- Looks once and waits once. true: at the front. false, name: the time is over, and who is first.
 -- nil: look again, or a failure with message and code. The first look has until `answered`, if that is given.
 function Place:_step(deadline, stay, answered)
-  local client, member = self._client, self.node.member
-  local blocker = member.follows and member:blocker()
+  local client, follower = self._client, self._follower
+  local blocker = follower and follower:blocker()
   -- A reader's try needs the real first writer: see reader_tries.lua.
-  if blocker and (stay and self.was_blocked or (stay or self._line.kind ~= "read") and member:is_informed()) then
-    return self:_follow(blocker, deadline, stay)
+  if blocker and (stay and self.was_blocked or (stay or self._line.kind ~= "read") and follower:is_informed()) then
+    self.was_blocked, self._first = true, self._first or blocker.node.name
+    return follower:wait_for(blocker, stay and deadline or 0)
   end
-  local limit = self:extend(not self.was_blocked and answered or deadline)
+  local limit = not self.was_blocked and answered or deadline
+  limit = follower and follower:extend(limit) or limit
   local near, first, code = self:_look(limit)
   if self._crowded and near then
     local ok, message, what = self:_thin_out(deadline)
@@ -294,10 +287,10 @@ function Place:_step(deadline, stay, answered)
     return nil, first, code
   elseif not stay then
     return tries.outlast(self, first, deadline)
-  elseif member.follows and member:blocker() then
+  elseif follower and follower:blocker() then
     return nil
-  elseif first ~= self._first_at_join then -- the queue moves
-    deadline = self:extend(deadline)
+  elseif follower then
+    deadline = follower:extend(deadline, true)
   end
   local path = paths.child(self.node.parent, near)
   -- A get and not `exists`: if the node is gone already, no watch stays behind.
@@ -320,7 +313,7 @@ function Place:_step(deadline, stay, answered)
   end
   if woken == false then
     return false, first
-  elseif woken and self._line.kind == "read" and not member.follows then
+  elseif woken and self._line.kind == "read" and not follower then
     woken, why, reason = client.runtime:sleep(retry.jitter(JITTER))
   end
   return nil, why, reason

@@ -50,24 +50,44 @@ local function follow(held)
   end
 end
 
+---@class zklua.YoungHolds  those of a session that will get their watch after the same delay
+---@field holds zklua.Held[]
+---@field arrived zklua.SchedulerEvent
+---@field at number|nil  when the last one came, if the program may block
+
+-- Drops the holds at the end that are over. Keeping them costs the garbage collector more.
+---@param holds zklua.Held[]
+local function trim(holds)
+  while holds[1] and holds[#holds]._over do
+    holds[#holds] = nil
+  end
+end
+
 -- Starts the watches of a session's new holds. One task serves them all, since most are released within SHORT.
----@param runtime zklua.Runtime
 ---@param session zklua.Session
+---@param young zklua.YoungHolds
 ---@param delay number
-local function look_after(runtime, session, delay)
-  repeat
-    local young = session.young[delay]
-    session.young[delay] = {}
-    if not (session.young_at and runtime:now() >= session.young_at + delay) then
-      runtime:sleep(delay)
-    end
-    for _, held in ipairs(young) do
-      if not held._over then
-        runtime:daemon(follow, held)
+local function look_after(session, young, delay)
+  local runtime = session.runtime
+  session:on_end(function()
+    young.arrived:set()
+  end)
+  while session.alive do
+    young.arrived:wait()
+    local holds = young.holds
+    trim(holds)
+    if holds[1] then
+      young.holds = {}
+      if not (young.at and runtime:now() >= young.at + delay) then
+        runtime:sleep(delay)
+      end
+      for _, held in ipairs(holds) do
+        if not held._over then
+          runtime:daemon(follow, held)
+        end
       end
     end
-  until not session.young[delay][1]
-  session.young[delay] = nil
+  end
 end
 
 ---@param held zklua.Held
@@ -75,16 +95,17 @@ end
 local function follow_soon(held, delay)
   local runtime, session = held._client.runtime, held._node.session
   session.young, delay = session.young or {}, delay or SHORT
-  if not session.young[delay] then
-    session.young[delay] = {}
-    runtime:daemon(look_after, runtime, session, delay)
-  end
   local young = session.young[delay]
-  while young[1] and young[#young]._over do -- keeping them costs the garbage collector more
-    young[#young] = nil
+  if not young then
+    young = { holds = {}, arrived = runtime.scheduler.event() }
+    session.young[delay] = young
+    runtime:daemon(look_after, session, young, delay)
   end
-  young[#young + 1] = held
-  session.young_at = runtime.kept and runtime:now() -- after a blocking call, the watch must be part of the catch-up
+  local holds = young.holds
+  trim(holds)
+  holds[#holds + 1] = held
+  young.at = runtime.kept and runtime:now() -- after a blocking call, the watch must be part of the catch-up
+  young.arrived:set()
 end
 
 return follow_soon

@@ -112,7 +112,7 @@ end
 function M.run(held, grace, fn, deadline)
   graces.check_granted(held, grace)
   held._scoped = true -- see reentry.lua
-  held._scopes = (held._scopes or 0) + 1
+  held._scopes = held._scopes + 1
   local results, reason, was_valid = await_start(held, grace, deadline), nil, true
   if not results then
     results, reason, was_valid = call(held, grace, call_confirmed, false, fn)
@@ -192,7 +192,7 @@ function M.with_held(held, options, fn)
     options, fn = nil, options
   end
   local is_released = held._released or held._over == "released"
-  local is_taken = held._scoped and (not held._is_shared or held._depth <= (held._scopes or 0))
+  local is_taken = held._scoped and (not held._is_shared or held._depth <= held._scopes)
   if is_taken and not is_released then -- it would be released under the other's work
     wrong(("%s already belongs to a function or multilock that will release it: call fn directly"):format(held:_name()))
   end

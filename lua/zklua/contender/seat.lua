@@ -13,8 +13,8 @@ local REJOIN, REJOIN_MAX = 0.5, 4
 local seat = { REJOIN = REJOIN }
 
 -- Returns a place at the front; false and the first contender; or nil, message, code, and whether the place made way.
-local function stand_once(client, seats, deadline, answered, stay)
-  local place, message, code = seats:join(answered, not stay or client.runtime:now() >= deadline)
+local function stand_once(client, seats, deadline, answered, stay, joined)
+  local place, message, code = seats:join(answered, not stay or joined >= deadline)
   if not place then
     return nil, message, code
   end
@@ -35,7 +35,7 @@ local function stand(client, seats, deadline, answered, stay)
   local runtime, pause = client.runtime, REJOIN
   while true do
     local joined = runtime:now()
-    local place, message, code, made_way = stand_once(client, seats, deadline, answered, stay)
+    local place, message, code, made_way = stand_once(client, seats, deadline, answered, stay, joined)
     if code ~= "LOST" then
       return place, message, code
     end

@@ -7,6 +7,9 @@ local PATHS_MAX = 30
 local OTHERS = "other"
 
 local LONGEST = 31 -- the last field of a histogram, as those of Client:metrics have it
+local TOP = 2 ^ (LONGEST - 1) / 1e6 -- seconds from which a time counts in that field
+
+local floor, log = math.floor, math.log
 
 local function distribution()
   return { count = 0, sum = 0, histogram = {} }
@@ -30,10 +33,7 @@ local function times_of(locks, what, path)
 end
 
 local function add(distributed, seconds)
-  local i, microseconds = 0, seconds * 1e6
-  while microseconds >= 1 and i < LONGEST do
-    i, microseconds = i + 1, microseconds / 2
-  end
+  local i = seconds < 1e-6 and 0 or seconds < TOP and floor(log(seconds * 1e6, 2)) + 1 or LONGEST
   distributed.count, distributed.sum = distributed.count + 1, distributed.sum + seconds
   distributed.histogram[i] = (distributed.histogram[i] or 0) + 1
 end
@@ -53,7 +53,8 @@ function times.waited(client, seats, start, held)
     return
   end
   local runtime = client.runtime
-  local lock = times_of(runtime.locks, seats.what, client:resolve(seats.path))
+  local lock = seats.times or times_of(runtime.locks, seats.what, seats.full or client:resolve(seats.path))
+  seats.times = lock
   if held then
     add(lock.waits, runtime:now() - start)
     held._times = lock

@@ -57,12 +57,10 @@ function M.new(client, path, options)
 end
 
 -- What the running task holds on a session, by path; what is over stays for the collector.
-local function holdings(lock, session)
-  local client = lock._client
-  local task = client.runtime:waiter("acquire").root
+local function holdings(task, session)
   task.holdings = task.holdings or setmetatable({}, { __mode = "k" })
   task.holdings[session] = task.holdings[session] or setmetatable({}, { __mode = "v" })
-  return task.holdings[session], client:resolve(lock._line.path)
+  return task.holdings[session]
 end
 
 -- A task that takes what it holds would wait for itself. Who writes may read.
@@ -78,8 +76,8 @@ local function take_again(lock, held)
 end
 
 local function take(lock, deadline, stay, answered)
-  local mine, key = holdings(lock, lock._client:present_session())
-  local held = mine[key]
+  local task, key = lock._client.runtime:waiter("acquire").root, lock._line.full
+  local held = task.holdings and holdings(task, lock._client.connection.session)[key]
   if held and not held:_is_leaving() then
     return take_again(lock, held)
   end
@@ -89,8 +87,7 @@ local function take(lock, deadline, stay, answered)
     return held, message, code
   end
   lock._held = held
-  mine = holdings(lock, held._node.session)
-  mine[key] = held
+  holdings(task, held._node.session)[key] = held
   return held
 end
 
