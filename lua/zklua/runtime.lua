@@ -101,6 +101,7 @@ function M.new(options)
         self.main:cancel(reasons.SIGNAL)
       end,
     })
+  self.now = self.scheduler.now -- seconds, monotonic, counting suspend
   self.main = tasks.new(self, "main")
   self.scheduler.on_gone = function(visitor)
     self:forget(visitor)
@@ -116,11 +117,6 @@ function M.new(options)
 end
 
 -- Time -----------------------------------------------------------------------
-
---- Seconds, monotonic, counting suspend.
-function Runtime:now()
-  return self.scheduler.now()
-end
 
 --- `timeout` seconds from now; nil is never.
 function Runtime:deadline(timeout)

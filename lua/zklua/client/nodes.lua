@@ -252,27 +252,11 @@ end
 
 local PARENTS_TRIES = 8 -- a parent that is made and vanishes again that often is being removed
 
--- With `siblings` the children of that path are asked for in the same write, unless it is repeatable;
--- Client:siblings waits for the third result. They show the new node, for a server answers one session
--- in order.
-local function create(self, path, data, options, siblings)
-  if siblings and not (type(siblings) == "string" and siblings:byte() == 47) then -- no path: the program's
-    ignored.argument(self, "c:create", 4, siblings, options)
-    siblings = nil
-  end
-  if type(data) == "table" and data ~= null and options == nil then
-    data, options = nil, data
-  end
-  local connection = self.connection
-  local sequential = options and type(options) == "table" and options.sequential or false
-  local full = full_path(self, path, sequential)
-  check_data(data)
-  local deadline, fail_fast, once = connection:limits(options, CREATE)
-  local mode, ttl = create_mode(options)
-  local acl, acl_of_parents = create_acl(connection, options), parents_acl(options)
-  if options and options.parents_acl and not options.parents then
-    wrong("parents_acl requires parents = true")
-  end
+-- A create whose arguments have been checked. With `siblings` the children of that path are asked for in the same write,
+-- unless it is repeatable; Client:siblings waits for the third result. They show the new node, for a server answers one
+-- session in order.
+local function send_create(self, path, full, data, options, acl, mode, ttl, deadline, fail_fast, once, siblings)
+  local connection, sequential = self.connection, options and options.sequential or false
   local task, message, why =
     connection:enter("create", path, deadline, not once, once == by_caller and options.ephemeral)
   if not task then
@@ -302,7 +286,7 @@ local function create(self, path, data, options, siblings)
     if again then
       local parent = paths.parent(sequential and path:match("^(.+)/$") and path .. "x" or path)
       local made, reason, reason_code = self:ensure(parent or "/", {
-        deadline = deadline, fail_fast = fail_fast, acl = acl_of_parents,
+        deadline = deadline, fail_fast = fail_fast, acl = parents_acl(options),
       })
       if not made then
         return nil, reason, reason_code
@@ -328,6 +312,37 @@ local function create(self, path, data, options, siblings)
     refused(path, sequential)
   end
   return connection:failed(code, real, "create", path, M.create_detail(code, acl, mode), size_of(data), outage)
+end
+
+local function create(self, path, data, options, surplus)
+  if surplus then
+    ignored.argument(self, "c:create", 4, surplus, options)
+  end
+  if type(data) == "table" and data ~= null and options == nil then
+    data, options = nil, data
+  end
+  local connection = self.connection
+  local full = full_path(self, path, type(options) == "table" and options.sequential or false)
+  check_data(data)
+  local deadline, fail_fast, once = connection:limits(options, CREATE)
+  local mode, ttl = create_mode(options)
+  local acl = create_acl(connection, options)
+  parents_acl(options)
+  if options and options.parents_acl and not options.parents then
+    wrong("parents_acl requires parents = true")
+  end
+  return send_create(self, path, full, data, options, acl, mode, ttl, deadline, fail_fast, once)
+end
+
+local EPHEMERAL, SEQUENTIAL = { ephemeral = true }, { ephemeral = true, sequential = true }
+
+-- For contender/ephemeral.lua, which resolves a lost reply itself.
+function M.create_ephemeral(self, path, data, sequential, deadline, siblings)
+  local connection = self.connection
+  check_data(data)
+  return send_create(self, path, full_path(self, path, sequential), data, sequential and SEQUENTIAL or EPHEMERAL,
+    connection.acl, sequential and MODES.ephemeral_sequential or MODES.ephemeral, nil, deadline or connection:limits(),
+    connection.fail_fast, by_caller, siblings)
 end
 
 local SET_TRIES = 8 -- a node that comes and goes between set and create that often is fought over

@@ -14,6 +14,7 @@ local by_caller = require "zklua.base.by_caller"
 local crowds = require "zklua.contender.crowd"
 local deadlines = require "zklua.task.deadline"
 local errors = require "zklua.base.errors"
+local nodes = require "zklua.client.nodes"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
@@ -140,9 +141,8 @@ end
 
 -- Needs no proof: what is lost is found by its id, or is known to be gone.
 local function create(client, node, want, deadline)
-  return client:create(paths.child(node.parent, node.id .. want.suffix), want.data,
-    { ephemeral = true, sequential = want.sequential, deadline = deadline, repeatable = by_caller },
-    want.siblings)
+  return nodes.create_ephemeral(client, paths.child(node.parent, node.id .. want.suffix), want.data, want.sequential,
+    deadline, want.siblings)
 end
 
 -- The node, or nil, message, code. Sets `unsure` as soon as a node may exist that we do not know.
@@ -184,7 +184,7 @@ end
 ---@return zklua.Ephemeral|nil, string|nil, string|nil
 function ephemeral.make(client, want, deadline)
   local node = { parent = want.parent, id = want.id, session = client.connection.session, unsure = false,
-    proof = want.proof, queue = nil, name = nil, path = nil, czxid = nil } -- with places for these
+    proof = want.proof, name = nil, path = nil, czxid = nil } -- with places for these
   want.siblings = want.queue and not crowds.enter(node, want.queue) and want.parent
   parents.used(client)
   ephemeral.tie(client, node)

@@ -130,7 +130,7 @@ function Line:join(deadline, is_try, mark)
   if not node then
     return nil, list, code
   end
-  local sequence = sequences.after(id .. suffix, node.name)
+  local sequence = tonumber(node.name:sub(#id + #suffix + 1))
   if not sequence or sequences.is_exhausted(sequence) then
     ephemeral.remove(self.client, node)
     return exhausted.failure(self.path)
