@@ -4,7 +4,7 @@
 --- It creates its node like any other, which keeps the order of arrival, and then:
 ---
 --- * waits without a request while another follower blocks it;
---- * shares its listings with the other followers, one request at a time;
+--- * shares its listings with the other followers, one request at a time, and also the message of BUSY;
 --- * gets LAST_CHANCE when the last of those blockers has left. In an overloaded queue with equal timeouts, every
 ---   contender reaches the front just as its time runs out, so otherwise none would get the lock.
 ---
@@ -12,7 +12,7 @@
 local flags = require "zklua.task.flag"
 
 local SIZE = 4 -- contenders that make a crowd
-local FRESH = 0.1 -- seconds for which one follower's listing shows the first contender, or FOREIGN, for all
+local FRESH = 0.1 -- seconds for which what one follower has read about the first contender holds for all
 local UNWATCHED = 1 -- seconds of waiting for a follower, before a watch checks that nobody deletes its node
 local LAST_CHANCE = 0.1 -- seconds
 
@@ -23,6 +23,8 @@ local LAST_CHANCE = 0.1 -- seconds
 ---@field listed number  when a follower last asked for a listing
 ---@field round zklua.ListingRound|nil  the next listing, which has not been requested yet
 ---@field is_listing boolean|nil
+---@field busy zklua.Flag|nil  its reason is the message of BUSY
+---@field busy_at number|nil  when that was asked for
 
 ---@class zklua.ListingRound
 ---@field done zklua.Flag
@@ -201,6 +203,31 @@ function Follower:listing(deadline)
     return line.client.connection:failed("TIMEOUT", nil, "children", line.path)
   end
   return nil, message, code
+end
+
+---@param flag zklua.Flag
+---@param seats table  as of seat.lua
+---@param first string|nil
+local function describe(flag, seats, first)
+  flag:set(seats:busy(first))
+end
+
+--- As `seats:busy`, whose requests the followers share.
+---@param seats table  as of seat.lua
+---@param first string|nil
+---@return string
+function Follower:busy(seats, first)
+  local crowd, runtime = self._crowd, self._line.client.runtime
+  local flag = crowd.busy
+  if not flag or flag.reason and runtime:now() >= crowd.busy_at + FRESH then
+    flag = flags.new(runtime)
+    crowd.busy, crowd.busy_at = flag, runtime:now()
+    runtime:daemon(describe, flag, seats, first)
+  end
+  if not flag.reason then
+    runtime:shield(flag.wait, flag)
+  end
+  return flag.reason
 end
 
 return M

@@ -136,7 +136,7 @@ function Line:join(deadline, is_try, mark)
     return exhausted.failure(self.path)
   end
   return setmetatable({ node = node, sequence = sequence, _line = self, _client = self.client,
-    _list = list, _crowded = proof and node.unsure, _follower = not want.siblings and crowds.follow(self, node),
+    _list = list, _crowded = proof and node.unsure, follower = not want.siblings and crowds.follow(self, node),
     was_blocked = false }, Place)
 end
 
@@ -158,8 +158,8 @@ local function neighbours(self, deadline)
     return entries, listing
   end
   local stat, message, code
-  if self._follower then
-    listing, stat, code = self._follower:listing(deadline)
+  if self.follower then
+    listing, stat, code = self.follower:listing(deadline)
   else
     listing, stat, code = self._client:listing(line.path, { deadline = deadline })
   end
@@ -229,8 +229,8 @@ function Place:_look(deadline)
     return deleted(node)
   end
   self._first, self.was_blocked = first and first.name, self.was_blocked or first ~= nil
-  if self._follower then
-    self._follower:saw_first(self._first or node.name)
+  if self.follower then
+    self.follower:saw_first(self._first or node.name)
   end
   if not near then
     return false, listing
@@ -256,13 +256,13 @@ end
 
 --- Returns `deadline`, or a little later for a follower: see crowd.lua.
 function Place:extend(deadline)
-  return self._follower and self._follower:extend(deadline) or deadline
+  return self.follower and self.follower:extend(deadline) or deadline
 end
 
 -- Looks once and waits once. true: at the front. false, name: the time is over, and who is first.
 -- nil: look again, or a failure with message and code. The first look has until `answered`, if that is given.
 function Place:_step(deadline, stay, answered)
-  local client, follower = self._client, self._follower
+  local client, follower = self._client, self.follower
   local blocker = follower and follower:blocker()
   -- A reader's try needs the real first writer: see reader_tries.lua.
   if blocker and (stay and self.was_blocked or (stay or self._line.kind ~= "read") and follower:is_informed()) then
@@ -329,7 +329,7 @@ function Place:wait(deadline, stay, answered)
   local runtime = self._client.runtime
   local front, message, code = retry.persist(self._client, self.node.session,
     "while waiting for " .. self._line.path, self._step, self, deadline, stay, answered)
-  if code == "TIMEOUT" and self._first and runtime:now() >= deadline then
+  if code and retry.timed_out(self._client, code) and self._first and runtime:now() >= deadline then
     front, message, code = false, self._first, nil -- the time ran out between two waits
   end
   if front ~= true then

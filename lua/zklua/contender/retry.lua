@@ -80,6 +80,14 @@ function retry.pass_number(client, parent, deadline)
   return results, message, code
 end
 
+--- Whether a request has failed because its time ran out, also just before a connected client could send it.
+---@param client zklua.Client
+---@param code string|nil
+---@return boolean
+function retry.timed_out(client, code)
+  return code == "TIMEOUT" or code == "NOTCONNECTED" and client.connection.session.connected
+end
+
 --- Whether what an expiry has ended can go on: the client has a new session.
 function retry.renewed(client, code)
   return code == "SESSIONEXPIRED" and client:present_session().alive

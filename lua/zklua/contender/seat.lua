@@ -12,7 +12,7 @@ local REJOIN, REJOIN_MAX = 0.5, 4
 
 local seat = { REJOIN = REJOIN }
 
--- Returns a place at the front; false and the first contender; or nil, message, code, and whether the place made way.
+-- Returns a place at the front; false, message, BUSY; or nil, message, code, and whether the place made way.
 local function stand_once(client, seats, deadline, answered, stay, joined)
   local place, message, code = seats:join(answered, not stay or joined >= deadline)
   if not place then
@@ -24,10 +24,12 @@ local function stand_once(client, seats, deadline, answered, stay, joined)
   else
     front, message, code = place:wait(answered, false)
   end
-  if code == "TIMEOUT" and stay and place.was_blocked and client.runtime:now() >= deadline then
+  if front == false then
+    return false, place.follower and place.follower:busy(seats, message) or seats:busy(message), "BUSY"
+  elseif code and retry.timed_out(client, code) and stay and place.was_blocked and client.runtime:now() >= deadline then
     code = "UNCONFIRMED" -- the time ran out between two waits
   end
-  return front and place or front, message, code, place.made_way
+  return front and place, message, code, place.made_way
 end
 
 -- As `stand_once`, with a new place for each that is lost. UNCONFIRMED: no time is left for another.
@@ -57,7 +59,7 @@ local function take(client, seats, deadline, stay, answered)
   local place, message, code =
     retry.on_each(client, stand, client, seats, deadline, answered, stay)
   if place == false then
-    return false, seats:busy(message), "BUSY"
+    return false, message, code
   elseif code == "TIMEOUT" and runtime:now() >= answered and not runtime:current():interrupted() then
     return nil, ("TIMEOUT: the server did not answer in time; %s %s was not acquired"):format(seats.what, seats.path),
       code

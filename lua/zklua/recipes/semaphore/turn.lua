@@ -96,15 +96,15 @@ function turn.wait(permits, place, deadline, answered)
   if deadline then
     local start = client.runtime:now()
     front, message, code = retry.persist(client, session, where, place._step, place, deadline, true, answered)
-    if front ~= false and not (code == "TIMEOUT" and place.was_blocked) then
+    if front ~= false and not (retry.timed_out(client, code) and place.was_blocked) then
       return front, message, code
-    elseif deadline - start >= STALL or not session.connected then
+    elseif deadline - start >= STALL or not session.connected or client.runtime:now() >= answered then
       return false
     end
     state.first, state.stalled = front == false and message or nil, deadline - start
   end
   front, message, code = retry.persist(client, session, where, step, state, answered)
-  if front == false or code == "TIMEOUT" and state.first then
+  if front == false or retry.timed_out(client, code) and state.first then
     return false, state.has_room and state.first or nil
   end
   return front, message, code
