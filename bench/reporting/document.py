@@ -9,7 +9,8 @@ from results import Part, Results, table
 
 NAMES = {"zklua": "zklua", "zklua-jit": "zklua on LuaJIT", "zklua-apart": "zklua, two sessions",
          "apache": "Apache ZooKeeper", "c_client": "Apache's C client", "kazoo": "kazoo", "curator": "Curator",
-         "redis": "Redis", "plain": "plain calls"}
+         "redis": "Redis", "plain": "plain calls", "zklua-with": "zklua, `lock:with`",
+         "zklua-plain": "zklua, the floor"}
 SERVERS = ["zklua", "apache"]
 CLIENTS = ["zklua", "zklua-jit", "c_client", "kazoo"]
 LOCKERS = ["zklua", "zklua-apart", "kazoo", "curator"]
@@ -406,10 +407,12 @@ class Page:
     def locks(self) -> None:
         part = self.results["locks"]
         self.text("""All clients use a standalone `zklua server` with durable writes. First, one client acquires and
-            releases a free lock {count:,} times. {}.""".format(method(part.settings["rounds"]), **part.settings))
+            releases a free lock {count:,} times. The floor is the lock's three requests as plain calls, which take one
+            more round trip. {}.""".format(method(part.settings["rounds"]), **part.settings))
         figures = ["rate", "p50_us", "p99_us", "cpu_us"]
         self.blocks.append(table(["workload", "client", *(FIGURES[figure][0] for figure in figures)],
-                                 self.client_rows(part, "free", "free lock", ["zklua", "kazoo"], figures)))
+                                 self.client_rows(part, "free", "free lock",
+                                                  ["zklua", "zklua-with", "zklua-plain", "kazoo"], figures)))
         self.text("""In a hand-off, the holder releases the lock and the next waiter acquires it. The waiters are tasks
             or threads of one process with one session. Each releases at once, until none is left; short queues are
             repeated. %s of 1,000 hand-offs, after a warm-up. Curator's warm-up is 3,000 hand-offs, and its CPU time

@@ -203,8 +203,9 @@ def locks(session: Session) -> None:
                                  curator=machine.package_version("libcurator-recipes-java"))
     session.part.settings.update(waiters=scale.waiters, rounds=scale.slow_rounds, count=count,
                                  handoff_rounds=scale.long_rounds)
-    session.compare("free", ["zklua", "kazoo"], scale.slow_rounds,
-                    lambda subject: run_client(subject, "lock", port, count))
+    styles = {"zklua-with": ["with"], "zklua-plain": ["plain"]}
+    session.compare("free", ["zklua", *styles, "kazoo"], scale.slow_rounds,
+                    lambda subject: run_client(subject, "lock", port, count, *styles.get(subject, [])))
     for waiters in scale.waiters:
         session.compare("handoff %d" % waiters, [*session.releases, "zklua-apart", "kazoo", "curator"],
                         scale.long_rounds, lambda subject: run_client(

@@ -14,11 +14,10 @@ local M = {}
 -- A program that has to be inside `TURNS` times, whatever happens to it. enter(trial, c, name, wait) is one
 -- attempt: what `with` returns, whose function says whether it was ours to the end. Half of the waits end
 -- with success alone: who misses his turn is not saved by his impatience. A wait of 0 stands for `try`.
-local function worker(trial, enter)
-  return function(zk, name)
+local function worker(trial, enter, tasks)
+  local function take_turns(zk, name, c)
     local world, turns = trial.world, 0
-    local c = assert(zk.connect({ timeout = 1000 }))
-    while turns < TURNS do
+    while turns < (tasks and 2 or TURNS) do
       local patience = world:random(name) < 0.5 and 0.5 + world:random(name) * 6 or nil
       patience = world:random(name .. " tries") < 0.15 and 0 or patience
       local ok, inside, code = enter(trial, c, name, patience)
@@ -28,6 +27,18 @@ local function worker(trial, enter)
       turns = turns + (ok and inside and 1 or 0)
       zk.sleep(world:random(name) * 0.3)
     end
+  end
+  return function(zk, name)
+    local c = assert(zk.connect({ timeout = 1000 }))
+    if not tasks then
+      take_turns(zk, name, c)
+      return c
+    end
+    assert(zk.group(function(group)
+      for _ = 1, tasks do
+        group:spawn(take_turns, zk, name, c)
+      end
+    end))
     return c
   end
 end
@@ -110,9 +121,10 @@ end
 
 --- Starts 3 to `most` workers, and in half of the seeds an operator who deletes any node of theirs.
 ---@param pattern string  whose chance it is
-function M.start(trial, pattern, most, enter)
-  for i = 1, trial.world:pick(pattern, 3, most) do
-    trial:start("worker-" .. i, worker(trial, enter))
+---@param tasks integer|nil  one to three workers, each with this many tasks on one session
+function M.start(trial, pattern, most, enter, tasks)
+  for i = 1, trial.world:pick(pattern, tasks and 1 or 3, tasks and 3 or most) do
+    trial:start("worker-" .. i, worker(trial, enter, tasks))
   end
   trials.disturb(trial, { "/jobs" })
 end

@@ -1,7 +1,7 @@
 -- The patterns while things go wrong, by seeds: see the trial of each.
 local seeds = require("support.seeds")
 
-local SHARES = { trusting = 15, queue_fleet = 1 / 3 } -- a trial takes this many for each seed of the others
+local SHARES = { trusting = 15, queue_fleet = 1 / 3, crowd = 1 / 3 } -- a trial takes this many for each seed of the others
 
 -- What once found a defect, or a mistake of the judgement, as long as nothing of the trial changed.
 local FOUND = { queue = { 64, 109 }, barrier = { 481, 7452 }, semaphore = { 529 }, stream = { 1784 },
@@ -12,7 +12,7 @@ local FOUND = { queue = { 64, 109 }, barrier = { 481, 7452 }, semaphore = { 529 
 local PATTERNS = { "lock", "rwlock", "semaphore", "multilock", "queue", "election", "barrier",
   "counter", "ids", "gate", "countdown", "member", "group", "live", "stream", "cache", "repeatable",
   "once", "settings", "discovery", "share", "journal", "partition", "tasks", "ensemble", "quorum",
-  "believer", "reconfig", "tries", "fairness", "deadline", "failover", "progress", "trusting", "queue_fleet" }
+  "believer", "reconfig", "tries", "fairness", "deadline", "failover", "progress", "trusting", "queue_fleet", "crowd" }
 
 for _, pattern in ipairs(PATTERNS) do
   local trial = require("sim." .. pattern .. "_trial")

@@ -60,9 +60,9 @@ local function judge(trial)
 end
 
 --- One seed: true, or nil and what went wrong; and the trial.
-return function(seed, lines)
+return function(seed, lines, tasks)
   local trial = holders.new(seed, lines)
   trial.dialect = trial.world:random("dialect") < 0.5 and "kazoo" or "curator"
-  holders.start(trial, "rwlock", 8, enter)
+  holders.start(trial, "rwlock", 8, enter, tasks)
   return trial:run(judge)
 end

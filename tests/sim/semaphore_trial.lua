@@ -62,13 +62,13 @@ local function judge(trial)
 end
 
 --- One seed: true, or nil and what went wrong; and the trial.
-return function(seed, lines)
+return function(seed, lines, tasks)
   local trial = holders.new(seed, lines, function(c)
     assert(c:create(PATH, tostring(PERMITS), { parents = true }))
   end)
   trial.dialect = trial.world:random("dialect") < 0.5 and "kazoo" or "curator"
   trial.kept = trial.world:random("dialect") < 0.5
-  holders.start(trial, "semaphore", 8, enter)
+  holders.start(trial, "semaphore", 8, enter, tasks)
   if trial.kept then
     trial:start("changer", changer(trial), { replaced = true })
   end

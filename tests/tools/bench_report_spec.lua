@@ -12,7 +12,7 @@ local LESS_IS_BETTER = { "p50_us", "p99_us", "cpu_us", "rss_kb", "server_us", "f
   "elections", "disconnects", "errors", "node_bytes", "churned_mib", "restarted_mib" }
 -- How many times worse than zklua each subject is, in every figure.
 local FACTORS = { zklua = 1, ["zklua-jit"] = 1, ["zklua-apart"] = 1, floor = 0.25, ["0.3"] = 7.77, apache = 2,
-  c_client = 2, kazoo = 2, curator = 2, redis = 2 }
+  ["zklua-with"] = 1, ["zklua-plain"] = 0.5, c_client = 2, kazoo = 2, curator = 2, redis = 2 }
 
 local function part(settings, cases)
   local rounds = {}

@@ -1,0 +1,151 @@
+-- Many contenders on one session, in virtual time.
+local new_world = require("support.world")
+
+local RECIPES = {
+  lock = function(c) return c:lock("/l") end,
+  semaphore = function(c) return c:semaphore("/l", { permits = 2 }) end,
+  rwlock = function(c, i) return i % 5 == 0 and c:rwlock("/l"):write() or c:rwlock("/l"):read() end,
+}
+
+describe("a crowd of contenders", function()
+  local world, server, start, processes, clients
+
+  before_each(function()
+    world, server, start = new_world()
+    processes, clients = {}, {}
+  end)
+
+  local function run(seconds)
+    world:run(world.time + seconds)
+    for _, process in ipairs(processes) do
+      assert.same({}, process.errors)
+      assert.is_nil(process.failure)
+    end
+  end
+
+  -- Starts a process that calls fn(zk, c, i) in `count` tasks, one every `gap` seconds.
+  local function crowd(count, gap, fn, delay)
+    local name = "process " .. #processes + 1
+    processes[#processes + 1] = start(name, function(zk)
+      local c = assert(zk.connect())
+      clients[#clients + 1] = c
+      for i = 1, count do
+        zk.spawn(fn, zk, c, i)
+        zk.sleep(gap)
+      end
+      zk.sleep(1000)
+    end, 30)
+    server.network:slow(name, delay or 0)
+  end
+
+  local function listings()
+    local count = 0
+    for _, c in ipairs(clients) do
+      count = count + (c:metrics().operations.children or { count = 0 }).count
+    end
+    return count
+  end
+
+  for name, recipe in pairs(RECIPES) do
+    for _, sessions in ipairs({ 1, 3 }) do
+      it(("keeps a %s busy although most waits time out, on %d sessions"):format(name, sessions), function()
+        local function sold(count)
+          local orders, refused, slowest = 0, 0, 0
+          local from = world.time + 0.5
+          for _ = 1, sessions do
+            crowd(count / sessions, 0.3 / count * sessions, function(zk, c, i)
+              while world.time < from + 0.6 do
+                local began = world.time
+                local ok, message, code = recipe(c, i):with(0.3, function()
+                  slowest = math.max(slowest, world.time - began)
+                  zk.sleep(0.005)
+                end)
+                assert(ok or code == "BUSY", message)
+                orders = orders + (ok and world.time > from and world.time < from + 0.6 and 1 or 0)
+                refused = refused + (ok and 0 or 1)
+              end
+            end, 0.002)
+          end
+          run(2)
+          return orders, refused, slowest
+        end
+        local calm = sold(12)
+        local orders, refused, slowest = sold(240)
+        assert.is_true(refused > orders and orders >= calm / 2, ("%d, and %d when calm"):format(orders, calm))
+        assert.is_true(slowest < 0.45, slowest)
+      end)
+    end
+  end
+
+  it("keeps the order of arrival between sessions, with one listing for each turn", function()
+    local order = {}
+    for session = 0, 1 do
+      crowd(30, 0.02, function(zk, c, i)
+        assert(c:lock("/l"):with(function()
+          order[#order + 1] = 2 * i + session - 1
+          zk.sleep(#order == 1 and 2 or 0)
+        end))
+      end)
+      run(0.01)
+    end
+    run(5)
+    assert.equal(60, #order)
+    for i, arrival in ipairs(order) do
+      assert.equal(i, arrival)
+    end
+  end)
+
+  it("shares its listings, and is refused in time with the holder's name", function()
+    local messages, slowest = {}, 0
+    crowd(1, 0, function(_, c) assert(c:lock("/l", { id = "ann" }):acquire()) end)
+    run(0.1)
+    crowd(200, 0.001, function(_, c)
+      local began = world.time
+      messages[#messages + 1] = select(2, c:lock("/l"):acquire(0.5))
+      slowest = math.max(slowest, world.time - began)
+    end, 0.005)
+    run(2)
+    assert.equal(200, #messages)
+    for _, message in ipairs(messages) do
+      assert.matches("^BUSY: lock /l is held by ann since", message)
+    end
+    assert.is_true(slowest < 0.56, slowest)
+    assert.is_true(listings() < 40, listings())
+    assert.same({ {}, {} }, { clients[2]:present_session().contenders, clients[2]:present_session().crowds })
+  end)
+
+  it("admits a burst of readers with a few listings", function()
+    local inside = 0
+    crowd(200, 0, function(_, c)
+      assert(c:rwlock("/l"):read():acquire())
+      inside = inside + 1
+    end, 0.005)
+    run(1)
+    assert.equal(200, inside)
+    assert.is_true(listings() < 40, listings())
+  end)
+
+  it("continues when the node of a waiter among them is deleted", function()
+    local inside = {}
+    crowd(7, 0.01, function(_, c, i)
+      assert(c:rwlock("/l")[i == 6 and "write" or "read"](c:rwlock("/l")):acquire())
+      inside[i] = true
+    end)
+    run(0.2)
+    assert.is_nil(inside[7])
+    crowd(1, 0, function(_, c)
+      assert(c:delete(assert(c:rwlock("/l"):write():contenders())[6].path))
+    end)
+    run(1.1)
+    assert.is_true(inside[7])
+  end)
+
+  it("gives FOREIGN to each of them", function()
+    local codes = {}
+    crowd(1, 0, function(_, c) assert(c:lock("/l", { dialect = "kazoo" }):acquire()) end)
+    run(0.1)
+    crowd(20, 0, function(_, c, i) codes[i] = select(3, c:lock("/l"):acquire(5)) end)
+    run(0.5)
+    assert.equal(("FOREIGN"):rep(20), table.concat(codes))
+  end)
+end)

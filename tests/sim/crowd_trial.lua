@@ -1,0 +1,7 @@
+-- Read-write locks and semaphores under faults, with enough tasks on each session that they wait for each other: see
+-- lua/zklua/contender/crowd.lua.
+local TRIALS = { (require("sim.rwlock_trial")), (require("sim.semaphore_trial")) }
+
+return function(seed, lines)
+  return TRIALS[seed % 2 + 1](seed, lines, 10)
+end
