@@ -63,7 +63,7 @@ local function trim(holds)
   end
 end
 
--- Starts the watches of a session's new holds. One task serves them all, since most are released within SHORT.
+-- Starts the watches of a session's new holds. One coroutine serves them all, since most are released within SHORT.
 ---@param session zklua.Session
 ---@param young zklua.YoungHolds
 ---@param delay number
@@ -79,7 +79,7 @@ local function look_after(session, young, delay)
     if holds[1] then
       young.holds = {}
       if not (young.at and runtime:now() >= young.at + delay) then
-        runtime:sleep(delay)
+        runtime.scheduler.sleep(delay)
       end
       for _, held in ipairs(holds) do
         if not held._over then
@@ -97,9 +97,10 @@ local function follow_soon(held, delay)
   session.young, delay = session.young or {}, delay or SHORT
   local young = session.young[delay]
   if not young then
+    local start = runtime.scheduler.background or runtime.scheduler.daemon
     young = { holds = {}, arrived = runtime.scheduler.event() }
     session.young[delay] = young
-    runtime:daemon(look_after, session, young, delay)
+    start(look_after, session, young, delay)
   end
   local holds = young.holds
   trim(holds)

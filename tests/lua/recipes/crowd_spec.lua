@@ -1,4 +1,5 @@
 -- Many contenders on one session, in virtual time.
+local networks = require("zklua.scheduler.sim_net")
 local new_world = require("support.world")
 
 local RECIPES = {
@@ -8,10 +9,11 @@ local RECIPES = {
 }
 
 describe("a crowd of contenders", function()
-  local world, server, start, processes, clients
+  local world, start, processes, clients
 
   before_each(function()
-    world, server, start = new_world()
+    local _
+    world, _, start = new_world()
     processes, clients = {}, {}
   end)
 
@@ -35,7 +37,7 @@ describe("a crowd of contenders", function()
       end
       zk.sleep(1000)
     end, 30)
-    server.network:slow(name, delay or 0)
+    networks.of(world):slow(name, delay or 0)
   end
 
   local function listings()
@@ -49,30 +51,31 @@ describe("a crowd of contenders", function()
   for name, recipe in pairs(RECIPES) do
     for _, sessions in ipairs({ 1, 3 }) do
       it(("keeps a %s busy although most waits time out, on %d sessions"):format(name, sessions), function()
-        local function sold(count)
-          local orders, refused, slowest = 0, 0, 0
-          local from = world.time + 0.5
+        -- Returns the turns in the third second, the refusals, and the longest wait for a turn.
+        local function rush(count)
+          local from, turns, refused, slowest = world.time + 2, 0, 0, 0
           for _ = 1, sessions do
-            crowd(count / sessions, 0.3 / count * sessions, function(zk, c, i)
-              while world.time < from + 0.6 do
+            crowd(count / sessions, sessions / count, function(zk, c, i)
+              while world.time < from + 1 do
                 local began = world.time
-                local ok, message, code = recipe(c, i):with(0.3, function()
+                local ok, message, code = recipe(c, i):with(1.1, function()
                   slowest = math.max(slowest, world.time - began)
-                  zk.sleep(0.005)
+                  turns = turns + (world.time > from and world.time < from + 1 and 1 or 0)
+                  zk.sleep(0.03)
                 end)
                 assert(ok or code == "BUSY", message)
-                orders = orders + (ok and world.time > from and world.time < from + 0.6 and 1 or 0)
                 refused = refused + (ok and 0 or 1)
               end
-            end, 0.002)
+            end, 0.005)
           end
-          run(2)
-          return orders, refused, slowest
+          run(5)
+          return turns, refused, slowest
         end
-        local calm = sold(12)
-        local orders, refused, slowest = sold(240)
-        assert.is_true(refused > orders and orders >= calm / 2, ("%d, and %d when calm"):format(orders, calm))
-        assert.is_true(slowest < 0.45, slowest)
+        local calm = rush(12)
+        local turns, refused, slowest = rush(210)
+        assert.is_true(refused > 100, refused)
+        assert.is_true(turns >= calm / 2, ("%d turns, and %d when calm"):format(turns, calm))
+        assert.is_true(slowest < 1.25, slowest)
       end)
     end
   end
@@ -99,9 +102,9 @@ describe("a crowd of contenders", function()
     local messages, slowest = {}, 0
     crowd(1, 0, function(_, c) assert(c:lock("/l", { id = "ann" }):acquire()) end)
     run(0.1)
-    crowd(200, 0.001, function(_, c)
+    crowd(200, 0.001, function(_, c, i)
       local began = world.time
-      messages[#messages + 1] = select(2, c:lock("/l"):acquire(0.5))
+      messages[i] = select(2, c:lock("/l"):acquire(0.5))
       slowest = math.max(slowest, world.time - began)
     end, 0.005)
     run(2)
