@@ -274,6 +274,7 @@ local function find_waiter(self, what)
       is_plain and "create it with zk.coroutine.wrap, or " or "",
       is_plain and not self.scheduler.serves_requests and NEEDS_ADAPTER or ""))
   end
+  task.root.has_waited = true -- see nginx/step_down.lua
   return task
 end
 

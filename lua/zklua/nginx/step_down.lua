@@ -29,10 +29,11 @@ function M.all(runtime)
   end
 end
 
--- Whether the task is an open request, was started by one, or is waited for by such a task.
+-- Whether the task is an open request, was started by one, or is waited for by such a task. A request that has done
+-- nothing but start tasks does not count: the first request often starts those of the worker.
 local function is_for_request(task, visited)
   local origin = task.is_hosts and task or task.origin
-  if origin and not origin.ended then
+  if origin and origin.has_waited and not origin.ended then
     return true
   end
   visited[task] = true

@@ -58,6 +58,12 @@ function M.requests.spawned()
   return select(2, task:wait(60))
 end
 
+function M.requests.starter()
+  zk.spawn(campaign, "/ends/started")
+  repeat ngx.sleep(0.01) until zk.cache("/go"):get("/")
+  return true
+end
+
 function M.requests.awaited()
   return select(2, awaited:wait(60))
 end

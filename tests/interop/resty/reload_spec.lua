@@ -313,7 +313,7 @@ describe("an exiting nginx worker #once", function()
       client:close()
       zookeeper:stop()
     end)
-    local ending = { leader = 1, standby = 2, latch = 1, polling = 1, lock = 1 }
+    local ending = { leader = 1, standby = 2, latch = 1, polling = 1, lock = 1, started = 1 }
     local staying, requests = { spawned = 1, awaited = 1, served = 1 }, {}
     local function await_nodes(folder, counts, count)
       for name, usual in pairs(counts) do
@@ -323,7 +323,7 @@ describe("an exiting nginx worker #once", function()
       end
     end
     assert(server:get("/start"))
-    for i, name in ipairs({ "spawned", "awaited", "served", "later", "cached" }) do
+    for i, name in ipairs({ "spawned", "awaited", "served", "later", "cached", "starter" }) do
       requests[i] = server:request("/run?" .. name)
     end
     await_nodes("/ends/", ending)
