@@ -1594,6 +1594,10 @@ function Live:close() end
 --- most every 50 ms and without waiting. They also send heartbeats and reconnect. This does not apply in nginx. With
 --- `ZKLUA_API=0.5` or lower, reads take nothing, and `stale` does not follow the clock.
 ---
+--- * A change needs two or more reads: one sends the request, and a later one takes the reply.
+--- * Read at least every third of the session timeout, or the session can expire. Reads then start a new one, which
+---   takes about five of them within one session timeout.
+--- * `settings:each` needs `zk.pause()`. `c:live` on the settings' path does not, but does not apply `check`.
 --- * A read of a live value's `stat` directly after its `data`, or the reverse, takes nothing, so both are of one
 ---   revision. A loop that alternates the two takes input once in each round, after its longest pause. So read both
 ---   before you block.
@@ -3304,7 +3308,7 @@ function Member:close() end
 ---
 --- ```lua
 --- local group = c:group("/servers/web")
---- local me = assert(group:join("web-3", "10.0.0.7:80"))
+--- local me = assert(group:join("web-3", "10.0.0.7:80", { wait = 60 }))
 --- for _, member in ipairs(assert(group:members())) do
 ---   print(member.name, member.data) --> web-3 10.0.0.7:80
 --- end
@@ -3511,11 +3515,11 @@ local Discovery = {}
 --- registration and register it again.
 ---
 --- ```lua
---- local registration = assert(c:discovery("/services"):register("api", { port = 8080, payload = { zone = "a" } }))
+--- local registration = assert(c:discovery("/services"):register("api", { id = "api-1", port = 8080 }, { wait = 60 }))
 --- assert(registration:close()) -- deregisters the instance
 --- ```
 ---
---- Errors: NODEEXISTS (another instance has this `id`).
+--- Errors: NODEEXISTS (another instance has this `id`; after a restart, use `wait` until the old session has expired).
 ---@param service string  name of the service
 ---@param instance zklua.InstanceFields  address, port and other details
 ---@param options zklua.WaitOptions|number|nil  how long to wait if the `id` is taken, as for `c:member`; default: do

@@ -15,6 +15,7 @@ local M = {}
 local READ_AHEAD_MAX = 1
 
 local LOOK_AHEAD_MAX = 64 -- chunks that `has_ended` reads
+local JUST_POLLED = 20 -- milliseconds
 local CHUNK_MAX = 65536
 local LOOP_PATIENCE = 0.5 -- seconds for which a connection attempt that a read has started waits for the loop
 
@@ -106,9 +107,10 @@ function Stream:write(bytes)
   return true
 end
 
---- Whether the peer has ended the stream. It reads ahead to find out, without the loop and without waiting.
+--- Whether the peer has ended the stream. Unless the loop has just polled, it reads ahead to find out, without waiting.
 function Stream:has_ended()
-  while not (self.ended or self.closed or self.chunks[LOOK_AHEAD_MAX]) do
+  local is_current = uv.hrtime() / 1e6 < uv.now() + JUST_POLLED
+  while not (is_current or self.ended or self.closed or self.chunks[LOOK_AHEAD_MAX]) do
     local chunk, _, name = uv.fs_read(uv.fileno(self.handle), CHUNK_MAX, -1)
     if not chunk or chunk == "" then
       return name ~= "EAGAIN"
