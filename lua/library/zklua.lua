@@ -3575,7 +3575,7 @@ function Discovery:instances(service, options) end
 --- ```
 ---
 --- "weighted" has the order of nginx's upstream module for up to 10 instances, and exact shares for any number while
---- they do not change.
+--- they do not change. After 256 filters, or 100 services in an nginx worker, further ones start at a random turn.
 --- "hash" maps a key to the same instance in every process that sees the same addresses, ports and weights; IDs do not
 --- matter. When an instance joins, leaves or fails, only its own keys move. Keys hash to 65,536 slots, so the shares
 --- of 1,000 equal instances vary by about 12%. The mapping is not that of nginx's `hash` directive.
