@@ -8,8 +8,11 @@
 --- * gets LAST_CHANCE when the last of those blockers has left. In an overloaded queue with equal timeouts, every
 ---   contender reaches the front just as its time runs out, so otherwise none would get the lock.
 ---
---- Only a listing ever admits a contender, so it is always safe to consider a follower gone.
+--- Followers with consecutive sequence numbers form a *run*: no other client has a node between them. Once a listing has
+--- shown one of them first, the others need no listing for their turn, until another client joins.
 local flags = require "zklua.task.flag"
+local sequences = require "zklua.base.sequence"
+local stats = require "zklua.contender.stats"
 
 local SIZE = 4 -- contenders that make a crowd
 local FRESH = 0.1 -- seconds for which what one follower has read about the first contender holds for all
@@ -18,6 +21,7 @@ local LAST_CHANCE = 0.1 -- seconds
 
 ---@class zklua.Crowd
 ---@field last zklua.Follower|nil  the latest to get its node
+---@field run zklua.Run|nil  the one that the next follower may continue
 ---@field first string|nil  name of the queue's first contender, as last seen
 ---@field moves integer  how often that has changed
 ---@field listed number  when a follower last asked for a listing
@@ -25,6 +29,11 @@ local LAST_CHANCE = 0.1 -- seconds
 ---@field is_listing boolean|nil
 ---@field busy zklua.Flag|nil  its reason is the message of BUSY
 ---@field busy_at number|nil  when that was asked for
+
+---@class zklua.Run
+---@field czxid number  of its first node
+---@field next number  the sequence number that continues it
+---@field leads boolean|nil  no contender is before it
 
 ---@class zklua.ListingRound
 ---@field done zklua.Flag
@@ -36,6 +45,7 @@ local LAST_CHANCE = 0.1 -- seconds
 ---@class zklua.Follower
 ---@field node zklua.Ephemeral
 ---@field _crowd zklua.Crowd
+---@field _run zklua.Run
 ---@field _line zklua.Line
 ---@field _before zklua.Follower|nil  the previous follower
 ---@field _writer zklua.Follower|nil  the previous one that is not a reader
@@ -89,12 +99,19 @@ end
 --- Makes a follower of a contender that has got its node.
 ---@param line zklua.Line
 ---@param node zklua.Ephemeral
+---@param sequence number  of `node`
 ---@return zklua.Follower
-function M.follow(line, node)
+function M.follow(line, node, sequence)
   local crowd = node.session.crowds[line.key] or { moves = 0, listed = -math.huge }
   local last = present(crowd.last, "_before", math.huge)
-  local self = setmetatable({ node = node, _crowd = crowd, _line = line, _left = flags.new(line.client.runtime),
-    _before = last, _writer = last and last._line.kind ~= "read" and last or last and last._writer }, Follower)
+  local writer = last and last._line.kind ~= "read" and last or last and last._writer
+  local run = crowd.run
+  if not (run and run.next == sequence and run.czxid < node.czxid) or node.unsure then
+    run = { czxid = node.czxid, next = sequence }
+  end
+  crowd.run, run.next = not node.unsure and run or nil, sequence + 1
+  local self = setmetatable({ node = node, _crowd = crowd, _run = run, _line = line, _before = last, _writer = writer,
+    _left = flags.new(line.client.runtime) }, Follower)
   node.session.crowds[line.key], crowd.last, node.follower = crowd, self, self
   return self
 end
@@ -102,6 +119,19 @@ end
 function Follower:_leave()
   -- Or a chain of followers that have left would stay in memory.
   self._before, self._writer = present(self._before, "_before", math.huge), present(self._writer, "_writer", math.huge)
+  self._left:set()
+end
+
+--- Ends its run, since only a listing can tell whether its node is still there.
+function Follower:doubt()
+  self._crowd.run = self._crowd.run ~= self._run and self._crowd.run or nil
+end
+
+--- For the watch on its node.
+function Follower:set()
+  if self.node.queue then
+    self:doubt()
+  end
   self._left:set()
 end
 
@@ -119,11 +149,29 @@ function Follower:is_informed()
   return self._line.client.runtime:now() < self._crowd.listed + FRESH
 end
 
---- Notes the first contender of a listing.
+--- Notes the first contender that blocks this one, or else its own name.
 ---@param name string
 function Follower:saw_first(name)
   local crowd = self._crowd
+  self._run.leads = self._run.leads or name == self.node.name and self._line.kind ~= "read"
   crowd.moves, crowd.first = crowd.moves + (name == (crowd.first or name) and 0 or 1), name
+end
+
+--- Whether a follower without a blocker is at the front by its run. If not, it needs a listing.
+---@param deadline number
+---@return boolean
+function Follower:is_next(deadline)
+  local node, run, known = self.node, self._run, {}
+  if not (run.leads and run == self._crowd.run and not (node.proof or node.unsure or self._line.may_lead)
+    and stats.read(self._line.client, { node.path, node.parent }, known, deadline)) then
+    return false
+  end
+  local own, parent = known[node.path], known[node.parent]
+  if not (own and own.czxid == node.czxid and parent and parent.czxid and parent.czxid < run.czxid
+    and sequences.next(parent) <= run.next) then
+    self:doubt()
+  end
+  return run == self._crowd.run
 end
 
 --- Returns `deadline`, or the end of the last chance if its blockers have left. That begins with the first such call.
@@ -141,9 +189,9 @@ end
 ---@param follower zklua.Follower
 local function watch(follower)
   local client, node = follower._line.client, follower.node
-  local data, stat = client:get(node.path, { watch = follower._left, deadline = client:never() })
+  local data, stat = client:get(node.path, { watch = follower, deadline = client:never() })
   if not (data and stat.czxid == node.czxid) then
-    follower._left:set()
+    follower:set()
   end
 end
 

@@ -277,6 +277,9 @@ end
 --- Takes the node away in the background, for as long as its session lives.
 ---@param node zklua.Ephemeral
 function ephemeral.sweep(client, node)
+  if node.follower then
+    node.follower:doubt()
+  end
   ephemeral.untie(node)
   client.runtime:daemon(sweep, client, node)
 end

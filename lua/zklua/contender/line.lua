@@ -136,7 +136,7 @@ function Line:join(deadline, is_try, mark)
     return exhausted.failure(self.path)
   end
   return setmetatable({ node = node, sequence = sequence, _line = self, _client = self.client,
-    _list = list, _crowded = proof and node.unsure, follower = not want.siblings and crowds.follow(self, node),
+    _list = list, _crowded = proof and node.unsure, follower = not want.siblings and crowds.follow(self, node, sequence),
     was_blocked = false }, Place)
 end
 
@@ -271,6 +271,10 @@ function Place:_step(deadline, stay, answered)
   end
   local limit = not self.was_blocked and answered or deadline
   limit = follower and follower:extend(limit) or limit
+  if follower and not blocker and follower:is_next(limit) then
+    follower:saw_first(self.node.name)
+    return true
+  end
   local near, first, code = self:_look(limit)
   if self._crowded and near then
     local ok, message, what = self:_thin_out(deadline)
