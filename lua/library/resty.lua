@@ -169,14 +169,16 @@ local Discovery = {}
 --- * With `keepalive`, a connection that the instance has closed uses up an attempt and counts as a failure, as it
 ---   does for nginx's `max_fails`. The retry may go to the same instance if there is no other. nginx does not retry a
 ---   POST that it has sent, so keep the upstream's `keepalive_timeout` below the instances' idle timeout.
+--- * OpenResty 1.27 and later cannot tell such a connection from other failures. There, a GET to the only instance is
+---   also repeated after a status in `proxy_next_upstream`, or a new connection that is closed at once.
 --- * It connects to `ip` and `port`, or `ssl_port` if there is no `port`.
 --- * An instance without a valid port, or whose host name does not resolve, is skipped with a warning. The worker is
 ---   blocked for a first lookup only if no other instance is available.
---- * If there is no instance, or the cache is not loaded, the call logs why and does not return. nginx then acts as for
+--- * If there is no instance, or the cache is not loaded, the call logs why and returns nothing. nginx then acts as for
 ---   an upstream without live servers: status 502, or a closed connection in `stream {}`.
 ---@param service string  name of the service
 ---@param options resty.zklua.BalanceOptions|nil  strategy, filter and retries
----@return zklua.Instance instance  the instance of this attempt
+---@return zklua.Instance|nil instance  the instance of this attempt
 function Discovery:balance(service, options) end
 
 --- Counts the outcome of a request's last attempt, which `balance` cannot see. Call it in `log_by_lua_block` of the
