@@ -45,7 +45,7 @@ local function tell(cache, type, path, node, code)
   if cache.hook and cache.hook.changed then
     cache.hook.changed()
   end
-  for _, tracker in ipairs(cache.trackers) do
+  for tracker in pairs(cache.trackers) do
     tracker:note(path)
   end
   for queue in cache.listeners:each() do
@@ -314,7 +314,7 @@ function M.begin(cache)
   cache.nodes, cache.count, cache.on_finish = {}, 0, end_listeners
   cache.parents, cache.skipped, cache.skipped_count = {}, {}, 0 -- by path: nodes with children, unreadable ones
   cache.describe = describe
-  cache.listeners, cache.trackers = handlers.new(), {}
+  cache.listeners, cache.trackers = handlers.new(), setmetatable({}, { __mode = "k" })
 end
 
 --- What the user holds. For `find` see mirror.lua.

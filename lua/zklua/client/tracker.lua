@@ -19,7 +19,7 @@ local M = {}
 function M.new(handle)
   local cache = handle._state
   local tracker = setmetatable({ cache = cache, count = 0 }, Tracker)
-  table.insert(cache.trackers, tracker)
+  cache.trackers[tracker] = true
   cache:hold_still()
   return tracker
 end
