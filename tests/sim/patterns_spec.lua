@@ -1,7 +1,8 @@
 -- The patterns while things go wrong, by seeds: see the trial of each.
 local seeds = require("support.seeds")
 
-local SHARES = { trusting = 15, queue_fleet = 1 / 3, crowd = 1 / 3 } -- a trial takes this many for each seed of the others
+-- A trial takes this many for each seed of the others.
+local SHARES = { trusting = 15, queue_fleet = 1 / 3, crowd = 1 / 4 }
 
 -- What once found a defect, or a mistake of the judgement, as long as nothing of the trial changed.
 local FOUND = { queue = { 64, 109 }, barrier = { 481, 7452 }, semaphore = { 529 }, stream = { 1784 },

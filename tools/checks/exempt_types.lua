@@ -33,7 +33,7 @@
 ---@field _scopes integer|nil
 ---@field _is_shared boolean|nil
 ---@field _wake zklua.Event|nil
----@field _leases zklua.Lease[]|nil  of the work under it, the outermost first
+---@field _leases zklua.Lease[]  of the work under it, the outermost first
 ---@field _plain_lease zklua.Lease|nil  see plain_hold.lua
 ---@field _pending_writes integer|nil  the part of `_depth` that bookkeeping.lua keeps
 ---@field _shown_lapse number|nil  the end of the lease when `valid` last found it over
@@ -68,6 +68,8 @@
 ---@field client zklua.Client
 ---@field path string
 ---@field kind string
+---@field key string
+---@field may_lead function|nil  of an election
 ---@field words table
 ---@field ignores function|nil  set by api_0_1.lua
 ---@field waits_for_any_node boolean|nil  likewise

@@ -252,9 +252,9 @@ end
 
 local PARENTS_TRIES = 8 -- a parent that is made and vanishes again that often is being removed
 
--- A create whose arguments have been checked. With `siblings` the children of that path are asked for in the same write,
--- unless it is repeatable; Client:siblings waits for the third result. They show the new node, for a server answers one
--- session in order.
+-- A create whose arguments have been checked. With `siblings`, the children of that path are requested in the same
+-- write, and Client:siblings waits for the third result. They include the new node, since a session's requests keep
+-- their order.
 local function send_create(self, path, full, data, options, acl, mode, ttl, deadline, fail_fast, once, siblings)
   local connection, sequential = self.connection, options and options.sequential or false
   local task, message, why =

@@ -8,8 +8,8 @@
 --- * gets LAST_CHANCE when the last of those blockers has left. In an overloaded queue with equal timeouts, every
 ---   contender reaches the front just as its time runs out, so otherwise none would get the lock.
 ---
---- Followers with consecutive sequence numbers form a *run*: no other client has a node between them. Once a listing has
---- shown one of them first, the others need no listing for their turn, until another client joins.
+--- Followers with consecutive sequence numbers form a *run*: no other client has a node between them. Once a listing
+--- has shown one of them first, the others need no listing for their turn, until another client joins.
 local flags = require "zklua.task.flag"
 local sequences = require "zklua.base.sequence"
 local stats = require "zklua.contender.stats"
@@ -189,8 +189,8 @@ end
 ---@param follower zklua.Follower
 local function watch(follower)
   local client, node = follower._line.client, follower.node
-  local data, stat = client:get(node.path, { watch = follower, deadline = client:never() })
-  if not (data and stat.czxid == node.czxid) then
+  local data, stat = client:get(node.path, { watch = follower --[[@as zklua.Event]], deadline = client:never() })
+  if not (data and stat and stat.czxid == node.czxid) then
     follower:set()
   end
 end
@@ -202,7 +202,7 @@ end
 ---@return string|nil message, string|nil code
 function Follower:wait_for(blocker, deadline)
   local runtime, crowd = self._line.client.runtime, self._crowd
-  local has_left, message, code = false, nil, nil
+  local has_left, message, code = false, nil, nil ---@type boolean|nil, string|nil, string|nil
   self._moves = self._moves or crowd.moves
   while has_left == false and runtime:now() < deadline do
     has_left, message, code = blocker._left:wait(math.min(deadline - runtime:now(), blocker._is_watched and math.huge
@@ -223,7 +223,7 @@ end
 ---@param line zklua.Line
 local function list_in_rounds(crowd, line)
   while crowd.round do
-    local round = crowd.round
+    local round = crowd.round --[[@as zklua.ListingRound]]
     crowd.round = nil
     round.listing, round.stat, round.code = line.client:listing(line.path, { deadline = line.client:never() })
     round.done:set()

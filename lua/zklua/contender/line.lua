@@ -136,8 +136,8 @@ function Line:join(deadline, is_try, mark)
     return exhausted.failure(self.path)
   end
   return setmetatable({ node = node, sequence = sequence, _line = self, _client = self.client,
-    _list = list, _crowded = proof and node.unsure, follower = not want.siblings and crowds.follow(self, node, sequence),
-    was_blocked = false }, Place)
+    _list = list, _crowded = proof and node.unsure, was_blocked = false,
+    follower = not want.siblings and crowds.follow(self, node, sequence) }, Place)
 end
 
 -- Returns the contenders that matter to this place, and the listing that they are from. The first call uses the

@@ -80,7 +80,7 @@ describe("a crowd of contenders", function()
     end
   end
 
-  it("keeps the order of arrival between sessions, with one listing for each turn", function()
+  it("keeps the order of arrival between sessions", function()
     local order = {}
     for session = 0, 1 do
       crowd(30, 0.02, function(zk, c, i)
@@ -115,6 +115,54 @@ describe("a crowd of contenders", function()
     assert.is_true(slowest < 0.56, slowest)
     assert.is_true(listings() < 40, listings())
     assert.same({ {}, {} }, { clients[2]:present_session().contenders, clients[2]:present_session().crowds })
+  end)
+
+  -- Ten tasks take the lock in turn, for 0.1 s each. change(c) runs during the seventh turn.
+  local function take_turns(change, recipe)
+    local results = {}
+    crowd(10, 0.01, function(zk, c, i)
+      local ok, _, code = (recipe or RECIPES.lock)(c):with(function(held)
+        results[i] = world.time
+        if i == 7 then
+          change(c, held, zk)
+        end
+        zk.sleep(0.1)
+      end)
+      results[i] = ok and results[i] or code
+    end)
+    run(5)
+    return results
+  end
+
+  it("needs no listing for a turn while no other client contends", function()
+    local before
+    take_turns(function() before = listings() end)
+    assert.equal(before, listings())
+  end)
+
+  it("notices at the next turn a contender of another dialect behind it", function()
+    local results = take_turns(function(c) assert(c:create("/l/a__lock__", "", { sequential = true })) end)
+    assert.same({ "FOREIGN", "FOREIGN", "FOREIGN" }, { results[8], results[9], results[10] })
+  end)
+
+  it("gives no turn to a waiter whose node was deleted", function()
+    local results = take_turns(function(c) assert(c:delete(assert(c:lock("/l"):contenders())[2].path)) end)
+    assert.is_true(results[8] > results[10])
+  end)
+
+  it("keeps a writer behind one that has downgraded", function()
+    local results = take_turns(function(_, held) assert(held:downgrade()) end, function(c)
+      return c:rwlock("/l"):write()
+    end)
+    assert.is_true(results[8] > results[7] + 0.1)
+  end)
+
+  it("keeps a waiter behind a holder that was asked to release", function()
+    local results = take_turns(function(c, _, zk)
+      zk.sleep(1.5)
+      assert(c:lock("/l"):revoke())
+    end)
+    assert.is_true(results[8] > results[7] + 1.6)
   end)
 
   it("admits a burst of readers with a few listings", function()
