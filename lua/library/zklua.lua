@@ -2085,9 +2085,9 @@ function Held:release() end
 --- A waiter notices that its node was deleted when its predecessor is deleted, and rejoins after 0.5 to 4 s, or half
 --- of its remaining time if that is less.
 ---
---- From the fifth contender of one client on, they wait for each other without requests, still in order of arrival.
---- So that an overloaded lock keeps changing hands, the foremost of them may exceed `wait` by about 0.1 s. The same
---- applies to read-write locks and semaphores.
+--- From the fifth contender of one client on, waiters share their listings of the wait queue, and keep the order of
+--- arrival. So that an overloaded lock keeps changing hands, the foremost of them may exceed `wait` by about 0.1 s. The
+--- same applies to read-write locks and semaphores, but not to a dialect with a `prefix`.
 ---
 --- If a child of `path` ends in a sequence number and matches neither `dialect` nor `sees`, it may be another program's
 --- contender, so locks and elections fail with FOREIGN. A persistent child is ignored if its name is all digits, if it

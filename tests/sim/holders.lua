@@ -17,7 +17,7 @@ local M = {}
 local function worker(trial, enter, tasks)
   local function take_turns(zk, name, c)
     local world, turns = trial.world, 0
-    while turns < (tasks and 2 or TURNS) do
+    while turns < (tasks and (tasks > 10 and 1 or 2) or TURNS) do
       local patience = world:random(name) < 0.5 and 0.5 + world:random(name) * 6 or nil
       patience = world:random(name .. " tries") < 0.15 and 0 or patience
       local ok, inside, code = enter(trial, c, name, patience)
@@ -121,10 +121,10 @@ end
 
 --- Starts 3 to `most` workers, and in half of the seeds an operator who deletes any node of theirs.
 ---@param pattern string  whose chance it is
----@param tasks integer|nil  one to three workers, each with this many tasks on one session
+---@param tasks integer|nil  one to three workers: the first has this many tasks on its session, the others six
 function M.start(trial, pattern, most, enter, tasks)
   for i = 1, trial.world:pick(pattern, tasks and 1 or 3, tasks and 3 or most) do
-    trial:start("worker-" .. i, worker(trial, enter, tasks))
+    trial:start("worker-" .. i, worker(trial, enter, tasks and (i == 1 and tasks or 6)))
   end
   trials.disturb(trial, { "/jobs" })
 end

@@ -68,7 +68,7 @@
 ---@field client zklua.Client
 ---@field path string
 ---@field kind string
----@field key string
+---@field key string|nil
 ---@field may_lead function|nil  of an election
 ---@field words table
 ---@field ignores function|nil  set by api_0_1.lua

@@ -327,7 +327,7 @@ local function create(self, path, data, options, surplus)
   local deadline, fail_fast, once = connection:limits(options, CREATE)
   local mode, ttl = create_mode(options)
   local acl = create_acl(connection, options)
-  parents_acl(options)
+  parents_acl(options) -- raises for an invalid ACL
   if options and options.parents_acl and not options.parents then
     wrong("parents_acl requires parents = true")
   end
@@ -336,7 +336,14 @@ end
 
 local EPHEMERAL, SEQUENTIAL = { ephemeral = true }, { ephemeral = true, sequential = true }
 
--- For contender/ephemeral.lua, which resolves a lost reply itself.
+--- As `c:create`, for contender/ephemeral.lua, which resolves a lost reply itself.
+---@param self zklua.Client
+---@param path string
+---@param data any
+---@param sequential boolean|nil
+---@param deadline number|nil
+---@param siblings string|false|nil  see `send_create`
+---@return string|nil path, any stat, any code
 function M.create_ephemeral(self, path, data, sequential, deadline, siblings)
   local connection = self.connection
   check_data(data)

@@ -1,31 +1,37 @@
 --- The contenders of one session in one wait queue.
 ---
---- A listing of the queue costs as much as the queue is long. So a contender that arrives in a crowd is a *follower*.
---- It creates its node like any other, which keeps the order of arrival, and then:
+--- A listing of the queue costs as much as the queue is long. So a contender that finds more than ALONE_MAX of its own
+--- session there becomes a *waiter* of their crowd. It creates its node like any other, which keeps the order of
+--- arrival, and then:
 ---
---- * waits without a request while another follower blocks it;
---- * shares its listings with the other followers, one request at a time, and also the message of BUSY;
+--- * waits without listings while another waiter blocks it;
+--- * shares its listings with the other waiters, one request at a time, and also the message of BUSY;
 --- * gets LAST_CHANCE when the last of those blockers has left. In an overloaded queue with equal timeouts, every
 ---   contender reaches the front just as its time runs out, so otherwise none would get the lock.
 ---
---- Followers with consecutive sequence numbers form a *run*: no other client has a node between them. Once a listing
---- has shown one of them first, the others need no listing for their turn, until another client joins.
+--- Waiters with consecutive sequence numbers form a *run*: no other client has a node between them. Once a listing has
+--- shown one of them first, the others need no listing for their turn, until another client joins.
 local flags = require "zklua.task.flag"
 local sequences = require "zklua.base.sequence"
 local stats = require "zklua.contender.stats"
 
-local SIZE = 4 -- contenders that make a crowd
-local FRESH = 0.1 -- seconds for which what one follower has read about the first contender holds for all
-local UNWATCHED = 1 -- seconds of waiting for a follower, before a watch checks that nobody deletes its node
+local ALONE_MAX = 4 -- contenders of a session that each act alone
+local LONG = 32 -- contenders from which a listing costs more than two other requests
 local LAST_CHANCE = 0.1 -- seconds
+local RECENT = 0.1 -- seconds over which listings are limited, and for which a message of BUSY is shared
+-- Seconds between the listings that come with a create, times the square of the contenders: 0.25 ms for 100 of them,
+-- and 56 ms for 1,500.
+local LISTING_GAP = 25e-9
+-- Seconds for each contender, up to a second, that a waiter waits before it watches the node of its blocker.
+local WATCH_DELAY = 0.001
 
 ---@class zklua.Crowd
----@field last zklua.Follower|nil  the latest to get its node
----@field run zklua.Run|nil  the one that the next follower may continue
+---@field last zklua.Waiter|nil  the latest to get its node
+---@field run zklua.Run|nil  the one that the next waiter may continue
 ---@field first string|nil  name of the queue's first contender, as last seen
 ---@field moves integer  how often that has changed
----@field listed number  when a follower last asked for a listing
----@field round zklua.ListingRound|nil  the next listing, which has not been requested yet
+---@field lists_from number  when a create may next ask for a listing
+---@field round zklua.ListingRound|nil  the next shared listing, which has not been requested yet
 ---@field is_listing boolean|nil
 ---@field busy zklua.Flag|nil  its reason is the message of BUSY
 ---@field busy_at number|nil  when that was asked for
@@ -42,127 +48,135 @@ local LAST_CHANCE = 0.1 -- seconds
 ---@field stat any  or the message of the failure
 ---@field code string|nil
 
----@class zklua.Follower
+---@class zklua.Waiter
 ---@field node zklua.Ephemeral
+---@field shares_listing boolean|nil  others use the last result of `listing` too, so it must not be released
 ---@field _crowd zklua.Crowd
 ---@field _run zklua.Run
 ---@field _line zklua.Line
----@field _before zklua.Follower|nil  the previous follower
----@field _writer zklua.Follower|nil  the previous one that is not a reader
+---@field _before zklua.Waiter|nil  the previous waiter
+---@field _writer zklua.Waiter|nil  the previous one that is not a reader
 ---@field _left zklua.Flag  set when its node is, or is about to be, deleted
 ---@field _is_watched boolean|nil
----@field _moves integer|nil  of the crowd, when it was first blocked by a follower
+---@field _moves integer|nil  of the crowd, when it was first blocked by a waiter
 ---@field _chance number|nil  when its LAST_CHANCE ends
-local Follower = {}
-Follower.__index = Follower
+local Waiter = {}
+Waiter.__index = Waiter
 
 local M = {}
 
---- Counts a contender that is about to create its node. Returns whether it is a follower.
+--- Counts a contender that is about to create its node, and sets `node.crowd` if it will be a waiter.
 ---@param node zklua.Ephemeral
 ---@param key string  of its line
----@return boolean
+---@return boolean lists  whether the create should ask for a listing
 function M.enter(node, key)
-  local counts = node.session.contenders
-  local count = (counts[key] or 0) + 1
-  counts[key], node.queue = count, key
-  return count > SIZE
+  local session = node.session
+  local count = (session.contenders[key] or 0) + 1
+  session.contenders[key], node.line_key = count, key
+  if count <= ALONE_MAX then
+    return true
+  end
+  local crowd, now = session.crowds[key] or { moves = 0, lists_from = -math.huge }, session.runtime:now()
+  session.crowds[key], node.crowd = crowd, crowd
+  if now < crowd.lists_from then
+    return false
+  end
+  crowd.lists_from = math.max(crowd.lists_from, now - RECENT) + count * count * LISTING_GAP
+  return true
 end
 
---- Takes it off the count again, and wakes the followers that wait for it.
+--- Takes it off the count again, and wakes those that it blocks.
 ---@param node zklua.Ephemeral
 function M.leave(node)
-  local session, key = node.session, node.queue --[[@as string]]
+  local session, key = node.session, node.line_key --[[@as string]]
   local count = session.contenders[key] - 1
-  session.contenders[key], node.queue = count > 0 and count or nil, nil
+  session.contenders[key], node.line_key = count > 0 and count or nil, nil
   if count == 0 then
     session.crowds[key] = nil
   end
-  if node.follower then
-    node.follower:_leave()
+  if node.waiter then
+    node.waiter:_leave()
   end
 end
 
--- Follows the links of `field`, from `follower` on, to one that has not left and is older than `czxid`. Nodes can be
+-- Follows the links of `field`, from `waiter` on, to one that has not left and is older than `czxid`. Nodes can be
 -- reported out of order after a retry.
----@param follower zklua.Follower|nil
+---@param waiter zklua.Waiter|nil
 ---@param field "_before"|"_writer"
 ---@param czxid number
----@return zklua.Follower|nil
-local function present(follower, field, czxid)
-  while follower and (follower._left.reason or follower.node.czxid >= czxid) do
-    follower = follower[field]
+---@return zklua.Waiter|nil
+local function present(waiter, field, czxid)
+  while waiter and (waiter._left.reason or waiter.node.czxid >= czxid) do
+    waiter = waiter[field]
   end
-  return follower
+  return waiter
 end
 
---- Makes a follower of a contender that has got its node.
+--- Makes a waiter of a contender that has got its node.
 ---@param line zklua.Line
----@param node zklua.Ephemeral
+---@param node zklua.Ephemeral  with a `crowd`
 ---@param sequence number  of `node`
----@return zklua.Follower
-function M.follow(line, node, sequence)
-  local crowd = node.session.crowds[line.key] or { moves = 0, listed = -math.huge }
-  local last = present(crowd.last, "_before", math.huge)
+---@return zklua.Waiter
+function M.join(line, node, sequence)
+  local crowd = node.crowd --[[@as zklua.Crowd]]
+  local last, run = present(crowd.last, "_before", math.huge), crowd.run
   local writer = last and last._line.kind ~= "read" and last or last and last._writer
-  local run = crowd.run
   if not (run and run.next == sequence and run.czxid < node.czxid) or node.unsure then
     run = { czxid = node.czxid, next = sequence }
   end
   crowd.run, run.next = not node.unsure and run or nil, sequence + 1
   local self = setmetatable({ node = node, _crowd = crowd, _run = run, _line = line, _before = last, _writer = writer,
-    _left = flags.new(line.client.runtime) }, Follower)
-  node.session.crowds[line.key], crowd.last, node.follower = crowd, self, self
+    _left = flags.new(line.client.runtime) }, Waiter)
+  crowd.last, node.waiter = self, self
   return self
 end
 
-function Follower:_leave()
-  -- Or a chain of followers that have left would stay in memory.
+function Waiter:_leave()
+  -- Or a chain of waiters that have left would stay in memory.
   self._before, self._writer = present(self._before, "_before", math.huge), present(self._writer, "_writer", math.huge)
   self._left:set()
 end
 
+---@return integer
+function Waiter:_count()
+  return self.node.session.contenders[self._line.key] or 0
+end
+
 --- Ends its run, since only a listing can tell whether its node is still there.
-function Follower:doubt()
+function Waiter:doubt()
   self._crowd.run = self._crowd.run ~= self._run and self._crowd.run or nil
 end
 
---- For the watch on its node.
-function Follower:set()
-  if self.node.queue then
+--- Called like an event's `set` when its node has changed.
+function Waiter:set()
+  if self.node.line_key then
     self:doubt()
   end
   self._left:set()
 end
 
---- Returns the nearest follower that blocks this one. A node that may have a duplicate needs a listing to find that.
----@return zklua.Follower|nil
-function Follower:blocker()
+--- Returns the nearest waiter that blocks this one. A node that may have a duplicate needs a listing to find that.
+---@return zklua.Waiter|nil
+function Waiter:blocker()
   local field = self._line.kind == "read" and "_writer" or "_before"
   self[field] = present(self[field], field, self.node.czxid)
   return not self.node.unsure and self[field] or nil
 end
 
---- Whether another follower has just listed the queue.
----@return boolean
-function Follower:is_informed()
-  return self._line.client.runtime:now() < self._crowd.listed + FRESH
-end
-
 --- Notes the first contender that blocks this one, or else its own name.
 ---@param name string
-function Follower:saw_first(name)
+function Waiter:saw_first(name)
   local crowd = self._crowd
   self._run.leads = self._run.leads or name == self.node.name and self._line.kind ~= "read"
   crowd.moves, crowd.first = crowd.moves + (name == (crowd.first or name) and 0 or 1), name
 end
 
---- Whether a follower without a blocker is at the front by its run. If not, it needs a listing.
+--- Whether a waiter without a blocker is at the front by its run. If not, it needs a listing.
 ---@param deadline number
 ---@return boolean
-function Follower:is_next(deadline)
+function Waiter:is_next(deadline)
   local node, run, known = self.node, self._run, {}
-  if not (run.leads and run == self._crowd.run and not (node.proof or node.unsure or self._line.may_lead)
+  if not (run.leads and run == self._crowd.run and self:_count() >= LONG and not (node.unsure or self._line.may_lead)
     and stats.read(self._line.client, { node.path, node.parent }, known, deadline)) then
     return false
   end
@@ -178,7 +192,7 @@ end
 ---@param deadline number
 ---@param if_moving boolean|nil  only if the queue has had another first contender since this one arrived
 ---@return number
-function Follower:extend(deadline, if_moving)
+function Waiter:extend(deadline, if_moving)
   if not self._moves or self:blocker() or if_moving and self._moves == self._crowd.moves then
     return deadline
   end
@@ -186,27 +200,28 @@ function Follower:extend(deadline, if_moving)
   return math.max(deadline, self._chance)
 end
 
----@param follower zklua.Follower
-local function watch(follower)
-  local client, node = follower._line.client, follower.node
-  local data, stat = client:get(node.path, { watch = follower --[[@as zklua.Event]], deadline = client:never() })
+-- Finds out if somebody else deletes the waiter's node.
+---@param waiter zklua.Waiter
+local function watch(waiter)
+  local client, node = waiter._line.client, waiter.node
+  local data, stat = client:get(node.path, { watch = waiter --[[@as zklua.Event]], deadline = client:never() })
   if not (data and stat and stat.czxid == node.czxid) then
-    follower:set()
+    waiter:set()
   end
 end
 
 --- Waits until `blocker` has left.
----@param blocker zklua.Follower
+---@param blocker zklua.Waiter
 ---@param deadline number
 ---@return false|nil  false at `deadline`, with the name of the first contender
 ---@return string|nil message, string|nil code
-function Follower:wait_for(blocker, deadline)
+function Waiter:wait_for(blocker, deadline)
   local runtime, crowd = self._line.client.runtime, self._crowd
   local has_left, message, code = false, nil, nil ---@type boolean|nil, string|nil, string|nil
   self._moves = self._moves or crowd.moves
   while has_left == false and runtime:now() < deadline do
-    has_left, message, code = blocker._left:wait(math.min(deadline - runtime:now(), blocker._is_watched and math.huge
-      or UNWATCHED))
+    local unwatched = blocker._is_watched and math.huge or math.min(self:_count() * WATCH_DELAY, 1)
+    has_left, message, code = blocker._left:wait(math.min(deadline - runtime:now(), unwatched))
     if has_left == false and not blocker._is_watched and runtime:now() < deadline then
       blocker._is_watched = true
       runtime:daemon(watch, blocker)
@@ -218,7 +233,7 @@ function Follower:wait_for(blocker, deadline)
   return nil, message, code
 end
 
--- A task of its own, since any follower may be cancelled.
+-- A task of its own, since any waiter may be cancelled.
 ---@param crowd zklua.Crowd
 ---@param line zklua.Line
 local function list_in_rounds(crowd, line)
@@ -231,22 +246,22 @@ local function list_in_rounds(crowd, line)
   crowd.is_listing = false
 end
 
---- As `client:listing`, with a request that is sent after this call began. The third result of a success tells whether
---- others use the listing too, so that it must not be released.
+--- As `client:listing`, with a request that is sent after this call began.
 ---@param deadline number
----@return zklua.core.Listing|nil, any stat, any code
-function Follower:listing(deadline)
+---@return zklua.core.Listing|nil, any stat, string|nil code
+function Waiter:listing(deadline)
   local crowd, line = self._crowd, self._line
   local runtime = line.client.runtime
   local round = crowd.round or { done = flags.new(runtime), users = 0 }
-  crowd.round, crowd.listed, round.users = round, runtime:now(), round.users + 1
+  crowd.round, round.users = round, round.users + 1
   if not crowd.is_listing then
     crowd.is_listing = true
     runtime:daemon(list_in_rounds, crowd, line)
   end
   local is_done, message, code = round.done:wait(deadline - runtime:now())
+  self.shares_listing = round.users > 1
   if is_done then
-    return round.listing, round.stat, round.code or round.users > 1
+    return round.listing, round.stat, round.code
   elseif is_done == false then
     return line.client.connection:failed("TIMEOUT", nil, "children", line.path)
   end
@@ -260,14 +275,14 @@ local function describe(flag, seats, first)
   flag:set(seats:busy(first))
 end
 
---- As `seats:busy`, whose requests the followers share.
+--- As `seats:busy`, whose requests the waiters share.
 ---@param seats table  as of seat.lua
 ---@param first string|nil
 ---@return string
-function Follower:busy(seats, first)
+function Waiter:busy(seats, first)
   local crowd, runtime = self._crowd, self._line.client.runtime
   local flag = crowd.busy
-  if not flag or flag.reason and runtime:now() >= crowd.busy_at + FRESH then
+  if not flag or flag.reason and runtime:now() >= crowd.busy_at + RECENT then
     flag = flags.new(runtime)
     crowd.busy, crowd.busy_at = flag, runtime:now()
     runtime:daemon(describe, flag, seats, first)

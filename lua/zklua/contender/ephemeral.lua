@@ -88,8 +88,9 @@ end
 ---@field data string|nil     of a pair: see pair.lua
 ---@field delete function|nil  of a pair: deletes it in place of `delete_all`
 ---@field is_chosen boolean|nil  of a candidate: it no longer steps back for a preferred one
----@field queue string|nil   the wait queue in which it counts as a contender: see crowd.lua
----@field follower zklua.Follower|nil
+---@field line_key string|nil  of the wait queue in which it counts as a contender: see crowd.lua
+---@field crowd zklua.Crowd|nil
+---@field waiter zklua.Waiter|nil
 ---@field untie function|nil  see ephemeral.tie
 ---@field proof string|nil   its data, where others may make a node of the same name once it is gone
 ---@field parent_version integer|nil  another client may delete it when it changes this data version of the parent
@@ -101,7 +102,7 @@ end
 
 --- It was handed on, or has gone.
 function ephemeral.untie(node)
-  if node.queue then
+  if node.line_key then
     crowds.leave(node)
   end
   if node.untie then
@@ -140,13 +141,13 @@ function ephemeral.settled(node, path, stat)
 end
 
 -- Needs no proof: what is lost is found by its id, or is known to be gone.
-local function create(client, node, want, deadline)
+local function create(client, node, want, deadline, siblings)
   return nodes.create_ephemeral(client, paths.child(node.parent, node.id .. want.suffix), want.data, want.sequential,
-    deadline, want.siblings)
+    deadline, siblings)
 end
 
 -- The node, or nil, message, code. Sets `unsure` as soon as a node may exist that we do not know.
-local function try(client, node, want, deadline)
+local function try(client, node, want, deadline, siblings)
   while true do
     if node.unsure then
       local found, message, code = ephemeral.find(client, node, deadline)
@@ -160,8 +161,9 @@ local function try(client, node, want, deadline)
     if not node.session.alive and not client:is_closed() then
       return retry.ended(node.session, "while joining " .. node.parent)
     end
-    local path, stat, code = create(client, node, want, deadline)
+    local path, stat, code = create(client, node, want, deadline, siblings)
     if path then
+      -- paths.name would cost a pattern match.
       return settle(node, path:sub(node.parent == "/" and 2 or #node.parent + 2), path, stat), code
     elseif code == "NONODE" then
       local ok, message, what = parents.ensure(client, node.parent, deadline)
@@ -179,17 +181,17 @@ end
 ---
 --- On failure none is left behind: what may exist is swept up in the background.
 ---@param want { parent: string, id: string, suffix: string, data: string, sequential: boolean,
----  proof: string|nil, queue: string|nil, siblings: string|false|nil }
----  queue: the key of a line. Sets `siblings`, except in a crowd; the second result is then for Client:siblings
+---  proof: string|nil, line_key: string|nil, siblings: string|nil }
+---  siblings: as create in client/nodes.lua, a second result for Client:siblings; a large crowd may not get it
 ---@return zklua.Ephemeral|nil, string|nil, string|nil
 function ephemeral.make(client, want, deadline)
   local node = { parent = want.parent, id = want.id, session = client.connection.session, unsure = false,
     proof = want.proof, name = nil, path = nil, czxid = nil } -- with places for these
-  want.siblings = want.queue and not crowds.enter(node, want.queue) and want.parent
+  local siblings = (not want.line_key or crowds.enter(node, want.line_key)) and want.siblings
   parents.used(client)
   ephemeral.tie(client, node)
   while true do
-    local made, message, code = try(client, node, want, deadline)
+    local made, message, code = try(client, node, want, deadline, siblings)
     if made then
       return made, message
     end
@@ -277,8 +279,8 @@ end
 --- Takes the node away in the background, for as long as its session lives.
 ---@param node zklua.Ephemeral
 function ephemeral.sweep(client, node)
-  if node.follower then
-    node.follower:doubt()
+  if node.waiter then
+    node.waiter:doubt()
   end
   ephemeral.untie(node)
   client.runtime:daemon(sweep, client, node)

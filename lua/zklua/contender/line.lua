@@ -35,7 +35,7 @@ local paths = require "zklua.base.path"
 local WRAP, HALF = 2 ^ 32, 2 ^ 31
 local JITTER = 0.01 -- seconds, for readers: a writer that goes wakes all of them
 local ALONE = {} -- the neighbours of a contender that has none
-local FAMILIES = { lock = "lock", latch = "latch", read = "write", write = "write" }
+local FAMILIES = { lock = "//lock", latch = "//latch", read = "//rwlock", write = "//rwlock" }
 
 local Line = {}
 Line.__index = Line
@@ -78,8 +78,8 @@ function Line.new(client, path, options)
     client = client,
     words = words,
     kind = kind,
-    -- Equal for the lines whose contenders block each other.
-    key = full .. "//" .. (words.prefix or dialect .. "/" .. FAMILIES[kind]),
+    -- Equal for the lines whose contenders form one crowd. Names with a custom prefix are not unique enough for that.
+    key = not words.prefix and full .. FAMILIES[kind] or nil,
     _excludes = excludes,
     id = options.id or client.id,
   }, Line)
@@ -117,7 +117,7 @@ function Line:join(deadline, is_try, mark)
   -- Where the name is not unique the data are.
   local proof = self.words.prefix and roster.sign(self.id) .. (is_candidate and layouts.SIGNED_CANDIDATE or "") or nil
   local want = { parent = self.path, id = id, suffix = suffix, sequential = true, data = proof or self.id,
-    proof = proof, queue = self.key, siblings = false }
+    proof = proof, line_key = self.key, siblings = self.path }
   local node, list, code = ephemeral.make(self.client, want, deadline)
   while code == "NODEEXISTS" do -- with a custom prefix, another node can have the next name
     list, code = select(2, retry.pass_number(self.client, self.path, deadline))
@@ -130,14 +130,14 @@ function Line:join(deadline, is_try, mark)
   if not node then
     return nil, list, code
   end
-  local sequence = tonumber(node.name:sub(#id + #suffix + 1))
+  local sequence = tonumber(node.name:sub(#id + #suffix + 1)) -- cheaper than sequences.after
   if not sequence or sequences.is_exhausted(sequence) then
     ephemeral.remove(self.client, node)
     return exhausted.failure(self.path)
   end
   return setmetatable({ node = node, sequence = sequence, _line = self, _client = self.client,
     _list = list, _crowded = proof and node.unsure, was_blocked = false,
-    follower = not want.siblings and crowds.follow(self, node, sequence) }, Place)
+    waiter = node.crowd and crowds.join(self, node, sequence) }, Place)
 end
 
 -- Returns the contenders that matter to this place, and the listing that they are from. The first call uses the
@@ -158,15 +158,14 @@ local function neighbours(self, deadline)
     return entries, listing
   end
   local stat, message, code
-  if self.follower then
-    listing, stat, code = self.follower:listing(deadline)
+  if self.waiter then
+    listing, stat, code = self.waiter:listing(deadline)
   else
     listing, stat, code = self._client:listing(line.path, { deadline = deadline })
   end
   if not listing then
     return nil, stat, code
   end
-  self._shares_listing = code
   if not self._client.connection.server.keeper then -- there it is only an upper bound
     self._view.counter = sequences.next(stat)
   end
@@ -176,7 +175,7 @@ local function neighbours(self, deadline)
 end
 
 function Place:_release(listing)
-  if not self._shares_listing then
+  if not (self.waiter and self.waiter.shares_listing) then
     listing:release()
   end
 end
@@ -229,8 +228,8 @@ function Place:_look(deadline)
     return deleted(node)
   end
   self._first, self.was_blocked = first and first.name, self.was_blocked or first ~= nil
-  if self.follower then
-    self.follower:saw_first(self._first or node.name)
+  if self.waiter then
+    self.waiter:saw_first(self._first or node.name)
   end
   if not near then
     return false, listing
@@ -254,25 +253,27 @@ function Place:_thin_out(deadline)
   return found and true, message, code
 end
 
---- Returns `deadline`, or a little later for a follower: see crowd.lua.
+--- Returns `deadline`, or a little later for the waiter of a crowd.
+---@param deadline number
+---@return number
 function Place:extend(deadline)
-  return self.follower and self.follower:extend(deadline) or deadline
+  return self.waiter and self.waiter:extend(deadline) or deadline
 end
 
 -- Looks once and waits once. true: at the front. false, name: the time is over, and who is first.
 -- nil: look again, or a failure with message and code. The first look has until `answered`, if that is given.
 function Place:_step(deadline, stay, answered)
-  local client, follower = self._client, self.follower
-  local blocker = follower and follower:blocker()
-  -- A reader's try needs the real first writer: see reader_tries.lua.
-  if blocker and (stay and self.was_blocked or (stay or self._line.kind ~= "read") and follower:is_informed()) then
+  local client, waiter = self._client, self.waiter
+  local blocker = waiter and waiter:blocker()
+  -- Tries that need the real first contender take a listing: see reader_tries.lua, and a semaphore's turn.lua.
+  if blocker and not self._list and (stay or not self.was_blocked and self._line.kind ~= "read") then
     self.was_blocked, self._first = true, self._first or blocker.node.name
-    return follower:wait_for(blocker, stay and deadline or 0)
+    return waiter:wait_for(blocker, stay and deadline or 0)
   end
   local limit = not self.was_blocked and answered or deadline
-  limit = follower and follower:extend(limit) or limit
-  if follower and not blocker and follower:is_next(limit) then
-    follower:saw_first(self.node.name)
+  limit = waiter and waiter:extend(limit) or limit
+  if waiter and not (blocker or self._list) and waiter:is_next(limit) then
+    waiter:saw_first(self.node.name)
     return true
   end
   local near, first, code = self:_look(limit)
@@ -291,10 +292,10 @@ function Place:_step(deadline, stay, answered)
     return nil, first, code
   elseif not stay then
     return tries.outlast(self, first, deadline)
-  elseif follower and follower:blocker() then
+  elseif waiter and waiter:blocker() then
     return nil
-  elseif follower then
-    deadline = follower:extend(deadline, true)
+  elseif waiter then
+    deadline = waiter:extend(deadline, true)
   end
   local path = paths.child(self.node.parent, near)
   -- A get and not `exists`: if the node is gone already, no watch stays behind.
@@ -317,7 +318,7 @@ function Place:_step(deadline, stay, answered)
   end
   if woken == false then
     return false, first
-  elseif woken and self._line.kind == "read" and not follower then
+  elseif woken and self._line.kind == "read" and not waiter then
     woken, why, reason = client.runtime:sleep(retry.jitter(JITTER))
   end
   return nil, why, reason

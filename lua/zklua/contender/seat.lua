@@ -25,7 +25,7 @@ local function stand_once(client, seats, deadline, answered, stay, joined)
     front, message, code = place:wait(answered, false)
   end
   if front == false then
-    return false, place.follower and place.follower:busy(seats, message) or seats:busy(message), "BUSY"
+    return false, place.waiter and place.waiter:busy(seats, message) or seats:busy(message), "BUSY"
   elseif code and retry.timed_out(client, code) and stay and place.was_blocked and client.runtime:now() >= deadline then
     code = "UNCONFIRMED" -- the time ran out between two waits
   end

@@ -102,27 +102,28 @@ describe("a crowd of contenders", function()
     local messages, slowest = {}, 0
     crowd(1, 0, function(_, c) assert(c:lock("/l", { id = "ann" }):acquire()) end)
     run(0.1)
-    crowd(200, 0.001, function(_, c, i)
+    crowd(600, 0.0005, function(_, c, i)
       local began = world.time
       messages[i] = select(2, c:lock("/l"):acquire(0.5))
       slowest = math.max(slowest, world.time - began)
     end, 0.005)
     run(2)
-    assert.equal(200, #messages)
+    assert.equal(600, #messages)
     for _, message in ipairs(messages) do
       assert.matches("^BUSY: lock /l is held by ann since", message)
     end
     assert.is_true(slowest < 0.56, slowest)
-    assert.is_true(listings() < 40, listings())
+    assert.is_true(listings() < 500, listings())
     assert.same({ {}, {} }, { clients[2]:present_session().contenders, clients[2]:present_session().crowds })
   end)
 
-  -- Ten tasks take the lock in turn, for 0.1 s each. change(c) runs during the seventh turn.
+  -- Fifty tasks take the lock in turn, for 0.1 s each. change(c, held, zk) runs during the seventh turn.
   local function take_turns(change, recipe)
     local results = {}
-    crowd(10, 0.01, function(zk, c, i)
+    crowd(50, 0.005, function(zk, c, i)
       local ok, _, code = (recipe or RECIPES.lock)(c):with(function(held)
         results[i] = world.time
+        results.listings = i == 12 and listings() or results.listings
         if i == 7 then
           change(c, held, zk)
         end
@@ -130,14 +131,14 @@ describe("a crowd of contenders", function()
       end)
       results[i] = ok and results[i] or code
     end)
-    run(5)
+    run(10)
     return results
   end
 
   it("needs no listing for a turn while no other client contends", function()
     local before
-    take_turns(function() before = listings() end)
-    assert.equal(before, listings())
+    local results = take_turns(function() before = listings() end)
+    assert.equal(before, results.listings)
   end)
 
   it("notices at the next turn a contender of another dialect behind it", function()
@@ -165,15 +166,41 @@ describe("a crowd of contenders", function()
     assert.is_true(results[8] > results[7] + 1.6)
   end)
 
-  it("admits a burst of readers with a few listings", function()
+  it("keeps a writer behind another client's reader, although its own readers were admitted", function()
+    local code
+    crowd(1, 0, function(_, c) assert(c:rwlock("/l"):read():acquire()) end)
+    run(0.1)
+    crowd(80, 0.005, function(zk, c, i)
+      if i <= 40 then
+        assert(c:rwlock("/l"):read():with(function() zk.sleep(0.5) end))
+      else
+        code = code ~= "acquired" and select(3, c:rwlock("/l"):write():acquire(2)) or "acquired"
+      end
+    end)
+    run(3)
+    assert.equal("BUSY", code)
+  end)
+
+  it("names the holder to each of many simultaneous tries", function()
+    local names = {}
+    crowd(1, 0, function(_, c) assert(c:lock("/l", { id = "ann" }):acquire()) end)
+    run(0.1)
+    crowd(300, 0, function(_, c) names[select(2, c:lock("/l"):try()):match("held by (%S+)")] = true end, 0.005)
+    run(1)
+    assert.same({ ann = true }, names)
+  end)
+
+  it("admits a burst of readers with fewer listings", function()
     local inside = 0
-    crowd(200, 0, function(_, c)
+    crowd(1, 0, function(_, c) assert(c:ensure("/l")) end)
+    run(0.1)
+    crowd(600, 0, function(_, c)
       assert(c:rwlock("/l"):read():acquire())
       inside = inside + 1
     end, 0.005)
     run(1)
-    assert.equal(200, inside)
-    assert.is_true(listings() < 40, listings())
+    assert.equal(600, inside)
+    assert.is_true(listings() < 300, listings())
   end)
 
   it("continues when the node of a waiter among them is deleted", function()
@@ -187,7 +214,7 @@ describe("a crowd of contenders", function()
     crowd(1, 0, function(_, c)
       assert(c:delete(assert(c:rwlock("/l"):write():contenders())[6].path))
     end)
-    run(1.1)
+    run(0.1)
     assert.is_true(inside[7])
   end)
 

@@ -192,7 +192,7 @@ function Permits:join(deadline)
   if not place then
     return nil, message, code
   end
-  return setmetatable({ _place = place, _permits = self, _client = self.client, follower = place.follower }, Place)
+  return setmetatable({ _place = place, _permits = self, _client = self.client, waiter = place.waiter }, Place)
 end
 
 -- Has the permits in place of the place in line. nil: again, or a failure with message and code.

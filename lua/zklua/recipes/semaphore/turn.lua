@@ -73,7 +73,7 @@ local function step(state, deadline)
     return promising and false, message, code
   end
   front, message, code = state.place:_step(math.min(runtime:now() + RECHECK, deadline), true)
-  if front == false or code == "TIMEOUT" then
+  if front == false or retry.timed_out(state.permits.client, code) then
     state.stalled = state.stalled + RECHECK
     return nil
   end
