@@ -17,15 +17,16 @@
 --- * **Calls to the server** suspend the calling request. They work in the rewrite, access, preread, content and
 ---   certificate phases and in timers; in other phases they raise an error immediately, so use `zk.spawn` there. Calls
 ---   and waits for a lock time out after 1 s by default. Locks that a request holds are released when it ends, however
----   it ends; with `lua_check_client_abort on`, also when its client disconnects. A light thread that is killed or
----   fails loses its locks and waits once the threads and tasks that it has started have ended. If it has returned, or
----   has stored a hold where other code can use it, they stay until the request ends.
+---   it ends; with `lua_check_client_abort on`, also when its client disconnects. The same applies to the locks that a
+---   light thread has acquired when it is killed, once the threads and tasks that it has started have ended. To hand a
+---   hold to its parent, the thread must return.
 --- * **`stream {}`** has the same API; there a request is a client's connection. nginx gives `http {}` and `stream {}`
 ---   separate Lua states, so each has its own `start`, shared dictionary, sessions and metrics. Register a `member`
 ---   in only one of them.
 --- * **Reloads and shutdown.** A reload does not fail any request: a worker's session ends after the last request that
----   uses it. Meanwhile it cancels each task that campaigns, or that has waited for or held one lock for 5 s, unless an
----   open request has started that task or waits for it, also through an event or channel.
+---   uses it. Meanwhile the worker cancels each task that campaigns, or that has waited for or held one lock for 5 s.
+---   It spares a task that takes from a `zk.channel`, or that an open request has started or waits for, and all tasks
+---   while a request waits on a `zk.event`, flag or channel. It cannot see a wait by other means, such as `ngx.semaphore`.
 ---   The host's `member` nodes pass to the next worker without a gap, even if a worker is killed.
 ---   `nginx -s quit` deletes them immediately. After `nginx -s stop` they remain until the session expires.
 ---   If a reload changes the ensemble or chroot, the old values are served until the new ones are loaded, unless

@@ -93,11 +93,11 @@ function M.new(runtime, release)
   end
 
   function zk.event()
-    return runtime:event()
+    return runtime:event(true)
   end
 
   function zk.flag()
-    return require("zklua.task.flag").new(runtime)
+    return require("zklua.task.flag").new(runtime, runtime:event(true))
   end
 
   function zk.channel(size)

@@ -218,9 +218,6 @@ local function adopt(self, co)
   if visitor and not task then
     task = tasks.new(self, "a host coroutine")
     task.is_hosts, task.background = true, true
-    if type(visitor) == "table" and visitor.is_light then -- see nginx/stopped_threads.lua
-      task.ties = setmetatable({}, WEAK_KEYS)
-    end
     self.tasks[visitor] = task
   end
   return task
@@ -376,8 +373,11 @@ function Runtime:updater(fn, ...)
 end
 
 --- An event a task can wait for.
-function Runtime:event()
-  return events.new(self)
+---@param is_user_made boolean|nil  the program's own tasks set it: see nginx/step_down.lua
+function Runtime:event(is_user_made)
+  local event = events.new(self)
+  event.is_user_made = is_user_made
+  return event
 end
 
 --- fn(group), then true and its results: see task.lua.

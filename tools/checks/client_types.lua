@@ -79,6 +79,8 @@ function Client:read_children(parent, names, options, describe) end
 ---@field delayed_starts integer|nil  calls of zk.run that wait for it to poll
 ---@field kept zklua.CatchUp|nil
 ---@field main zklua.Task
+---@field tasks table<any, zklua.Task>  by coroutine or visitor
+---@field on_contend (fun(what: string): zklua.Contest|nil)|nil
 ---@field drains zklua.Drains|nil
 ---@field drain_period number|nil  of `zklua register`
 ---@field adapt_client (fun(client: zklua.Client): zklua.Client)|nil  see api_0_1.lua
@@ -131,7 +133,8 @@ function Runtime:daemon(fn, ...) end
 function Runtime:updater(fn, ...) end
 
 ---@return zklua.Event
-function Runtime:event() end
+---@param is_user_made boolean|nil
+function Runtime:event(is_user_made) end
 
 ---@param fn fun()
 ---@return userdata|table guard
@@ -363,6 +366,15 @@ function Watches:fire(session, type, path, kinds, zxid) end
 ---@field runtime zklua.Runtime
 ---@field background boolean|nil  it does not keep the program alive
 ---@field is_hosts boolean|nil  the host has created its coroutine
+---@field ended boolean
+---@field waiters zklua.Task[]|nil  that wait for its end
+---@field group { owner: zklua.Task, is_one_job: boolean|nil }|nil
+---@field event { is_user_made: boolean|nil }|nil  on which it waits
+---@field origin zklua.Task|nil  the request that has started it, perhaps through other tasks
+---@field started table<zklua.Task, true>|nil  of a request
+---@field has_waited boolean|nil  of a request
+---@field takes_jobs boolean|nil  it has taken from a channel
+---@field cancelled_at number|nil  by an exiting nginx worker
 local Task = {}
 
 ---@return number|nil
@@ -394,6 +406,7 @@ function Task:on_end(fn) end
 
 --- See "The scheduler contract" in lua/README.md.
 ---@class zklua.Scheduler
+---@field resumer fun(co: thread): thread|string|nil
 ---@field now fun(): number
 ---@field sleep fun(seconds: number)
 ---@field daemon fun(fn: function, ...)

@@ -84,8 +84,11 @@ function seat.take(client, seats, deadline, stay, answered)
   answered = answered or stay and client:answered(deadline) or deadline
   local contest = client.runtime.on_contend and client.runtime.on_contend(seats.what)
   local held, message, code = take(client, seats, deadline, stay, answered)
-  if contest then -- the hold keeps it from being collected: see nginx/step_down.lua
-    contest.held, (held or contest)._contest = held or false, contest
+  if contest then -- see nginx/step_down.lua
+    contest.held = held or false
+    if held then
+      held._contest = contest -- keeps it from being collected
+    end
   end
   local task = held == false and client.runtime:waiter("acquire")
   if task and task:cut_short() then -- the TIMEOUT of an enclosing scope is not the end of this wait

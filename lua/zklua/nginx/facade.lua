@@ -60,8 +60,8 @@ function M.new()
     end
   end
 
-  scheduler.on_exiting = step_down.contenders(runtime)
-  function scheduler.on_stopped(...)
+  scheduler.on_exiting = step_down.track_contests(runtime)
+  function scheduler.on_killed(...)
     stopped_threads(runtime, ...)
   end
 

@@ -1,16 +1,8 @@
 --- Makes the tasks of an exiting worker give up their locks and leadership, which starts their successors.
-local reachable = require "zklua.nginx.reachable"
 
 local LIMIT = 3 -- seconds for a cancelled function to return; scheduler/ngx_visitors.lua allows 5 for the whole exit
 local BRIEF = 5 -- seconds for which a task may want and hold a lock, perhaps for a request, before it is cancelled
 local CANCELLED = "CANCELLED: the host is shutting down"
-
----@class zklua.Runtime
----@field tasks table<any, table>  by coroutine or visitor
----@field on_contend (fun(what: string): zklua.Contest|nil)|nil
-
----@class zklua.Scheduler
----@field resumer fun(co: thread): thread|string|nil
 
 local M = {}
 
@@ -29,11 +21,14 @@ function M.all(runtime)
   end
 end
 
--- Whether the task is an open request, was started by one, or is waited for by such a task. A request that has done
--- nothing but start tasks does not count: the first request often starts those of the worker.
-local function is_for_request(task, visited)
+-- Whether the task is an open request, was started by one, or is waited for by such a task.
+---@param task zklua.Task
+---@param visited table<zklua.Task, true>
+---@param campaigns boolean|nil  then a request that has only started it does not count, as the first one often does
+---@return boolean|nil
+local function is_for_request(task, visited, campaigns)
   local origin = task.is_hosts and task or task.origin
-  if origin and origin.has_waited and not origin.ended then
+  if origin and not origin.ended and (origin.has_waited or not campaigns) then
     return true
   end
   visited[task] = true
@@ -42,32 +37,25 @@ local function is_for_request(task, visited)
       return true
     end
   end
-  return task.group and is_for_request(task.group.owner.root, visited)
+  return task.group and is_for_request(task.group.owner.root, visited, campaigns)
 end
 
--- Whether a request waits for the task, or on an event or channel that the task can reach.
+-- Whether a request waits on one of the program's events, flags or channels, which any task may set.
 ---@param runtime zklua.Runtime
----@param task table
 ---@return boolean
-local function is_awaited(runtime, task)
-  if is_for_request(task, {}) then
-    return true
-  end
-  local seen
-  for _, other in pairs(runtime.tasks) do
-    if other.event and is_for_request(other, {}) then
-      seen = seen or reachable(runtime, { task.co })
-      if seen[other.event] then
-        return true
-      end
+local function is_any_task_awaited(runtime)
+  for _, task in pairs(runtime.tasks) do
+    if task.event and task.event.is_user_made and is_for_request(task, {}) then
+      return true
     end
   end
   return false
 end
 
 ---@class zklua.Contest  one call of a task that waits for a lock, permit or term, and then the hold
----@field task table
----@field due number  when an exiting worker may cancel the task
+---@field task zklua.Task
+---@field campaigns boolean
+---@field since number
 ---@field held zklua.Held|false|nil  nil while it waits; false if it has given up
 
 ---@param contest zklua.Contest
@@ -80,27 +68,28 @@ end
 --- call it repeatedly while requests keep an exiting worker alive.
 ---@param runtime zklua.Runtime
 ---@return fun()
-function M.contenders(runtime)
+function M.track_contests(runtime)
   local contests = setmetatable({}, { __mode = "k" }) ---@type table<zklua.Contest, true>
 
   function runtime.on_contend(what)
     local co = coroutine.running()
-    local task = runtime.tasks[co] or runtime.scheduler.resumer(co) and runtime:current() --[[@as table]]
+    local task = runtime.tasks[co] or runtime.scheduler.resumer(co) and runtime:current()
     if task and not task.background then
       local contest = { task = task.group and task.group.is_one_job and task.group.owner.root or task,
-        due = runtime:now() + (what == "election" and 0 or BRIEF) }
+        campaigns = what == "election", since = runtime:now() }
       contests[contest] = true
       return contest
     end
   end
 
   return function()
-    local now, awaited = runtime:now(), {}
+    local now, may_cancel = runtime:now(), not is_any_task_awaited(runtime)
     for contest in pairs(contests) do
       local task = contest.task
-      if now >= contest.due and is_open(contest) and not (task.ended or task.cancelled_at or awaited[task]) then
-        awaited[task] = is_awaited(runtime, task)
-        task.cancelled_at = not awaited[task] and task:cancel(CANCELLED) and now or nil
+      if may_cancel and (contest.campaigns or now >= contest.since + BRIEF) and is_open(contest)
+        and not (task.ended or task.cancelled_at or task.takes_jobs or is_for_request(task, {}, contest.campaigns)) then
+        task.cancelled_at = now
+        task:cancel(CANCELLED)
       end
     end
     for contest in pairs(contests) do

@@ -1,12 +1,12 @@
---- Releases the holds and ends the waits of light threads that were killed or have failed, before their request ends.
+--- Releases the holds and ends the waits of light threads that were killed, as at the end of their request.
 ---
---- The threads and tasks that such a thread has started may work under its holds, so they must end first. If other
---- code can reach one of its holds or streams, the thread keeps everything until the request ends.
+--- The threads and tasks that such a thread has started may work under its holds, so they must end first.
 local events = require "zklua.task.event"
-local reachable = require "zklua.nginx.reachable"
 local threads = require "zklua.scheduler.ngx_threads"
 
--- Cancels the groups of a stopped thread's task, and returns whether all tasks that it has started have ended.
+-- Cancels the groups of a killed thread's task, and returns whether all tasks that it has started have ended.
+---@param task zklua.Task
+---@return boolean
 local function have_tasks_ended(task)
   local have_ended = true
   for child in pairs(task.started or {}) do
@@ -18,45 +18,28 @@ local function have_tasks_ended(task)
   return have_ended
 end
 
-local function is_shared(task, seen)
-  for off in pairs(task.ties) do
-    if seen[off] then
-      return true
-    end
-  end
-  return false
-end
-
 ---@param runtime zklua.Runtime
----@param stopped table[]  visitors: see scheduler/ngx_visitors.lua
----@param light table<table, table>  the scheduler's records of them; one that is removed is not reported again
+---@param killed table[]  visitors: see scheduler/ngx_visitors.lua
+---@param light table<table, zklua.LightThread>  by visitor; one that is removed is not reported again
 ---@param gone table[]  receives those that the runtime can forget now
-return function(runtime, stopped, light, gone)
+return function(runtime, killed, light, gone)
   local due, requests = {}, {}
-  for _, visitor in ipairs(stopped) do
+  for _, visitor in ipairs(killed) do
     local task, thread = runtime.tasks[visitor], light[visitor]
-    if not task or not task.at_end or task.at_end:empty() then
-      light[visitor], gone[#gone + 1] = nil, visitor
-    else
+    if task then
       events.forget(task)
-      if have_tasks_ended(task) and not (thread.heir and threads.state(thread.heir) == "alive") then
-        due[#due + 1], requests[thread.request] = visitor, true
-      end
+    end
+    if (not task or have_tasks_ended(task))
+      and not (thread.descendant and threads.state(thread.descendant) == "alive") then
+      due[#due + 1], requests[thread.request] = visitor, true
     end
   end
-  local alive, roots = due[1] and threads.alive(requests), {}
+  local alive = due[1] and threads.alive(requests)
   for _, visitor in ipairs(due) do
     local thread = light[visitor]
-    thread.heir, roots[#roots + 1] = threads.descendant(thread.co, alive[thread.request]), thread.ctx
-    for _, co in ipairs(requests[thread.request] and alive[thread.request] or {}) do
-      roots[#roots + 1] = co
-    end
-    requests[thread.request] = nil
-  end
-  local seen = due[1] and reachable(runtime, roots)
-  for _, visitor in ipairs(due) do
-    if not light[visitor].heir then
-      light[visitor], gone[#gone + 1] = nil, not is_shared(runtime.tasks[visitor], seen) and visitor or nil
+    thread.descendant = threads.descendant(thread.co, alive[thread.request])
+    if not thread.descendant then
+      light[visitor], gone[#gone + 1] = nil, visitor
     end
   end
 end

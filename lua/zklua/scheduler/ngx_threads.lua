@@ -1,8 +1,8 @@
---- What nginx knows of its light threads, and reports to nobody: which have been stopped, and which started which.
+--- What nginx knows of its light threads, and reports to nobody: which have been killed, and which started which.
 --- Ask only about the threads of a request that has not ended: nginx's records of them are freed with it.
 local ffi = require "ffi"
 
--- The first fields of nginx's record of a coroutine, in http {} and in stream {}. `is_running_here` verifies them.
+-- The first fields of nginx's record of a coroutine, in http {} and in stream {}. `is_light_thread` verifies them.
 ffi.cdef [[
   typedef struct zklua_ngx_coroutine { void *data; uintptr_t co; struct zklua_ngx_coroutine *parent; }
     zklua_ngx_coroutine;
@@ -14,8 +14,21 @@ local C = ffi.C
 local RECORD = ffi.typeof("zklua_ngx_coroutine *")
 local DEPTH_MAX = 100 -- a coroutine that resumes its own parent makes a cycle
 
+-- The functions that end a phase, and with it the calling thread.
+local LEAVING = {}
+for _, fn in pairs({ ngx.exit, ngx.exec, ngx.redirect, ngx.req.set_uri }) do
+  LEAVING[fn] = true
+end
+
 local M = {}
 
+---@class zklua.LightThread
+---@field co thread
+---@field request integer  see ngx_life.lua
+---@field descendant thread|nil  one that it has started, and that was alive at the last check
+
+---@param co thread
+---@return number|nil
 local function address(co)
   return tonumber(("%p"):format(co))
 end
@@ -24,7 +37,7 @@ end
 ---@param co thread
 ---@param place any  nginx's record of it
 ---@return boolean
-function M.is_running_here(co, place)
+function M.is_light_thread(co, place)
   local record = ffi.cast(RECORD, place)
   return record ~= nil and record.parent ~= nil and record.co == address(co)
     and select(2, ngx.thread.kill(co)) == "killer not parent"
@@ -32,20 +45,20 @@ end
 
 --- A thread that is killed inside `coroutine.resume` or `wrap` is "alive": the inner coroutine runs on, and resumes it.
 ---@param co thread
----@return "alive"|"returned"|"stopped"  stopped: killed, or ended by an error
+---@return "alive"|"killed"|"ended"  ended: by itself, also with an error or by leaving the phase
 function M.state(co)
   local status = coroutine.status(co)
   if status ~= "dead" and status ~= "zombie" then
     return "alive"
   end
-  local top = debug.getinfo(co, 0, "fS")
-  if not top then
-    return "returned"
+  local top, caller = debug.getinfo(co, 0, "fS"), debug.getinfo(co, 1, "f")
+  if not top or rawget(coroutine, "_status")(co) == "dead" or LEAVING[top.func] or caller and LEAVING[caller.func] then
+    return "ended"
   end
   local _, wrapped = debug.getupvalue(top.func, 1)
   local resumes = top.func == rawget(coroutine, "__resume")
     or top.what == "C" and type(wrapped) == "thread" and coroutine.status(wrapped) ~= "dead"
-  return resumes and "alive" or "stopped"
+  return resumes and "alive" or "killed"
 end
 
 --- Returns the handlers and light threads that can still run, as a list for each request.

@@ -24,17 +24,17 @@ local M = {}
 
 local function nothing() end
 
---- Adds `visitor` to a scheduler, and calls its `on_gone` and `on_exit`. These two must not wait:
---- `on_stopped(visitors, light, gone)` gets the killed and failed light threads until it removes them from `light`;
+--- Adds `visitor` to a scheduler, and calls its `on_gone` and `on_exit`. `on_killed` and `on_exiting` must not wait:
+--- `on_killed(visitors, light, gone)` gets the killed light threads until it removes them from `light`;
 --- `on_exiting()` is called repeatedly while requests delay the worker's exit.
 function M.attach(scheduler)
   local visitors = setmetatable({}, { __mode = "k" }) -- coroutine -> its last visitor
   local present, count = {}, 0 -- visitors whose request goes on
-  local light = {} -- those that are light threads which may yet be stopped -> { co, request, ctx }
+  local light = {} -- those that are light threads which may yet be killed -> zklua.LightThread
   local looking, watching, due = false, false, 0
   local looker, needed = nil, scheduler.event() -- the coroutine of that timer while it runs, and what wakes it
 
-  scheduler.on_gone, scheduler.on_stopped, scheduler.on_exiting = nothing, nothing, nothing
+  scheduler.on_gone, scheduler.on_killed, scheduler.on_exiting = nothing, nothing, nothing
   function scheduler.on_exit(done)
     done()
   end
@@ -45,18 +45,18 @@ function M.attach(scheduler)
     end
   end
 
-  local function find_stopped(gone)
-    local stopped = {}
+  local function find_killed(gone)
+    local killed = {}
     for visitor, thread in pairs(light) do
       local state = threads.state(thread.co)
-      if state == "stopped" then
-        stopped[#stopped + 1] = visitor
-      elseif state == "returned" then -- it may have returned a hold
+      if state == "killed" then
+        killed[#killed + 1] = visitor
+      elseif state == "ended" then -- it may have handed a hold on
         light[visitor] = nil
       end
     end
-    if stopped[1] then
-      scheduler.on_stopped(stopped, light, gone)
+    if killed[1] then
+      scheduler.on_killed(killed, light, gone)
     end
   end
 
@@ -75,7 +75,7 @@ function M.attach(scheduler)
     count = kept
     if scheduler.now() >= due then
       due = scheduler.now() + SLOW_LOOK
-      find_stopped(gone)
+      find_killed(gone)
       if timers.is_exiting and count > 0 then
         scheduler.on_exiting()
       end
@@ -145,8 +145,8 @@ function M.attach(scheduler)
       local place, phase = place_of(), ngx.get_phase()
       if not visitor or visitor.place ~= place or visitor.phase ~= phase or lives.moved(visitor.life) then
         visitor = { place = place, phase = phase, life = lives.here() }
-        if threads.is_running_here(co, place) then
-          visitor.is_light, light[visitor] = true, { co = co, request = lives.number(), ctx = ngx.ctx }
+        if threads.is_light_thread(co, place) then
+          light[visitor] = { co = co, request = lives.number() }
         end
         visitors[co] = visitor
         count = count + 1

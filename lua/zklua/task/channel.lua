@@ -20,7 +20,7 @@ function M.new(runtime, size)
     wrong("size must be at least 1")
   end
   return setmetatable({ _runtime = runtime, _size = size, _values = {}, _head = 1, _tail = 1,
-    _came = runtime:event(), _left = runtime:event() }, Channel)
+    _came = runtime:event(true), _left = runtime:event(true) }, Channel)
 end
 
 local function count(self)
@@ -34,6 +34,7 @@ Channel.__len = count
 local function await(self, event, ready, what, timeout)
   local deadline = self._runtime:deadline(timeout)
   local task, message, code = self._runtime:waiter("channel:" .. what)
+  task.root.takes_jobs = task.root.takes_jobs or what == "take" -- see nginx/step_down.lua
   if what == "take" and self._runtime.kept and not code and self._runtime.kept:hold(task, deadline) then
     message, code = task:interrupted()
   end

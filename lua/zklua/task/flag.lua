@@ -8,8 +8,10 @@ Flag.__index = Flag
 
 local M = {}
 
-function M.new(runtime)
-  return setmetatable({ _runtime = runtime }, Flag)
+function M.new(runtime, event)
+  local flag = setmetatable({ _runtime = runtime }, Flag)
+  flag._event = event
+  return flag
 end
 
 --- Only the first reason counts.

@@ -313,11 +313,7 @@ end
 --- Calls fn() when the task ends. Returns a function that takes it off.
 function Task:on_end(fn)
   self.at_end = self.at_end or handlers.new()
-  local off = self.at_end:add(fn)
-  if self.ties then -- of a light thread: see nginx/stopped_threads.lua
-    self.ties[off] = true
-  end
-  return off
+  return self.at_end:add(fn)
 end
 
 function Task:done()

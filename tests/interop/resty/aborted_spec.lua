@@ -70,7 +70,7 @@ describe("an aborted request of nginx #once", function()
 end)
 
 describe("a light thread of nginx #once", function()
-  it("gives up what it holds or waits for once it is stopped and no code can use that", function()
+  it("gives up what it holds or waits for once it is killed and its work has ended", function()
     local zookeeper, port = zkserver.start(), nginx.has_stream_lua() and ports.reserve(1)[1]
     local start = ([[ init_worker_by_lua_block {
       require("resty.zklua").start{ servers = "%s", timeout = 20, session_timeout = 40 }
@@ -78,10 +78,12 @@ describe("a light thread of nginx #once", function()
     finally(function() zookeeper:stop() end)
     nginx.with({
       http = start,
-      server = [[ location / { content_by_lua_block { ngx.print(require("interop.resty.light_threads")()) } } ]],
+      server = [[
+        location / { content_by_lua_block { require("interop.resty.light_threads").leave("/run") } }
+        location /run { content_by_lua_block { ngx.print(require("interop.resty.light_threads").run()) } } ]],
       stream = port and start .. ([[ server { listen 127.0.0.1:%d; content_by_lua_block {
         ngx.req.socket():receiveuntil("\r\n\r\n")()
-        ngx.print("HTTP/1.0 200 OK\r\n\r\n", require("interop.resty.light_threads")())
+        ngx.print("HTTP/1.0 200 OK\r\n\r\n", require("interop.resty.light_threads").run())
       } } ]]):format(port) or nil,
     }, function(server)
       for _, request in ipairs({ server:request("/"), port and server:request("/", nil, port) or nil }) do

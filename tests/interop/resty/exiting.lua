@@ -16,7 +16,7 @@ local function lead_until_go(path)
   return campaign(path, await_go)
 end
 
-local jobs, awaited = zk.channel(), nil
+local jobs, flag, awaited = zk.channel(), zk.flag(), nil
 
 -- Starts tasks that belong to no open request.
 function M.start()
@@ -34,19 +34,23 @@ function M.start()
     campaign("/ends/late")
     ngx.log(ngx.NOTICE, "the late campaign has ended")
   end)
+  zk.spawn(campaign, "/ends/flag", function(term)
+    repeat zk.sleep(0.01) until ngx.worker.exiting()
+    assert(term:sleep(0.6) and flag:set())
+    term:sleep(1000)
+  end)
   awaited = zk.spawn(lead_until_go, "/stays/awaited")
   zk.spawn(function()
     for job in jobs do
       job.result = job.run()
-      job.done:set()
     end
   end)
 end
 
 local function ask_server(run)
-  local job = { run = run, done = zk.event() }
+  local job = { run = run }
   assert(jobs:put(job, 60))
-  assert(job.done:wait(60))
+  repeat ngx.sleep(0.01) until job.result
   return job.result
 end
 
@@ -62,6 +66,16 @@ function M.requests.starter()
   zk.spawn(campaign, "/ends/started")
   repeat ngx.sleep(0.01) until zk.cache("/go"):get("/")
   return true
+end
+
+function M.requests.polling()
+  local task = zk.spawn(function() return zk.client():lock("/stays/polled"):with(20, await_go) end)
+  repeat ngx.sleep(0.01) until task:done()
+  return select(2, task:wait())
+end
+
+function M.requests.flag()
+  return flag:wait(60)
 end
 
 function M.requests.awaited()

@@ -3,7 +3,7 @@
 local zk = require "resty.zklua"
 
 local spawn, wait, kill = ngx.thread.spawn, ngx.thread.wait, ngx.thread.kill
-local LONG, SETTLED = 1000, 0.6 -- seconds; zklua looks for stopped threads every 0.2 s
+local LONG, SETTLED = 1000, 0.6 -- seconds; zklua looks for killed threads every 0.2 s
 
 local function await(condition, what)
   for _ = 1, 2000 do
@@ -62,21 +62,6 @@ function cases.killed_while_waiting(lock)
   assert(held:valid())
 end
 
-function cases.failed_after_acquire(lock)
-  assert(not wait(spawn(function()
-    assert(lock:acquire())
-    error("a mistake")
-  end)))
-  has(lock, 0)
-end
-
-function cases.failed_in_a_wrap(lock)
-  wait(spawn(function()
-    lock:with(function() coroutine.wrap(function() error("a mistake") end)() end)
-  end))
-  has(lock, 0)
-end
-
 function cases.killed_with_permits(_, path)
   local semaphore = zk.client():semaphore(path, { permits = 2 })
   kill_when_ready(function(ready) semaphore:with({ count = 2 }, function() nap(ready) end) end)
@@ -114,15 +99,12 @@ function cases.returned_hold(lock)
 end
 
 function cases.stored_hold(lock)
-  local state = {}
+  local held
   kill_when_ready(function(ready)
-    local held = assert(lock:acquire())
-    state.holds = { held }
+    held = assert(lock:acquire())
     nap(ready)
   end)
-  stays_held(lock)
-  assert(state.holds[1]:release())
-  has(lock, 0)
+  assert(held.lost:wait(20))
 end
 
 function cases.hold_in_ctx(lock)
@@ -162,9 +144,10 @@ for name, start in pairs({
   end
 end
 
--- Returns a line for each case that has failed.
-return function()
+-- Returns a line for each case that has failed. In http {}, the request comes from `leave`.
+local function run()
   local threads, failures = {}, {}
+  cases.left_the_phase = ngx.config.subsystem == "http" and function() stays_held(zk.client():lock("/left")) end or nil
   for name, case in pairs(cases) do
     local path = ("/%s/%s"):format(ngx.config.subsystem, name)
     threads[name] = spawn(function() return pcall(case, zk.client():lock(path), path) end)
@@ -175,3 +158,13 @@ return function()
   end
   return table.concat(failures)
 end
+
+-- A light thread takes a lock for the rest of the request, and redirects that to `uri`.
+local function leave(uri)
+  wait(spawn(function()
+    assert(zk.client():lock("/left"):acquire())
+    ngx.exec(uri)
+  end))
+end
+
+return { run = run, leave = leave }

@@ -313,8 +313,8 @@ describe("an exiting nginx worker #once", function()
       client:close()
       zookeeper:stop()
     end)
-    local ending = { leader = 1, standby = 2, latch = 1, polling = 1, lock = 1, started = 1 }
-    local staying, requests = { spawned = 1, awaited = 1, served = 1 }, {}
+    local ending = { leader = 1, standby = 2, latch = 1, polling = 1, lock = 1, started = 1, flag = 1 }
+    local staying, requests = { spawned = 1, awaited = 1, served = 1, polled = 1 }, {}
     local function await_nodes(folder, counts, count)
       for name, usual in pairs(counts) do
         assert(zkserver.wait_for(20, function()
@@ -323,7 +323,7 @@ describe("an exiting nginx worker #once", function()
       end
     end
     assert(server:get("/start"))
-    for i, name in ipairs({ "spawned", "awaited", "served", "later", "cached", "starter" }) do
+    for i, name in ipairs({ "spawned", "awaited", "served", "later", "cached", "starter", "polling", "flag" }) do
       requests[i] = server:request("/run?" .. name)
     end
     await_nodes("/ends/", ending)
