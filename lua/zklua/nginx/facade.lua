@@ -7,7 +7,7 @@ local ignored = require "zklua.base.ignored"
 local runtimes = require "zklua.runtime"
 local sorted_keys = require "zklua.base.sorted_keys"
 local step_down = require "zklua.nginx.step_down"
-local stopped_threads = require "zklua.nginx.stopped_threads"
+local killed_threads = require "zklua.nginx.killed_threads"
 local workers = require "zklua.nginx.workers"
 local wrong = require "zklua.base.wrong"
 
@@ -62,7 +62,7 @@ function M.new()
 
   scheduler.on_exiting = step_down.track_contests(runtime)
   function scheduler.on_killed(...)
-    stopped_threads(runtime, ...)
+    killed_threads(runtime, ...)
   end
 
   -- No request uses a session any more, and the worker is to end.
