@@ -34,6 +34,18 @@ local LOCATIONS = [[
   location /nodes { content_by_lua_block { ngx.print(nodes(ngx.var.args)) } }
   location /move { content_by_lua_block { hosts["shop.test"] = ngx.var.args } }
   location /delay { content_by_lua_block { delayed[ngx.var.args] = not delayed[ngx.var.args] } }
+  location /pause { content_by_lua_block { ngx.sleep(1.05) } } # until the addresses are old
+  location /yields { content_by_lua_block {
+    discovery.nodes("names")
+    ngx.sleep(0.005)
+    local thread = ngx.thread.spawn(discovery.nodes, "names")
+    ngx.print(coroutine.status(thread) ~= "zombie")
+  } }
+  location /hog { content_by_lua_block {
+    for _ = 1, 32 do
+      ngx.timer.at(0, function() repeat ngx.sleep(0.05) until ngx.worker.exiting() end)
+    end
+  } }
   location /same { content_by_lua_block { ngx.print(discovery.nodes("names") == discovery.nodes("names")) } }
   location /lookups { content_by_lua_block {
     nodes("many")
@@ -174,9 +186,19 @@ describe("scripts/nginx/apisix #once", function()
     assert.same({ "10.0.0.1", "::1" }, column("names", "host"))
     assert.same({ "shop.test", false }, column("names", "domain"))
     assert.equal("true", (server:get("/same")))
+    assert.equal("false", (server:get("/yields")))
     server:get("/move?10.0.0.9")
+    server:get("/pause")
     assert.same({ "10.0.0.9", "::1" }, column("names", "host"))
     server:logs("/services/names/04: skipping this instance")
+  end)
+
+  it("resolves host names while nginx has no timer left", function()
+    start({ http = DICTIONARY .. "lua_max_running_timers 32;" })
+    server:get("/nodes?none")
+    server:get("/hog")
+    server:logs("lua_max_running_timers are not enough")
+    assert.same({ "10.0.0.1", "::1" }, column("names", "host"))
   end)
 
   it("waits for a name server only if no instance has an address", function()
@@ -192,7 +214,9 @@ describe("scripts/nginx/apisix #once", function()
     waiting:says("10%.0%.0%.1")
     assert.same({ "10.0.0.1", "10.0.0.2" }, column("mixed", "host"))
 
-    server:get("/delay?shop.test") -- the last address stays, also when the instances change
+    server:get("/delay?shop.test") -- the last address stays, also when it is old and the instances change
+    server:get("/pause")
+    assert.same({ "10.0.0.1", "10.0.0.2" }, column("mixed", "host"))
     assert(client:delete("/services/mixed/02"))
     assert(zkserver.wait_for(20, function() return #column("mixed", "host") == 1 end))
     assert.same({ "10.0.0.1" }, column("mixed", "host"))

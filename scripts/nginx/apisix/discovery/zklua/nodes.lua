@@ -69,10 +69,10 @@ local function update(self)
   if self.lookups.is_changed then
     self.resolved, self.is_usable, self.lookups.is_changed = {}, false, false
     for _, node in ipairs(self.registered) do
-      local name = self.lookups.names[node.host]
-      if not name or name.address then
-        table.insert(self.resolved, not name and node
-          or { host = name.address, port = node.port, weight = node.weight, priority = 0, domain = node.host })
+      local lookup = self.lookups.by_host[node.host]
+      if not lookup or lookup.address then
+        table.insert(self.resolved, not lookup and node
+          or { host = lookup.address, port = node.port, weight = node.weight, priority = 0, domain = node.host })
         self.is_usable = self.is_usable or node.weight > 0
       end
     end
@@ -84,9 +84,7 @@ end
 --- address changes, so APISIX need not compare it.
 ---@return apisix.zklua.Node[]
 function Nodes:resolve()
-  if self.lookups.count > 0 then
-    self.lookups:update(update, self)
-  end
+  self.lookups:update(update, self)
   update(self)
   return self.resolved
 end
