@@ -170,8 +170,14 @@ local Discovery = {}
 --- * With `keepalive`, a connection that the instance has closed uses up an attempt and counts as a failure, as it
 ---   does for nginx's `max_fails`. The retry may go to the same instance if there is no other. nginx does not retry a
 ---   POST that it has sent, so keep the upstream's `keepalive_timeout` below the instances' idle timeout.
---- * OpenResty 1.27 and later cannot tell such a connection from other failures. There, a GET to the only instance is
----   also repeated after a status in `proxy_next_upstream`, or a new connection that is closed at once.
+--- * OpenResty 1.27 and later do not report such a connection, so `balance` keeps a spare try for it: if the service has
+---   one address, or after a connection that looked stale. POST, LOCK, PATCH and requests with an expired cache entry
+---   get none, and `tries = 1` turns it off. nginx also takes that try after the other failures in
+---   `proxy_next_upstream`, with or without `keepalive`:
+---   * After a listed status, or a connection that took under 1 ms to open and failed within 0.2 s, the request is sent
+---     again.
+---   * Otherwise the request ends with its status, but `$upstream_status` is `504 : ` after a timeout and `502, 502`
+---     after an error. The other `$upstream_` variables have a second item too.
 --- * It connects to `ip` and `port`, or `ssl_port` if there is no `port`.
 --- * An instance without a valid port, or whose host name does not resolve, is skipped with a warning. The worker is
 ---   blocked for a first lookup only if no other instance is available.

@@ -1,9 +1,12 @@
 --- Bounds a cache whose keys may come from requests. The cache is a table with weak values, and a retainer holds the
 --- values that are to stay in it.
 ---
---- It holds the newest values. An older one stays only if it is useful, so a flood of unknown names displaces nothing.
+--- It holds the newest values. An older one stays only while useful, so a flood of unknown names displaces nothing.
 --- At the limit it replaces a random other one: evicting the least recently used would always miss on cyclic access.
+local jitter = require "zklua.base.jitter"
+
 local NEWEST_MAX = 1000
+local RECHECKS = 2 -- older values for each new one, so that useless ones leave faster than others come
 local WEAK = { __mode = "v" }
 
 ---@class zklua.Retainer
@@ -12,7 +15,7 @@ local WEAK = { __mode = "v" }
 ---@field private is_useful fun(value: any): any
 ---@field private newest table[]  a ring
 ---@field private useful table[]
----@field private random integer
+---@field private cursor integer  the index in `useful` that was checked last
 local Retainer = {}
 Retainer.__index = Retainer
 
@@ -27,7 +30,7 @@ end
 ---@param is_useful fun(value: any): any
 ---@return zklua.Retainer
 function M.new(limit, is_useful)
-  return setmetatable({ limit = limit, is_useful = is_useful, newest = {}, useful = {}, count = 0, random = 1 },
+  return setmetatable({ limit = limit, is_useful = is_useful, newest = {}, useful = {}, count = 0, cursor = 0 },
     Retainer)
 end
 
@@ -36,9 +39,15 @@ function Retainer:add(value)
   local slot, useful = self.count % math.min(self.limit, NEWEST_MAX) + 1, self.useful
   local older = self.newest[slot]
   self.newest[slot], self.count = value, self.count + 1
+  for _ = 1, math.min(RECHECKS, #useful) do
+    self.cursor = self.cursor > 1 and self.cursor - 1 or #useful
+    if not self.is_useful(useful[self.cursor]) then
+      useful[self.cursor] = useful[#useful]
+      useful[#useful] = nil
+    end
+  end
   if older and self.is_useful(older) then
-    self.random = self.random * 16807 % 2147483647
-    useful[#useful < self.limit and #useful + 1 or self.random % self.limit + 1] = older
+    useful[#useful < self.limit and #useful + 1 or math.floor(jitter(self.limit)) + 1] = older
   end
 end
 

@@ -28,6 +28,7 @@ local NO_LIVE_UPSTREAMS = -3
 ffi.cdef "extern char zklua_nginx_patched __asm__(\"ngx_is_privileged_agent\");"
 local NEEDS_SPARE = ngx.config.subsystem == "http" and ngx.config.ngx_lua_version >= 10027
   and pcall(function() return ffi.C.zklua_nginx_patched end)
+local STALE_WITHIN = 0.2 -- seconds; a reset takes one round trip
 local NOT_IDEMPOTENT = { POST = true, LOCK = true, PATCH = true }
 
 local M = {}
@@ -130,16 +131,28 @@ local function allow_retries(nginx, tries, address_count)
   return tries
 end
 
--- Keeps a spare try for a stale connection, beyond the `regular` ones: one for each address and for each stale
--- connection so far. Returns false if nginx has taken the spare for another failure, and the request must end.
+-- No API tells whether a connection was reused, but a reused one connects in no time, and a stale one fails fast.
+---@param status integer  of the last attempt
+---@return boolean
+local function was_stale(status)
+  local var = ngx.var
+  return status == 502 and var.upstream_connect_time:find("%f[%d]0%.000 : $") ~= nil
+    and tonumber(var.upstream_response_time:match("([%d.]+) : $")) < STALE_WITHIN
+end
+
+-- Allows the try after this one. The `regular_tries` are one for each address and for each stale connection so far.
+-- nginx takes a spare try after any failure, so there is one only for a single address, or after a stale connection.
+-- Returns false if nginx has taken it for another failure, and the request must end.
+---@param nginx table  ngx.balancer
+---@param state { attempts: integer, limit: integer, regular_tries: integer }
+---@param status integer|nil  of the last attempt
+---@return boolean
 local function allow_spare(nginx, state, status)
-  local has_response = status and ngx.var.upstream_header_time:find("%d : $")
-  -- No API tells whether a connection was reused, but a reused one takes no time to connect.
-  if status == 502 and not has_response and ngx.var.upstream_connect_time:find("%f[%d]0%.000 : $") then
-    state.regular = state.regular + 1
-  end
-  local left = state.regular - state.attempts
-  nginx.set_more_tries(state.attempts + 1 < state.limit and left > (has_response and 1 or 0) and 1 or 0)
+  local has_response = status ~= nil and ngx.var.upstream_header_time:find("%d : $") ~= nil
+  local is_stale = status and not has_response and was_stale(status)
+  state.regular_tries = state.regular_tries + (is_stale and 1 or 0)
+  local left, spare = state.regular_tries - state.attempts, (is_stale or not status) and 1 or 0
+  nginx.set_more_tries(state.attempts + 1 < state.limit and left + spare > 1 and 1 or 0)
   return left > 0 or has_response -- nginx has discarded that response, and the client needs one
 end
 
@@ -166,9 +179,9 @@ function M.balance(self, service, options, surplus)
     if state.attempts == state.limit then
       return give_up(("giving up on %s after attempt %d of %d"):format(readable.words(service), state.attempts,
         state.limit))
-    elseif state.regular and not allow_spare(nginx, state, status) then
+    elseif state.regular_tries and not allow_spare(nginx, state, status) then
       nginx.set_current_peer(state.address) -- unused, but the caller's code continues and may expect a peer
-      ngx.exit(ngx.var.upstream_cache_status == "EXPIRED" and NO_LIVE_UPSTREAMS or status)
+      ngx.exit(status == 502 and NO_LIVE_UPSTREAMS or status) -- a status leaves an empty item in $upstream_status
       return state.entry.instance
     end
   end
@@ -191,8 +204,9 @@ function M.balance(self, service, options, surplus)
     local address_count = #pool.members + addresses.count(entry) - 1
     state = { attempts = 0, limit = allow_retries(nginx, tries, address_count) }
     context[lives.number()] = state
-    if NEEDS_SPARE and address_count < state.limit and not NOT_IDEMPOTENT[ngx.req.get_method()] then
-      state.regular = address_count
+    if NEEDS_SPARE and address_count < state.limit and not NOT_IDEMPOTENT[ngx.req.get_method()]
+      and ngx.var.upstream_cache_status ~= "EXPIRED" then -- only nginx can apply proxy_cache_use_stale
+      state.regular_tries = address_count
       allow_spare(nginx, state)
     end
   end

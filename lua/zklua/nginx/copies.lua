@@ -44,7 +44,7 @@ function M.new(runtime, shelf, roots, is_strict, kept)
       return shelf:has(kept_handle.path)
     end),
     firsts = firsts, is_strict = is_strict, overlay = kept and kept.seconds > 0 and kept:overlay(),
-    copies = setmetatable({}, { __mode = "v" }), -- by path, for as long as there is a handle
+    copies = retainers.weak_table(), -- by path, for as long as there is a handle
     unloaded = retainers.weak_table(), -- those of them that are new, or wait for ZooKeeper
     finders = setmetatable({}, { __mode = "k" }), -- of live values
     queue = {}, queued = {}, -- the copies that the background task updates in turn: a list, and a set

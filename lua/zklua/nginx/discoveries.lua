@@ -21,10 +21,6 @@ local CALL = check.kinds({})
 
 local M = {}
 
-local function has_instances(followed)
-  return followed.view.all.count > 0 and not followed.is_closed
-end
-
 -- What a discovery asks of its client, answered from memory, but for registrations.
 local function client_from_memory(self, container)
   local runtime = self.runtime ---@type zklua.Runtime
@@ -36,8 +32,8 @@ local function client_from_memory(self, container)
     ---@param followed table  a service of that discovery
     retain_service = function(client, followed)
       local services = self.discoveries.services
+      followed.registry, followed.view.starts_at_random = client.discovery, services.count >= IN_ORDER_MAX
       services:add(followed)
-      followed.registry, followed.view.starts_at_random = client.discovery, services.count > IN_ORDER_MAX
     end,
     limits = function(_, options)
       options = options or {}
@@ -86,7 +82,7 @@ end
 ---@param ensemble table  a zklua.nginx.Ensemble
 ---@return table
 function M.new(ensemble)
-  return { by_key = retainers.weak_table(), services = retainers.new(SERVICES_MAX, has_instances),
+  return { by_key = retainers.weak_table(), services = retainers.new(SERVICES_MAX, discovery.has_instances),
     registries = retainers.new(REGISTRIES_MAX, function(registry)
       return ensemble.shelf:has(registry._path)
     end) }

@@ -132,7 +132,8 @@ local function follow(self, service)
   local followed = self._followed[service]
   if not followed or not followed.revision and followed.cache._state.ended then
     local cache = self._client:cache(path_of(self, service))
-    followed = { cache = cache, tracker = trackers.new(cache), view = choices.view(self._host, self._client) }
+    followed = { service = service, cache = cache, tracker = trackers.new(cache),
+      view = choices.view(self._host, self._client) }
     self._followed[service] = followed
     if self._host then -- `_followed` has weak values there
       self._client:retain_service(followed)
@@ -157,7 +158,15 @@ local function view_of(self, service, followed, state)
   return followed.view
 end
 
--- The same for a call, which waits the first time until the service was read.
+--- Whether a service that nginx retains has instances now, although no call may have looked at it since. Never waits.
+---@param followed table
+---@return boolean
+function M.has_instances(followed)
+  return followed.revision ~= nil and not followed.is_closed
+    and view_of(followed.registry, followed.service, followed, followed.cache._state).all.count > 0
+end
+
+-- The view for a call, which waits the first time until the service was read.
 local function look(self, service, options, kinds)
   local client, refresher = self._client, self._refresher
   if refresher then

@@ -105,7 +105,7 @@ describe("load balancing in nginx #once", function()
   local function start(options)
     options = options or {}
     options.http = START:format("zklua", zookeeper.connect_string, BALANCE:format(service) .. (options.after or ""),
-      options.upstream or "")
+      options.upstream or "") .. (options.http or "")
     options.server = LOCATIONS .. (options.server or "")
     server = nginx.start(options)
     assert.equal("true", (eval('require("resty.zklua").cache("/services"):ready(20)')))
@@ -323,7 +323,9 @@ describe("load balancing in nginx #once", function()
               ngx.exit(444)
             end
           } }
+          location /cached { content_by_lua_block { ngx.sleep(ngx.var.arg_hang and 20 or 0.001) } }
           location /slow { content_by_lua_block { ngx.shared.seen:incr("drop", 1, 0) ngx.sleep(20) } }
+          location /crash { content_by_lua_block { ngx.shared.seen:incr("drop", 1, 0) ngx.sleep(0.3) ngx.exit(444) } }
           location /missing { content_by_lua_block {
             ngx.status = 404
             ngx.print("missing ", (ngx.shared.seen:incr("drop", 1, 0)))
@@ -334,6 +336,7 @@ describe("load balancing in nginx #once", function()
         add("i" .. i, { port = port })
       end
       start({ upstream = "keepalive 16;", after = after,
+        http = lines and lines:find("proxy_cache") and "proxy_cache_path pages keys_zone=pages:64k;",
         server = 'proxy_http_version 1.1; proxy_set_header Connection "";' .. (lines or "") })
       local requests = {}
       for i = 1, 8 do
@@ -394,6 +397,26 @@ describe("load balancing in nginx #once", function()
       assert.equal(502, (select(2, ask("/?tries=20"))))
       server:logs("connect%(%) failed")
       assert.equal(1, select(2, server:log():gsub("connect%(%) failed", "")))
+    end)
+
+    it("does not repeat a request that the only instance has worked on", function()
+      start_with({ dead[1] })
+      local _, status, tried = ask("/crash")
+      assert.same({ 502, has_spare and "1" or "3" }, { status, (other:get("/")) })
+      assert.not_matches(" : ", tried)
+    end)
+
+    it("leaves the timeouts of two instances to nginx", function()
+      start_with({ dead[1], dead[2] }, [[location /slow { proxy_pass http://backend; proxy_read_timeout 50ms;
+        add_header X-Tried $upstream_status always; }]])
+      assert.same({ 504, "504, 504" }, { table.unpack({ ask("/slow") }, 2, 3) })
+    end)
+
+    it("answers 504 for a timeout with an expired cache entry", function()
+      start_with({ dead[1] }, [[location /cached { proxy_pass http://backend; proxy_read_timeout 300ms;
+        proxy_cache pages; proxy_cache_key $uri; proxy_cache_valid 1s; proxy_cache_use_stale error; }]])
+      eventually(function() return select(2, ask("/cached")) == 200 end)
+      eventually(function() return select(2, ask("/cached?hang=1")) == 504 end)
     end)
 
     for instances, sent in ipairs({ has_spare and 2 or 1, 2 }) do
@@ -574,6 +597,21 @@ describe("load balancing in nginx #once", function()
     start()
     assert.equal("a b c d", bodies(4, "/"))
     assert.equal("[::1]", (eval("services():pick(SERVICE).ip")))
+  end)
+
+  it("forgets services that were deleted", function()
+    add("a")
+    start()
+    assert.equal("true", (eval("services():pick(SERVICE) ~= nil")))
+    local flood = [[(function()
+      for _ = 1, 1100 do services():pick("unknown" .. math.random()) end
+      jit.flush()
+      collectgarbage()
+      return services()._followed[SERVICE] ~= nil
+    end)()]]
+    assert.equal("true", (eval(flood)))
+    members.a:close()
+    eventually(function() return eval(flood) == "false" end)
   end)
 
   it("explains wrong use", function()

@@ -30,6 +30,18 @@ describe("a retainer", function()
     assert.equal(100, hits(8001, 9000, false))
   end)
 
+  it("lets go of values that are no longer useful, and of no others", function()
+    hits(1, 100, true)
+    hits(1001, 1100, false)
+    for key = 1, 100, 2 do
+      cache[key].exists = false
+    end
+    hits(2001, 2100, false)
+    for key = 1, 100 do
+      assert.equal(key % 2 == 0, cache[key] ~= nil, key)
+    end
+  end)
+
   it("holds no more than its limits, and makes room for new useful values", function()
     hits(1, 5000, true)
     assert.equal(200, hits(1, 5000, true))

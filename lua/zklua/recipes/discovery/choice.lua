@@ -164,6 +164,10 @@ local function has_members(pool)
 end
 
 -- The values of a metadata filter may come from requests, so the number of such pools has a limit.
+---@param view table
+---@param key string
+---@param filter zklua.discovery.Filter
+---@return zklua.discovery.Pool
 local function new_pool(view, key, filter)
   local pool = pools.new(view, filter, view.starts_at_random or view.retainer and view.retainer.count >= POOLS_MAX)
   if not filter.metadata then
