@@ -37,6 +37,7 @@ Group.__index = Group
 local M = {}
 
 ---@param lookup zklua.nginx.Lookup
+---@return string|nil
 local function has_address(lookup)
   return lookup.address
 end
