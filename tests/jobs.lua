@@ -212,6 +212,8 @@ local FILES = {
   { "lua/recipes", "barrier closing countdown election exhausted expiry line lock member once queue",
     "core apache luajit" },
   { "lua/recipes", "queue_interrupted queue_remove queue_reuse", "core apache luajit" },
+  -- Long runs in virtual time, whose traces are the same on LuaJIT. The job `trials` runs their code there.
+  { "lua/recipes", "hung_server queue_fleet", "core" },
   { "lua/recipes", "curator_discovery", "apache" },
   { "lua/recipes", "kazoo", "apache luajit", "apache utilities" },
   { "lua/scheduler", "*", "core luajit" },
