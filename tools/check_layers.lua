@@ -75,7 +75,7 @@ local LUA_LAYERS = {
   face = { "core", "base", "scheduler", "task", "session", "client", "layouts", "contender", "recipes", "outside" },
   scripts = { "face", "outside" },
   -- The packages install it with the library, and it reads an instance's metadata as `pick` does.
-  apisix = { "face", "layouts", "outside" },
+  apisix = { "face", "base", "layouts", "outside" },
 
   -- The executable's folders. The library's packages do not contain them, so no layer above lists one.
   ["cli.display"] = { "core", "base", "outside" },

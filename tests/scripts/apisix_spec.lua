@@ -67,11 +67,15 @@ local LOCATIONS = [[
     ngx.print(problem or table.concat(ports, " "))
   } }
   location /flood { content_by_lua_block {
-    local lists, kept = { nodes("names") }, 0
-    for i = 0, 2199 do
-      local list = discovery.nodes("names", { version = i % 1100, ["key" .. i % 1100] = true })
-      lists[i], kept = list, kept + (list == lists[i - 1100] and 1 or 0)
+    nodes("names")
+    local lists = setmetatable({}, { __mode = "k" })
+    for i = 1, 1100 do
+      lists[discovery.nodes("names", { version = i, ["key" .. i] = true })] = true
     end
+    jit.flush()
+    collectgarbage()
+    local kept = 0
+    for _ in pairs(lists) do kept = kept + 1 end
     ngx.print(kept)
   } }
   location /ready { content_by_lua_block { ngx.print(initialized, " ", discovery.check_discovery_ready()) } }
@@ -306,7 +310,7 @@ describe("scripts/nginx/apisix #once", function()
       for _ = 1, 2 do
         assert.equal("1 3", filtered("names", '{"group_name": "blue"}'))
       end
-      assert.near(750, tonumber((server:get("/flood"))), 250) -- of 1,100 filters, in the second round
+      assert.near(1000, tonumber((server:get("/flood"))), 5) -- of 1,100 filters
       local log = server:quit().stderr
       local function count(pattern)
         return select(2, log:gsub(pattern, ""))

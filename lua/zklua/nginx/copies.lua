@@ -396,7 +396,7 @@ local function enqueue_outdated(self)
     end
     if copy:is_available() then
       self.unloaded[name] = nil
-      if (copy.seen ~= to or copy.behind or not copy.state.loaded) and not copy:is_suspended() then
+      if not copy:is_current(to) and not copy:is_suspended() then
         enqueue(self, copy)
       end
     end

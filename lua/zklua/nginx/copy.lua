@@ -152,9 +152,10 @@ function Copy:is_suspended()
 end
 
 --- Whether a step has nothing to do.
+---@param revision integer|nil  of the shelf, if the caller has read it
 ---@return boolean
-function Copy:is_current()
-  return self.seen == self.shelf:revision() and not self.behind and self.state.loaded == true
+function Copy:is_current(revision)
+  return self.seen == (revision or self.shelf:revision()) and not self.behind and self.state.loaded == true
 end
 
 --- Does the work of at most so many nodes, and sets `behind`. Returns how much of it is left.

@@ -6,16 +6,16 @@ local settings = require "apisix.discovery.zklua.settings"
 
 local READINESS = "apisix readiness" -- a key in the shared dictionary: true, or why the workers are not ready
 local READINESS_PAUSE = 0.1 -- seconds between its updates, until it is true
-local FILTERS_MAX = 1000 -- of one service, whose nodes are kept
+local FILTERS_MAX = 1000 -- of one service, whose nodes are kept besides those of the newest
 local NO_ARGS = {}
 
 local M = {}
 
 -- APISIX calls plain functions, so the state of a worker is kept here.
 local zk -- resty.zklua, once it has started
-local filters, nodes -- modules that need the library too
+local filters, nodes, retainers -- modules that need the library too
 local problem = "zklua discovery has not been started"
--- A list of instances, which is replaced on a change -> its nodes by the text of a filter, and the number of those.
+-- A list of instances, which is replaced on a change -> its nodes by the text of a filter, and their retainer.
 local converted = setmetatable({}, { __mode = "k" })
 
 local function options()
@@ -30,7 +30,7 @@ local function start()
   local module = require "resty.zklua"
   module.start(settings.start_options(options()))
   filters, nodes = require "apisix.discovery.zklua.filter", require "apisix.discovery.zklua.nodes"
-  zk = module
+  retainers, zk = require "zklua.base.retainer", module
 end
 
 -- APISIX's privileged agent runs as root, so it must not become the process that reads from ZooKeeper: the workers
@@ -76,15 +76,15 @@ function M.init_worker()
 end
 
 local function nodes_of(instances, filter)
-  local kept = converted[instances] or { nodes = {}, count = 0 }
-  if not kept.nodes[filter.text] then
-    if kept.count == FILTERS_MAX then
-      kept.nodes[next(kept.nodes)], kept.count = nil, kept.count - 1
-    end
-    kept.nodes[filter.text], kept.count = nodes.new(filters.select(filter, instances)), kept.count + 1
-    converted[instances] = kept
+  local kept = converted[instances]
+    or { nodes = retainers.weak_table(), retainer = retainers.new(FILTERS_MAX, nodes.has_any) }
+  local selected = kept.nodes[filter.text]
+  if not selected then
+    selected = nodes.new(filters.select(filter, instances))
+    converted[instances], kept.nodes[filter.text] = kept, selected
+    kept.retainer:add(selected)
   end
-  return kept.nodes[filter.text]
+  return selected
 end
 
 --- APISIX calls this for each request, with the upstream's `service_name` and `discovery_args`.

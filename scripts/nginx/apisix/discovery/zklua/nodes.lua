@@ -64,6 +64,12 @@ function M.new(instances)
   return setmetatable({ registered = registered, lookups = new_lookups(hosts) }, Nodes)
 end
 
+---@param nodes apisix.zklua.Nodes
+---@return boolean
+function M.has_any(nodes)
+  return nodes.registered[1] ~= nil
+end
+
 -- Brings `resolved` up to date. Returns whether it has a node that can take a request.
 local function update(self)
   if self.lookups.is_changed then
