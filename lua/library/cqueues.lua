@@ -1,3 +1,10 @@
 ---@meta zklua.cqueues
 --- The `zklua` API for programs that use the cqueues event loop; see docs/developing/embedding.md.
-return require "zklua"
+local zk = require "zklua"
+
+--- Runs zklua's event loop in a controller, as a call from one of its coroutines does. It lasts until the controller's
+--- other coroutines and zklua's tasks have ended.
+---@param controller userdata  from `cqueues.new`
+function zk.attach(controller) end
+
+return zk

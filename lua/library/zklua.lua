@@ -3277,7 +3277,7 @@ local Member = {}
 --- Changes the node's data, including the data used whenever the node is recreated.
 ---
 --- ```lua
---- local member = assert(c:member("/servers/web-1", "starting"))
+--- local member = assert(c:member("/servers/web-1", "starting", { wait = 60 }))
 --- assert(member:set("ready"))
 --- ```
 ---
@@ -3364,7 +3364,7 @@ function MemberGroup:members(options) end
 --- local group = c:group("/servers/web")
 --- local changes = group:changes()
 --- print(#assert(changes:next())) --> 0
---- assert(group:join("web-1"))
+--- assert(group:join("web-1", "", { wait = 60 }))
 --- print(#assert(changes:next())) --> 1
 --- ```
 ---@return zklua.Changes changes  the stream
@@ -3374,7 +3374,7 @@ function MemberGroup:changes() end
 ---
 --- ```lua
 --- local group = c:group("/servers/web")
---- assert(group:join("web-1"))
+--- assert(group:join("web-1", "", { wait = 60 }))
 --- print(assert(group:wait(1, { wait = 30 }))[1].name) --> web-1
 --- ```
 ---

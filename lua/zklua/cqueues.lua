@@ -1,58 +1,62 @@
 --- What `require "zklua"` is elsewhere, for programs that run cqueues.
 ---
---- A program may connect before it runs its controller, and never call zklua from there. So this module interposes
---- `controller:step`, which `loop` and `errors` call too, to run zklua's loop in that controller.
+--- zklua runs only in a controller that has called it or was given to `zk.attach`. To warn about a long wait anywhere
+--- else, this module interposes `controller:step`, which `loop` and a wait outside a controller call too.
 local cqueues = require "cqueues"
+local wrong = require "zklua.base.wrong"
 
 local runtime = require("zklua.runtime").new({ schedulers = require "zklua.scheduler.cqueues" })
-local has_warned = false
+local zk = require("zklua.facade").new(runtime)
+local has_warned, step = false, nil
 
--- Outside a controller, `cqueues.poll` steps a private one exactly twice, so no other coroutine may run there.
-local function is_in_poll()
-  local level, info = 2, nil
-  repeat
-    level, info = level + 1, debug.getinfo(level, "f")
-  until not info or info.func == cqueues.poll
-  return info ~= nil
-end
-
--- Returns when to warn that a session with ephemeral nodes is about to expire, or nil.
----@return number|nil
-local function warning_time()
+---@return number|nil seconds  until the first heartbeat is a third of the session timeout late
+local function time_to_warning()
+  local first
   for connection in pairs(runtime.connections) do
-    local session = connection.session
-    if next(connection.ephemerals) and not (has_warned or connection.options.max_block or session:forked()) then
-      return session.driver.armed_for and session.driver.armed_for + connection.session_timeout / 3
+    local due = connection.session.driver.armed_for
+    if due and not (connection.options.max_block or connection.session:forked()) then
+      first = math.min(first or math.huge, due + connection.session_timeout / 3 - runtime:now())
     end
   end
+  return first
 end
 
-local step
-
-local function step_in_poll(controller)
-  local due = warning_time()
-  if due and runtime:now() < due then
-    local ok, message, code = step(controller, due - runtime:now() + 0.01)
-    if not ok or runtime:now() < due or controller:empty() then
-      return ok, message, code
-    end
+-- Waits until `controller` has work, and warns if that takes too long. It does not step or change the controller.
+---@param controller userdata
+---@param timeout number|nil
+---@return number|nil timeout  what is left of it
+local function watch(controller, timeout)
+  local seconds, began = time_to_warning(), runtime:now()
+  if not seconds or seconds > math.min(timeout or math.huge, controller:timeout() or math.huge) then
+    return timeout
+  elseif seconds > 0 then
+    local watcher = cqueues.new()
+    watcher:wrap(cqueues.poll, controller, seconds)
+    step(watcher, 0) -- starts the poll
+    step(watcher)
+    watcher:close()
   end
-  if due then
+  if runtime:now() - began >= seconds then
     has_warned = true
-    runtime:log("warning", "nothing runs zklua's event loop while the program waits outside a cqueues controller, so "
-      .. "its session and ephemeral nodes will expire: wait in controller:wrap, or set max_block in zk.connect")
+    runtime:log("warning", "nothing runs zklua's event loop, so its session will expire: "
+      .. "call zk.attach(controller) before controller:loop(), and wait only inside that controller")
   end
-  return step(controller)
+  return timeout and math.max(0, timeout - (runtime:now() - began))
 end
 
 step = cqueues.interpose("step", function(controller, timeout)
-  if runtime.scheduler.lacks_attendant(controller) then
-    if is_in_poll() then
-      return step_in_poll(controller)
-    end
-    runtime.scheduler.attend_as_guest(controller)
+  if not (has_warned or runtime.scheduler.is_running_in(controller) or cqueues.running() or controller:empty()) then
+    timeout = watch(controller, timeout)
   end
   return step(controller, timeout)
 end)
 
-return require("zklua.facade").new(runtime)
+---@param controller userdata
+function zk.attach(controller)
+  if cqueues.type(controller) ~= "controller" then
+    wrong("zk.attach: expected a cqueues controller, not " .. tostring(controller))
+  end
+  runtime.scheduler.attach(controller)
+end
+
+return zk

@@ -182,7 +182,8 @@ function Runtime:log(level, message) end
 ---@field timeout number
 ---@field fail_fast boolean|nil
 ---@field acl string|nil  encoded
----@field ephemerals table<string, true>  by path
+---@field ephemerals table<string, boolean>  by path: whether the program has created it
+---@field resumed_at number  see session/absence.lua
 ---@field recreated table<string, true>  the paths of members' nodes
 ---@field check_at number  see session/absence.lua
 ---@field settling table|nil  likewise
@@ -207,10 +208,21 @@ function Connection:log(level, message) end
 ---@param op string
 ---@param path string|nil
 ---@param deadline number|nil
+---@param fail_fast boolean|nil
 ---@param is_plain_write boolean|nil
 ---@param is_bound boolean|nil
 ---@return zklua.Task|nil, string|nil message, zklua.Code|nil
-function Connection:enter(op, path, deadline, is_plain_write, is_bound) end
+function Connection:enter(op, path, deadline, fail_fast, is_plain_write, is_bound) end
+
+---@param op string
+---@param path string
+---@param deadline number
+---@return boolean|nil ok, string|nil message, zklua.Code|nil
+function Connection:settle(op, path, deadline) end
+
+---@param path string
+---@param is_programs boolean
+function Connection:note_created(path, is_programs) end
 
 ---@param options zklua.CallOptions|nil
 ---@param kinds table<string, string>|nil
@@ -257,7 +269,7 @@ function Connection:close_soon(timeout) end
 ---@field id string|nil  nil until a server has granted it
 ---@field timeout number|nil  likewise
 ---@field ended_code zklua.Code|nil
----@field had_nodes boolean|nil  it has expired with ephemeral nodes that nothing recreates
+---@field was_relied_on boolean|nil  it has ended, and the program has lost a hold or a node with it
 ---@field renewal zklua.Renewal|nil
 ---@field young table<number, zklua.YoungHolds>|nil  see contender/node_watch.lua
 ---@field contenders table<string, integer>  see contender/crowd.lua
@@ -311,8 +323,9 @@ function Session:work_until() end
 function Session:is_stale(margin) end
 
 ---@param fn fun(code: zklua.Code)
+---@param is_hold boolean|nil
 ---@return fun() remove
-function Session:on_end(fn) end
+function Session:on_end(fn, is_hold) end
 
 --- session/driver.lua
 ---@class zklua.Driver
@@ -321,8 +334,9 @@ function Session:on_end(fn) end
 ---@field tries_before integer|nil
 ---@field not_before number|nil
 ---@field armed_for number|nil
+---@field detected_at number
 ---@field is_overdue fun(self: zklua.Driver): boolean
----@field is_cut_off fun(self: zklua.Driver): boolean
+---@field is_closed_by_peer fun(self: zklua.Driver): boolean
 ---@field is_detecting fun(self: zklua.Driver): boolean
 ---@field notice_absence fun(self: zklua.Driver): boolean
 local Driver = {}

@@ -133,7 +133,7 @@ local function read(op, method)
     local watcher = options and watcher_of(self, op, full, options.watch) or nil
     if not task then
       local message, why
-      task, message, why = connection:enter(op, path, deadline)
+      task, message, why = connection:enter(op, path, deadline, fail_fast)
       if not task then
         return nil, message, why
       end
@@ -258,7 +258,7 @@ local PARENTS_TRIES = 8 -- a parent that is made and vanishes again that often i
 local function send_create(self, path, full, data, options, acl, mode, ttl, deadline, fail_fast, once, siblings)
   local connection, sequential = self.connection, options and options.sequential or false
   local task, message, why =
-    connection:enter("create", path, deadline, not once, once == by_caller and options.ephemeral)
+    connection:enter("create", path, deadline, fail_fast, not once, once == by_caller and options.ephemeral)
   if not task then
     return nil, message, why
   end
@@ -297,7 +297,7 @@ local function send_create(self, path, full, data, options, acl, mode, ttl, dead
   until not again
   if not code then
     if mode == MODES.ephemeral or mode == MODES.ephemeral_sequential then
-      connection:note_created(real)
+      connection:note_created(real, once ~= by_caller)
     end
     if type(stat) == "number" then
       stat = created.stat({ "create", full, core_data(data), acl, mode }, session.id,
@@ -366,7 +366,7 @@ local function set(self, path, data, options, surplus)
   local deadline, fail_fast, once = connection:limits(options, SET)
   local version = options and options.version
   M.check_creation_acls(options)
-  local task, message, why = connection:enter("set", path, deadline, not once)
+  local task, message, why = connection:enter("set", path, deadline, fail_fast, not once)
   if not task then
     return nil, message, why
   end
@@ -411,7 +411,7 @@ local function delete(self, path, options)
   local full = full_path(self, path)
   local deadline, fail_fast, once = connection:limits(options, DELETE)
   local version = options and options.version
-  local task, message, why = connection:enter("delete", path, deadline, not once)
+  local task, message, why = connection:enter("delete", path, deadline, fail_fast, not once)
   if not task then
     return nil, message, why
   end
@@ -447,7 +447,7 @@ end
 local function ask(self, op, path, options, allowed, repeats, submit, watcher)
   local connection = self.connection
   local deadline, fail_fast = connection:limits(options, allowed)
-  local task, message, why = connection:enter(op, path, deadline, not repeats)
+  local task, message, why = connection:enter(op, path, deadline, fail_fast, not repeats)
   if not task then
     return nil, message, why
   end

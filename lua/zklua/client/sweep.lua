@@ -55,6 +55,7 @@ end
 local function deleted(node, code)
   local self = node.sweep
   if not code or code == "NONODE" then
+    self.connection:note_deleted(self.pipeline:resolve(node.path))
     gone(self, node.parent, 1)
   elseif code == "NOTEMPTY" and node.rounds < ROUNDS then
     self.under_way = self.under_way - 1
@@ -75,6 +76,9 @@ end
 local function all_deleted(batch, code, _, failed_at)
   local self, family = batch.sweep, batch.family
   if not code and not failed_at then
+    for _, operation in ipairs(batch) do
+      self.connection:note_deleted(operation[2])
+    end
     return gone(self, family.parent, #batch)
   end
   -- Whatever it was, one by one it will show.
@@ -148,7 +152,7 @@ end
 
 local function delete_below(client, path, call, options)
   local self = setmetatable({
-    pipeline = pipelines.new(client, nil, call), progress = options.progress,
+    pipeline = pipelines.new(client, nil, call), connection = client.connection, progress = options.progress,
     batch = options.batch or BATCH_MAX,
     under_way = 0, -- nodes
     lists = 0, -- that were asked for

@@ -110,13 +110,13 @@ local function explain(self, code, failed_at)
 end
 
 -- What the connection has noted of its nodes follows what was done.
-local function note(self, results)
+local function note(self, results, is_programs)
   local connection = self.client.connection
   for i, operation in ipairs(self.operations) do
     local kind, mode = operation[1], operation[5]
     if kind == "create" then
       if mode == EPHEMERAL or mode == EPHEMERAL_SEQUENTIAL then
-        connection:note_created(results[i].path)
+        connection:note_created(results[i].path, is_programs)
       end
       results[i].path = watches.relative(results[i].path, self.client.prefix)
     elseif kind == "delete" then
@@ -169,8 +169,8 @@ function Transaction:commit(options)
   end
   local client = self.client
   local deadline, fail_fast, once = client.connection:limits(options, COMMIT)
-  local task, message, why = client.connection:enter("transaction", self.paths[self.guards + 1], deadline, not once,
-    once == by_caller and self.has_ephemeral)
+  local task, message, why = client.connection:enter("transaction", self.paths[self.guards + 1], deadline, fail_fast,
+    not once, once == by_caller and self.has_ephemeral)
   if not task then
     return nil, message, why
   end
@@ -190,7 +190,7 @@ function Transaction:commit(options)
     code = results[failed_at].code
     return nil, explain(self, code, failed_at), code, failed_at
   end
-  note(self, results)
+  note(self, results, once ~= by_caller)
   return readable.record(results)
 end
 

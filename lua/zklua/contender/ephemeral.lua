@@ -154,6 +154,7 @@ local function try(client, node, want, deadline, siblings)
       if not found then
         return nil, message, code
       elseif found[1] then
+        client.connection:note_created(client:resolve(found[1].path), false)
         return settle(node, found[1].name, found[1].path, found[1].stat)
       end
     end

@@ -178,7 +178,7 @@ function Held.new(client, node, of, options)
   }, options and options.meta or meta)
   held._off = node.session:on_end(function()
     held:_lose_because(SESSION_ENDED)
-  end)
+  end, true)
   if not node.session.alive then
     held:_lose_because(SESSION_ENDED)
   elseif not (options and options.unwatched) then

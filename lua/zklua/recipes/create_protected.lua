@@ -45,7 +45,7 @@ function M.new(client, path, data, options)
   check.value(data, "string", "data")
   local call, message, code = retry.begin(client, "create_protected", path, options, OPTIONS)
   if call then
-    message, code = select(2, client.connection:enter("create_protected", path, call.deadline))
+    message, code = select(2, client.connection:settle("create_protected", path, call.deadline))
   end
   if not call or code then
     return nil, message, code
@@ -64,6 +64,7 @@ function M.new(client, path, data, options)
     ephemeral.remove(client, node)
     return exhausted.failure(node.parent)
   end
+  client.connection:note_created(client:resolve(node.path), true)
   local self = { path = node.path, name = node.name, _client = client, _node = node, _sequence = sequence }
   return (setmetatable(self, Node))
 end

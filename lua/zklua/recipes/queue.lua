@@ -99,8 +99,8 @@ local function new_item(self, options, call)
   local layout, due, message, code = self._place.layout, nil, nil, nil
   items.check(layout, priority, delay)
   if delay and delay > 0 then
-    due, message, code = self._client.connection:enter("put", self._path, call.deadline)
-    if due then
+    message, code = select(2, self._client.connection:settle("put", self._path, call.deadline))
+    if not code then
       due, message, code = clock.due(self._client, delay, call.deadline)
     end
   end

@@ -3,8 +3,7 @@
 --- Coroutines of the program wait as they do for cqueues' own things. Wherever one waits, an
 --- *attendant* begins in its controller, turns libuv when the descriptor of that says so, runs the
 --- tasks, and ends when it is the last one there: so `controller:loop()` returns though a client is
---- open. A *guest* attendant begins in a controller that has not called zklua (../cqueues.lua), and does not keep
---- that running for unfinished tasks either.
+--- open.
 ---
 --- A task that waits for something of cqueues yields that to the attendant, which waits in its
 --- place; another one attends meanwhile. So no signal is lost between the two.
@@ -31,7 +30,6 @@ function M.new(options)
   local changed = condition.new()
   local bells = setmetatable({}, { __mode = "k" }) -- coroutine of the program's -> what wakes it
   local woken = {} -- those of them that are to go on, in order
-  local has_work = false -- libuv has timers, as for an open client
   local outer = { foreign = cqueues._POLL }
 
   local forks = core.forks()
@@ -54,15 +52,13 @@ function M.new(options)
 
   local function attend(controller, me)
     local look = LOOK_FIRST
-    me.co = running()
     while true do
       notice_fork()
       local seconds, kept = scheduler.visit()
-      has_work = seconds ~= nil
       ring()
       if attendants[controller] ~= me then
         return
-      elseif (me.is_guest or not kept) and controller:count() == 1 then
+      elseif not kept and controller:count() == 1 then
         attendants[controller] = nil
         return
       end
@@ -81,21 +77,17 @@ function M.new(options)
     end
   end
 
-  local function begin(controller, is_guest)
-    attendants[controller] = { is_guest = is_guest }
+  local function begin(controller)
+    attendants[controller] = {}
     controller:wrap(attend, controller, attendants[controller])
   end
 
   function outer.changed()
     -- Inside of libuv's callbacks cqueues does not know who runs, and an attendant is there.
     local controller = not uv.loop_mode() and cqueues.running()
-    local attendant = attendants[controller]
-    if controller and not attendant then
+    if controller and not attendants[controller] then
       begin(controller)
-    elseif attendant and attendant.is_guest and attendant.co ~= running() and outer.is_hosts(running()) then
-      attendant.is_guest = false
     end
-    has_work = true
     changed:signal()
   end
 
@@ -146,13 +138,17 @@ function M.new(options)
 
   scheduler = schedulers.new(options, outer)
 
-  --- Whether an outermost controller is about to wait, while zklua has work that nothing would do.
-  function scheduler.lacks_attendant(controller)
-    return has_work and not (attendants[controller] or scheduler.stopped or cqueues.running() or uv.loop_mode())
+  ---@param controller userdata
+  ---@return boolean
+  function scheduler.is_running_in(controller)
+    return attendants[controller] ~= nil
   end
 
-  function scheduler.attend_as_guest(controller)
-    begin(controller, true)
+  ---@param controller userdata
+  function scheduler.attach(controller)
+    if not attendants[controller] then
+      begin(controller)
+    end
   end
 
   return scheduler

@@ -77,11 +77,12 @@ function M.new(runtime, options)
     handlers = {
       state = handlers.new(), expired = handlers.new(), error = handlers.new(),
     },
-    ephemerals = {},
+    ephemerals = {}, -- path -> whether the program has created it, rather than a recipe for its own use
     ephemeral_count = 0,
     recreated = {}, -- the paths of members' nodes, which the next session gets too
     check_at = runtime.scheduler.refresher and 0 or math.huge, -- see absence.lua; only luv's loop can be absent
     settling = nil, -- the wake-up events of the calls that wait there
+    resumed_at = 0, -- when the absence ended that they settle
     observers = handlers.new(),
     closed = false,
     unusable = nil, -- { message, code }: why keepalive.lua has closed it
@@ -218,10 +219,11 @@ end
 --- one's own close is wrong use and raises.
 ---
 --- With a `deadline`, it first settles the connection (absence.lua). If the session has expired meanwhile, the call
---- uses the next one, unless it is bound to its session or the program may rely on an ephemeral node that was lost.
+--- uses the next one, unless it is bound to its session or the program relied on that (Session:is_relied_on).
+---@param fail_fast boolean|nil
 ---@param is_plain_write boolean|nil  a lost connection fails it
 ---@param is_bound boolean|nil  it creates an ephemeral node that a recipe attributes to the present session
-function Connection:enter(op, path, deadline, is_plain_write, is_bound)
+function Connection:enter(op, path, deadline, fail_fast, is_plain_write, is_bound)
   local task, message, code = self.runtime:waiter(op)
   if self.closed then
     if self.closed_by == task.root then
@@ -232,9 +234,19 @@ function Connection:enter(op, path, deadline, is_plain_write, is_bound)
   if code then
     return nil, message, code
   elseif deadline and self.check_at < math.huge and core.now() >= self.check_at then
-    return absence.await(self, task, op, path, deadline, is_plain_write, is_bound)
+    return absence.await(self, task, op, path, deadline, fail_fast, is_plain_write, is_bound)
   end
   return task
+end
+
+--- `enter`, for a recipe that must settle the connection before it reads the clock or binds itself to the session.
+---@param op string
+---@param path string
+---@param deadline number
+---@return boolean|nil ok, string|nil message, zklua.Code|nil
+function Connection:settle(op, path, deadline)
+  local task, message, code = self:enter(op, path, deadline, self.fail_fast)
+  return task and true, message, code
 end
 
 --- Until when a call may take, its fail_fast and whether it is repeatable, from its options; raises
@@ -294,6 +306,8 @@ function Connection:failed(code, message, op, path, detail, size, outage)
   end
   if (code == "TIMEOUT" or code == "NOTCONNECTED") and not self.session.connected then
     sentence = sentence .. "; could not connect to any server: " .. self.session.driver:explain()
+  elseif code == "SESSIONEXPIRED" and not self.session.connected and (self.expired_because or "") ~= "" then
+    sentence = sentence .. "; could not connect to any server: " .. self.expired_because
   end
   return nil, sentence .. request_max.suspicion(code, size), code
 end
@@ -377,11 +391,8 @@ end
 -- The session is gone, and what hung on it is told for certain.
 local function expired(self, reason)
   local lost = sorted_keys(self.ephemerals)
-  local had_nodes = self.options.session ~= nil and self.counted.expiries == 0 -- those of a resumed one are not known
-  for _, path in ipairs(lost) do
-    had_nodes = had_nodes or not self.recreated[path]
-  end
-  self.session.had_nodes, self.ephemerals, self.ephemeral_count = had_nodes, {}, 0
+  self.ephemerals, self.ephemeral_count = {}, 0
+  self.expired_because = reason == "expired_here" and self.session.driver:explain() or nil
   self.counted.expiries = self.counted.expiries + 1
   local renew = self.options.on_expire ~= "stop" and not self.closed
   self:log("warning", ("session %s has expired%s; ephemeral nodes lost: %d%s"):format(
@@ -467,15 +478,19 @@ end
 
 -- Ephemerals -----------------------------------------------------------------
 
-function Connection:note_created(path)
-  if self.ephemeral_count < EPHEMERALS_MAX and not self.ephemerals[path] then
-    self.ephemerals[path] = true
+---@param path string
+---@param is_programs boolean  false for a node that a recipe has created for its own use
+function Connection:note_created(path, is_programs)
+  if self.ephemerals[path] ~= nil then
+    self.ephemerals[path] = is_programs
+  elseif self.ephemeral_count < EPHEMERALS_MAX then
+    self.ephemerals[path] = is_programs
     self.ephemeral_count = self.ephemeral_count + 1
   end
 end
 
 function Connection:note_deleted(path)
-  if self.ephemerals[path] then
+  if self.ephemerals[path] ~= nil then
     self.ephemerals[path] = nil
     self.ephemeral_count = self.ephemeral_count - 1
   end

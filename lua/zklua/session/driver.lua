@@ -41,6 +41,9 @@ local GATHER = 0.001 -- seconds; a small part of the time that BULK_MIN requests
 local LAST_WORDS = 0.2 -- seconds that the end of a process waits for the server to end the session
 
 local OVERDUE = 0.1 -- seconds after the core's deadline from which the event loop counts as absent
+--- Seconds before reconnecting after an absence that may have cost a hold, unless a call waits. A short sleep of the
+--- program then does not find the expiry, so its next call does, and fails: see absence.lua.
+local PAUSE_AFTER_ABSENCE = 0.1
 
 local LOOK_AFTER = 0.5 -- seconds without a connection until a first look at what keeps it away
 local PATIENCE = 1 -- and until that is told
@@ -288,7 +291,7 @@ function Driver:is_detecting()
 end
 
 --- Whether the server has closed the session's connection, even if the event loop has not seen that yet.
-function Driver:is_cut_off()
+function Driver:is_closed_by_peer()
   for _, link in pairs(self.links) do
     if self.handler.connected and link.output == self.output and link.stream.has_ended then
       return link.stream:has_ended()
@@ -419,6 +422,10 @@ local function serve(self, link)
 end
 
 function Driver:open(link, not_before)
+  if self.tries_before == self.tries and self.scheduler.refresher and not self.core:valid()
+    and self.handler:is_relied_on() then
+    not_before = math.max(not_before, self.scheduler.now() + PAUSE_AFTER_ABSENCE)
+  end
   self.tries = self.tries + 1
   not_before, self.not_before = self.not_before or not_before, nil
   link.transport:pause(not_before, self.tries)

@@ -216,7 +216,7 @@ function Session:state(name, reason, detail)
   end
   local ended = END_CODES[name]
   if ended then
-    self.alive = false
+    self.alive, self.was_relied_on = false, self:is_relied_on()
     self.ended_code = ended
     for fn in self.end_handlers:each() do
       self.runtime.scheduler.daemon(fn, ended)
@@ -298,12 +298,30 @@ end
 
 --- fn(code), once, when the session has ended for good. It must not wait. Returns what takes it
 --- off.
-function Session:on_end(fn)
+---@param is_hold boolean|nil  the program relies on the session until then
+function Session:on_end(fn, is_hold)
   if not self.alive then
     self.runtime.scheduler.daemon(fn, self.ended_code)
     return function() end
   end
-  return self.end_handlers:add(fn)
+  return self.end_handlers:add(fn, is_hold)
+end
+
+--- Whether the program has an open hold or an ephemeral node of its own. The nodes of a resumed session are not known.
+---@return boolean
+function Session:is_relied_on()
+  local connection = self.connection
+  for _, is_hold in self.end_handlers:each() do
+    if is_hold then
+      return true
+    end
+  end
+  for _, is_programs in pairs(connection.ephemerals) do
+    if is_programs then
+      return true
+    end
+  end
+  return connection.options.session ~= nil and connection.counted.expiries == 0
 end
 
 return M

@@ -83,6 +83,14 @@ function cases.member()
   return c:wait_until(30, function(reader) return reader:exists("/member") end)
 end
 
+function cases.fail_fast_only()
+  local c = connect({ fail_fast = true })
+  idle()
+  local data, message, code = c:get("/node")
+  assert(c.connection.settling, "the call has waited for the attempt to connect")
+  return data, message, code
+end
+
 function cases.max_block()
   local c = connect({ max_block = 60 })
   idle()
@@ -118,6 +126,67 @@ function cases.with_lock()
   local ok, message, code = refused(c, add_node(c))
   assert(held.lost:is_set())
   return ok, message, code
+end
+
+function cases.with_lock_and_sleep()
+  local c = connect()
+  assert(c:lock("/lock"):acquire())
+  assert(c:cache("/node"):ready(30))
+  idle()
+  zk.sleep(0.05)
+  return refused(c, add_node(c))
+end
+
+function cases.told_of_loss()
+  local c = connect()
+  local held = assert(c:lock("/lock"):acquire())
+  idle()
+  assert(held.lost:wait(30))
+  return add_node(c)
+end
+
+-- These run before the idle time.
+local PREPARATIONS = {
+  with_protected = function(c) return c:create_protected("/p-") end,
+  in_barrier = function(c) return c:barrier("/barrier", { parties = 1 }):enter() end,
+  member_taken = function(c) return c:member("/member", "") end,
+  after_item = function(c)
+    local queue = c:queue("/queue")
+    return queue:put("x") and assert(queue:take()):done()
+  end,
+  after_recursive_delete = function(c)
+    for _, path in ipairs({ "/tree/one/a", "/tree/two/a", "/tree/two/b" }) do
+      assert(c:create(path, "", { ephemeral = true, parents = true }))
+    end
+    return c:delete("/tree", { recursive = true })
+  end,
+}
+
+for case, prepare in pairs(PREPARATIONS) do
+  cases[case] = function()
+    local c = connect()
+    assert(prepare(c))
+    idle()
+    return add_node(c)
+  end
+end
+
+function cases.with_found_lock()
+  local c = connect()
+  local session = c.connection.session
+  local await = session.await
+  function session.await(...) -- loses the reply to the create
+    local code, a, b = await(...)
+    if not code and type(a) == "string" and a:find("/lock/", 1, true) then
+      session.await = nil
+      return "CONNECTIONLOSS"
+    end
+    return code, a, b
+  end
+  assert(c:lock("/lock"):acquire())
+  assert(session.await == await, "no reply was lost")
+  idle()
+  return add_node(c)
 end
 
 function cases.fenced()

@@ -55,6 +55,7 @@ function M.join(client, path, party, deadline)
   if not node then
     return nil, message, code
   end
+  client.connection:note_created(client:resolve(node.path), true) -- the program relies on it until it leaves
   return setmetatable({ _client = client, _node = node, _path = path, _party = party, _parties = party.parties,
     _ready = paths.child(path, "ready"), _event = client.runtime:event(),
     _seen = nil, -- the zxid of a `ready` that we were told of and have not looked at

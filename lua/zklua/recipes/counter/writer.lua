@@ -241,7 +241,8 @@ end
 function writers.change(client, path, op, apply, options, is_spare)
   local connection = client.connection
   local deadline, fail_fast = connection:limits(options)
-  local waiter, message, code = connection:enter(op, path, deadline)
+  -- Without fail_fast, the writer settles the connection, and continues on a new session.
+  local waiter, message, code = connection:enter(op, path, fail_fast and deadline or nil, fail_fast)
   if not waiter then
     return nil, message, code
   elseif connection.session:forked() then

@@ -124,8 +124,8 @@ end
 
 local function appoint_persistently(line, id, deadline)
   local client = line.client
-  local task, message, code = client.connection:enter("appoint", line.path, deadline)
-  if not task then
+  local ok, message, code = client.connection:settle("appoint", line.path, deadline)
+  if not ok then
     return nil, message, code
   end
   return retry.persist(client, client:present_session(), "while appointing " .. id, appoint, line, id, deadline)

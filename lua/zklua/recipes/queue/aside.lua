@@ -122,8 +122,8 @@ end
 
 local function finish(self, options, back)
   local client, deadline = self._client, self._client:deadline(options)
-  local task, message, code = client.connection:enter(back and "release" or "done", self._path, deadline)
-  if not task then
+  local ok, message, code = client.connection:settle(back and "release" or "done", self._path, deadline)
+  if not ok then
     return nil, message, code
   end
   return retry.persist(client, client:present_session(), "while requeuing or deleting " .. self._path, try, self, back,
