@@ -19,8 +19,8 @@ local ALONE_MAX = 4 -- contenders of a session that each act alone
 local LONG = 32 -- contenders from which a listing costs more than two other requests
 local LAST_CHANCE = 0.1 -- seconds
 local RECENT = 0.1 -- seconds over which listings are limited, and for which a message of BUSY is shared
--- Seconds between the listings that come with a create, times the square of the contenders: 0.25 ms for 100 of them,
--- and 56 ms for 1,500.
+-- Seconds between the listings that a waiter could do without, times the square of the contenders: 0.25 ms for
+-- 100 of them, and 56 ms for 1,500.
 local LISTING_GAP = 25e-9
 -- Seconds for each contender, up to a second, that a waiter waits before it watches the node of its blocker.
 local WATCH_DELAY = 0.001
@@ -30,9 +30,10 @@ local WATCH_DELAY = 0.001
 ---@field run zklua.Run|nil  the one that the next waiter may continue
 ---@field first string|nil  name of the queue's first contender, as last seen
 ---@field moves integer  how often that has changed
----@field lists_from number  when a create may next ask for a listing
+---@field lists_from number  see `may_list`
 ---@field round zklua.ListingRound|nil  the next shared listing, which has not been requested yet
 ---@field is_listing boolean|nil
+---@field supply { free: integer, at: number }|nil  of a semaphore: see its turn.lua
 ---@field busy zklua.Flag|nil  its reason is the message of BUSY
 ---@field busy_at number|nil  when that was asked for
 
@@ -65,6 +66,19 @@ Waiter.__index = Waiter
 
 local M = {}
 
+-- Whether the crowd can afford a listing that it could do without.
+---@param crowd zklua.Crowd
+---@param count integer
+---@param now number
+---@return boolean
+local function may_list(crowd, count, now)
+  if now < crowd.lists_from then
+    return false
+  end
+  crowd.lists_from = math.max(crowd.lists_from, now - RECENT) + count * count * LISTING_GAP
+  return true
+end
+
 --- Counts a contender that is about to create its node, and sets `node.crowd` if it will be a waiter.
 ---@param node zklua.Ephemeral
 ---@param key string  of its line
@@ -76,13 +90,9 @@ function M.enter(node, key)
   if count <= ALONE_MAX then
     return true
   end
-  local crowd, now = session.crowds[key] or { moves = 0, lists_from = -math.huge }, session.runtime:now()
-  session.crowds[key], node.crowd = crowd, crowd
-  if now < crowd.lists_from then
-    return false
-  end
-  crowd.lists_from = math.max(crowd.lists_from, now - RECENT) + count * count * LISTING_GAP
-  return true
+  node.crowd = session.crowds[key] or { moves = 0, lists_from = -math.huge }
+  session.crowds[key] = node.crowd
+  return may_list(node.crowd, count, session.runtime:now())
 end
 
 --- Takes it off the count again, and wakes those that it blocks.
@@ -140,6 +150,11 @@ end
 ---@return integer
 function Waiter:_count()
   return self.node.session.contenders[self._line.key] or 0
+end
+
+---@return boolean
+function Waiter:may_list()
+  return may_list(self._crowd, self:_count(), self._line.client.runtime:now())
 end
 
 --- Ends its run, since only a listing can tell whether its node is still there.

@@ -265,8 +265,8 @@ end
 function Place:_step(deadline, stay, answered)
   local client, waiter = self._client, self.waiter
   local blocker = waiter and waiter:blocker()
-  -- Tries that need the real first contender take a listing: see reader_tries.lua, and a semaphore's turn.lua.
-  if blocker and not self._list and (stay or not self.was_blocked and self._line.kind ~= "read") then
+  -- A reader's try needs the real first writer: see reader_tries.lua.
+  if blocker and not self._list and (stay or self._line.kind ~= "read" and not waiter:may_list()) then
     self.was_blocked, self._first = true, self._first or blocker.node.name
     return waiter:wait_for(blocker, stay and deadline or 0)
   end

@@ -35,10 +35,15 @@ end
 ---@param deadline number
 ---@return boolean|nil, string|nil message, string|nil code
 local function is_promising(state, deadline)
-  local permits = state.permits
-  local supply, message, code = permits:supply(deadline)
-  if not supply then
-    return nil, message, code
+  local permits, crowd = state.permits, state.place.node.crowd or {}
+  local now, supply, message, code = permits.client.runtime:now(), crowd.supply, nil, nil
+  -- The waiters of a crowd share a recent result, but only as a reason to stay.
+  if not (supply and now < supply.at + RECHECK and supply.free >= permits.count) then
+    supply, message, code = permits:supply(deadline)
+    if not supply then
+      return nil, message, code
+    end
+    crowd.supply = { free = supply.free, at = permits.client.runtime:now() }
   end
   state.has_room = supply.free >= permits.count
   if not state.has_room or state.stalled >= STALL then
