@@ -2085,7 +2085,7 @@ function Held:release() end
 --- A waiter notices that its node was deleted when its predecessor is deleted, and rejoins after 0.5 to 4 s, or half
 --- of its remaining time if that is less.
 ---
---- From the fifth contender of one client on, waiters share their listings of the wait queue, and keep the order of
+--- Beyond 32 contenders of one client, waiters share their listings of the wait queue, and keep the order of
 --- arrival. So that an overloaded lock keeps changing hands, the foremost of them may exceed `wait` by about 0.1 s. The
 --- same applies to read-write locks and semaphores, but not to a dialect with a `prefix`.
 ---

@@ -3,5 +3,5 @@
 local TRIALS = { (require("sim.rwlock_trial")), (require("sim.semaphore_trial")) }
 
 return function(seed, lines)
-  return TRIALS[seed % 2 + 1](seed, lines, seed % 8 < 2 and 40 or 10)
+  return TRIALS[seed % 2 + 1](seed, lines, 50)
 end

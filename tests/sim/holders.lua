@@ -17,7 +17,7 @@ local M = {}
 local function worker(trial, enter, tasks)
   local function take_turns(zk, name, c)
     local world, turns = trial.world, 0
-    while turns < (tasks and (tasks > 10 and 1 or 2) or TURNS) do
+    while turns < (tasks and 1 or TURNS) do
       local patience = world:random(name) < 0.5 and 0.5 + world:random(name) * 6 or nil
       patience = world:random(name .. " tries") < 0.15 and 0 or patience
       local ok, inside, code = enter(trial, c, name, patience)

@@ -2,7 +2,7 @@
 local seeds = require("support.seeds")
 
 -- A trial takes this many for each seed of the others.
-local SHARES = { trusting = 15, queue_fleet = 1 / 3, crowd = 1 / 4 }
+local SHARES = { trusting = 15, queue_fleet = 1 / 3, crowd = 1 / 5 }
 
 -- What once found a defect, or a mistake of the judgement, as long as nothing of the trial changed.
 local FOUND = { queue = { 64, 109 }, barrier = { 481, 7452 }, semaphore = { 529 }, stream = { 1784 },

@@ -5,7 +5,7 @@
 --- arrival, and then:
 ---
 --- * waits without listings while another waiter blocks it;
---- * shares its listings with the other waiters, one request at a time, and also the message of BUSY;
+--- * shares the message of BUSY with the other waiters, and its listings once they exceed a rate;
 --- * gets LAST_CHANCE when the last of those blockers has left. In an overloaded queue with equal timeouts, every
 ---   contender reaches the front just as its time runs out, so otherwise none would get the lock.
 ---
@@ -15,11 +15,10 @@ local flags = require "zklua.task.flag"
 local sequences = require "zklua.base.sequence"
 local stats = require "zklua.contender.stats"
 
-local ALONE_MAX = 4 -- contenders of a session that each act alone
-local LONG = 32 -- contenders from which a listing costs more than two other requests
+local ALONE_MAX = 32 -- contenders of a session that each act alone, which is cheaper up to here
 local LAST_CHANCE = 0.1 -- seconds
 local RECENT = 0.1 -- seconds over which listings are limited, and for which a message of BUSY is shared
--- Seconds between the listings that a waiter could do without, times the square of the contenders: 0.25 ms for
+-- Seconds between the listings that waiters take for themselves, times the square of the contenders: 0.25 ms for
 -- 100 of them, and 56 ms for 1,500.
 local LISTING_GAP = 25e-9
 -- Seconds for each contender, up to a second, that a waiter waits before it watches the node of its blocker.
@@ -66,7 +65,7 @@ Waiter.__index = Waiter
 
 local M = {}
 
--- Whether the crowd can afford a listing that it could do without.
+-- Whether the crowd can afford a listing for a single waiter.
 ---@param crowd zklua.Crowd
 ---@param count integer
 ---@param now number
@@ -191,7 +190,7 @@ end
 ---@return boolean
 function Waiter:is_next(deadline)
   local node, run, known = self.node, self._run, {}
-  if not (run.leads and run == self._crowd.run and self:_count() >= LONG and not (node.unsure or self._line.may_lead)
+  if not (run.leads and run == self._crowd.run and not (node.unsure or self._line.may_lead)
     and stats.read(self._line.client, { node.path, node.parent }, known, deadline)) then
     return false
   end
@@ -267,6 +266,10 @@ end
 function Waiter:listing(deadline)
   local crowd, line = self._crowd, self._line
   local runtime = line.client.runtime
+  if self:may_list() then
+    self.shares_listing = false
+    return line.client:listing(line.path, { deadline = deadline })
+  end
   local round = crowd.round or { done = flags.new(runtime), users = 0 }
   crowd.round, round.users = round, round.users + 1
   if not crowd.is_listing then

@@ -83,7 +83,7 @@ describe("a crowd of contenders", function()
   it("keeps the order of arrival between sessions", function()
     local order = {}
     for session = 0, 1 do
-      crowd(30, 0.02, function(zk, c, i)
+      crowd(50, 0.02, function(zk, c, i)
         assert(c:lock("/l"):with(function()
           order[#order + 1] = 2 * i + session - 1
           zk.sleep(#order == 1 and 2 or 0)
@@ -92,7 +92,7 @@ describe("a crowd of contenders", function()
       run(0.01)
     end
     run(5)
-    assert.equal(60, #order)
+    assert.equal(100, #order)
     for i, arrival in ipairs(order) do
       assert.equal(i, arrival)
     end
@@ -117,14 +117,16 @@ describe("a crowd of contenders", function()
     assert.same({ {}, {} }, { clients[2]:present_session().contenders, clients[2]:present_session().crowds })
   end)
 
-  -- Fifty tasks take the lock in turn, for 0.1 s each. change(c, held, zk) runs during the seventh turn.
+  -- Fifty tasks take the lock in turn, for 0.1 s each. change(c, held, zk) runs during the 40th turn.
   local function take_turns(change, recipe)
     local results = {}
-    crowd(50, 0.005, function(zk, c, i)
+    crowd(1, 0, function(_, c) assert(c:ensure("/l")) end)
+    run(0.1)
+    crowd(50, 0.001, function(zk, c, i)
       local ok, _, code = (recipe or RECIPES.lock)(c):with(function(held)
         results[i] = world.time
-        results.listings = i == 12 and listings() or results.listings
-        if i == 7 then
+        results.listings = i == 45 and listings() or results.listings
+        if i == 40 then
           change(c, held, zk)
         end
         zk.sleep(0.1)
@@ -143,19 +145,19 @@ describe("a crowd of contenders", function()
 
   it("notices at the next turn a contender of another dialect behind it", function()
     local results = take_turns(function(c) assert(c:create("/l/a__lock__", "", { sequential = true })) end)
-    assert.same({ "FOREIGN", "FOREIGN", "FOREIGN" }, { results[8], results[9], results[10] })
+    assert.same({ "FOREIGN", "FOREIGN", "FOREIGN" }, { results[41], results[42], results[43] })
   end)
 
   it("gives no turn to a waiter whose node was deleted", function()
     local results = take_turns(function(c) assert(c:delete(assert(c:lock("/l"):contenders())[2].path)) end)
-    assert.is_true(results[8] > results[10])
+    assert.is_true(results[41] > results[43])
   end)
 
   it("keeps a writer behind one that has downgraded", function()
     local results = take_turns(function(_, held) assert(held:downgrade()) end, function(c)
       return c:rwlock("/l"):write()
     end)
-    assert.is_true(results[8] > results[7] + 0.1)
+    assert.is_true(results[41] > results[40] + 0.1)
   end)
 
   it("keeps a waiter behind a holder that was asked to release", function()
@@ -163,7 +165,7 @@ describe("a crowd of contenders", function()
       zk.sleep(1.5)
       assert(c:lock("/l"):revoke())
     end)
-    assert.is_true(results[8] > results[7] + 1.6)
+    assert.is_true(results[41] > results[40] + 1.6)
   end)
 
   it("keeps a writer behind another client's reader, although its own readers were admitted", function()
@@ -205,25 +207,25 @@ describe("a crowd of contenders", function()
 
   it("continues when the node of a waiter among them is deleted", function()
     local inside = {}
-    crowd(7, 0.01, function(_, c, i)
-      assert(c:rwlock("/l")[i == 6 and "write" or "read"](c:rwlock("/l")):acquire())
+    crowd(37, 0.004, function(_, c, i)
+      assert(c:rwlock("/l")[i == 36 and "write" or "read"](c:rwlock("/l")):acquire())
       inside[i] = true
     end)
     run(0.2)
-    assert.is_nil(inside[7])
+    assert.is_nil(inside[37])
     crowd(1, 0, function(_, c)
-      assert(c:delete(assert(c:rwlock("/l"):write():contenders())[6].path))
+      assert(c:delete(assert(c:rwlock("/l"):write():contenders())[36].path))
     end)
     run(0.1)
-    assert.is_true(inside[7])
+    assert.is_true(inside[37])
   end)
 
   it("gives FOREIGN to each of them", function()
     local codes = {}
     crowd(1, 0, function(_, c) assert(c:lock("/l", { dialect = "kazoo" }):acquire()) end)
     run(0.1)
-    crowd(20, 0, function(_, c, i) codes[i] = select(3, c:lock("/l"):acquire(5)) end)
-    run(0.5)
-    assert.equal(("FOREIGN"):rep(20), table.concat(codes))
+    crowd(300, 0, function(_, c, i) codes[i] = select(3, c:lock("/l"):acquire(5)) end)
+    run(1)
+    assert.equal(("FOREIGN"):rep(300), table.concat(codes))
   end)
 end)

@@ -179,7 +179,7 @@ describe("a rwlock", function()
     for i = 1, 20 do
       held_by(readers[i])
     end
-    assert.equal(5, asked() - before) -- the first four, and one listing for the crowd behind them
+    assert.equal(20, asked() - before)
   end))
 end)
 
