@@ -146,14 +146,15 @@ function Waiter:_leave()
   self._left:set()
 end
 
+--- Returns the number of its session's contenders.
 ---@return integer
-function Waiter:_count()
+function Waiter:count()
   return self.node.session.contenders[self._line.key] or 0
 end
 
 ---@return boolean
 function Waiter:may_list()
-  return may_list(self._crowd, self:_count(), self._line.client.runtime:now())
+  return may_list(self._crowd, self:count(), self._line.client.runtime:now())
 end
 
 --- Ends its run, since only a listing can tell whether its node is still there.
@@ -234,7 +235,7 @@ function Waiter:wait_for(blocker, deadline)
   local has_left, message, code = false, nil, nil ---@type boolean|nil, string|nil, string|nil
   self._moves = self._moves or crowd.moves
   while has_left == false and runtime:now() < deadline do
-    local unwatched = blocker._is_watched and math.huge or math.min(self:_count() * WATCH_DELAY, 1)
+    local unwatched = blocker._is_watched and math.huge or math.min(self:count() * WATCH_DELAY, 1)
     has_left, message, code = blocker._left:wait(math.min(deadline - runtime:now(), unwatched))
     if has_left == false and not blocker._is_watched and runtime:now() < deadline then
       blocker._is_watched = true

@@ -13,6 +13,7 @@ local retry = require "zklua.contender.retry"
 
 local STALL = 1 -- seconds; the time that this client's own requests take is not counted, so it grows with latency
 local RECHECK = 0.1 -- seconds between two checks; only the contender directly ahead is watched
+local CHECKS_MAX = 3000 -- in a second, by all the waiters of a crowd
 
 local turn = {}
 
@@ -77,9 +78,11 @@ local function step(state, deadline)
   if not promising or runtime:now() >= deadline then
     return promising and false, message, code
   end
-  front, message, code = state.place:_step(math.min(runtime:now() + RECHECK, deadline), true)
+  local waiter = state.place.waiter
+  local pause = waiter and math.min(math.max(RECHECK, waiter:count() / CHECKS_MAX), STALL) or RECHECK
+  front, message, code = state.place:_step(math.min(runtime:now() + pause, deadline), true)
   if front == false or retry.timed_out(state.permits.client, code) then
-    state.stalled = state.stalled + RECHECK
+    state.stalled = state.stalled + pause
     return nil
   end
   return front, message, code
