@@ -53,6 +53,7 @@ local function round(total)
       zk.sleep(0)
     end
   end
+  zk.sleep(waiters > 100 and 1 or 0) -- in a burst, waiters set their watches after a second
   local before = received()
   repeat -- until all have joined and set their watches
     zk.sleep(0.005 + waiters / 10000)

@@ -4,8 +4,8 @@
 --- session there becomes a *waiter* of their crowd. It creates its node like any other, which keeps the order of
 --- arrival, and then:
 ---
---- * waits without listings while another waiter blocks it;
---- * shares the message of BUSY with the other waiters, and its listings once they exceed a rate;
+--- * waits without requests while another waiter blocks it, if the crowd has exceeded its rate of listings;
+--- * shares the message of BUSY with the other waiters, and its listings if they would overlap too often;
 --- * gets LAST_CHANCE when the last of those blockers has left. In an overloaded queue with equal timeouts, every
 ---   contender reaches the front just as its time runs out, so otherwise none would get the lock.
 ---
@@ -21,17 +21,18 @@ local RECENT = 0.1 -- seconds over which listings are limited, and for which a m
 -- Seconds between the listings that waiters take for themselves, times the square of the contenders: 0.25 ms for
 -- 100 of them, and 56 ms for 1,500.
 local LISTING_GAP = 25e-9
--- Seconds for each contender, up to a second, that a waiter waits before it watches the node of its blocker.
-local WATCH_DELAY = 0.001
+local UNWATCHED = 1 -- seconds that a waiter waits without a watch, after which it takes a listing all the same
 
 ---@class zklua.Crowd
 ---@field last zklua.Waiter|nil  the latest to get its node
 ---@field run zklua.Run|nil  the one that the next waiter may continue
 ---@field first string|nil  name of the queue's first contender, as last seen
+---@field length integer  of the queue, as last seen
 ---@field moves integer  how often that has changed
 ---@field lists_from number  see `may_list`
 ---@field round zklua.ListingRound|nil  the next shared listing, which has not been requested yet
----@field is_listing boolean|nil
+---@field is_listing boolean|nil  in rounds
+---@field is_unanswered boolean|nil  a waiter's own listing may be in flight
 ---@field supply { free: integer, at: number }|nil  of a semaphore: see its turn.lua
 ---@field busy zklua.Flag|nil  its reason is the message of BUSY
 ---@field busy_at number|nil  when that was asked for
@@ -57,8 +58,7 @@ local WATCH_DELAY = 0.001
 ---@field _before zklua.Waiter|nil  the previous waiter
 ---@field _writer zklua.Waiter|nil  the previous one that is not a reader
 ---@field _left zklua.Flag  set when its node is, or is about to be, deleted
----@field _is_watched boolean|nil
----@field _moves integer|nil  of the crowd, when it was first blocked by a waiter
+---@field _moves integer  of the crowd, when it joined
 ---@field _chance number|nil  when its LAST_CHANCE ends
 local Waiter = {}
 Waiter.__index = Waiter
@@ -67,14 +67,14 @@ local M = {}
 
 -- Whether the crowd can afford a listing for a single waiter.
 ---@param crowd zklua.Crowd
----@param count integer
+---@param count integer  of the session's contenders
 ---@param now number
 ---@return boolean
 local function may_list(crowd, count, now)
   if now < crowd.lists_from then
     return false
   end
-  crowd.lists_from = math.max(crowd.lists_from, now - RECENT) + count * count * LISTING_GAP
+  crowd.lists_from = math.max(crowd.lists_from, now - RECENT) + math.max(count, crowd.length) ^ 2 * LISTING_GAP
   return true
 end
 
@@ -89,7 +89,7 @@ function M.enter(node, key)
   if count <= ALONE_MAX then
     return true
   end
-  node.crowd = session.crowds[key] or { moves = 0, lists_from = -math.huge }
+  node.crowd = session.crowds[key] or { moves = 0, length = 0, lists_from = -math.huge }
   session.crowds[key] = node.crowd
   return may_list(node.crowd, count, session.runtime:now())
 end
@@ -135,7 +135,7 @@ function M.join(line, node, sequence)
   end
   crowd.run, run.next = not node.unsure and run or nil, sequence + 1
   local self = setmetatable({ node = node, _crowd = crowd, _run = run, _line = line, _before = last, _writer = writer,
-    _left = flags.new(line.client.runtime) }, Waiter)
+    _moves = crowd.moves, _left = flags.new(line.client.runtime) }, Waiter)
   crowd.last, node.waiter = self, self
   return self
 end
@@ -157,17 +157,9 @@ function Waiter:may_list()
   return may_list(self._crowd, self:count(), self._line.client.runtime:now())
 end
 
---- Ends its run, since only a listing can tell whether its node is still there.
+--- Ends its run, since only a listing can tell whether its node is gone.
 function Waiter:doubt()
   self._crowd.run = self._crowd.run ~= self._run and self._crowd.run or nil
-end
-
---- Called like an event's `set` when its node has changed.
-function Waiter:set()
-  if self.node.line_key then
-    self:doubt()
-  end
-  self._left:set()
 end
 
 --- Returns the nearest waiter that blocks this one. A node that may have a duplicate needs a listing to find that.
@@ -208,44 +200,27 @@ end
 ---@param if_moving boolean|nil  only if the queue has had another first contender since this one arrived
 ---@return number
 function Waiter:extend(deadline, if_moving)
-  if not self._moves or self:blocker() or if_moving and self._moves == self._crowd.moves then
+  if self:blocker() or if_moving and self._moves == self._crowd.moves then
     return deadline
   end
   self._chance = self._chance or self._line.client.runtime:now() + LAST_CHANCE
   return math.max(deadline, self._chance)
 end
 
--- Finds out if somebody else deletes the waiter's node.
----@param waiter zklua.Waiter
-local function watch(waiter)
-  local client, node = waiter._line.client, waiter.node
-  local data, stat = client:get(node.path, { watch = waiter --[[@as zklua.Event]], deadline = client:never() })
-  if not (data and stat and stat.czxid == node.czxid) then
-    waiter:set()
-  end
-end
-
---- Waits until `blocker` has left.
+--- Waits until `blocker` has left, or until it is time to look at the queue.
 ---@param blocker zklua.Waiter
 ---@param deadline number
----@return false|nil  false at `deadline`, with the name of the first contender
+---@return boolean|nil  true: look; false at `deadline`, with the name of the first contender; nil: check again
 ---@return string|nil message, string|nil code
 function Waiter:wait_for(blocker, deadline)
-  local runtime, crowd = self._line.client.runtime, self._crowd
-  local has_left, message, code = false, nil, nil ---@type boolean|nil, string|nil, string|nil
-  self._moves = self._moves or crowd.moves
-  while has_left == false and runtime:now() < deadline do
-    local unwatched = blocker._is_watched and math.huge or math.min(self:count() * WATCH_DELAY, 1)
-    has_left, message, code = blocker._left:wait(math.min(deadline - runtime:now(), unwatched))
-    if has_left == false and not blocker._is_watched and runtime:now() < deadline then
-      blocker._is_watched = true
-      runtime:daemon(watch, blocker)
+  local seconds = deadline - self._line.client.runtime:now()
+  if seconds > 0 then
+    local has_left, message, code = blocker._left:wait(math.min(seconds, UNWATCHED))
+    if has_left ~= false then
+      return nil, message, code
     end
   end
-  if has_left == false then
-    return false, crowd.first or blocker.node.name
-  end
-  return nil, message, code
+  return seconds > UNWATCHED, self._crowd.first or blocker.node.name
 end
 
 -- A task of its own, since any waiter may be cancelled.
@@ -258,7 +233,7 @@ local function list_in_rounds(crowd, line)
     round.listing, round.stat, round.code = line.client:listing(line.path, { deadline = line.client:never() })
     round.done:set()
   end
-  crowd.is_listing = false
+  crowd.is_listing, crowd.is_unanswered = false, false
 end
 
 --- As `client:listing`, with a request that is sent after this call began.
@@ -267,9 +242,11 @@ end
 function Waiter:listing(deadline)
   local crowd, line = self._crowd, self._line
   local runtime = line.client.runtime
-  if self:may_list() then
-    self.shares_listing = false
-    return line.client:listing(line.path, { deadline = deadline })
+  if not (crowd.is_listing or crowd.is_unanswered) or self:may_list() then
+    self.shares_listing, crowd.is_unanswered = false, true
+    local listing, stat, code = line.client:listing(line.path, { deadline = deadline })
+    crowd.is_unanswered = not listing
+    return listing, stat, code
   end
   local round = crowd.round or { done = flags.new(runtime), users = 0 }
   crowd.round, round.users = round, round.users + 1

@@ -230,6 +230,7 @@ function Place:_look(deadline)
   self._first, self.was_blocked = first and first.name, self.was_blocked or first ~= nil
   if self.waiter then
     self.waiter:saw_first(self._first or node.name)
+    node.crowd.length = listing:count()
   end
   if not near then
     return false, listing
@@ -266,9 +267,12 @@ function Place:_step(deadline, stay, answered)
   local client, waiter = self._client, self.waiter
   local blocker = waiter and waiter:blocker()
   -- A reader's try needs the real first writer: see reader_tries.lua.
-  if blocker and not self._list and (stay or self._line.kind ~= "read" and not waiter:may_list()) then
-    self.was_blocked, self._first = true, self._first or blocker.node.name
-    return waiter:wait_for(blocker, stay and deadline or 0)
+  if blocker and not self._list and (stay or self._line.kind ~= "read") and not waiter:may_list() then
+    self.was_blocked, self._first = true, self.node.crowd.first or blocker.node.name
+    local looks, message, code = waiter:wait_for(blocker, stay and deadline or 0)
+    if not looks then
+      return looks, message, code
+    end
   end
   local limit = not self.was_blocked and answered or deadline
   limit = waiter and waiter:extend(limit) or limit
@@ -292,8 +296,6 @@ function Place:_step(deadline, stay, answered)
     return nil, first, code
   elseif not stay then
     return tries.outlast(self, first, deadline)
-  elseif waiter and waiter:blocker() then
-    return nil
   elseif waiter then
     deadline = waiter:extend(deadline, true)
   end
@@ -316,7 +318,9 @@ function Place:_step(deadline, stay, answered)
   if not woken then
     client:unwatch(path, "data", event)
   end
-  if woken == false then
+  if woken == false and waiter and waiter:extend(deadline, true) > deadline then
+    return nil
+  elseif woken == false then
     return false, first
   elseif woken and self._line.kind == "read" and not waiter then
     woken, why, reason = client.runtime:sleep(retry.jitter(JITTER))

@@ -96,6 +96,7 @@ describe("a crowd of contenders", function()
     for i, arrival in ipairs(order) do
       assert.equal(i, arrival)
     end
+    assert.is_true(listings() < 210, listings()) -- one to join, and one for the turn
   end)
 
   it("shares its listings, and is refused in time with the holder's name", function()
