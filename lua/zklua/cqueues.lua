@@ -7,7 +7,7 @@ local wrong = require "zklua.base.wrong"
 
 local runtime = require("zklua.runtime").new({ schedulers = require "zklua.scheduler.cqueues" })
 local zk = require("zklua.facade").new(runtime)
-local has_warned, step = false, nil
+local has_warned, step, attached = false, nil, setmetatable({}, { __mode = "k" })
 
 ---@return number|nil seconds  until the first heartbeat is a third of the session timeout late
 local function time_to_warning()
@@ -38,14 +38,16 @@ local function watch(controller, timeout)
   end
   if runtime:now() - began >= seconds then
     has_warned = true
-    runtime:log("warning", "nothing runs zklua's event loop, so its session will expire: "
+    runtime:log("warning", "nothing runs zklua's event loop, so its session is about to expire: "
       .. "call zk.attach(controller) before controller:loop(), and wait only inside that controller")
   end
   return timeout and math.max(0, timeout - (runtime:now() - began))
 end
 
 step = cqueues.interpose("step", function(controller, timeout)
-  if not (has_warned or runtime.scheduler.is_running_in(controller) or cqueues.running() or controller:empty()) then
+  if attached[controller] and not controller:empty() then -- zklua leaves a controller that has run empty
+    runtime.scheduler.attach(controller)
+  elseif not (has_warned or runtime.scheduler.is_running_in(controller) or cqueues.running() or controller:empty()) then
     timeout = watch(controller, timeout)
   end
   return step(controller, timeout)
@@ -56,6 +58,7 @@ function zk.attach(controller)
   if cqueues.type(controller) ~= "controller" then
     wrong("zk.attach: expected a cqueues controller, not " .. tostring(controller))
   end
+  attached[controller] = true
   runtime.scheduler.attach(controller)
 end
 

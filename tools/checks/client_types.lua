@@ -387,7 +387,7 @@ function Watches:fire(session, type, path, kinds, zxid) end
 ---@field origin zklua.Task|nil  the request that has started it, perhaps through other tasks
 ---@field started table<zklua.Task, true>|nil  of a request
 ---@field has_waited boolean|nil  of a request
----@field takes_jobs boolean|nil  it has taken from a channel
+---@field takes_jobs boolean|nil  it, or a task of its groups, has taken from a channel
 ---@field cancelled_at number|nil  by an exiting nginx worker
 local Task = {}
 

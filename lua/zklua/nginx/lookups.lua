@@ -10,6 +10,7 @@ local THREADS = 16 -- lookups that one request starts at a time
 local PAUSE = 0.5 -- seconds between the lookups of a group
 local FRESH = 1 -- seconds after a lookup for which requests use its result without waiting for the next
 local WAIT = 0.25 -- seconds after the start of a lookup for which requests wait although they have an alternative
+local WAIT_OLD = 1 -- the same if they would use the name's last address, which may be another host's by now
 local TIMEOUT = 2 -- seconds; a failure that took longer is no answer, and leaves the last address
 local POLL, POLL_MAX = 0.001, 0.05 -- seconds between checks; OpenResty delays a semaphore's post from a new timer
 local TIMER_POLLS = 4 -- checks after which a timer that has not started counts as dropped
@@ -122,7 +123,7 @@ local function await(lookups, arrived, can_proceed, owner)
   for _, lookup in pairs(lookups) do
     while lookup.is_pending and lookup.ended < arrived - (can_proceed(owner) and FRESH or 0) do
       blocked_at = can_proceed(owner) and blocked_at or now
-      if lookup.started and now > math.max(lookup.started, blocked_at) + WAIT then
+      if lookup.started and now > math.max(lookup.started, blocked_at) + (lookup.address and WAIT_OLD or WAIT) then
         break
       elseif not lookup.started and polls >= TIMER_POLLS then
         perform(lookup)

@@ -1,6 +1,7 @@
 --- Makes the tasks of an exiting worker give up their locks and leadership, which starts their successors.
 
 local LIMIT = 3 -- seconds for a cancelled function to return; scheduler/ngx_visitors.lua allows 5 for the whole exit
+local DELAY = 3 -- seconds for which short requests can rely on all tasks
 local BRIEF = 5 -- seconds for which a task may want and hold a lock, perhaps for a request, before it is cancelled
 local CANCELLED = "CANCELLED: the host is shutting down"
 
@@ -82,8 +83,11 @@ function M.track_contests(runtime)
     end
   end
 
+  local exiting_since
   return function()
-    local now, may_cancel = runtime:now(), not is_any_task_awaited(runtime)
+    local now = runtime:now()
+    exiting_since = exiting_since or now
+    local may_cancel = now >= exiting_since + DELAY and not is_any_task_awaited(runtime)
     for contest in pairs(contests) do
       local task = contest.task
       if may_cancel and (contest.campaigns or now >= contest.since + BRIEF) and is_open(contest)

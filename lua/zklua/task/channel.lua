@@ -34,7 +34,10 @@ Channel.__len = count
 local function await(self, event, ready, what, timeout)
   local deadline = self._runtime:deadline(timeout)
   local task, message, code = self._runtime:waiter("channel:" .. what)
-  task.root.takes_jobs = task.root.takes_jobs or what == "take" -- see nginx/step_down.lua
+  local taker = what == "take" and task.root
+  while taker and not taker.takes_jobs do -- see nginx/step_down.lua
+    taker.takes_jobs, taker = true, taker.group and taker.group.owner.root
+  end
   if what == "take" and self._runtime.kept and not code and self._runtime.kept:hold(task, deadline) then
     message, code = task:interrupted()
   end

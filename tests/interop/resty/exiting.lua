@@ -36,14 +36,18 @@ function M.start()
   end)
   zk.spawn(campaign, "/ends/flag", function(term)
     repeat zk.sleep(0.01) until ngx.worker.exiting()
-    assert(term:sleep(0.6) and flag:set())
+    assert(term:sleep(3.5) and flag:set())
     term:sleep(1000)
   end)
   awaited = zk.spawn(lead_until_go, "/stays/awaited")
-  zk.spawn(function()
-    for job in jobs do
-      job.result = job.run()
-    end
+  zk.spawn(campaign, "/stays/pool", function()
+    zk.group(function(group)
+      group:spawn(function()
+        for job in jobs do
+          job.result = job.run()
+        end
+      end)
+    end)
   end)
 end
 

@@ -314,7 +314,7 @@ describe("an exiting nginx worker #once", function()
       zookeeper:stop()
     end)
     local ending = { leader = 1, standby = 2, latch = 1, polling = 1, lock = 1, started = 1, flag = 1 }
-    local staying, requests = { spawned = 1, awaited = 1, served = 1, polled = 1 }, {}
+    local staying, requests = { spawned = 1, awaited = 1, served = 1, polled = 1, pool = 1 }, {}
     local function await_nodes(folder, counts, count)
       for name, usual in pairs(counts) do
         assert(zkserver.wait_for(20, function()
