@@ -81,7 +81,7 @@ function M.write(trial, name, held)
   if stat then
     trial.writes[stat.mzxid] = { name = name, nodes = nodes }
   end
-  return stat and held:sleep(trial.world:random(name) * 0.3)
+  return stat and held:sleep(trial.world:random(name) * (trial.is_crowded and 0.05 or 0.3))
 end
 
 --- Judges by the server's log: problem(tree, write) is asked before each transaction, with the write if it
@@ -123,6 +123,7 @@ end
 ---@param pattern string  whose chance it is
 ---@param tasks integer|nil  one to three workers: the first has this many tasks on its session, the others six
 function M.start(trial, pattern, most, enter, tasks)
+  trial.is_crowded = tasks ~= nil -- its holds are shorter, so that all turns fit into the trial
   for i = 1, trial.world:pick(pattern, tasks and 1 or 3, tasks and 3 or most) do
     trial:start("worker-" .. i, worker(trial, enter, tasks and (i == 1 and tasks or 6)))
   end
