@@ -1,8 +1,7 @@
 --- The contenders of one session in one wait queue.
 ---
---- A listing of the queue costs as much as the queue is long. So a contender that finds more than ALONE_MAX of its own
---- session there becomes a *waiter* of their crowd. It creates its node like any other, which keeps the order of
---- arrival, and then:
+--- A listing of the queue costs as much as the queue is long. So each contender of a session beyond ALONE_MAX becomes a
+--- *waiter* of their crowd. It creates its node like any other, which keeps the order of arrival, and then:
 ---
 --- * waits without requests while another waiter blocks it, if the crowd has exceeded its rate of listings;
 --- * shares the message of BUSY with the other waiters, and its listings if they would overlap too often;
@@ -33,7 +32,8 @@ local UNWATCHED = 1 -- seconds that a waiter waits without a watch, after which 
 ---@field round zklua.ListingRound|nil  the next shared listing, which has not been requested yet
 ---@field is_listing boolean|nil  in rounds
 ---@field is_unanswered boolean|nil  a waiter's own listing may be in flight
----@field supply { free: integer, at: number }|nil  of a semaphore: see its turn.lua
+---@field supply { free: integer }|nil  of a semaphore: see its turn.lua
+---@field supply_at number|nil  when that was read
 ---@field busy zklua.Flag|nil  its reason is the message of BUSY
 ---@field busy_at number|nil  when that was asked for
 

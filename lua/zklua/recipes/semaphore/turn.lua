@@ -37,14 +37,14 @@ end
 ---@return boolean|nil, string|nil message, string|nil code
 local function is_promising(state, deadline)
   local permits, crowd = state.permits, state.place.node.crowd or {}
-  local now, supply, message, code = permits.client.runtime:now(), crowd.supply, nil, nil
+  local supply, message, code = crowd.supply, nil, nil ---@type { free: integer }|nil, string|nil, string|nil
   -- The waiters of a crowd share a recent result, but only as a reason to stay.
-  if not (supply and now < supply.at + RECHECK and supply.free >= permits.count) then
+  if not (supply and permits.client.runtime:now() < crowd.supply_at + RECHECK and supply.free >= permits.count) then
     supply, message, code = permits:supply(deadline)
     if not supply then
       return nil, message, code
     end
-    crowd.supply = { free = supply.free, at = permits.client.runtime:now() }
+    crowd.supply, crowd.supply_at = supply, permits.client.runtime:now()
   end
   state.has_room = supply.free >= permits.count
   if not state.has_room or state.stalled >= STALL then
