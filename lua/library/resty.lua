@@ -23,10 +23,11 @@
 --- * **`stream {}`** has the same API; there a request is a client's connection. nginx gives `http {}` and `stream {}`
 ---   separate Lua states, so each has its own `start`, shared dictionary, sessions and metrics. Register a `member`
 ---   in only one of them.
---- * **Reloads and shutdown.** A worker's session ends after the last request that uses it, so a reload fails none. If
+--- * **Reloads and shutdown.** A worker's session ends after the last request that uses it. If
 ---   that takes over 3 s, the worker cancels each task that campaigns, or that has waited for or held one lock for 5 s.
 ---   It spares a task that takes from a `zk.channel`, or that an open request has started or waits for, and all tasks
----   while a request waits on a `zk.event`, flag or channel. It cannot see other ways in which a request needs a task.
+---   while a request waits on a `zk.event`, flag or channel. A request that needs a task in another way can fail.
+---   A campaign is not spared for a request that has only started it.
 ---   The host's `member` nodes pass to the next worker without a gap, even if a worker is killed.
 ---   `nginx -s quit` deletes them immediately. After `nginx -s stop` they remain until the session expires.
 ---   If a reload changes the ensemble or chroot, the old values are served until the new ones are loaded, unless
