@@ -1,7 +1,7 @@
 --- The values of ZKLUA_API. A value selects its release's behaviour wherever a later release has changed it.
 local api = {}
 
-local RELEASES = { "0.1", "0.3", "0.4", "0.5", "0.6", "0.7" } -- oldest first
+local RELEASES = { "0.1", "0.3", "0.4", "0.5", "0.6", "0.7", "1.0" } -- oldest first
 
 ---@type table<string, integer>
 local RANKS = { [""] = #RELEASES }
@@ -19,7 +19,7 @@ end
 
 --- Whether the program was written for a release before `release`, and so keeps what that release changed.
 ---@param runtime zklua.Runtime
----@param release "0.4"|"0.5"|"0.6"
+---@param release "0.4"|"0.5"|"0.6"|"0.7"
 ---@return boolean
 function api.before(runtime, release)
   return RANKS[runtime.api or ""] < RANKS[release]
