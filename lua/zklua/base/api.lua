@@ -22,7 +22,7 @@ end
 ---@param release "0.4"|"0.5"|"0.6"|"0.7"
 ---@return boolean
 function api.before(runtime, release)
-  return RANKS[runtime.api or ""] < RANKS[release]
+  return (RANKS[runtime.api] or #RELEASES) < RANKS[release]
 end
 
 return api

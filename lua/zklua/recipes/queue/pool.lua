@@ -1,4 +1,5 @@
 --- The tasks of `queue:each`. Each takes items and hands them to worker.lua, until the whole pool is idle.
+local api = require "zklua.base.api"
 local faults = require "zklua.recipes.queue.faults"
 local flags = require "zklua.task.flag"
 local retry = require "zklua.contender.retry"
@@ -29,7 +30,7 @@ local M = {}
 
 --- As `queue:take`, for a caller that stops working at EMPTY. During a wait, a hung server looks like a queue to which
 --- nothing is added, so the server must answer a read after it. If that takes a reconnection, the queue is read again.
---- An item with a fault is skipped.
+--- An item with a fault is skipped; with ZKLUA_API=0.6 or lower, its error is returned.
 ---@param queue zklua.WorkedQueue
 ---@param wait number|nil  seconds; default: no limit
 ---@return zklua.Item|nil item, string|nil message, string|nil code
@@ -38,7 +39,7 @@ function M.take(queue, wait)
   local began = wait and client.runtime:now()
   local item, message, code = queue:_take(wait or math.huge)
   local fault = code and queue._consumer and queue._consumer.fault
-  if fault and code and fault.message == message then
+  if fault and code and fault.message == message and not api.before(client.runtime, "0.7") then
     message, code = select(2, faults.skip(queue, fault.name, "taken", fault.message, code))
     if not code then
       return M.take(queue, wait and wait - (client.runtime:now() - began))

@@ -1,3 +1,4 @@
+local api = require "zklua.base.api"
 local look = require "zklua.cli.held.look"
 local queues = require "zklua.cli.held.queues"
 local show = require "zklua.cli.verbs.held.show"
@@ -44,7 +45,8 @@ Use `get` to see an item's data. --json adds the counts `ready`, `running`, `del
 host's clock) and `dead`, and the list `idle`: the workers that hold no item.]],
 
   run = function(sh, args)
-    return (sh.json and run_json or args.long and run_long or run_text)(sh, args)
+    local shows_idle = args.long and not api.before(sh.runtime, "0.7")
+    return (sh.json and run_json or shows_idle and run_long or run_text)(sh, args)
   end,
   text = show.text,
 }

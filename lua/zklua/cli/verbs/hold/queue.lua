@@ -1,3 +1,4 @@
+local api = require "zklua.base.api"
 local container = require "zklua.cli.verbs.hold.container"
 local dead_letters = require "zklua.cli.verbs.hold.queue.dead_letters"
 local dialect = require "zklua.cli.verbs.hold.dialect"
@@ -317,6 +318,9 @@ uses them, so that the server deletes these nodes.]],
     local action = ACTIONS[args.action]
     if not action then
       return nil, ("queue: unknown action %q: expected %s"):format(args.action, ACTION_NAMES), "USAGE"
+    elseif action == put and args.is_verbatim and api.before(sh.runtime, "0.7") then
+      sh:warn("queue: the text after -- has no effect with ZKLUA_API=0.6 or lower: the item is standard input")
+      args.data, args.is_verbatim = {}, nil
     end
     local wait, problem = nil, read_options(args)
     if problem then
