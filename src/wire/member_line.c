@@ -90,12 +90,13 @@ struct zkl_member_line zkl_member_line_split(struct zkl_slice value)
 {
     struct zkl_member_line line = { .field_count = 0 };
     value = without_trailing(value, ';');
-    line.addresses = without_trailing(without_trailing(take(&value, find(value, ';')), '|'), ':');
+    line.addresses = without_trailing(take(&value, find(value, ';')), '|');
     line.clients[0] = split_client(take(&value, find(value, ';')));
     line.clients[1] = split_client(value);
 
     struct zkl_slice first = { line.addresses.base, find(line.addresses, '|') };
     line.has_several_addresses = first.size < line.addresses.size;
+    first = without_trailing(first, ':');
     line.is_observer = names_observer(line.addresses);
     /* A fifth field is one too many; counting on would rescan the text for each open bracket. */
     for (struct zkl_slice rest = first; rest.size > 0 && line.field_count < 5; take_field(&rest)) {

@@ -31,6 +31,23 @@ describe("the list of a reconfig", function()
     end
   end)
 
+  it("keeps a member's several addresses, whatever separators end them", function()
+    for written, kept in pairs({
+      ["a:1:2|b:1:2||"] = "a:1:2|b:1:2",
+      ["a:1:2|b:1:2:|"] = "a:1:2|b:1:2:",
+      ["a:1:2|b:1:2|:"] = "a:1:2|b:1:2|:",
+      ["a:1:2|:|:|:|"] = "a:1:2|:|:|:",
+      ["a:1:2::|b:1:2"] = "a:1:2::|b:1:2",
+      ["a:1:2:|"] = "a:1:2:participant",
+    }) do
+      local text = ACTIVE .. "server.3=" .. written
+      for _ = 1, 2 do
+        text = select(2, list(text, { leaving = "4" }))
+        assert.equal(ACTIVE .. "server.3=" .. kept .. "\nversion=2a", text)
+      end
+    end
+  end)
+
   it("may have one voter only with standaloneEnabled=false, and never none", function()
     assert.equal(BADARGUMENTS, list(ACTIVE, { leaving = "2" }))
     assert.equal(0, (list(ACTIVE, { leaving = "2" }, true)))
