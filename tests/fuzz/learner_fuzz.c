@@ -191,6 +191,21 @@ static void write_record(struct run *run, struct zkl_writer *writer, int32_t typ
     if (type == ZKL_OP_CREATE || type == ZKL_OP_SET_DATA) zkl_write_i32(writer, take(run));
 }
 
+static void write_parts(struct run *run, struct zkl_writer *writer)
+{
+    static const int32_t TYPES[] = { ZKL_OP_CREATE, ZKL_OP_SET_DATA, ZKL_OP_DELETE,
+                                     ZKL_OP_DELETE_CONTAINER, ZKL_OP_ERROR };
+    int32_t count = take(run) % 4;
+    zkl_write_i32(writer, count);
+    while (count-- > 0) {
+        int32_t type = TYPES[take(run) % 5];
+        zkl_write_i32(writer, type);
+        size_t start = zkl_frame_begin(writer);
+        write_record(run, writer, type);
+        zkl_frame_end(writer, start);
+    }
+}
+
 static void say_transaction(struct run *run, int32_t type)
 {
     static const int32_t TYPES[] = { ZKL_OP_CREATE, ZKL_OP_SET_DATA,       ZKL_OP_DELETE,
@@ -199,13 +214,17 @@ static void say_transaction(struct run *run, int32_t type)
     struct zkl_writer writer = { .base = bytes, .capacity = sizeof bytes };
     int64_t zxid = some_zxid(run);
     bool asked = choice < 128;
-    int32_t kind = TYPES[choice % 6];
+    int32_t kind = choice / 16 == 7 ? ZKL_OP_MULTI : TYPES[choice % 6];
     zkl_write_i64(&writer, asked ? run->session_id : choice);
     zkl_write_i32(&writer, asked ? run->cxid : choice);
     zkl_write_i64(&writer, zxid);
     zkl_write_i64(&writer, 1);
     zkl_write_i32(&writer, kind);
-    write_record(run, &writer, kind);
+    if (kind == ZKL_OP_MULTI) {
+        write_parts(run, &writer);
+    } else {
+        write_record(run, &writer, kind);
+    }
     say_packet(run, type, zxid, (struct zkl_slice) { bytes, writer.size });
 }
 
@@ -301,6 +320,7 @@ static void ask(struct run *run)
         struct zkl_request request = {
             .op = OPS[choice % 6], .path = zkl_text("/a"), .acl = zkl_acl_open(), .version = -1
         };
+        if (choice >= 224) request.op = ZKL_OP_MULTI;
         zkl_write_i32(&writer, choice);
         zkl_write_i32(&writer, request.op);
         zkl_request_write(&writer, &request);

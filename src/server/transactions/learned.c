@@ -126,9 +126,7 @@ static int take_parts(struct zkl_server *server, struct zkl_proposal *proposal,
     proposal->change_count = proposal->failed_index = count;
     for (size_t i = 0; zkl_txn_next_part(&parts, &changes[i].txn); i++) {
         const struct zkl_txn *txn = &changes[i].txn;
-        changes[i].answer = txn->type == ZKL_OP_CREATE_TTL || txn->type == ZKL_OP_CREATE_CONTAINER
-                                ? ZKL_OP_CREATE2
-                                : txn->type;
+        changes[i].answer = txn->type == ZKL_OP_DELETE_CONTAINER ? ZKL_OP_DELETE : txn->type;
         if (txn->type != ZKL_OP_ERROR || proposal->failed_code != 0) continue;
         /* Apache's servers log an error without a code for each part before the one that failed. */
         proposal->failed_index = i;

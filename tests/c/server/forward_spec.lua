@@ -505,6 +505,27 @@ describe("a learner of a strange leader", function()
     end
     assert.is_true(answered > #asked)
   end)
+
+  it("has a result for each part of a multi, also for those that the client did not request", function()
+    local e = ensemble.new(1)
+    local here = e.learners[1].host
+    local c = assert(e:attach(here))
+    c:send("multi", { operations = {} })
+    assert.are.equal("OK", (here.server:learn((txn.encode({
+      type = op.multi, session_id = c.session, cxid = assert(here.server:next_forward()).cxid,
+      zxid = ("0x%x"):format(tonumber(here.server:zxid()) + 1),
+      parts = {
+        { type = 19, path = "/container", data = "", acl = host.OPEN_ACL, parent_cversion = 1 },
+        { type = 21, path = "/ttl", data = "", acl = host.OPEN_ACL, parent_cversion = 2, ttl_ms = 1000 },
+        { type = 20, path = "/container" },
+      },
+    })))))
+    here:log()
+    here:commit()
+    local results = c:receive()[1].result.items
+    assert.are.same({ op.create2, op.create2, op.delete }, { results[1].op, results[2].op, results[3].op })
+    e:free()
+  end)
 end)
 
 describe("what a learner gives to its leader", function()
