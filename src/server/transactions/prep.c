@@ -11,6 +11,7 @@
 #include "wire/writer.h"
 
 enum { PAYLOAD_SLACK = 128 }; /* header, digest, the record's numbers, a sequence number */
+enum { SCRATCH_MIN = 1024 };  /* also holds the paths of the nodes that a new tree has */
 
 /* --- life ---------------------------------------------------------------------- */
 
@@ -26,7 +27,9 @@ bool zkl_prep_init(struct zkl_server *server)
         return false;
     }
     zkl_overlay_init(prep->overlay, &server->allocator, &server->work);
-    return true;
+    if (zkl_prepare_scratch(server, SCRATCH_MIN) == 0) return true;
+    zkl_prep_free(server);
+    return false;
 }
 
 void zkl_prep_begin(struct zkl_server *server, int64_t zxid, int64_t zxid_max)

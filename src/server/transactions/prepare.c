@@ -5,8 +5,6 @@
 #include "server/access/schemes.h"
 #include "wire/writer.h"
 
-enum { SCRATCH_MIN = 1024 };
-
 struct zkl_overlay_entry *zkl_prepare_take(struct zkl_preparing *p, struct zkl_slice path)
 {
     return zkl_overlay_take(p->server->prep.overlay, &p->server->tree, path);
@@ -37,7 +35,6 @@ static int32_t grow(struct zkl_server *server, uint8_t **block, size_t *capacity
 int32_t zkl_prepare_scratch(struct zkl_server *server, size_t size)
 {
     struct zkl_prep *prep = &server->prep;
-    if (size < SCRATCH_MIN) size = SCRATCH_MIN;
     return grow(server, &prep->scratch, &prep->scratch_capacity, size);
 }
 

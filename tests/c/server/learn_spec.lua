@@ -114,6 +114,22 @@ describe("what is learned", function()
     assert.are.equal(0, world:free().bytes)
   end)
 
+  it("deletes the nodes of a new tree, before any other node was created", function()
+    for _, fields in ipairs({
+      { type = 2, path = "/zookeeper" },
+      { type = 20, path = "/zookeeper" },
+      { type = -11, paths = { "/zookeeper" } },
+      { type = 14, parts = { { type = 2, path = "/zookeeper" } } },
+    }) do
+      local core = fresh()
+      core:start()
+      learn(core, entry(fields))
+      core:commit()
+      assert.is_nil(core:node("/zookeeper"))
+      assert.are.equal(0, core:free().bytes)
+    end
+  end)
+
   it("ends a session with all its nodes, also where none is named", function()
     local world = prepared.new()
     world:made(create("/e", { flags = 1 }), create("/f", { flags = 1 }))
