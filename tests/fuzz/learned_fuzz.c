@@ -1,5 +1,6 @@
 /* libFuzzer target: whatever a leader sends, its tree and then transactions, is taken or refused with a
- * reason; and the tree that comes of it is the same at a third server that is sent it.
+ * reason; and the tree that comes of it is the same at a third server that is sent it. The server
+ * can then lead with that tree.
  *
  *   cmake -B build/fuzz -G Ninja -DCMAKE_C_COMPILER=clang -DZKLUA_FUZZ=ON
  *   ninja -C build/fuzz learned_fuzz &&
@@ -7,7 +8,7 @@
  *
  * An input: a byte that says whether clients are served behind the tree, and in which pieces it comes;
  * two with its size; the tree; then transactions, each with two bytes for its size. They get the zxids
- * that they need. */
+ * that they need. With the size 0, the server keeps the tree that it was created with. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -114,9 +115,8 @@ static void learn(struct zkl_server *server, const uint8_t *at, const uint8_t *e
     }
 }
 
-static void commit(struct zkl_server *server)
+static void commit(struct zkl_server *server, struct zkl_clock clock)
 {
-    const struct zkl_clock clock = { 1, 1 };
     struct zkl_logged logged;
     while (zkl_server_next_txn(server, &logged)) continue;
     zkl_server_committed(server, zkl_server_last_zxid(server), clock);
@@ -146,6 +146,20 @@ static void send_on(struct zkl_server *server)
     zkl_buffer_free(&tree);
 }
 
+/* Long enough for sessions, containers and TTL nodes to expire. */
+static void lead(struct zkl_server *server)
+{
+    struct zkl_clock clock = { 1, 1 };
+    zkl_server_retire(server, clock);
+    zkl_server_serve(server, ZKL_LEADER, 1, clock);
+    for (int turn = 0; turn < 8; turn++) {
+        clock.now_ms = clock.wall_ms = zkl_server_deadline(server);
+        if (clock.now_ms == ZKL_NEVER) break;
+        zkl_server_tick(server, clock);
+        commit(server, clock);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
@@ -156,14 +170,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     if (tree_size > size - HEAD_SIZE) tree_size = size - HEAD_SIZE;
     struct zkl_server *server = make_server();
     const uint8_t *tree = bytes + HEAD_SIZE;
-    bool whole;
-    int status = receive(server, tree, tree_size, (size_t)(bytes[0] >> 1) * 8 + 1, &whole);
+    bool whole = true;
+    size_t step = (size_t)(bytes[0] >> 1) * 8 + 1;
+    int status = tree_size > 0 ? receive(server, tree, tree_size, step, &whole) : ZKL_OK;
     if (status == ZKL_OK && whole) {
         const struct zkl_clock clock = { 1, 1 };
         if ((bytes[0] & SERVED) != 0) zkl_server_serve(server, ZKL_OBSERVER, 1, clock);
         learn(server, tree + tree_size, bytes + size);
-        commit(server);
+        commit(server, clock);
         send_on(server);
+        lead(server);
     }
     zkl_server_free(server);
     return 0;

@@ -14,6 +14,12 @@ static int32_t take_off_if_owned(struct zkl_preparing *p, struct zkl_slice path)
     struct zkl_overlay_entry *node = zkl_prepare_take(p, path);
     if (node == NULL) return ZKL_PREPARE_NOMEM;
     if (!node->record.exists || node->record.stat.ephemeral_owner != p->session->id) return 0;
+    /* Only a faulty leader can have made such a tree. The children must not be lost. */
+    if (node->record.stat.children_count > 0) {
+        p->server->refusal =
+            "cannot close a session whose ephemeral node has children: delete them";
+        return ZKL_PREPARE_NOMEM;
+    }
     struct zkl_overlay_entry *parent = zkl_prepare_take(p, zkl_path_parent(path));
     if (parent == NULL) return ZKL_PREPARE_NOMEM;
     ZKL_ASSERT(parent->record.exists);

@@ -130,6 +130,31 @@ describe("what is learned", function()
     end
   end)
 
+  it("may give an ephemeral node a child, and its session then expires only without that child", function()
+    local core = fresh()
+    learn(core, entry({ type = -10, timeout_ms = 4000 }), create_entry("/leaf", "0x2", { ephemeral = true }),
+      create_entry("/e", "0x3", { ephemeral = true }), create_entry("/e/child", "0x4"))
+    core:commit()
+    core:start()
+    local now = 1
+    local function pass_time()
+      for _ = 1, 8 do
+        now = now + 1000
+        core:set_time(now, now)
+        core:tick()
+        core:commit()
+      end
+    end
+    pass_time()
+    assert.is_not_nil(core:node("/leaf"))
+    assert.is_not_nil(core:node("/e/child"))
+    assert.are.equal("OK", (core:ask(core:open(), delete("/e/child"))))
+    pass_time()
+    assert.is_nil(core:node("/leaf"))
+    assert.is_nil(core:node("/e"))
+    assert.are.equal(0, core:free().bytes)
+  end)
+
   it("ends a session with all its nodes, also where none is named", function()
     local world = prepared.new()
     world:made(create("/e", { flags = 1 }), create("/f", { flags = 1 }))
