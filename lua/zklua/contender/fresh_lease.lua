@@ -34,6 +34,7 @@ local function start(held, margin, deadline, done)
   local session = held._node.session
   local runtime = session.runtime
   local began, is_late = runtime:now(), false
+  local task_limit = assert(runtime:current()):limit_of_scopes() or math.huge
   local stop_renewing, renewal
   local function finish()
     stop_renewing() -- here, because the host may end the waiting coroutine
@@ -41,9 +42,10 @@ local function start(held, margin, deadline, done)
   end
   stop_renewing, renewal = renewals.add(session, margin, function()
     local plan, now = renewal.plan, runtime:now()
-    local can_start = now + math.min(margin, plan.margin_max) < plan.ends
+    local stop_at = plan.ends - math.min(margin, plan.margin_max)
+    local can_start, is_long_enough = now < stop_at, task_limit < stop_at and now < plan.renewed + plan.lag
     local limit = math.max(can_start and began or deadline or math.huge, began + renewals.refresh_time(plan))
-    if now < limit and session:is_stale(margin) then
+    if now < limit and not is_long_enough and session:is_stale(margin) then
       return limit < math.huge and limit or nil
     end
     is_late = not can_start and now >= limit
@@ -60,6 +62,8 @@ end
 
 --- Waits until the lease is not stale, or the hold is lost. After the time that a healthy ensemble needs, a lease that
 --- is long enough to start with is accepted, and otherwise `deadline` applies. Also fails if the task's waits must end.
+---
+--- If a write has just been committed, a stale lease that outlasts the task's time limit is accepted at once.
 ---@param held zklua.Held
 ---@param margin number  seconds before the end of the lease at which the work must stop
 ---@param deadline number|nil

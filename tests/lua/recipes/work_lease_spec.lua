@@ -264,6 +264,28 @@ describe("the work lease in an ensemble", function()
       finish()
     end)
 
+    it("after a blocking call, within a time limit that is shorter than a renewal", function()
+      for seconds = 13, 21 do
+        start(function(c, zk, program)
+          local lock = own_lock(c, program)
+          local function after_pause(limit, method, ...)
+            program:pause(seconds)
+            must(zk.sleep(seconds))
+            local in_time, result, message = zk.timeout(limit, method, lock, ...)
+            return must(must(in_time, result) and result, message)
+          end
+          after_pause(1, lock.with, function(held)
+            must(held:set("/", ""))
+          end)
+          after_pause(1, lock.acquire, { grace = 2 }):release()
+          after_pause(20, lock.with, function(held) -- this limit can outlast the lease
+            must(held:valid_until() - zk.now() > 15.9, "the work has started with a stale lease")
+          end)
+        end)
+      end
+      finish()
+    end)
+
     it("through two blocking calls that add up to more than the lease, if the function checks valid()", function()
       start(function(c, _, program)
         must(own_lock(c, program):with(function(held)
