@@ -16,7 +16,7 @@ enum {
     RETRIES_PER_TIMEOUT = 30,
     ANSWER_MS =
         450, /* the longest margin leaves so much for a proof, or a quarter of the timeout */
-    PROOF_CHROOT_MAX = 1024 /* under a longer chroot, a proof checks the server's root */
+    PROOF_CHROOT_MAX = 1024 /* a proof ignores a longer chroot */
 };
 
 static bool needs_proof(const struct zkl_client *client)
@@ -96,12 +96,13 @@ void zkl_lease_take_touch(struct zkl_client *client, int64_t sent_ms)
 
 /* A multi is committed even if it fails. Its first operation has the error if the session has expired
  * or moved. A single write that fails may have been rejected by the member alone. */
-static bool is_proof(const struct zkl_result *result)
+static bool is_proof(const struct zkl_result *result, bool *is_denied)
 {
     if (result->op != ZKL_OP_MULTI) return !zkl_op_is_read(result->op);
     struct zkl_vector results = result->items;
     struct zkl_result first;
     if (!zkl_multi_next_result(&results, &first)) return false;
+    *is_denied = first.op == ZKL_OP_ERROR && first.number == ZKL_CODE_NOAUTH;
     return first.op != ZKL_OP_ERROR || first.number == ZKL_CODE_OK ||
            first.number == ZKL_CODE_NONODE || first.number == ZKL_CODE_NOAUTH;
 }
@@ -130,12 +131,15 @@ void zkl_lease_take_reply(struct zkl_client *client, const struct zkl_pending *p
                           const struct zkl_result *result)
 {
     struct zkl_session *session = &client->session;
+    bool is_denied = false;
     /* Only an ensemble has an epoch in its zxids. */
     if (session->last_zxid > 0) client->lease.proven.is_standalone = session->last_zxid >> 32 == 0;
     if (result != NULL && pending->op == ZKL_OP_SYNC) { /* no other read reaches the leader */
         zkl_session_answered_at(session, pending->sent_ms);
-    } else if (result != NULL && needs_proof(client) && !session->readonly && is_proof(result)) {
+    } else if (result != NULL && needs_proof(client) && !session->readonly &&
+               is_proof(result, &is_denied)) {
         take_proof(client, pending);
+        if (is_denied && pending->renewal != 0) client->lease.proven.was_denied = true;
     }
     zkl_lease_take_touch(client, pending->sent_ms);
 }
@@ -226,8 +230,10 @@ void zkl_client_plan_lease(const struct zkl_client *client, int64_t margin_ms, i
     plan->send_ms = send_time(client, plan);
 }
 
-/* The proof is a multi that checks the root for any version. It changes no node, counts against no
- * quota, and is committed even without the permission to read. */
+/* The proof is a multi that checks a node for any version. It changes no node, counts against no
+ * quota, and is committed even without the permission to read, but then adds a line to the audit log.
+ * The node is the chroot, or /zookeeper without one. After a NOAUTH it is /zookeeper for a client with a
+ * chroot, and the root for any other. */
 int zkl_client_renew(struct zkl_client *client, int64_t now_ms, const struct zkl_lease_plan *plan,
                      uint64_t user, int32_t *xid)
 {
@@ -237,6 +243,10 @@ int zkl_client_renew(struct zkl_client *client, int64_t now_ms, const struct zkl
         client->session.work_ends_ms = plan->stop_ms + lesser(1000, plan->timeout_ms / 10);
         struct zkl_request check = { .op = ZKL_OP_CHECK, .path = request.path, .version = -1 };
         if (client->chroot.size <= PROOF_CHROOT_MAX) check.chroot = client->chroot;
+        if ((check.chroot.size > 0) == client->lease.proven.was_denied) {
+            check.chroot.size = 0;
+            check.path = zkl_text("/zookeeper");
+        }
         struct zkl_writer writer = { bytes, sizeof bytes, 0 };
         zkl_multi_write_operation(&writer, &check);
         ZKL_ASSERT(zkl_writer_fits(&writer));

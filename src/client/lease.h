@@ -34,6 +34,7 @@ struct zkl_proven {
     int64_t renewed_ms; /* when the newest proof was sent */
     int32_t timeout_ms; /* the shortest that was granted: a new leader knows only the first */
     bool is_standalone;
+    bool was_denied; /* a renewal has failed with NOAUTH */
 };
 
 struct zkl_work_lease {

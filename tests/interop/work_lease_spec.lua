@@ -1,11 +1,16 @@
 -- The thread of max_block renews the work lease on an Apache ZooKeeper ensemble.
 local apache = require("support.apache")
 local holder = require("support.holder")
+local zk = require("zklua")
 
 describe("a blocked holder with max_block #once #slow", function()
-  it("keeps its lock and its bound child by committed writes", function()
-    local ensemble = apache.ensemble(3)
+  it("keeps its lock and its bound child by committed writes, which avoid a node that it may not read", function()
+    local ensemble = apache.ensemble(3, { config = { ["audit.enable"] = "true" },
+      properties = { ["org.slf4j.simpleLogger.log.org.apache.zookeeper.audit"] = "info" } })
     finally(function() ensemble:stop() end)
+    local admin = assert(zk.connect(ensemble.connect_string))
+    assert(admin:set_acl("/zookeeper", zk.acl.world("a")))
+    admin:close()
     local started = holder.start(ensemble.connect_string, [[
       assert(c:lock(path .. "/work"):with(function(work)
         zk.group(function(group)
@@ -20,5 +25,10 @@ describe("a blocked holder with max_block #once #slow", function()
         end)
       end))]], { options = "session_timeout = 10" })
     assert.equal("true\n", holder.output(started))
+    local failures = 0
+    for _, server in ipairs(ensemble.servers) do
+      failures = failures + select(2, server:log():gsub("operation=multiOperation%s+result=failure", ""))
+    end
+    assert.is_true(failures >= 1 and failures <= 3, failures) -- of about twelve; some are sent before the first reply
   end)
 end)

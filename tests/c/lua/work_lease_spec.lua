@@ -242,12 +242,33 @@ describe("the work lease", function()
   end)
 
   describe("is renewed", function()
-    it("by a multi that checks the root, which is the chroot if there is one", function()
+    it("by a multi that checks the chroot, or /zookeeper without one", function()
       for _, chroot in ipairs({ false, "/app/one" }) do
         start({ chroot = chroot or nil })
         local proof = send(103, "renew")
         assert.equal(MULTI, proof.op)
-        assert.equal(i32(CHECK) .. "\0" .. i32(-1) .. str(chroot or "/") .. i32(-1) .. frames.multi_end, proof.record)
+        assert.equal(i32(CHECK) .. "\0" .. i32(-1) .. str(chroot or "/zookeeper") .. i32(-1) .. frames.multi_end,
+          proof.record)
+      end
+    end)
+
+    it("by a check of the other node for the rest of the session, once a renewal has failed with NOAUTH", function()
+      local denied = frames.multi_error(NOAUTH) .. frames.multi_end
+      local function renew(time, body)
+        local proof = send(time, "renew")
+        answer(proof, body)
+        return proof.record:sub(14, 13 + frames.read_i32(proof.record, 10))
+      end
+      for _, chroot in ipairs({ false, "/app" }) do
+        local first, other = chroot or "/zookeeper", chroot and "/zookeeper" or "/"
+        start({ chroot = chroot or nil })
+        answer(send(101, "multi", { { "check", "/a", -1 } }), denied)
+        assert.equal(first, renew(102, frames.multi_error(NONODE) .. frames.multi_end))
+        assert.equal(first, renew(103, denied))
+        assert.equal(other, renew(104, denied))
+        assert.equal(other, renew(105, CHECKED))
+        reconnect(106, 30)
+        assert.equal(other, renew(107, CHECKED))
       end
     end)
 
