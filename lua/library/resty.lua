@@ -115,8 +115,8 @@ function zk.client() end
 function zk.cache(path) end
 
 --- Returns the cached value of one node. Its fields wait for the first load as a cache does. With `strict`, until that
---- load `exists` is nil, `error` has the message, `age` fails with NOTCONNECTED, and `wait` and `each` do not call their
---- function.
+--- load `exists` is nil, `error` has the message, `get` and `age` fail with NOTCONNECTED, and `wait` and `each` do not
+--- call their function.
 ---@param path string  a node in one of the subtrees in the `cache` option of `start`
 ---@return zklua.Live live  the live value
 function zk.live(path) end

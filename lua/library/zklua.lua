@@ -1616,13 +1616,25 @@ function Client:live(path, options) end
 ---@field error string|nil  why the last read failed; nil after a successful read
 local Live = {}
 
+--- Returns the data and the stat of one revision, from memory. Use it wherever you need both, such as for a
+--- conditional write: the fields `data` and `stat` can be of two revisions.
+---
+--- ```lua
+--- assert(c:create("/limit", "10"))
+--- local data, stat = assert(c:live("/limit")):get()
+--- print(data, stat.version) --> 10 0
+--- ```
+---@return string|nil data  the node's data; `default` or nil if the node does not exist (which is not a failure)
+---@return zklua.Stat|nil stat  the node's stat; nil if the node does not exist
+function Live:get() end
+
 --- Returns how long the value may have been out of date.
 ---@return number seconds  seconds since the value was last known to be current; 0 unless it is `stale`
 function Live:age() end
 
 --- Waits until the value satisfies a condition, which is tested now and after every change. Without a condition, it
 --- also returns at once for a change that a read has taken in (see `c:cache`), unless the program has had the data
---- since: from `data`, `wait` or `each`.
+--- since: from `data`, `get`, `wait` or `each`.
 ---
 --- ```lua
 --- local status = assert(c:live("/status"))
@@ -1682,9 +1694,9 @@ function Live:close() end
 --- * Read at least every third of the session timeout, or the session can expire. Reads then start a new one, which
 ---   takes about five of them within one session timeout.
 --- * `settings:each` needs `zk.pause()`. `c:live` on the settings' path does not, but does not apply `check`.
---- * A read of a live value's `stat` directly after its `data`, or the reverse, takes nothing, so both are of one
----   revision. A loop that alternates the two takes input once in each round, after its longest pause. So read both
----   before you block.
+--- * Only `live:get` guarantees data and stat of one revision. The fields of a live value keep their revision for the
+---   50 ms after a blocking call, and from a read of `data` to one of `stat`, or the reverse. A change can then appear
+---   one blocking call later, and the value is `stale` until it does.
 --- * A read takes nothing while its coroutine is in a `for` over the result of `pairs`, `children`, `list`, `skipped`
 ---   or `instances`. That includes `for i = 1, #list` with a local `list`, but no loop over a copy.
 --- * The program's tasks, handlers and luv callbacks run at its next wait, in order. When 10,000 tasks and handlers are

@@ -70,11 +70,18 @@ end
 
 -- Returns data and stat for the program. No later wait is woken for this revision, and the next read begins a new pair.
 local function hand_out(value)
-  value.is_unseen, value.last_field = false, false
+  value.is_unseen, value.wait_count = false, false
   return value.data, value.stat
 end
 
 local Live = { age = mirrors.methods.age, close = mirrors.methods.close }
+
+--- Returns the data and the stat of the newest known revision.
+function Live:get()
+  local value = self._state
+  value.refresh()
+  return hand_out(value)
+end
 
 --- Waits until predicate(data, stat) is true; without one, for the next change. Data is false
 --- where there is none, since nil is a failure.
@@ -121,7 +128,7 @@ function Live:each(fn)
   end
 end
 
-colon(Live, "live", { "age", "close", "each", "wait" })
+colon(Live, "live", { "age", "close", "each", "get", "wait" })
 
 local function describe(value)
   return value.exists and readable.data(value.data) or "absent"

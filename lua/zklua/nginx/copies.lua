@@ -340,7 +340,7 @@ local function new_live(self, path)
     find(key)
     return not is_readable and key == "exists" and UNKNOWN or value
   end)
-  guard(first, path, handle, { "age" })
+  guard(first, path, handle, { "age", "get" })
   add_waits(first, value, handle)
   return keep(self, "values", path, handle)
 end

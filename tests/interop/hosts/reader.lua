@@ -208,6 +208,88 @@ function cases.pair_after_wait()
   poll_pairs(function(live, second) assert(live[second] and zk.pause()) end, pause, long_pause)
 end
 
+-- Reads the fields that `letters` names, and returns the version that all of them show. "c" reads the cache.
+local function read_burst(live, cache, letters)
+  local readers = {
+    d = function() return tonumber(live.data) or 0 end,
+    s = function() return live.stat.version end,
+    r = function() return live.revision - 1 end,
+    e = function() assert(live.exists and not live.error) end,
+    c = function() assert(cache:get("/b")) end,
+  }
+  local version
+  local began = zk.now()
+  for letter in letters:gmatch(".") do
+    local got = readers[letter]()
+    version = version or got
+    assert(not got or got == version or zk.now() - began > 0.05, "two revisions in " .. letters) -- or it was preempted
+  end
+  return version
+end
+
+-- Polls for one change with each series of reads. `stray` is the field that is read alone before that.
+local function poll_bursts(series, stray)
+  local live, _, cache = open_live()
+  for version, letters in ipairs(series) do
+    assert(zk.pause() and live[stray])
+    command("set ROOT/a " .. version)
+    local deadline = zk.now() + 40
+    repeat
+      block(0.25)
+      assert(zk.now() < deadline, "the change was not seen with " .. letters)
+    until read_burst(live, cache, letters) == version
+  end
+end
+
+function cases.burst()
+  poll_bursts({ "dss", "ssd", "dsds", "dess", "dses", "dcsr", "sdd" }, "exists")
+end
+
+function cases.burst_after_stray()
+  poll_bursts({ "dss", "dsds", "des", "dcsr", ("ds"):rep(100) }, "stat")
+end
+
+-- The change is taken at the read that completes a pair: the first of the two reads that it needs is `data`.
+function cases.held_back()
+  local live = open_live()
+  local version = 0
+  read_until(function()
+    version = version + 1
+    assert(zk.pause())
+    command("set ROOT/a " .. version)
+    block(1.2)
+    local data = live.data
+    block(0.3)
+    assert(live.stat.version == (tonumber(data) or 0))
+    if live.stale then
+      assert(select(2, live:get()).version > (tonumber(data) or 0) or live.stale)
+      return not live.stale and live:get() == tostring(version)
+    end
+  end)
+end
+
+function cases.get()
+  local live, c, cache = open_live()
+  local data, stat = live:get()
+  assert(data == "old" and stat.version == 0)
+  for version = 1, 2 do
+    assert(live.data)
+    command("set ROOT/a " .. version)
+    read_until(function()
+      data, stat = live:get()
+      assert((tonumber(data) or 0) == stat.version)
+      return stat.version == version
+    end)
+    assert(live.stat == stat and live.data == data)
+    assert_no_wake(live)
+  end
+  change_and_read(cache, "new")
+  assert(live:get() == "new")
+  assert(assert(c:live(root .. "/none")):get() == nil)
+  data, stat = assert(c:live(root .. "/none", { default = "10" })):get()
+  assert(data == "10" and stat == nil)
+end
+
 -- With ZKLUA_API=0.5 or lower.
 function cases.old_api()
   local live, c, cache = open_live()

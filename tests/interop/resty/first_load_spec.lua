@@ -18,6 +18,7 @@ local READERS = {
     FAILS },
   error = { "cache.error and cache.error:match('%u+')", "nil nil", "nil nil", "NOTCONNECTED nil" },
   data = { "live.data", "yes nil", "nil nil", "nil nil" },
+  live_get = { "live:get()", "yes nil", "nil nil", FAILS },
   exists = { "live.exists", "true nil", "false nil", "nil nil" },
   live_error = { "live.error and live.error:match('%u+')", "nil nil", "nil nil", "NOTCONNECTED nil" },
   wait = { "live:wait(function() return true end, 1.5)", "yes nil", "false nil", "nil TIMEOUT" },

@@ -36,7 +36,6 @@ return {
   { "datawatch nodecache sharedvalue", "live" },
   { "childrenwatch treecache curatorcache pathchildrencache", "cache" },
   { "currentdata", "get" },
-  { "get data currentdata", "live.data", on = "Live" },
   { "currentchildren", "children" },
 
   -- Constructors of recipes
