@@ -16,6 +16,6 @@ if(BUILD_SHARED_LIBS)
 else()
   add_library(zklua::zklua ALIAS zklua_static)
 endif()
-# SOVERSION changes when a program would have to be built again.
+# SOVERSION does not follow the major version: it changes only when a program would have to be built again.
 set_target_properties(zklua_shared PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION 0)
 zklua_link_shared_library(zklua_shared)

@@ -70,7 +70,8 @@ foreach(header base wire client)
 endforeach()
 install(DIRECTORY scripts/c DESTINATION share/zklua/scripts COMPONENT development)
 include(CMakePackageConfigHelpers)
-write_basic_package_version_file(${PROJECT_BINARY_DIR}/zklua-config-version.cmake COMPATIBILITY SameMajorVersion)
+# Programs for every earlier release keep working, whatever its major version.
+write_basic_package_version_file(${PROJECT_BINARY_DIR}/zklua-config-version.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/zklua-config-version.cmake DESTINATION "\${ZKLUA_LIB}/cmake/zklua"
   COMPONENT development)
 install(CODE "

@@ -125,6 +125,33 @@ describe("an installed zklua #once", function()
       result.stdout, result.stderr)
   end)
 
+  it("satisfies a request for this version or an earlier release, and no later one", function()
+    local version = program.run({ prefix .. "/bin/zklua", "--version" }).stdout:match("%d+%.%d+%.%d+")
+    local major, minor, patch = version:match("(%d+)%.(%d+)%.(%d+)")
+    local accepted = { major, major .. "." .. minor, version }
+    for _, release in ipairs(require("package.releases.list")) do
+      accepted[#accepted + 1] = release.version
+      accepted[#accepted + 1] = release.version .. ".0"
+    end
+    local later = ("%d.%d.%d %d.%d %d"):format(major, minor, patch + 1, major, minor + 1, major + 1)
+    assert(os.execute(("mkdir '%s/versions'"):format(prefix)))
+    files.write(prefix .. "/versions/CMakeLists.txt", ([[
+      cmake_minimum_required(VERSION 3.16)
+      project(user NONE)
+      foreach(version %s %s)
+        find_package(zklua ${version} QUIET NO_DEFAULT_PATH PATHS ${CMAKE_SOURCE_DIR}/..)
+        if(zklua_FOUND)
+          message(${version})
+        endif()
+      endforeach()]]):format(table.concat(accepted, " "), later))
+    local result = program.run({ "cmake", "-G", "Ninja", "-B", "build" }, { cwd = prefix .. "/versions" })
+    assert.equal(table.concat(accepted, "\n") .. "\n", result.stderr)
+
+    result = program.run({ "pkg-config", "--print-errors", "--exists", "zklua >= 0.7", "zklua = " .. version },
+      { env = { PKG_CONFIG_PATH = prefix .. "/lib/pkgconfig" } })
+    assert.equal(0, result.code, result.stderr)
+  end)
+
   it("has none of the executable's Lua files", function()
     for _, version in ipairs({ "5.4", "5.1" }) do
       assert.same({}, modules(version, function(name) return name:find("^zklua%.cli%.") end))

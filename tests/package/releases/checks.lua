@@ -8,11 +8,13 @@ local capabilities = require("support.capabilities")
 local command_lines = require("package.releases.command_lines")
 local comparison = require("package.releases.comparison")
 local files = require("support.file")
+local local_place = require("support.local")
 local mixed_recipes = require("package.releases.mixed_recipes")
 local nginx = require("support.nginx")
 local nginx_cache = require("package.releases.nginx_cache")
 local program = require("support.program")
 local programs_0_1 = require("package.releases.programs_0_1")
+local releases = require("package.releases.list")
 local stored = require("package.releases.stored")
 local uv = require("luv")
 local wording = require("package.releases.wording")
@@ -234,6 +236,23 @@ local function define_tests(release)
       keeps_all(FLAG, run({ old, topic[1], topic[2] }), run({ program.zklua(), topic[1], topic[2] }))
     end
   end)
+
+  if release.version == "0.6" or release.version == "0.7" then
+    it("it and today's executable recognise each other's server, and share a `local:` one", function()
+      for client, server in pairs({ [old] = program.zklua(), [program.zklua()] = old }) do
+        local version = run({ server, "--version" }):match("%d+%.%d+%.%d+")
+        local servers = serve(server, "--memory", "--port", "0").connect_string
+        assert.matches(('"zklua":"%s"'):format(version), run({ client, "-s", servers, "--json", "status" }), 1, true)
+
+        local place = local_place.new()
+        local result = program.run({ server, "-s", place.servers, "lock", "/a", "--", "sh", "-c",
+          '"$@" status && "$@" lock -n -E 7 /a -- true', "sh", client, "-s", place.servers })
+        place:remove()
+        assert.equal(7, result.code, result.stderr)
+        assert.matches("zklua " .. version, result.stdout, 1, true)
+      end
+    end)
+  end
 
   for _, case in ipairs(command_lines) do
     if case.releases:find(release.version, 1, true) then
@@ -510,7 +529,8 @@ local function define_tests(release)
       end)
     end
 
-    it("libzklua keeps every symbol", function()
+    it("libzklua keeps its soname and every symbol", function()
+      assert.matches("SONAME[^\n]*%[libzklua%.so%.0%]", run({ "readelf", "-d", "build/release/libzklua.so" }))
       assert.is_true(keeps_all("zkl_[%w_]+", files.read(source .. "cmake/client.map"),
         run({ "nm", "-D", "--defined-only", "build/release/libzklua.so" })) > 10)
     end)
@@ -520,7 +540,7 @@ end
 --- Defines the tests of a release. Each release has its own spec file, so that they can run in parallel.
 ---@param version string
 return function(version)
-  for _, release in ipairs(require("package.releases.list")) do
+  for _, release in ipairs(releases) do
     if release.version == version then
       return busted.describe(("release %s #slow #once"):format(version), function() define_tests(release) end)
     end

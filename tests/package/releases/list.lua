@@ -76,4 +76,12 @@ return {
       "developing/shared-configuration", "reference/api-0.4" },
     recipes = RECIPES_0_6,
   },
+  {
+    version = "0.7", commit = "93756a99", commands = "docs/reference/commands.md", c_example = "scripts/c/lock.c",
+    ensemble_files = true, auth_record = true, docs_spec = "tests/docs/docs_spec.lua",
+    -- Only the scripts, pages and records that use what 0.7 added.
+    specs = { "tests/scripts/textbook_spec.lua", "tests/docs/stages_spec.lua" },
+    pages = { "developing/write-your-own-recipe", "reference/api-0.5" },
+    recipes = { "barrier_parties", "once_starts" },
+  },
 }

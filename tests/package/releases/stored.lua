@@ -188,6 +188,18 @@ stored.barrier = {
   end,
 }
 
+stored.barrier_parties = {
+  write = function(c, zk)
+    zk.spawn(function() c:barrier("/b", { parties = 1000 }):enter() end)
+    repeat zk.sleep(0.005) until #(c:children("/b") or {}) == 1
+  end,
+  read = function(c, _, logged)
+    local count = #logged
+    assert(c:barrier("/b", { parties = 2 }):enter(30))
+    equal("writer has 1000", table.concat(logged, "\n", count + 1):match("writer has %d+"))
+  end,
+}
+
 stored.member = {
   write = function(c)
     return assert(c:member("/m", "address"))
@@ -407,6 +419,28 @@ stored.once_forced = {
     -- The period began with the failed run, so it is over less than a day after the forced one.
     local at = (runs[1].start + runs[2].start) / 2 + 86400
     equal(false, require("zklua.recipes.once.records").period(runs, { tries = 1, every = 86400 }, at).is_done)
+  end,
+}
+
+-- In a copy of a job, only `zklua-starts` has the times of the runs.
+stored.once_starts = {
+  write = function(c, zk)
+    c:once("/o", { every = 86400, tries = 1 }):run(fails)
+    assert(c:once("/o", { every = 86400, tries = 1, force = true }):run(function() end))
+    zk.sleep(0.01)
+    for _, name in ipairs({ "", "/zklua-starts", "/runs", "/runs/run-0000000000", "/runs/run-forced-0000000001" }) do
+      assert(c:create("/copy" .. name, (assert(c:get("/o" .. name)))))
+    end
+  end,
+  read = function(c, _, logged)
+    local count, copy = #logged, c:once("/copy", { every = 86400, tries = 1 })
+    local runs = assert(copy:runs())
+    equal(2, #runs)
+    for _, run in ipairs(runs) do
+      equal(assert(c:exists((run.path:gsub("^/copy", "/o")))).ctime / 1000, run.start)
+    end
+    equal(false, copy:run(error))
+    equal(nil, logged[count + 1])
   end,
 }
 
