@@ -224,18 +224,19 @@ local function define_tests(release)
     assert.is_true(keeps_all("@field ([%w_]+)", before, now) > 100)
   end)
 
-  it("the executable keeps every command and flag", function()
-    local topics = { { "--help" }, { "server", "--help" } }
-    if release.commands then
+  if release == releases[#releases] then
+    -- The last release has passed this test, so it has the commands and flags of all earlier ones.
+    it("the executable keeps every command and flag", function()
+      local topics = { { "--help" }, { "server", "--help" } }
       for command in files.read(source .. release.commands):gmatch("\n### `?([%w_]+)") do
         topics[#topics + 1] = { "help", command }
       end
       assert.is_true(#topics > 40)
-    end
-    for _, topic in ipairs(topics) do
-      keeps_all(FLAG, run({ old, topic[1], topic[2] }), run({ program.zklua(), topic[1], topic[2] }))
-    end
-  end)
+      for _, topic in ipairs(topics) do
+        keeps_all(FLAG, run({ old, topic[1], topic[2] }), run({ program.zklua(), topic[1], topic[2] }))
+      end
+    end)
+  end
 
   if release.version == "0.6" or release.version == "0.7" then
     it("it and today's executable recognise each other's server, and share a `local:` one", function()

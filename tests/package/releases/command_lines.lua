@@ -4,12 +4,14 @@
 ---@class tests.CommandCase
 ---@field name string
 ---@field releases string  the releases to compare with; one that gave a wrong result is left out
+---  Of those that need the same ZKLUA_API, name only the last: it has passed the comparison with the others.
 ---@field is_default boolean|nil  today's executable needs no ZKLUA_API
 ---@field holder string[]|nil  a command that runs meanwhile, and has started once it prints `ready`
 ---@field words string|nil  4lw.commands.whitelist of the server (default: all)
 ---@field lines table[]  as tests.Commands:run takes them
 
-local LATER = "0.3 0.4 0.5 0.6" -- than 0.1, which has no commands
+local LAST = "0.7"
+local LATER = "0.3 0.4 " .. LAST -- than 0.1, which has no commands
 local READY = { "--", "sh", "-c", "echo ready; exec sleep 600" }
 
 local function holder(...)
@@ -101,7 +103,7 @@ return {
     { "missing.lua" },
     { "--no-such-option" },
   } },
-  { name = "commands on nodes", releases = LATER, is_default = true, lines = each_line([[
+  { name = "commands on nodes", releases = LAST, is_default = true, lines = each_line([[
     --json create -p /new/child x
     --json create /new/child again
     --json create -s /new/item- {"a":"b\c"}
@@ -123,7 +125,7 @@ return {
     get /app/a1
     get app
     no-such-command]]) },
-  { name = "zkCli's commands", releases = LATER, is_default = true, lines = each_line([[
+  { name = "zkCli's commands", releases = LAST, is_default = true, lines = each_line([[
     create /new x
     create /new again
     set -v 7 /new stale
@@ -134,7 +136,7 @@ return {
     delete /app
     deleteall /app/dir
     no-such-command]], true) },
-  { name = "versions, zklua's commands and its options in zkCli.sh", releases = "0.3 0.5 0.6", is_default = true,
+  { name = "versions, zklua's commands and its options in zkCli.sh", releases = LAST, is_default = true,
     lines = each_line([[
       set /app/a1 stale 7
       set /app/a1 any -1
@@ -171,7 +173,7 @@ return {
     holder = holder("lock", "/held"), lines = each_line(LISTINGS .. "\n--json top -n 1\n--json locks /private") },
   { name = "listings of an election", releases = LATER, holder = holder("elect", "/held"),
     lines = each_line(LISTINGS .. "\n--json elections /held\n--json locks /h*") },
-  { name = "locks of the election itself", releases = "0.3 0.5 0.6", holder = holder("elect", "/held"),
+  { name = "locks of the election itself", releases = "0.3 " .. LAST, holder = holder("elect", "/held"),
     lines = each_line("--json locks /held") },
   { name = "the kinds of elections in c:inspect", releases = LATER, lines = { { "-e", [[
     local c = assert(zk.connect())

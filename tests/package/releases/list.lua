@@ -35,9 +35,8 @@ return {
   {
     version = "0.3", commit = "e195223c", commands = "docs/verbs.md", c_example = "scripts/c/lock.c",
     commands_api = "0.3",
-    specs = { "tests/scripts/scripts_spec.lua", "tests/scripts/sharing_spec.lua", "tests/scripts/search_spec.lua",
-      "tests/scripts/tasks_spec.lua", "tests/scripts/nginx_spec.lua", "tests/scripts/locks_spec.lua",
-      "tests/scripts/watching_spec.lua" },
+    -- Release 0.4 has its other scripts, with reworded output.
+    specs = { "tests/scripts/scripts_spec.lua", "tests/scripts/nginx_spec.lua" },
     pages = { "how-to/console", "how-to/cron", "how-to/from-zkcli", "how-to/undelete", "zh/patterns" },
     recipes = RECIPES_0_3,
   },
