@@ -18,8 +18,9 @@
 ---   certificate phases and in timers; in other phases they raise an error immediately, so use `zk.spawn` there. Calls
 ---   and waits for a lock time out after 1 s by default. Locks that a request holds are released when it ends, however
 ---   it ends; with `lua_check_client_abort on`, also when its client disconnects. The same applies to the locks that a
----   light thread has acquired when it is killed, once the threads and tasks that it has started have ended. To hand a
----   hold to its parent, the thread must return.
+---   light thread has acquired when it is killed, once the threads and tasks that it has started have ended. A thread
+---   that ends the phase, as with `ngx.exit` or `ngx.exec`, keeps its locks until the request ends, but nginx kills
+---   all other threads then. To hand a hold to its parent, the thread must return.
 --- * **`stream {}`** has the same API; there a request is a client's connection. nginx gives `http {}` and `stream {}`
 ---   separate Lua states, so each has its own `start`, shared dictionary, sessions and metrics. Register a `member`
 ---   in only one of them.

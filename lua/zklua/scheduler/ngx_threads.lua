@@ -13,6 +13,7 @@ ffi.cdef [[
 local C = ffi.C
 local RECORD = ffi.typeof("zklua_ngx_coroutine *")
 local DEPTH_MAX = 100 -- a coroutine that resumes its own parent makes a cycle
+local raw_status, raw_yield = rawget(coroutine, "_status"), rawget(coroutine, "_yield")
 
 -- The functions that end a phase, and with it the calling thread.
 local LEAVING = {}
@@ -43,6 +44,25 @@ function M.is_light_thread(co, place)
     and select(2, ngx.thread.kill(co)) == "killer not parent"
 end
 
+-- Whether a dead thread has ended its phase. nginx's record of it is that of a killed thread, so only the function in
+-- which it is suspended can tell. lua-resty-core calls Lua's own yield both to exit and to wait. A function that waits
+-- is still on the stack, to return the result, and has the yield as an upvalue; ngx.exit leaves no frame.
+---@param co thread
+---@param top function
+---@return boolean
+local function has_left(co, top)
+  if top ~= raw_yield then
+    return LEAVING[top] == true
+  end
+  local caller = debug.getinfo(co, 1, "fu")
+  for i = 1, caller and not LEAVING[caller.func] and caller.nups or 0 do
+    if select(2, debug.getupvalue(caller.func, i)) == raw_yield then
+      return false
+    end
+  end
+  return true
+end
+
 --- A thread that is killed inside `coroutine.resume` or `wrap` is "alive": the inner coroutine runs on, and resumes it.
 ---@param co thread
 ---@return "alive"|"killed"|"ended"  ended: by itself, also with an error or by leaving the phase
@@ -51,14 +71,15 @@ function M.state(co)
   if status ~= "dead" and status ~= "zombie" then
     return "alive"
   end
-  local top, caller = debug.getinfo(co, 0, "fS"), debug.getinfo(co, 1, "f")
-  if not top or rawget(coroutine, "_status")(co) == "dead" or LEAVING[top.func] or caller and LEAVING[caller.func] then
+  local top = debug.getinfo(co, 0, "fS")
+  if not top or raw_status(co) == "dead" or has_left(co, top.func) then
     return "ended"
   end
   local _, wrapped = debug.getupvalue(top.func, 1)
-  local resumes = top.func == rawget(coroutine, "__resume")
-    or top.what == "C" and type(wrapped) == "thread" and coroutine.status(wrapped) ~= "dead"
-  return resumes and "alive" or "killed"
+  if top.what == "C" and type(wrapped) == "thread" and raw_status(wrapped) ~= "dead" then
+    return M.state(wrapped)
+  end
+  return top.func == rawget(coroutine, "__resume") and "alive" or "killed"
 end
 
 --- Returns the handlers and light threads that can still run, as a list for each request.

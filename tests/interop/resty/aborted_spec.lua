@@ -70,25 +70,54 @@ describe("an aborted request of nginx #once", function()
 end)
 
 describe("a light thread of nginx #once", function()
-  it("gives up what it holds or waits for once it is killed and its work has ended", function()
-    local zookeeper, port = zkserver.start(), nginx.has_stream_lua() and ports.reserve(1)[1]
+  local THREADS = 'require("interop.resty.light_threads")'
+
+  -- Locations that end their phase, and after which the request continues at /left.
+  local LEAVING = {
+    { "rewrite", "ngx.exit, ngx.OK" }, { "access", "ngx.exit, ngx.OK" }, { "access", "ngx.exit, ngx.DECLINED" },
+    { "access", "ngx.exit, 403" }, { "content", "ngx.exit, 403" }, { "access", "ngx.redirect, '/elsewhere'" },
+    { "content", "ngx.exec, '/left'" }, { "rewrite", "ngx.req.set_uri, '/left', true" },
+  }
+
+  it("gives up its holds and waits once it is killed and its work has ended, but not if it ends the phase", function()
+    local zookeeper, port = zkserver.start(), nginx.has_stream_lua() and ports.reserve(2)
     local start = ([[ init_worker_by_lua_block {
       require("resty.zklua").start{ servers = "%s", timeout = 20, session_timeout = 40 }
     } ]]):format(zookeeper.connect_string)
     finally(function() zookeeper:stop() end)
+    local left = ("content_by_lua_block { ngx.print(%s.check_left()) }"):format(THREADS)
+    local locations = { ([[ error_page 302 403 =200 /left; location /left { %s }
+      location /run { content_by_lua_block { ngx.print(%s.run()) } } ]]):format(left, THREADS) }
+    for i, way in ipairs(LEAVING) do
+      locations[i + 1] = ("location /%d { %s_by_lua_block { %s.leave(ngx.var.args, %s) } %s }")
+        :format(i, way[1], THREADS, way[2], way[1] == "content" and "" or left)
+    end
+    local function stream_server(at, preread, name)
+      return ([[ server { listen 127.0.0.1:%d; preread_by_lua_block { %s } content_by_lua_block {
+        ngx.req.socket():receiveuntil("\r\n\r\n")()
+        ngx.print("HTTP/1.0 200 OK\r\n\r\n", %s.%s())
+      } } ]]):format(at, preread, THREADS, name)
+    end
     nginx.with({
       http = start,
-      server = [[
-        location / { content_by_lua_block { require("interop.resty.light_threads").leave("/run") } }
-        location /run { content_by_lua_block { ngx.print(require("interop.resty.light_threads").run()) } } ]],
-      stream = port and start .. ([[ server { listen 127.0.0.1:%d; content_by_lua_block {
-        ngx.req.socket():receiveuntil("\r\n\r\n")()
-        ngx.print("HTTP/1.0 200 OK\r\n\r\n", require("interop.resty.light_threads").run())
-      } } ]]):format(port) or nil,
+      server = table.concat(locations, "\n"),
+      stream = port and start .. stream_server(port[1], "return", "run")
+        .. stream_server(port[2], THREADS .. ".leave('direct', ngx.exit, ngx.OK)", "check_left") or nil,
     }, function(server)
-      for _, request in ipairs({ server:request("/"), port and server:request("/", nil, port) or nil }) do
-        assert.same({ "", 200 }, { request:finish() })
+      local requests, failures = { run = server:request("/run") }, {}
+      for i, way in ipairs(LEAVING) do
+        for _, call in ipairs({ "direct", "tail", "pcall", "wrap", "resume" }) do
+          requests[("%s: %s(%s)"):format(way[1], call, way[2])] = server:request(("/%d?%s"):format(i, call))
+        end
       end
+      for i, at in ipairs(port or {}) do
+        requests["stream " .. i] = server:request("/", nil, at)
+      end
+      for name, request in pairs(requests) do
+        local body, status = request:finish()
+        failures[name] = (body ~= "" or status ~= 200) and ("%s %s"):format(status, body) or nil
+      end
+      assert.same({}, failures)
     end)
   end)
 end)

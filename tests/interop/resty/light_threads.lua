@@ -53,6 +53,16 @@ function cases.killed_after_acquire(lock)
   has(lock, 0)
 end
 
+-- It is suspended in the same function as a thread that has called ngx.exit.
+function cases.killed_in_a_semaphore(lock)
+  kill_when_ready(function(ready)
+    assert(lock:acquire())
+    ready()
+    return require("ngx.semaphore").new():wait(LONG)
+  end)
+  has(lock, 0)
+end
+
 function cases.killed_while_waiting(lock)
   local held = assert(lock:acquire())
   local thread = spawn(function() lock:acquire(LONG) end)
@@ -121,6 +131,12 @@ function cases.hold_in_a_wrap(lock)
   assert(held:valid())
 end
 
+-- nginx ends the thread without unwinding its stack.
+function cases.error_in_a_wrap(lock)
+  wait(spawn(function() lock:with(coroutine.wrap(function() error("a mistake") end)) end))
+  has(lock, 0)
+end
+
 -- Work that a killed holder has started runs on.
 for name, start in pairs({
   thread = function(work) wait(spawn(work)) end,
@@ -144,10 +160,9 @@ for name, start in pairs({
   end
 end
 
--- Returns a line for each case that has failed. In http {}, the request comes from `leave`.
+-- Returns a line for each case that has failed.
 local function run()
   local threads, failures = {}, {}
-  cases.left_the_phase = ngx.config.subsystem == "http" and function() stays_held(zk.client():lock("/left")) end or nil
   for name, case in pairs(cases) do
     local path = ("/%s/%s"):format(ngx.config.subsystem, name)
     threads[name] = spawn(function() return pcall(case, zk.client():lock(path), path) end)
@@ -159,12 +174,40 @@ local function run()
   return table.concat(failures)
 end
 
--- A light thread takes a lock for the rest of the request, and redirects that to `uri`.
-local function leave(uri)
-  wait(spawn(function()
-    assert(zk.client():lock("/left"):acquire())
-    ngx.exec(uri)
-  end))
+local calls = {
+  direct = function(fn, ...) fn(...) end,
+  tail = function(fn, ...) return fn(...) end,
+  pcall = pcall,
+  wrap = function(fn, ...) coroutine.wrap(function(...) fn(...) end)(...) end,
+  resume = function(fn, ...) coroutine.resume(coroutine.create(function(...) fn(...) end), ...) end,
+}
+
+local function lock_of_connection(name)
+  return zk.client():lock(("/%s/%s-%s"):format(ngx.config.subsystem, name, ngx.var.remote_port))
 end
 
-return { run = run, leave = leave }
+-- Kills one holder, and lets another end the phase with fn(...) straight afterwards. `call` is a key of `calls`.
+local function leave(call, fn, ...)
+  local killed, kept = lock_of_connection("killed"), lock_of_connection("kept")
+  spawn(function(...)
+    assert(kept:acquire())
+    kill_when_ready(function(ready)
+      killed:with(function(held)
+        ready()
+        held:sleep(LONG)
+      end)
+    end)
+    return calls[call](fn, ...)
+  end, ...)
+end
+
+-- Runs later in a request that has called `leave`.
+local function check_left()
+  local ok, failure = pcall(function()
+    has(lock_of_connection("killed"), 0)
+    stays_held(lock_of_connection("kept"))
+  end)
+  return ok and "" or failure
+end
+
+return { run = run, leave = leave, check_left = check_left }
