@@ -155,7 +155,7 @@ function core.isolate_loop(of_luv) end
 function core.spawn(options, argv, environment, leases) end
 --- Returns nil while the caller has to wait, then up to 64 different addresses, sorted, with the system's preferred
 --- family first. Last known addresses are followed by the state of the lookup, and by true once for each outage.
----@alias zklua.LookupResult fun(has_session: boolean|nil): string[]|nil, "slow"|"failed"|nil, boolean|nil
+---@alias zklua.LookupResult fun(session: zklua.core.Client|nil): string[]|nil, "slow"|"failed"|nil, boolean|nil
 
 --- Starts a lookup of a host name on a thread that does not delay the exit of the process.
 ---@param name string

@@ -321,8 +321,8 @@ zk.coroutine = coroutine ---@type coroutinelib
 --- expire: see "DNS outages" on the manual's page "Limits". A client with several servers looks up unknown names in the
 --- background, 64 at a time, and treats a server whose name is not yet resolved as one that does not answer. A
 --- remembered address gets 0.5 s to accept the connection; then the lookup's result applies, so a server that has moved
---- is still found. If another ensemble takes over the address of a deleted name, a client may try to resume its session
---- there, but starts no new one.
+--- is still found. Another ensemble may take over the address of a deleted name, so a client uses it only to resume a
+--- session, and only if the names of all its servers are deleted.
 ---
 --- **Probes.** The probe of `failover_delay` costs two writes, and a server that requires authentication logs a rejection.
 --- A standalone server is recognized by its zxids. Before its first reply, or if its data comes from an ensemble, it is

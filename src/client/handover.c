@@ -99,6 +99,7 @@ void zkl_client_begin_at(struct zkl_client *clone, size_t endpoint)
 
 struct zkl_slice zkl_client_endpoint(const struct zkl_client *client, size_t index)
 {
+    if (index >= client->session.endpoints.count) return (struct zkl_slice) { 0 };
     return client->session.endpoints.list[index].name;
 }
 

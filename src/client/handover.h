@@ -36,7 +36,7 @@ struct zkl_client *zkl_client_clone(const struct zkl_client *client, int64_t now
                                     const struct zkl_allocator *allocator, uint64_t seed);
 /* Makes a new clone begin at `endpoint`. Only the program's own server knows a local session. */
 void zkl_client_begin_at(struct zkl_client *clone, size_t endpoint);
-/* The name of the endpoint in a CONNECT event. */
+/* The name of the endpoint in a CONNECT event. It is empty past the end of the list. */
 struct zkl_slice zkl_client_endpoint(const struct zkl_client *client, size_t index);
 /* Which of the name's addresses it stands for, from 0. */
 size_t zkl_client_endpoint_ordinal(const struct zkl_client *client, size_t index);

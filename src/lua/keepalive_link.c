@@ -181,7 +181,7 @@ static void begin(struct zkl_keepalive_link *link, int64_t now_ms)
 
 static void finish_lookup(struct zkl_keepalive_link *link, int64_t now_ms)
 {
-    enum zkl_lookup_state state = zkl_lookup_poll(link->lookup, true, &link->resolved);
+    enum zkl_lookup_state state = zkl_lookup_poll(link->lookup, link->client, &link->resolved);
     if (state == ZKL_LOOKUP_PENDING) return;
     if (state != ZKL_LOOKUP_SLOW) {
         zkl_lookup_release(link->lookup);

@@ -16,6 +16,7 @@
 #include <sys/socket.h>
 #include <time.h>
 
+#include "client/handover.h"
 #include "host/portable.h"
 #include "lua/binding.h"
 
@@ -190,6 +191,21 @@ static size_t find(const char *name)
     return at;
 }
 
+/* Whether the host of each endpoint, "[tls:]HOST:PORT", is a deleted name. */
+static bool are_all_deleted(const struct zkl_client *client)
+{
+    struct zkl_slice endpoint;
+    for (size_t i = 0; (endpoint = zkl_client_endpoint(client, i)).size > 0; i++) {
+        char text[sizeof "tls:" + UINT8_MAX] = "";
+        memcpy(text, endpoint.base, endpoint.size < sizeof text ? endpoint.size : sizeof text - 1);
+        char *host = text + (strncmp(text, "tls:", strlen("tls:")) == 0 ? strlen("tls:") : 0);
+        host[strcspn(host, ":")] = '\0';
+        size_t at = find(host);
+        if (at == server_count || !servers[at].is_deleted) return false;
+    }
+    return true;
+}
+
 /* Moves an entry to the front, and gives it a new lookup. A new name may evict the last entry. */
 static void record(size_t at, struct zkl_lookup *lookup)
 {
@@ -224,19 +240,19 @@ struct zkl_lookup *zkl_lookup_server(const char *name, bool is_prefetch)
     return lookup;
 }
 
-enum zkl_lookup_state zkl_lookup_poll(struct zkl_lookup *lookup, bool has_session,
+enum zkl_lookup_state zkl_lookup_poll(struct zkl_lookup *lookup, const struct zkl_client *session,
                                       struct zkl_lookup **usable)
 {
     size_t count;
     bool has_ended = zkl_lookup_result(lookup, &count);
-    if (!has_ended && (!has_session || zkl_monotonic_us() - lookup->started_us < WAIT_US))
+    if (!has_ended && (session == NULL || zkl_monotonic_us() - lookup->started_us < WAIT_US))
         return ZKL_LOOKUP_PENDING;
     *usable = NULL;
     if (count == 0) {
         lock();
         harvest();
         size_t at = find(lookup->name);
-        if (at < server_count && (has_session || !servers[at].is_deleted))
+        if (at < server_count && (!servers[at].is_deleted || (session && are_all_deleted(session))))
             *usable = retain(servers[at].known);
         unlock();
     }
@@ -256,8 +272,8 @@ static int collect(lua_State *L)
     return 0;
 }
 
-/* The function that core.lookup returns. Its upvalues hold the lookup, whether it is a server's, and
- * the lookup whose addresses it has last returned. */
+/* The function that core.lookup returns. Its upvalues hold the lookup, whether it is a server's, the
+ * lookup whose addresses it has last returned, and the metatable of clients. */
 static int result(lua_State *L)
 {
     struct zkl_lookup **holder = lua_touserdata(L, lua_upvalueindex(1));
@@ -265,7 +281,9 @@ static int result(lua_State *L)
     bool is_server = *holder != NULL && lua_toboolean(L, lua_upvalueindex(2));
     zkl_lookup_release(*usable);
     *usable = NULL;
-    enum zkl_lookup_state state = is_server ? zkl_lookup_poll(*holder, lua_toboolean(L, 1), usable)
+    bool is_client = lua_getmetatable(L, 1) && lua_rawequal(L, -1, lua_upvalueindex(4));
+    struct zkl_client *core = is_client ? ((struct zkl_binding *)lua_touserdata(L, 1))->core : NULL;
+    enum zkl_lookup_state state = is_server ? zkl_lookup_poll(*holder, core, usable)
                                             : ZKL_LOOKUP_ENDED;
     if (state == ZKL_LOOKUP_PENDING) return 0;
     struct zkl_lookup *lookup = is_server ? *usable : *holder;
@@ -309,7 +327,8 @@ int zkl_lookup(lua_State *L)
     struct zkl_lookup **holder = push_holder(L);
     lua_pushboolean(L, kind != PLAIN);
     push_holder(L);
-    lua_pushcclosure(L, result, 3);
+    lua_pushvalue(L, ZKL_UPVALUE_METATABLE);
+    lua_pushcclosure(L, result, 4);
     *holder = kind == PLAIN ? start(name) : zkl_lookup_server(name, kind == PREFETCH);
     return *holder != NULL;
 }

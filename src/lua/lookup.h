@@ -8,6 +8,7 @@
 enum { ZKL_ADDRESSES_MAX = 64 };
 
 struct addrinfo;
+struct zkl_client;
 struct zkl_lookup;
 
 enum zkl_lookup_state {
@@ -22,9 +23,9 @@ enum zkl_lookup_state {
  * threads to other callers. */
 struct zkl_lookup *zkl_lookup_server(const char *name, bool is_prefetch);
 /* Unless it returns PENDING, sets *usable to the lookup whose addresses to use; release that too.
- * A caller that has a session to resume gets the last known addresses after any failure, or after
- * 0.2 s. Others get them only after a temporary failure, and not if the name was deleted before. */
-enum zkl_lookup_state zkl_lookup_poll(struct zkl_lookup *lookup, bool has_session,
+ * The last known addresses follow a temporary failure, or 0.2 s if there is a `session` to resume.
+ * A deleted name's may be another ensemble's by now: they need a `session` with only deleted names. */
+enum zkl_lookup_state zkl_lookup_poll(struct zkl_lookup *lookup, const struct zkl_client *session,
                                       struct zkl_lookup **usable);
 /* Returns false while it runs. Then *count is the number of its addresses, at most ZKL_ADDRESSES_MAX. */
 bool zkl_lookup_result(const struct zkl_lookup *lookup, size_t *count);

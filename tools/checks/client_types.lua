@@ -434,7 +434,7 @@ function Task:on_end(fn) end
 ---@field stopped boolean|nil
 ---@field event fun(): zklua.SchedulerEvent
 ---@field waiting fun(): "park"|"pump"|nil, string|nil
----@field resolve fun(name: string, deadline?: number, has_session?: boolean): zklua.Addresses?, string?, string?
+---@field resolve fun(name: string, deadline?: number, session?: zklua.core.Client): zklua.Addresses?, string?, string?
 ---@field prefetch fun(name: string)|nil
 ---@field sigterm (fun(on_signal: fun(time: number), cancel_program: fun()): zklua.Sigterm)|nil
 ---@field when_readable fun(fd: integer, fn: fun())|nil

@@ -22,14 +22,14 @@ end
 
 -- Returns nil while the caller has to wait.
 ---@param result zklua.LookupResult
----@param has_session boolean|nil
+---@param session zklua.core.Client|nil  one that the caller wants to resume
 ---@return zklua.Addresses|nil
-local function poll(result, has_session)
-  local addresses, state, should_warn = result(has_session)
+local function poll(result, session)
+  local addresses, state, should_warn = result(session)
   ---@cast addresses zklua.Addresses|nil
   if addresses and state then
     addresses.is_remembered, addresses.should_warn = true, should_warn
-    addresses.poll = state == "slow" and function() return poll(result, has_session) end or nil
+    addresses.poll = state == "slow" and function() return poll(result, session) end or nil
   end
   return addresses
 end
@@ -43,7 +43,7 @@ function M.attach(scheduler)
     end
   end
 
-  function scheduler.resolve(name, deadline, has_session)
+  function scheduler.resolve(name, deadline, session)
     if is_address(name) then
       return { name }
     end
@@ -58,7 +58,7 @@ function M.attach(scheduler)
         return nil, "host name lookup timed out", "TIMEOUT"
       end
       scheduler.sleep(math.min(pause, left))
-      addresses, pause = poll(result, has_session), math.min(2 * pause, POLL_MAX)
+      addresses, pause = poll(result, session), math.min(2 * pause, POLL_MAX)
     until addresses
     ---@cast addresses zklua.Addresses
     if not addresses[1] then

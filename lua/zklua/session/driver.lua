@@ -396,7 +396,7 @@ end
 -- Opens the link's stream. Returns true unless the link has failed or was dropped.
 local function connect(self, link)
   local scheduler, transport = self.scheduler, link.transport
-  link.has_session = self.handler.id ~= nil -- so it cannot wait for a slow name server
+  link.session = self.handler.id and self.core -- so it cannot wait for a slow name server
   local stream, message, code = transport:connect(scheduler.now() + self.timeout, link)
   if link.dropped or self.handler:forked() then
     if stream then

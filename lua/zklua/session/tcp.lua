@@ -107,7 +107,7 @@ function Tcp:connect(deadline, link)
       return nil, message, "HOPELESS"
     end
   end
-  addresses, message = self.scheduler.resolve(self.host, deadline, link.has_session)
+  addresses, message = self.scheduler.resolve(self.host, deadline, link.session)
   while addresses and addresses[1] do
     stream, message, is_silent = dial(self, addresses, context, deadline, link)
     local is_wanted = is_silent and not link.dropped and self.scheduler.now() < deadline

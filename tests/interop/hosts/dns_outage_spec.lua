@@ -50,8 +50,12 @@ describe("the last known addresses of a host name", function()
       local function answer(name, text)
         require("support.file").write(os.getenv("TEST_NAMES") .. "/" .. name, text)
       end
-      local function resolve(name, is_new)
-        return table.concat(scheduler.resolve(name, scheduler.now() + 60, not is_new) or { "none" }, " ")
+      local function session(...)
+        return require("zklua.core").client({ endpoints = { ... }, session_timeout = 30 })
+      end
+      local function resolve(name, is_new, client)
+        client = not is_new and (client or session(name .. ":1")) or nil
+        return table.concat(scheduler.resolve(name, scheduler.now() + 60, client) or { "none" }, " ")
       end
     ]] .. code):format(...) }, { env = { LUA_PATH = package.path, LUA_CPATH = package.cpath, LD_PRELOAD = library,
       TEST_NAMES = dir, ASAN_OPTIONS = "verify_asan_link_order=0" } })
@@ -93,6 +97,23 @@ describe("the last known addresses of a host name", function()
         print(resolve("a.test", true))
       end]])
     assert.equal("127.0.0.1\n127.0.0.2\n127.0.0.2\nnone\nnone\n127.0.0.3\n127.0.0.3\n", output())
+  end)
+
+  it("of a deleted name are used only if the names of all the session's servers are deleted", function()
+    start([[
+      resolve("a.test")
+      answer("a.test", "")
+      for _, text in ipairs({ "127.0.0.2", "servfail", "", "servfail", "127.0.0.2" }) do
+        answer("b.test", text)
+        resolve("b.test", true)
+        resolve("a.test", true)
+        local found = {}
+        for i, other in ipairs({ "b.test:1", "tls:b.test:1", "a.test:2", "127.0.0.2:1", "[::1]:1" }) do
+          found[i] = resolve("a.test", false, session("a.test:1", other)) == "none" and "-" or "+"
+        end
+        print(table.concat(found))
+      end]])
+    assert.equal("--+--\n--+--\n+++--\n+++--\n--+--\n", output())
   end)
 
   it("do not lead a new client to a live server that has lost the name", function()
@@ -176,19 +197,42 @@ describe("the last known addresses of a host name", function()
     assert.equal("true", process:says("valid\t(%a+)\n"))
   end
 
+  -- Returns the proxy of the holder's session, and the other one.
+  local function used_and_unused()
+    local used = proxies[1].counts.create2 or proxies[1].counts.create or proxies[1].counts.multi
+    return proxies[used and 1 or 2], proxies[used and 2 or 1]
+  end
+
   for _, case in ipairs({
     { "a holder", "zklua", false, DELETED },
     { "a holder in cqueues", "zklua.cqueues", false, SILENT },
     { "the thread of max_block", "zklua", true, SILENT },
+    { "the thread of max_block, whose names are all deleted,", "zklua", true, DELETED },
   }) do
     it(("let %s move to a server that it has never used"):format(case[1]), function()
       hold(case[2], ("a.test:%d,b.test:%d"):format(proxies[1].port, proxies[2].port), case[3])
-      local used = proxies[1].counts.create2 or proxies[1].counts.create or proxies[1].counts.multi
-      local from, to = proxies[used and 1 or 2], proxies[used and 2 or 1]
+      local from, to = used_and_unused()
       answer(case[4])
       from:refuse(true)
       from:cut()
       assert_holds_through(to)
+    end)
+  end
+
+  for _, blocks in ipairs({ false, true }) do
+    it(("do not lead %s to a deleted name's address while another name exists"):format(
+      blocks and "the thread of max_block" or "a holder"), function()
+      hold("zklua", ("a.test:%d,b.test:%d"):format(proxies[1].port, proxies[2].port), blocks)
+      local used, unused = used_and_unused()
+      write(dir .. (unused == proxies[1] and "/a.test" or "/b.test"), DELETED)
+      local function has_moved() return unused.counts.ping or unused.counts.sync end
+      for _ = 1, 2 do -- the thread begins at the program's server
+        local before = used.accepted
+        used:cut()
+        assert(program.turn_until(function() return used.accepted > before or has_moved() end))
+        assert.is_nil(has_moved())
+      end
+      assert_holds_through(used)
     end)
   end
 
@@ -207,7 +251,7 @@ describe("the last known addresses of a host name", function()
       resolve("a.test")
       answer("a.test", "delay 900 127.0.0.1")
       local transport = require("zklua.session.tcp").transport({ scheduler = scheduler }, "a.test:%d", {})
-      assert(transport:connect(scheduler.now() + 60, { has_session = true })):close()
+      assert(transport:connect(scheduler.now() + 60, { session = session("a.test:1") })):close()
       scheduler.sleep(0) -- luv crashes at exit if a handle is still closing
       print("connected")]], proxies[1].port)
     assert.equal("connected\n", output())
