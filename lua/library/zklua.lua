@@ -4409,7 +4409,7 @@ function Tasks:list(options) end
 ---   sooner; a shorter one or `false` has no effect on it.
 ---
 --- A failed task is retried after `pause` seconds, and dead-lettered after `tries` attempts. An attempt also counts
---- if its worker is killed.
+--- if its worker is killed or loses its session, or if another client deletes the task's lock.
 ---
 --- When a task is removed or must move to another worker, the waits of its function fail with CANCELLED, or its command
 --- is sent SIGTERM. The task is released when the handler has finished. Such an attempt does not count, and the task is

@@ -180,6 +180,18 @@ describe("tasks", function()
     assert.matches("tried 2 times; the last worker was killed", select(2, tasks:result(name, 5)))
   end)
 
+  it_can("spend one try for each attempt whose lock another client deletes", function()
+    local name, attempts = assert(tasks:submit("job")), {}
+    worker("ann", { tries = 2, handlers = { job = function(task)
+      attempts[#attempts + 1] = task.tries
+      local lock = ROOT .. "/Locks/" .. name
+      assert(c:delete(lock .. "/" .. assert(c:children(lock))[1]))
+      endless(task)
+    end } })
+    assert.matches("^EXHAUSTED: .*tried 2 times; .* or its lock$", (select(2, tasks:result(name))))
+    assert.same({ 1, 2 }, attempts)
+  end)
+
   it_can("be shared evenly, also with one who comes later", function()
     for _ = 1, 6 do
       assert(tasks:submit("serve"))

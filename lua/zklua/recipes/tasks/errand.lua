@@ -188,7 +188,7 @@ local function try(self, handler)
   end
   if before >= worker.tries then
     return conclude(self, "failed", before, noted.state == "waiting" and reason
-      or ("tried %d times; the last worker was killed, or lost its session"):format(before), text)
+      or ("tried %d times; the last worker was killed, or lost its session or its lock"):format(before), text)
   end
   self.data, self.tries, self.progress = self._data, before + 1, text
   local ok, message, code = shielded(self, note, "running", self.tries, reason, text)
