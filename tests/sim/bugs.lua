@@ -388,6 +388,12 @@ function Held:_lose_because(reason)
       from = 'if runtime:current():cut_short() or cut == "LOST" then', to = 'if cut == "LOST" then' },
   },
   {
+    name = "moved-task-counts", trial = "tasks",
+    what = "an attempt that was interrupted for reassignment spends a try",
+    { file = "lua/zklua/recipes/tasks/errand.lua",
+      from = 'conclude(self, "waiting", before,', to = 'conclude(self, "waiting", self.tries,' },
+  },
+  {
     name = "notes-without-the-lock", trial = "tasks",
     what = "a worker records a task's state without checking that it still owns the task",
     { file = "lua/zklua/recipes/tasks/errand.lua",

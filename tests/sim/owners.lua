@@ -33,15 +33,25 @@ local function first_in(lines)
   return first
 end
 
---- Goes through all that the server did: nil, or what was wrong. `written(path)` is the item that is
---- written about there, which only its owner may do.
-function M.judge(trial, locks, written)
-  local lines, ends = {}, {} -- item -> path -> node; zxid -> true: the end of a session
+--- Returns a test of whether a deletion was not the owner's: its session ended, or the operator deleted the node.
+---@param trial table
+---@return fun(change: table): boolean
+function M.taken_away(trial)
+  local ends = {} -- zxid -> true: the end of a session
   histories.replay(trial.server, function(_, txn)
     if txn and txn.type == CLOSE_SESSION then
       ends[txn.zxid] = true
     end
   end)
+  return function(change)
+    return ends[change.zxid] or trials.by_operator(trial, change)
+  end
+end
+
+--- Goes through all that the server did: nil, or what was wrong. `written(path)` is the item that is
+--- written about there, which only its owner may do.
+function M.judge(trial, locks, written)
+  local lines, is_taken_away = {}, M.taken_away(trial) -- item -> path -> node
   for _, change in ipairs(histories.of(trial.server).changes) do
     local item = item_of(change.path, locks)
     if item then
@@ -49,8 +59,7 @@ function M.judge(trial, locks, written)
       local before = lines[item][change.path]
       local run = before and not change.node and trial.runs[before.czxid]
       lines[item][change.path] = change.node
-      local is_taken_away = ends[change.zxid] or trials.by_operator(trial, change)
-      if run and not is_taken_away and not (run.over and run.over < change.zxid) then
+      if run and not is_taken_away(change) and not (run.over and run.over < change.zxid) then
         return ("%s was let go at zxid %d, and its owner was still at it"):format(item, change.zxid)
       end
     end

@@ -4,6 +4,9 @@
 -- its owner was at it: so it runs at one worker. Every task that was submitted ends: with its result, or,
 -- if it fails each time, aside. Those that never end run at last at one worker each, and nobody has two
 -- more than another; one that is removed runs nowhere.
+--
+-- An attempt counts if its worker loses the lock, so the faults can dead-letter any task. The log must account for
+-- each such attempt.
 local histories = require("sim.history")
 local owners = require("sim.owners")
 local trials = require("sim.trials")
@@ -12,7 +15,7 @@ local work = require("sim.work")
 local ROOT = "/jobs"
 local TASKS = 8 -- of each who submits; every fourth never ends, every fourth always fails
 local KINDS = { "short", "endless", "short", "bad", "short", "endless", "command", "bad" }
-local TRIES = 12 -- more than one task loses its worker
+local TRIES = 12 -- so that the faults rarely dead-letter a task
 
 local function handlers(trial, name)
   local function random()
@@ -85,9 +88,9 @@ local function submitter(trial)
     for _, task in ipairs(mine) do
       local result, message, code = tasks:result(task.name, task.kind == "endless" and 0.1 or nil)
       if task.kind == "short" then
-        assert(result == "done " .. task.data, message)
+        assert(result == "done " .. task.data or code == "EXHAUSTED", message)
       elseif task.kind == "command" then
-        assert(result == "", message)
+        assert(result == "" or code == "EXHAUSTED", message)
       elseif task.kind == "bad" then
         assert(code == "EXHAUSTED", message or result)
       elseif trial.world:random(name) < 0.3 then
@@ -100,10 +103,30 @@ local function submitter(trial)
   end
 end
 
+-- A task whose handler does not fail has spent exactly one try for each attempt whose lock was taken away, and is
+-- dead-lettered only after TRIES of them. Returns nil, or what is wrong.
+local function judge_tries(trial)
+  local is_taken_away, runners, lost = owners.taken_away(trial), {}, {} -- by task: a session; a count
+  for _, change in ipairs(histories.of(trial.server).changes) do
+    local locked, name = change.path:match("^/jobs/Locks/([^/]+)/"), change.path:match("^/jobs/Status/(.+)")
+    if runners[locked] and not change.node and change.before.owner == runners[locked] then
+      runners[locked], lost[locked] = nil, (lost[locked] or 0) + (is_taken_away(change) and 1 or 0)
+    elseif name and change.node and not name:find("^bad") then
+      local state, tries = change.node.data:match("^(%l+) (%d+)")
+      local expected = (lost[name] or 0) + ((state == "running" or state == "done") and 1 or 0)
+      runners[name] = state == "running" and change.session or nil
+      if tonumber(tries) ~= expected or state == "failed" and expected ~= TRIES then
+        return ("%s is %s with %s tries at zxid %d, but has lost its lock in %d attempts"):format(name, state, tries,
+          change.zxid, lost[name] or 0)
+      end
+    end
+  end
+end
+
 local function judge(trial)
   local wrong = owners.judge(trial, ROOT .. "/Locks", function(path)
     return path:match("^/jobs/Status/(.+)")
-  end)
+  end) or judge_tries(trial)
   local nodes, endless = histories.of(trial.server).nodes, {}
   for _, node in ipairs(histories.children(nodes, ROOT .. "/Tasks")) do
     local name = node.path:match("[^/]+$")
@@ -115,7 +138,7 @@ local function judge(trial)
   for _, node in ipairs(histories.children(nodes, ROOT .. "/Status")) do
     local name = node.path:match("[^/]+$")
     local state = node.data:match("^%l+")
-    if not nodes[ROOT .. "/Tasks/" .. name] and (state ~= "done" and state ~= "failed" or name:find("^endless")) then
+    if not nodes[ROOT .. "/Tasks/" .. name] and state ~= "failed" and (state ~= "done" or name:find("^endless")) then
       wrong = wrong or ("%s has gone, and it is noted that it is %s"):format(name, state)
     end
   end
@@ -133,7 +156,7 @@ end
 return function(seed, lines)
   local trial = work.trial(seed, lines, { step_down = 0.6 })
   trial.runs, trial.clients = {}, {}
-  trial.duration = 20 -- also with long work, or the operator could use up the TRIES of a task
+  trial.duration = 20 -- also with long work, or the operator would often use up the TRIES of a task
   trial.settle = trial.world:random("tasks") * 2
   for i = 1, trial.world:pick("tasks", 3, 12) do
     trial:start("worker-" .. i, worker(trial, "worker-" .. i), { replaced = true })
