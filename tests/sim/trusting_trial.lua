@@ -11,7 +11,7 @@ local worlds = require("zklua.scheduler.sim_world")
 local TICKS = { 0.2, 0.5, 0.5, 1, 2, 2 } -- seconds; a seed's cost grows with its timeouts
 local ELECTION_TICKS = { 0.5, 1, 2 } -- these grant ordinary timeouts
 local TOTALS = { "partitioned leaders", "partitioned followers", "partitioned observers", "stopped members",
-  "short elections", "late reports", "seeds without a fault", "faults that clients can escape",
+  "short elections", "late reports", "seeds without a fault", "faults that clients can escape", "lagging links",
   "of these, judged for safety only", "returns to the faulty member", "sessions lost after long pauses",
   "sessions resumed", "sessions with a changed timeout", "connections closed by a member", "read timeouts",
   "locks taken over", "replies" }
@@ -25,7 +25,7 @@ return function(seed, lines, release)
     or share < 0.94 and "move" or "calm"
   local ticks = episode == "election" and ELECTION_TICKS or TICKS
   if seed % 3 == 1 then
-    episode, ticks = "escape", nil
+    episode, ticks = seed % 15 == 10 and "lag" or "escape", nil
   end
   local run = runs.new(world, ticks, release)
   if not run.wrong then

@@ -12,6 +12,7 @@ void zkl_learner_tell_touched(struct zkl_member *member, int64_t zxid)
     int64_t session_id;
     int32_t timeout_ms;
     bool more;
+    member->learner->touches_sent_ms = member->clock.now_ms;
     do {
         struct zkl_writer writer = { .base = touches, .capacity = sizeof touches };
         more = true;

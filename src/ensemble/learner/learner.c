@@ -509,10 +509,19 @@ static int64_t answer_end(const struct zkl_member *member)
     return oldest_ms + 2 * zkl_member_ticks(member, member->options.sync_limit);
 }
 
+/* When active sessions are reported unasked: on a slow link, the leader's pings are late too. */
+static int64_t touches_due(const struct zkl_member *member)
+{
+    if (member->learner->phase != ZKL_SERVING || !zkl_server_has_late_touches(member->server))
+        return ZKL_NEVER;
+    return member->learner->touches_sent_ms + member->options.tick_time_ms / 10;
+}
+
 int64_t zkl_learner_deadline(const struct zkl_member *member)
 {
     if (member->learner->leaves) return member->learner->leave_ms;
-    return zkl_earlier(zkl_earlier(member->learner->retry_ms, designated_end(member)),
+    int64_t due_ms = zkl_earlier(member->learner->retry_ms, touches_due(member));
+    return zkl_earlier(zkl_earlier(due_ms, designated_end(member)),
                        zkl_earlier(patience_end(member), answer_end(member)));
 }
 
@@ -538,6 +547,7 @@ void zkl_learner_tick(struct zkl_member *member)
         } else {
             zkl_learner_forward(member);
         }
+        if (touches_due(member) <= now_ms) zkl_learner_tell_touched(member, 0);
         zkl_identity_tell(member->learner->channel);
     }
 }

@@ -32,6 +32,7 @@ struct zkl_learner {
     int64_t epoch;               /* the leader's */
     int64_t synced_to;           /* by DIFF, TRUNC or SNAP, before transactions followed */
     int64_t acknowledged;        /* followers: the last transaction that was */
+    int64_t touches_sent_ms;     /* when active sessions were last reported */
     bool probe_pending;
     size_t proposed_size;        /* bytes of proposals since the leader's last sign of life */
     bool looks_ahead;            /* SYNCING: nothing is taken until NEWLEADER has arrived */

@@ -15,6 +15,9 @@ enum {
     STALL_DIVISOR = 3
 };
 
+/* A disconnect and three refusals, after which kazoo pauses for about a second. */
+enum { DROPS_MAX = 4 };
+
 void zkl_leases_init(struct zkl_leases *leases, const struct zkl_allocator *allocator)
 {
     zkl_heap_init(&leases->deadlines, allocator);
@@ -86,6 +89,39 @@ bool zkl_lease_begin(struct zkl_connection *connection)
     return true;
 }
 
+static int recent_drops(const struct zkl_connection *connection,
+                        const struct zkl_server_session *session)
+{
+    uint32_t age_ms = (uint32_t)connection->server->clock.now_ms - session->dropped_ms;
+    return age_ms < 2 * (int64_t)connection->timeout_ms ? session->drops : 0;
+}
+
+void zkl_lease_drop(struct zkl_connection *connection)
+{
+    struct zkl_server *server = connection->server;
+    struct zkl_server_session *session = zkl_sessions_find(&server->sessions,
+                                                           connection->session_id);
+    if (session == NULL) return;
+    session->drops = (uint8_t)lesser(recent_drops(connection, session) + 1, DROPS_MAX);
+    session->dropped_ms = (uint32_t)server->clock.now_ms;
+    if (connection->session != NULL) return;
+    /* An Apache leader takes the reported timeout, on which the client's next lease may rely. */
+    if (session->connection == NULL && session->timeout_ms < connection->timeout_ms)
+        session->timeout_ms = connection->timeout_ms;
+    zkl_sessions_touch(&server->sessions, session, server->clock.now_ms);
+    zkl_server_ask_leader(server);
+}
+
+bool zkl_lease_lift_limit(struct zkl_connection *connection,
+                          const struct zkl_server_session *session)
+{
+    if (session == NULL || recent_drops(connection, session) < DROPS_MAX) return false;
+    zkl_list_remove(&connection->lease.link);
+    zkl_list_remove(&connection->in_time);
+    schedule_close(connection, 0);
+    return true;
+}
+
 void zkl_lease_forget(struct zkl_connection *connection)
 {
     struct zkl_heap *deadlines = &connection->server->leases.deadlines;
@@ -147,9 +183,15 @@ bool zkl_lease_extend(struct zkl_connection *connection, int64_t began_ms)
 
 bool zkl_lease_attach(struct zkl_connection *connection)
 {
+    struct zkl_lease *lease = &connection->lease;
+    int64_t now_ms = connection->server->clock.now_ms;
     touch(connection);
-    return !zkl_lease_applies(connection) ||
-           zkl_lease_extend(connection, connection->lease.asked_ms);
+    if (!zkl_lease_applies(connection)) return true;
+    if (!zkl_lease_extend(connection, lease->asked_ms)) return false;
+    /* After a long wait the close is due already, and the client would not get its reply. */
+    if (now_ms - lease->asked_ms > zkl_lease_stall_max_ms(connection))
+        schedule_close(connection, (lease->end_ms - now_ms) / MARGIN_DIVISOR);
+    return true;
 }
 
 void zkl_server_not_renewed(struct zkl_server *server, int64_t session_id)
@@ -164,6 +206,11 @@ void zkl_server_not_renewed(struct zkl_server *server, int64_t session_id)
 void zkl_server_ask_leader(struct zkl_server *server)
 {
     if (!server->leases.is_in_flight) schedule_batch(server, server->clock.now_ms);
+}
+
+bool zkl_server_has_late_touches(const struct zkl_server *server)
+{
+    return server->leases.is_in_flight && !zkl_list_empty(&server->sessions.touched);
 }
 
 void zkl_leases_begin_batch(struct zkl_server *server)

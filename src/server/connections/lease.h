@@ -11,13 +11,19 @@
  * (requests/leader_syncs.c).
  *
  * A member whose batches take a third of a timeout cannot keep a connection with that timeout. So it
- * closes a handshake once a batch has taken that long, and the client can try another member. */
+ * closes a handshake once a batch has taken that long, and the client can try another member.
+ *
+ * The client may have no other member, and this one's link may be slow but working. So that close renews
+ * the session. And because kazoo doubles its pause after each failure, until the session expires in one,
+ * a client that keeps returning may wait for its whole timeout. */
 #ifndef ZKLUA_SERVER_LEASE_H
 #define ZKLUA_SERVER_LEASE_H
 
 #include "base/heap.h"
 #include "base/list.h"
 #include "zklua/server.h"
+
+struct zkl_server_session;
 
 struct zkl_lease {
     struct zkl_heap_place place; /* nowhere at a standalone or read-only server */
@@ -43,6 +49,11 @@ void zkl_leases_init(struct zkl_leases *leases, const struct zkl_allocator *allo
 bool zkl_lease_begin(struct zkl_connection *connection);
 /* The longest time that a batch may take for this connection. */
 int64_t zkl_lease_stall_max_ms(const struct zkl_connection *connection);
+/* The connection is about to be closed by its lease. Counts that, and renews a handshake's session. */
+void zkl_lease_drop(struct zkl_connection *connection);
+/* Lets a handshake wait for its whole lease if its client keeps returning. false: it does not. */
+bool zkl_lease_lift_limit(struct zkl_connection *connection,
+                          const struct zkl_server_session *session);
 void zkl_lease_forget(struct zkl_connection *connection);
 bool zkl_lease_applies(const struct zkl_connection *connection);
 /* The client is alive: renews its session, and has that confirmed soon. Also for connections

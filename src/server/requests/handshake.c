@@ -107,7 +107,7 @@ static void take_session(struct zkl_connection *connection,
     } else if (needs_quorum) {
         /* It must not expire while it waits. A learner's question renews it at the leader. */
         if (zkl_judges(server)) zkl_server_renew(server, record->session_id, server->clock);
-        if (ends_unconfirmed(connection)) return;
+        if (!zkl_lease_lift_limit(connection, session) && ends_unconfirmed(connection)) return;
         connection->phase = ZKL_CONNECTION_ATTACHING;
         zkl_list_push(&server->forwards.comers, &connection->waiting);
     } else {

@@ -174,6 +174,36 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
     end
 
     if id ~= LEADER then
+      describe("that receives nothing from the leader", function()
+        local client
+        before_each(function()
+          client = connect(4)
+          all.withheld[id] = ""
+          run(client, 4, true)
+          assert.equal("at once", client.ended)
+        end)
+
+        it("keeps its session for as long as it tries to resume it", function()
+          all:wait(2)
+          assert.equal("at once", connect(4, client).ended)
+          run({}, 3.9)
+          assert.equal(1, all.hosts[LEADER].server:info().sessions)
+          run({}, 2.4)
+          assert.equal(0, all.hosts[LEADER].server:info().sessions)
+        end)
+
+        it("is refused three times, and then gets a reply that takes most of its timeout", function()
+          for _ = 1, 3 do
+            assert.equal("at once", connect(4, client).ended)
+          end
+          local resumed = connect(4, client)
+          run(resumed, 3.5)
+          all.withheld[id] = nil
+          run(resumed, STEP)
+          assert.same({ client.session }, { resumed.session, resumed.ended })
+        end)
+      end)
+
       for seconds, ended in pairs({ [4.5] = false, [5.5] = "at once" }) do
         it(("is %s through an election that waits %g s for the disks"):format(ended and "not kept" or "kept", seconds),
           function()

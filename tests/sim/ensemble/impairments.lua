@@ -8,6 +8,7 @@ local CHANCE = "impairments"
 local SLOW_MIN, SLOW_MAX = 0.05, 5 -- seconds for a job of a slow disk
 local DIRECTIONS = { "in", "out", "both", "both" }
 local FAR = 0.1 -- seconds in each direction
+local LAG_STEP = 0.2 -- seconds between two increases of a lag
 local JOBS = { "append", "epochs", "truncate", "renew", "reload", "lists" }
 
 local function one_of(trial, list)
@@ -169,6 +170,27 @@ function M.far(trial, member)
   trial.network:slow(member.name, FAR)
   return function()
     trial.network:slow(member.name, 0)
+  end
+end
+
+--- What the leader sends to the member arrives ever later, up to `seconds`, as when writes outrun a link.
+--- Nothing is lost, and the member's clients are not affected.
+function M.lagging(trial, member, seconds)
+  local world, lag, is_undone = trial.world, 0, false
+  local function delay()
+    lag = math.min(seconds, lag + LAG_STEP / 2)
+    M.each_link(trial, member, function(link, own, far)
+      if link.from == own and link.port == "quorum" then
+        far.pipe.last = math.max(far.pipe.last, world.time + lag)
+      end
+    end)
+    if not is_undone then
+      world:at(world.time + LAG_STEP, delay)
+    end
+  end
+  delay()
+  return function()
+    is_undone = true
   end
 end
 

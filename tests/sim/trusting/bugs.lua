@@ -45,6 +45,17 @@ return {
       from = "zkl_lease_stall_max_ms(connection)", to = "INT32_MAX" },
   },
   {
+    name = "refusal-not-renewed", trial = "trusting",
+    what = "a lagging member closes a handshake without renewing its session",
+    { file = "src/server/connections/lease.c",
+      from = "    if (connection->session != NULL) return;\n", to = "    if (session != NULL) return;\n" },
+  },
+  {
+    name = "always-refused", trial = "trusting",
+    what = "a lagging member keeps refusing a client that has no other member",
+    { file = "src/server/connections/lease.c", from = "session) < DROPS_MAX", to = "session) <= DROPS_MAX" },
+  },
+  {
     name = "blocked-winner-again", trial = "trusting",
     what = "each attempt to join a leader with a blocked port gives it more time to gather a quorum",
     { file = "src/ensemble/election/election.c",

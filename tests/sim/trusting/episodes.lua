@@ -9,6 +9,9 @@ local M = {}
 local ORDINARY = 6 -- seconds: the shortest timeout that must outlast a short election
 local SHORT_ELECTION = 2 -- seconds from the fault until all other members serve
 local FIRST_PROBE = 0.25 -- seconds; a leader's timer counts only followers that have probed it
+local FOLLOWER_LAG_MAX = 8 -- seconds; at syncLimit, the leader drops a follower
+local KAZOO_LAG = 0.9 -- of the timeout: the longest lag with which a learner still answers a handshake
+local WRITE_INTERVAL = 0.3 -- seconds
 local TIMEOUTS = { 6, 6, 6, 6, 6, 10, 30 } -- seconds; with the long ones, only the member ends a wait in time
 
 local function without(list, absent)
@@ -244,6 +247,47 @@ function M.escape(run)
   fault[2](run, faulty)
   liveness.check(run, faulty, healthy, { is_silent = fault.is_silent, elects = fault.elects or role == "leader",
     may_win = fault.may_win, isolates = fault.isolates })
+end
+
+-- Without commits, a lag of all links would count as the leader's silence.
+local function keep_writing(run, leader)
+  local writer = clients.start(run, { name = "writer", servers = { leader }, locks = {}, timeout = 40,
+    first_timeout = 40, retry = 1, habit = "writes", may_disconnect = true })
+  local function write()
+    writer:send(clients.WRITE)
+    run.world:at(run.world.time + WRITE_INTERVAL, write)
+  end
+  write()
+end
+
+--- A learner's link from the leader is slow but works, or the links of all learners are. The holders know only one
+--- member: that learner, or else the leader.
+function M.lag(run)
+  local near, _, role = divide(run)
+  local member, timeout = near[1], run:one_of({ 6, 6, 10 })
+  local others = without(run.server.members, member)
+  local most = role == "observer" and 2 * timeout or FOLLOWER_LAG_MAX
+  local kazoo_most = math.min(most, KAZOO_LAG * timeout / (role == "leader" and 2 or 1))
+  local lag = timeout / 3 + run:up_to((run:chance(0.7) and kazoo_most or most) - timeout / 3)
+  run:populate({ member }, others, { timeouts = { timeout } })
+  allow_disconnections(run)
+  for i, holder in ipairs(run.holders) do
+    holder.route = routes.single(run, holder, i > 1 and lag <= kazoo_most and "kazoo" or "Java")
+  end
+  run:begin(("the links of the %s %s lag by %.1f s"):format(role, member.name, lag))
+  run:count("lagging links")
+  local cures = {}
+  for i, learner in ipairs(role == "leader" and others or { member }) do
+    cures[i] = impairments.lagging(run, learner, lag)
+  end
+  if role == "leader" then
+    keep_writing(run, member)
+  end
+  run:pass(2 * lag + 5 * timeout) -- until kazoo's pauses would have outgrown the timeout
+  for _, cure in ipairs(cures) do
+    cure()
+  end
+  liveness.check_kept(run, member)
 end
 
 --- No client is disconnected, whatever its timeout.

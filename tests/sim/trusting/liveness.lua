@@ -131,4 +131,20 @@ function M.check(run, faulty, healthy, fault)
   until left == 0 or is_late or run.wrong
 end
 
+--- After a lag at `member`: each holder is served again in its session, unless that member runs an earlier release.
+function M.check_kept(run, member)
+  if run.server.modules[member.id] then
+    return run:count("of these, judged for safety only")
+  end
+  local clocks = {}
+  run:await(run.holders, "get a reply after the lag", function(holder)
+    clocks[holder] = clocks[holder] or {}
+    if holder.is_over or run.rival.held[holder.locks[1]] then
+      run:complain("%s (%s, %s, timeout %g s) loses its session", holder.name, holder.route.name, holder.habit,
+        holder.timeout)
+    end
+    return is_served(holder, clocks[holder])
+  end)
+end
+
 return M

@@ -66,6 +66,13 @@ function Route:member()
   return member
 end
 
+--- The route of a client that has only the address of its member.
+---@param library "Java"|"kazoo"
+function M.single(run, client, library)
+  return setmetatable({ run = run, stream = client.name .. " route", index = 1, library = library,
+    addresses = { client.member }, name = library .. ", one member" }, Route)
+end
+
 --- A random route for a client that is connected.
 function M.new(run, client, faulty)
   local self = setmetatable({ run = run, stream = client.name .. " route", faulty = faulty, returns = 0, index = 1,
