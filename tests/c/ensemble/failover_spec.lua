@@ -1,4 +1,5 @@
 --- Early failover from a silent leader, and the sessions that it has to spare. tickTime is 2 s, syncLimit 10 s.
+local files = require("support.file")
 local group = require("c.ensemble.group")
 
 local THREE, FIVE = { 1, 2, 3 }, { 1, 2, 3, 4, 5 }
@@ -363,6 +364,27 @@ describe("no election is caused by", function()
       g:wait(2)
     end
     assert.equal("", g.hosts[1]:told("lost") .. g.hosts[2]:told("lost"))
+  end)
+
+  it("a pause of all followers within the failoverDelay that the production guide recommends", function()
+    local delay = tonumber(files.read("docs/operating/production.md"):match("`failoverDelay=(%d+)`"))
+    local function pause(seconds, delays)
+      local g = group.new(THREE, { delays = delays })
+      local client = g.hosts[3]:connect(nil, nil, 30000)
+      g:wait(2)
+      local one, two = stop(g, 1), stop(g, 2)
+      g:wait(seconds)
+      one()
+      two()
+      g:wait(2)
+      group.create(client, "/after")
+      g:settle()
+      return { epochs = epochs(g), codes = group.codes(client), ended = client.ended }
+    end
+    assert.same({ 2, 2, 2 }, pause(4).epochs)
+    for _, seconds in ipairs({ 4, delay / 1000 }) do
+      assert.same({ epochs = { 1, 1, 1 }, codes = { 0 } }, pause(seconds, { delay, delay, delay }))
+    end
   end)
 
   it("a pause of all members, if the leader continues last", function()
