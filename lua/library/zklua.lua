@@ -1694,9 +1694,9 @@ function Live:close() end
 --- * Read at least every third of the session timeout, or the session can expire. Reads then start a new one, which
 ---   takes about five of them within one session timeout.
 --- * `settings:each` needs `zk.pause()`. `c:live` on the settings' path does not, but does not apply `check`.
---- * Only `live:get` guarantees data and stat of one revision. The fields of a live value keep their revision for the
----   50 ms after a blocking call, and from a read of `data` to one of `stat`, or the reverse. A change can then appear
----   one blocking call later, and the value is `stale` until it does.
+--- * If you need a live value's data and stat, call `live:get`: its fields can be of two revisions. To make that rare,
+---   a read of `stat` directly after `data`, or the reverse, usually takes nothing. If such a read follows a blocking call,
+---   the fields keep their revision for 50 ms more, and can show a change one blocking call later than `get` does.
 --- * A read takes nothing while its coroutine is in a `for` over the result of `pairs`, `children`, `list`, `skipped`
 ---   or `instances`. That includes `for i = 1, #list` with a local `list`, but no loop over a copy.
 --- * The program's tasks, handlers and luv callbacks run at its next wait, in order. When 10,000 tasks and handlers are

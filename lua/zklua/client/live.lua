@@ -70,7 +70,7 @@ end
 
 -- Returns data and stat for the program. No later wait is woken for this revision, and the next read begins a new pair.
 local function hand_out(value)
-  value.is_unseen, value.wait_count = false, false
+  value.is_unseen, value.last_field, value.pin = false, false, false
   return value.data, value.stat
 end
 

@@ -17,8 +17,7 @@ local wrong = require "zklua.base.wrong"
 
 local LEASE_REUSE = 0.1 -- seconds for which reads of `stale` do not ask the session again
 local GAP_MIN = 1e-4 -- seconds; shorter gaps between two reads count as equal
-local BURST = 0.05 -- seconds; a longer gap is a blocking call, and the reads for this long after it show one revision
-local BURST_READS_MAX = 1000 -- with more, it is a busy loop, and the gap was a preemption
+local BURST = 0.05 -- seconds: the shortest gap that is a blocking call, and the longest burst of reads after it
 local PARTNERS = { data = "stat", stat = "data" }
 
 local Mirror = {}
@@ -38,13 +37,14 @@ function M.state(runtime, path, what)
     stale_since = core.now(),
     refresh = nothing, -- every read of the handle calls it first
     is_unseen = false, -- a refresh has made a revision, and the program has not had `data` since
-    view = { at = 0, burst_ends = 0, reads = 0 }, -- the revision that a live value's fields show; see view_for
-    last_field = false, -- the one that was read last
+    last_field = false, -- the one that was read last; see refresh_between_pairs
     first_field = false, -- of the present series of reads that alternate
-    begins_pair = false, -- the last read did
-    read_at = 0, -- of that read
+    read_at = 0, -- of the last read in that series
+    data_at = 0, -- of the last read of `data`
+    pin = false, -- an older revision that the fields show for a moment
+    has_refreshed = false, -- that read did
     gap = 0, -- seconds between that read and the one before it
-    wait_count = false, -- of the runtime, at that read
+    wait_count = 0, -- of the runtime, at that read
     revision = 0,
     waiters = {},
     handles = {}, -- event of a waiter -> the handle that it waits in
@@ -152,9 +152,8 @@ end
 --- The state has changed: a new revision.
 function Mirror:announce()
   self.revision = self.revision + 1
-  if self.refresher and self.refresher.is_refreshing then
-    self.is_unseen = true
-  end
+  local is_refreshing = self.refresher and self.refresher.is_refreshing
+  self.is_unseen, self.pin = is_refreshing or self.is_unseen, is_refreshing and self.pin
   self:wake()
 end
 
@@ -228,31 +227,30 @@ local function describe(handle)
     or seconds and (", stale for %.0f s"):format(seconds) or "")
 end
 
--- Refreshes, and returns the revision to show. That changes only at a read that begins a pair of `data` and `stat`, and
--- never within a burst. In a series of reads that alternate, the first field begins a pair unless its gap is shorter
--- than the previous gap. The other does only with a longer gap, after a complete pair. A repeated read, or one of
--- another field inside a pair, counts as part of the read before it. A change is held back for one block at most.
-local function view_for(state, key)
-  local runtime, now, view, last, begins = state.runtime, core.now(), state.view, state.last_field, state.begins_pair
-  local gap, has_waited = math.max(now - state.read_at, GAP_MIN), state.wait_count ~= runtime.wait_count
-  local is_free, is_block = has_waited or now >= view.burst_ends or view.reads > BURST_READS_MAX, gap >= BURST
-  local is_new = has_waited or is_block and view.is_held or not PARTNERS[last] or not (begins or PARTNERS[key])
-  if last == PARTNERS[key] then
-    begins = key == state.first_field and gap >= state.gap or not begins and gap > state.gap
+-- Refreshes for a read of `data` or `stat`, unless it completes a pair with the read before it. A polling loop must
+-- still refresh. So in a series of reads that alternate, a read refreshes if the one before it did not, and the gap
+-- before it is longer than the previous gap. Between equal gaps, the reads of the series' first field do.
+-- A `stat` straight after the pair, as in `live.stat and live.stat.version`, belongs to it. If a blocking call splits a
+-- pair, `pin` keeps its revision for the burst of reads that follows, even if one of them refreshes.
+local function refresh_between_pairs(state, key)
+  local runtime, now, last = state.runtime, core.now(), state.last_field
+  local gap = math.max(now - state.read_at, GAP_MIN)
+  local has_waited = state.wait_count ~= runtime.wait_count
+  if not has_waited and last == PARTNERS[key] then
+    state.has_refreshed = not state.has_refreshed and (gap > state.gap or gap == state.gap and key == state.first_field)
+  elseif not has_waited and key == "stat" and gap == GAP_MIN and now < state.data_at + BURST then
+    state.has_refreshed = state.has_refreshed and last == "stat"
   else
-    is_new = is_new or is_free and now - view.at >= BURST
+    state.first_field, state.has_refreshed = key, true
   end
-  state.begins_pair, state.last_field = is_new or begins, (is_new or PARTNERS[key]) and key or last
-  state.first_field = (is_new or begins and is_block) and key or state.first_field
-  state.refresh()
-  state.gap, state.read_at, state.wait_count = gap, core.now(), runtime.wait_count -- the daemons of a refresh count too
-  view.burst_ends, view.reads = is_block and state.read_at + BURST or view.burst_ends, is_block and 0 or view.reads + 1
-  if is_free and state.begins_pair then
-    view.exists, view.data, view.stat, view.revision = state.exists, state.data, state.stat, state.revision
-    view.at = now
+  if state.has_refreshed then
+    state.refresh()
+  elseif gap >= BURST and runtime.api ~= "0.7" then
+    state.pin = { exists = state.exists, data = state.data, stat = state.stat, revision = state.revision,
+      ends = now + BURST }
   end
-  view.is_held = (is_block or view.is_held) and view.revision ~= state.revision
-  return view
+  state.read_at, state.wait_count = core.now(), runtime.wait_count -- the daemons of a refresh count too
+  state.gap, state.data_at = gap, key == "data" and state.read_at or state.data_at
 end
 
 --- What the user holds: `methods`, and of the state what `shown` names, which is read only: a field
@@ -269,18 +267,23 @@ function M.handle(state, methods, shown, find)
         if find then
           return find(key)[key]
         end
-        local view = state
-        if state.refresher and shown.data then
-          view = view_for(state, key)
+        if state.refresher and PARTNERS[key] then
+          refresh_between_pairs(state, key)
         else
           state.refresh()
         end
+        if state.pin and (state.has_refreshed or not PARTNERS[key]) then
+          state.pin.ends = state.pin.ends - GAP_MIN -- hundreds of pairs are no burst, but a loop that was preempted
+          state.pin = core.now() < state.pin.ends and state.pin
+        end
+        local view = key ~= "error" and state.pin or state
+        state.last_field = key
         if key == "stale" then
-          return view.is_held or stale_since(state) ~= nil
+          return stale_since(state) ~= nil
         elseif key == "data" and view.revision == state.revision then
           state.is_unseen = false
         end
-        return (key == "error" and state or view)[key]
+        return view[key]
       elseif key == "_state" then
         return find(key)
       end

@@ -249,23 +249,62 @@ function cases.burst_after_stray()
   poll_bursts({ "dss", "dsds", "des", "dcsr", ("ds"):rep(100) }, "stat")
 end
 
--- The change is taken at the read that completes a pair: the first of the two reads that it needs is `data`.
-function cases.held_back()
-  local live = open_live()
-  local version = 0
+-- Reads `stat` and blocks, until the burst after the block begins with the old data and then takes a change in.
+local function hide_change(live)
+  local version = live.stat.version
   read_until(function()
     version = version + 1
     assert(zk.pause())
     command("set ROOT/a " .. version)
     block(1.2)
-    local data = live.data
+    local before = live.stat.version -- sends the request
     block(0.3)
-    assert(live.stat.version == (tonumber(data) or 0))
-    if live.stale then
-      assert(select(2, live:get()).version > (tonumber(data) or 0) or live.stale)
-      return not live.stale and live:get() == tostring(version)
-    end
+    return live.data and tostring(live):find(('"%d"'):format(version)) and live.stat.version == before
+      and before < version
   end)
+  return tostring(version)
+end
+
+function cases.hidden()
+  local live = open_live()
+  local data = hide_change(live)
+  local shown = live.data
+  assert(shown == data or live:wait(nil, 0) == data, "the old data has hidden the change from wait")
+  data = hide_change(live)
+  assert(live:get() == data and live.data == data)
+end
+
+-- Each block splits a pair of each value, and a change arrives during it.
+local function split_pairs(count, reads_exists)
+  local first, c = open_live()
+  local values, last = { first, count == 2 and assert(c:live(root .. "/a")) or nil }, 0
+  for version = 1, 200 do
+    local data = {}
+    for i, live in ipairs(values) do
+      data[i] = (not reads_exists or live.exists) and tonumber(live.data) or 0
+    end
+    command("set ROOT/a " .. version)
+    block(0.3)
+    for i, live in ipairs(values) do
+      last = live.stat.version
+      assert(data[i] == last, ("%d with version %d"):format(data[i], last))
+    end
+    if last > 2 then
+      return
+    elseif not reads_exists then
+      block(0.5)
+    end
+  end
+  error("the changes were not seen")
+end
+
+function cases.pair_of_two_values()
+  split_pairs(2, false)
+end
+
+-- With ZKLUA_API=0.7.
+function cases.pair_without_pause()
+  split_pairs(1, true)
 end
 
 function cases.get()

@@ -22,7 +22,9 @@ local CASES = {
   { "pair_after_wait", PLAIN, "begins a new pair after a wait" },
   { "burst", PLAIN, "sees one revision in all reads after a blocking call, in any order" },
   { "burst_after_stray", PLAIN, "sees one revision in such reads if the first completes a pair" },
-  { "held_back", PLAIN, "finds a live value stale while a pair hides a change" },
+  { "hidden", PLAIN, "gets a change that such reads have hidden from wait and get" },
+  { "pair_of_two_values", PLAIN, "keeps the pairs of two live values through one blocking call" },
+  { "pair_without_pause", PLAIN, "keeps a pair that begins right after the last one, with ZKLUA_API=0.7", "0.7" },
   { "get", PLAIN, "gets the data and the stat of one revision from get" },
   { "settings", PLAIN, "sees settings through a live value, and through each when it pauses" },
   { "pick", PLAIN, "no longer picks an instance that was removed" },
@@ -68,7 +70,7 @@ describe("a program that only reads", function()
     server = zkserver.start({ tick_time = 250 })
     for _, case in ipairs(CASES) do
       for _, module in ipairs(case[2]) do
-        processes[case[1] .. module] = start(case[1], module, server)
+        processes[case[1] .. module] = start(case[1], module, server, case[4])
       end
     end
     for api, module in pairs(OLD_APIS) do

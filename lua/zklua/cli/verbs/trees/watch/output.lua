@@ -62,10 +62,14 @@ end
 ---@return string|nil failure
 function Output:write()
   local live, target = self.live, self.target
-  if not live or not live.exists or live.error then
+  if not live or live.error then
     return nil
   end
-  local data, version = assert(live.data), live.stat.version
+  local data, stat = live:get()
+  if not data or not stat then
+    return nil
+  end
+  local version = stat.version
   if not target:contains(data) then
     local done, failure = target:replace(data)
     if not done then
