@@ -43,9 +43,10 @@ local function start(held, margin, deadline, done)
   stop_renewing, renewal = renewals.add(session, margin, function()
     local plan, now = renewal.plan, runtime:now()
     local stop_at = plan.ends - math.min(margin, plan.margin_max)
-    local can_start, is_long_enough = now < stop_at, task_limit < stop_at and now < plan.renewed + plan.lag
+    local can_start = now < stop_at
+    local is_urgent = task_limit < math.min(began + plan.lag, stop_at) and now < plan.renewed + plan.lag
     local limit = math.max(can_start and began or deadline or math.huge, began + renewals.refresh_time(plan))
-    if now < limit and not is_long_enough and session:is_stale(margin) then
+    if now < limit and not is_urgent and session:is_stale(margin) then
       return limit < math.huge and limit or nil
     end
     is_late = not can_start and now >= limit
@@ -63,7 +64,8 @@ end
 --- Waits until the lease is not stale, or the hold is lost. After the time that a healthy ensemble needs, a lease that
 --- is long enough to start with is accepted, and otherwise `deadline` applies. Also fails if the task's waits must end.
 ---
---- If a write has just been committed, a stale lease that outlasts the task's time limit is accepted at once.
+--- If the task's time limit leaves no time for a renewal, a stale lease that outlasts it is accepted at once, provided
+--- that a write has just been committed.
 ---@param held zklua.Held
 ---@param margin number  seconds before the end of the lease at which the work must stop
 ---@param deadline number|nil

@@ -278,9 +278,12 @@ describe("the work lease in an ensemble", function()
             must(held:set("/", ""))
           end)
           after_pause(1, lock.acquire, { grace = 2 }):release()
-          after_pause(20, lock.with, function(held) -- this limit can outlast the lease
-            must(held:valid_until() - zk.now() > 15.9, "the work has started with a stale lease")
-          end)
+          local held = after_pause(3, lock.acquire, { grace = 2 }) -- there is time for a renewal
+          must(held:valid_until() - zk.now() > 15.9, "the hold has a stale lease")
+          held:release()
+          if seconds >= 15 and seconds <= 19 then
+            must(not pcall(after_pause, 1, lock.acquire, { grace = 15 }), "the lease is too short for this grace")
+          end
         end)
       end
       finish()
@@ -528,11 +531,11 @@ describe("the work lease in an ensemble", function()
   describe("while new work waits for a fresh lease", function()
     local waiter, result, has_run
 
-    local function wait_in_line(call)
+    local function wait_in_line(call, seconds)
       result, has_run = nil, false
       start(function(c, zk)
         local held = must(c:lock("/x"):acquire())
-        zk.sleep(45)
+        zk.sleep(seconds or 45)
         held:release()
         each_member("hang_disk", "any")
       end)
@@ -547,7 +550,7 @@ describe("the work lease in an ensemble", function()
         zk.shield(zk.sleep, 1000)
       end, { servers = cluster:endpoints()[cluster:leader().id % 3 + 1] })
       network:slow(waiter.name, 0.05)
-      run(46)
+      run((seconds or 45) + 1)
       assert.is_false(has_run)
       assert.is_nil(result)
     end
@@ -606,6 +609,14 @@ describe("the work lease in an ensemble", function()
       run(1)
       assert.same({ "TIMEOUT", false }, { result.code, has_run })
       assert.is_true(is_free())
+    end)
+
+    it("does not start it under a short time limit that the stale lease would outlast", function()
+      wait_in_line(function(zk, with) return zk.timeout(20.5, with) end, 20)
+      run(1)
+      each_member("release_disk")
+      run(1)
+      assert.same({ "TIMEOUT", false }, { result.code, has_run })
     end)
 
     it("ends the wait of acquire at its timeout", function()
