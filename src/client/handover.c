@@ -70,6 +70,7 @@ struct zkl_client *zkl_client_clone(const struct zkl_client *client, int64_t now
         .seed = seed,
         .endpoints = names,
         .endpoint_count = count,
+        .chroot = client->chroot, /* for renewals */
         .session_timeout_ms = session->timeout_ms,
         .login = client->login_wanted,
         .session_id = session->id,

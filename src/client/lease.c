@@ -139,7 +139,10 @@ void zkl_lease_take_reply(struct zkl_client *client, const struct zkl_pending *p
     } else if (result != NULL && needs_proof(client) && !session->readonly &&
                is_proof(result, &is_denied)) {
         take_proof(client, pending);
-        if (is_denied && pending->renewal != 0) client->lease.proven.was_denied = true;
+        if (is_denied && pending->renewal > client->lease.switched_at) {
+            client->lease.proven.checks_other = !client->lease.proven.checks_other;
+            client->lease.switched_at = client->lease.renewal_count;
+        }
     }
     zkl_lease_take_touch(client, pending->sent_ms);
 }
@@ -232,8 +235,7 @@ void zkl_client_plan_lease(const struct zkl_client *client, int64_t margin_ms, i
 
 /* The proof is a multi that checks a node for any version. It changes no node, counts against no
  * quota, and is committed even without the permission to read, but then adds a line to the audit log.
- * The node is the chroot, or /zookeeper without one. After a NOAUTH it is /zookeeper for a client with a
- * chroot, and the root for any other. */
+ * So a NOAUTH switches between two nodes: the chroot and /zookeeper, or else /zookeeper and the root. */
 int zkl_client_renew(struct zkl_client *client, int64_t now_ms, const struct zkl_lease_plan *plan,
                      uint64_t user, int32_t *xid)
 {
@@ -243,7 +245,7 @@ int zkl_client_renew(struct zkl_client *client, int64_t now_ms, const struct zkl
         client->session.work_ends_ms = plan->stop_ms + lesser(1000, plan->timeout_ms / 10);
         struct zkl_request check = { .op = ZKL_OP_CHECK, .path = request.path, .version = -1 };
         if (client->chroot.size <= PROOF_CHROOT_MAX) check.chroot = client->chroot;
-        if ((check.chroot.size > 0) == client->lease.proven.was_denied) {
+        if ((check.chroot.size > 0) == client->lease.proven.checks_other) {
             check.chroot.size = 0;
             check.path = zkl_text("/zookeeper");
         }

@@ -34,7 +34,7 @@ struct zkl_proven {
     int64_t renewed_ms; /* when the newest proof was sent */
     int32_t timeout_ms; /* the shortest that was granted: a new leader knows only the first */
     bool is_standalone;
-    bool was_denied; /* a renewal has failed with NOAUTH */
+    bool checks_other; /* renewals check the second of their two nodes */
 };
 
 struct zkl_work_lease {
@@ -46,6 +46,7 @@ struct zkl_work_lease {
     int32_t renewal_xid; /* of the last renewal, which was submitted at `asked_ms` */
     int64_t asked_ms;
     uint32_t renewal_count;
+    uint32_t switched_at; /* that count when `checks_other` last changed */
     /* The most renewals that were sent while one awaited its answer, since a prompt one left the lease
      * fresh. Unlike a round trip, that does not grow while the program is blocked. */
     uint32_t backlog;

@@ -4,14 +4,16 @@ local holder = require("support.holder")
 local zk = require("zklua")
 
 describe("a blocked holder with max_block #once #slow", function()
-  it("keeps its lock and its bound child by committed writes, which avoid a node that it may not read", function()
+  it("keeps its lock and its bound child by committed writes, which need no permission outside its chroot", function()
     local ensemble = apache.ensemble(3, { config = { ["audit.enable"] = "true" },
       properties = { ["org.slf4j.simpleLogger.log.org.apache.zookeeper.audit"] = "info" } })
     finally(function() ensemble:stop() end)
     local admin = assert(zk.connect(ensemble.connect_string))
+    assert(admin:create("/app"))
     assert(admin:set_acl("/zookeeper", zk.acl.world("a")))
+    assert(admin:set_acl("/", zk.acl.world("a")))
     admin:close()
-    local started = holder.start(ensemble.connect_string, [[
+    local started = holder.start(ensemble.connect_string .. "/app", [[
       assert(c:lock(path .. "/work"):with(function(work)
         zk.group(function(group)
           local child = group:spawn(zk.run, { "sleep", "13" })
@@ -25,10 +27,11 @@ describe("a blocked holder with max_block #once #slow", function()
         end)
       end))]], { options = "session_timeout = 10" })
     assert.equal("true\n", holder.output(started))
-    local failures = 0
-    for _, server in ipairs(ensemble.servers) do
-      failures = failures + select(2, server:log():gsub("operation=multiOperation%s+result=failure", ""))
+    local logs = {}
+    for i, server in ipairs(ensemble.servers) do
+      logs[i] = server:log()
     end
-    assert.is_true(failures >= 1 and failures <= 3, failures) -- of about twelve; some are sent before the first reply
+    assert.matches("operation=setAcl", table.concat(logs))
+    assert.is_nil(table.concat(logs):match("operation=multiOperation%s+result=failure"))
   end)
 end)

@@ -252,7 +252,7 @@ describe("the work lease", function()
       end
     end)
 
-    it("by a check of the other node for the rest of the session, once a renewal has failed with NOAUTH", function()
+    it("by a check of the other node, whenever a renewal has failed with NOAUTH", function()
       local denied = frames.multi_error(NOAUTH) .. frames.multi_end
       local function renew(time, body)
         local proof = send(time, "renew")
@@ -264,11 +264,13 @@ describe("the work lease", function()
         start({ chroot = chroot or nil })
         answer(send(101, "multi", { { "check", "/a", -1 } }), denied)
         assert.equal(first, renew(102, frames.multi_error(NONODE) .. frames.multi_end))
-        assert.equal(first, renew(103, denied))
-        assert.equal(other, renew(104, denied))
+        local earlier, later = send(103, "renew"), send(103, "renew")
+        answer(earlier, denied)
+        answer(later, denied)
         assert.equal(other, renew(105, CHECKED))
         reconnect(106, 30)
-        assert.equal(other, renew(107, CHECKED))
+        assert.equal(other, renew(107, denied))
+        assert.equal(first, renew(108, CHECKED))
       end
     end)
 
