@@ -169,7 +169,7 @@ describe("the last known addresses of a host name", function()
     assert.equal("127.0.0.1\tnone\n", output())
   end)
 
-  -- The holder waits, or blocks its event loop, until the file "go" exists.
+  -- The holder waits, or blocks its event loop, until the file "go" exists. "look-up" has it resolve both names.
   local function hold(module, servers, blocks)
     os.remove(dir .. "/go")
     start([[
@@ -179,6 +179,11 @@ describe("the last known addresses of a host name", function()
         assert(c:lock("/dns-outage-" .. c:session().id):with(function(held)
           print("holding")
           while not io.open(os.getenv("TEST_NAMES") .. "/go") do
+            if os.remove(os.getenv("TEST_NAMES") .. "/look-up") then
+              zk.runtime.scheduler.resolve("a.test", zk.now() + 60)
+              zk.runtime.scheduler.resolve("b.test", zk.now() + 60)
+              print("looked up")
+            end
             if blocks then require("luv").sleep(50) else held:sleep(0.05) end
           end
           assert(c:exists("/"))
@@ -225,6 +230,8 @@ describe("the last known addresses of a host name", function()
       hold("zklua", ("a.test:%d,b.test:%d"):format(proxies[1].port, proxies[2].port), blocks)
       local used, unused = used_and_unused()
       write(dir .. (unused == proxies[1] and "/a.test" or "/b.test"), DELETED)
+      write(dir .. "/look-up", "") -- only a finished lookup counts
+      process:says("looked up")
       local function has_moved() return unused.counts.ping or unused.counts.sync end
       for _ = 1, 2 do -- the thread begins at the program's server
         local before = used.accepted
