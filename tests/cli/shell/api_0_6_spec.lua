@@ -28,14 +28,14 @@ for _, api in ipairs({ "0.3", "0.6", "0.7" }) do
       return cli:run(line)
     end
 
-    it("`queue put PATH -- WORD` adds " .. (is_old and "standard input, and warns" or "the word"), function()
-      for _, word in ipairs({ "-", "word" }) do
-        local result = run("queue put /q -- " .. word, "input")
-        assert.same({ 0, is_old }, { result.code, result.stderr:find("after -- has no effect", 1, true) ~= nil })
-        assert.equal(is_old and "input" or word, (c:get(result.stdout:match("%S+"))))
-      end
-      assert.equal(is_old and 0 or 64, run("queue put --id x /q -- a b", "input").code)
-    end)
+    it("`queue put PATH -- -` adds " .. (is_old and "standard input" or "a dash") .. ", and other words themselves",
+      function()
+        for word, item in pairs({ ["-"] = is_old and "input" or "-", word = "word" }) do
+          local result = run("queue put /q -- " .. word, "input")
+          assert.equal(0, result.code, result.stderr)
+          assert.equal(item, (c:get(result.stdout:match("%S+"))))
+        end
+      end)
 
     it("`queues` " .. (is_old and "omits" or "shows") .. " an empty queue with an idle worker", function()
       assert(c:create("/app/q-claims/_c_a-worker", "ann", { parents = true, ephemeral = true }))

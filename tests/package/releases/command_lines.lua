@@ -166,6 +166,18 @@ return {
     { "--compat", "deleteall", "/" },
   } },
   { name = "wildcards and trailing slashes", releases = LATER, lines = each_line(WILDCARDS) },
+  { name = "the results that 0.7 has changed", releases = "0.6", lines = {
+    { "--json", "queue", "put", "/q", "--", "-", stdin = "input" },
+    { "-e", [[
+      local c = assert(zk.connect())
+      assert(c:create("/q/qn-", "unreadable", { sequential = true, acl = zk.acl.world("a") }))
+      assert(c:create("/idle-claims/_c_a-worker", "ann", { parents = true }))
+      assert(c:create("/idle"))
+      print((pcall(require("zklua.sim").run, { main = function() end, check = function() error("wrong") end })))]] },
+    { "--json", "queues", "/idle" },
+    { "queues", "-l", "/idle" },
+    { "queue", "take", "-a", "-n", "/q" },
+  } },
   { name = "wait --value", releases = LATER, lines = {
     { "wait", "--timeout", "0.05", "--value", "old ", "/app/a1" }, { "wait", "--value", "old", "/app/a1" },
   } },

@@ -67,7 +67,7 @@ return {
   {
     version = "0.6", commit = "1e31f9c8", commands = "docs/reference/commands.md", c_example = "scripts/c/lock.c",
     ensemble_files = true, auth_record = true, cache_file = true, docs_spec = "tests/docs/docs_spec.lua",
-    kept_instances = true, pending_file = true,
+    kept_instances = true, pending_file = true, commands_api = "0.6",
     -- Only the scripts and pages that use what 0.6 added.
     specs = { "tests/scripts/apisix_spec.lua", "tests/scripts/rolling_restart_spec.lua",
       "tests/docs/step_down_spec.lua", "tests/docs/worker_unit_spec.lua" },
@@ -78,7 +78,7 @@ return {
   {
     version = "0.7", commit = "93756a99", commands = "docs/reference/commands.md", c_example = "scripts/c/lock.c",
     ensemble_files = true, auth_record = true, docs_spec = "tests/docs/docs_spec.lua",
-    -- Only the scripts, pages and records that use what 0.7 added.
+    -- Only the scripts, pages and records that use what 0.7 added; release 0.6 writes the other formats.
     specs = { "tests/scripts/textbook_spec.lua", "tests/docs/stages_spec.lua" },
     pages = { "developing/write-your-own-recipe", "reference/api-0.5" },
     recipes = { "barrier_parties", "once_starts" },

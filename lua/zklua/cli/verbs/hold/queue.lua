@@ -318,9 +318,9 @@ uses them, so that the server deletes these nodes.]],
     local action = ACTIONS[args.action]
     if not action then
       return nil, ("queue: unknown action %q: expected %s"):format(args.action, ACTION_NAMES), "USAGE"
-    elseif action == put and args.is_verbatim and api.before(sh.runtime, "0.7") then
-      sh:warn("queue: the text after -- has no effect with ZKLUA_API=0.6 or lower: the item is standard input")
-      args.data, args.is_verbatim = {}, nil
+    elseif action == put and args.is_verbatim and table.concat(args.data, " ") == "-"
+      and api.before(sh.runtime, "0.7") then
+      args.data, args.is_verbatim = {}, nil -- the item is standard input
     end
     local wait, problem = nil, read_options(args)
     if problem then
