@@ -26,6 +26,7 @@ static void expire_session(struct zkl_server *server, struct zkl_server_session 
     if (session->closing) return;
     int status = zkl_prep_close_session(server, session, NULL, 0);
     if (status != ZKL_OK) {
+        server->refusal = NULL; /* or the next connection to be closed would get this reason */
         zkl_sessions_touch(&server->sessions, session, server->clock.now_ms);
     }
 }
