@@ -72,7 +72,7 @@ static int close_gap(struct zkl_member *member, const struct zkl_packet *packet)
     int64_t last = last_before(member, next);
     int status = ZKL_OK;
     if (data.size < ZXID_AT + 8 || zkl_load_i64(data.base + ZXID_AT) != next) return ZKL_OK;
-    if (next - last > GAP_MAX) return ZKL_OK;
+    if (next <= last || next - last > GAP_MAX) return ZKL_OK;
     while (status == ZKL_OK && ++last < next) status = learn_nothing(member, last);
     return status;
 }
