@@ -1696,7 +1696,7 @@ function Live:close() end
 --- * `settings:each` needs `zk.pause()`. `c:live` on the settings' path does not, but does not apply `check`.
 --- * If you need a live value's data and stat, call `live:get`: its fields can be of two revisions. To make that rare,
 ---   a read of `stat` directly after `data`, or the reverse, usually takes nothing. If such a read follows a blocking call,
----   the fields keep their revision for 50 ms more, and can show a change one blocking call later than `get` does.
+---   the fields keep their revision for up to 50 ms, and can show a change one blocking call later than `get` does.
 --- * A read takes nothing while its coroutine is in a `for` over the result of `pairs`, `children`, `list`, `skipped`
 ---   or `instances`. That includes `for i = 1, #list` with a local `list`, but no loop over a copy.
 --- * The program's tasks, handlers and luv callbacks run at its next wait, in order. When 10,000 tasks and handlers are

@@ -41,7 +41,6 @@ function M.state(runtime, path, what)
     first_field = false, -- of the present series of reads that alternate
     read_at = 0, -- of the last read in that series
     data_at = 0, -- of the last read of `data`
-    pin = false, -- an older revision that the fields show for a moment
     has_refreshed = false, -- that read did
     gap = 0, -- seconds between that read and the one before it
     wait_count = 0, -- of the runtime, at that read
@@ -267,14 +266,15 @@ function M.handle(state, methods, shown, find)
         if find then
           return find(key)[key]
         end
+        local pin, began = state.pin, state.pin and core.now()
         if state.refresher and PARTNERS[key] then
           refresh_between_pairs(state, key)
         else
           state.refresh()
         end
-        if state.pin and (state.has_refreshed or not PARTNERS[key]) then
-          state.pin.ends = state.pin.ends - GAP_MIN -- hundreds of pairs are no burst, but a loop that was preempted
-          state.pin = core.now() < state.pin.ends and state.pin
+        if state.pin and (state.has_refreshed or not PARTNERS[key]) then -- 500 pairs end it: that is a preempted loop
+          state.pin = began < pin.ends and pin
+          pin.ends = pin.ends + core.now() - began - (state.last_field == PARTNERS[key] and GAP_MIN or 0)
         end
         local view = key ~= "error" and state.pin or state
         state.last_field = key

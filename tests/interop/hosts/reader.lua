@@ -12,7 +12,7 @@ local function command(line)
 end
 
 local function block(seconds)
-  uv.sleep(seconds * 1000)
+  uv.sleep(math.floor(seconds * 1000))
 end
 
 local function read_until(condition)
@@ -246,7 +246,7 @@ function cases.burst()
 end
 
 function cases.burst_after_stray()
-  poll_bursts({ "dss", "dsds", "des", "dcsr", ("ds"):rep(100) }, "stat")
+  poll_bursts({ "dss", "dsds", "des", "dcsr", ("ds"):rep(100), "d" .. ("e"):rep(600) .. "s" }, "stat")
 end
 
 -- Reads `stat` and blocks, until the burst after the block begins with the old data and then takes a change in.
@@ -274,6 +274,28 @@ function cases.hidden()
   assert(live:get() == data and live.data == data)
 end
 
+-- The read that takes the change in lasts longer than a burst.
+function cases.slow_refresh()
+  local live = open_live()
+  local refresh = live._state.refresh
+  function live._state.refresh()
+    refresh()
+    block(0.06)
+  end
+  read_until(function()
+    assert(zk.pause())
+    local version = live.stat.version + 1
+    command("set ROOT/a " .. version)
+    block(1.2)
+    assert(live.stat) -- sends the request
+    block(0.3)
+    local began, data = zk.now(), tonumber(live.data) or 0
+    local is_one_revision = live.exists and live.stat.version == data
+    assert(is_one_revision or zk.now() - began > 0.17, "two revisions") -- or it was preempted
+    return is_one_revision and data < version and live:get() == tostring(version)
+  end)
+end
+
 -- Each block splits a pair of each value, and a change arrives during it.
 local function split_pairs(count, reads_exists)
   local first, c = open_live()
@@ -283,6 +305,7 @@ local function split_pairs(count, reads_exists)
     for i, live in ipairs(values) do
       data[i] = (not reads_exists or live.exists) and tonumber(live.data) or 0
     end
+    local began = zk.now()
     command("set ROOT/a " .. version)
     block(0.3)
     for i, live in ipairs(values) do
@@ -292,7 +315,7 @@ local function split_pairs(count, reads_exists)
     if last > 2 then
       return
     elseif not reads_exists then
-      block(0.5)
+      block(zk.now() - began + 0.2) -- a round begins after the longest pause
     end
   end
   error("the changes were not seen")

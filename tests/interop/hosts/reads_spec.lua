@@ -22,6 +22,7 @@ local CASES = {
   { "pair_after_wait", PLAIN, "begins a new pair after a wait" },
   { "burst", PLAIN, "sees one revision in all reads after a blocking call, in any order" },
   { "burst_after_stray", PLAIN, "sees one revision in such reads if the first completes a pair" },
+  { "slow_refresh", PLAIN, "sees one revision in such reads if one of them is slow" },
   { "hidden", PLAIN, "gets a change that such reads have hidden from wait and get" },
   { "pair_of_two_values", PLAIN, "keeps the pairs of two live values through one blocking call" },
   { "pair_without_pause", PLAIN, "keeps a pair that begins right after the last one, with ZKLUA_API=0.7", "0.7" },
