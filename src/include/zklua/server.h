@@ -573,7 +573,8 @@ bool zkl_server_next_forward(struct zkl_server *server, struct zkl_forward *forw
 int64_t zkl_server_forwarded_ms(const struct zkl_server *server);
 /* A session of which something was heard here since it was given last. false: none is left. */
 bool zkl_server_next_touched(struct zkl_server *server, int64_t *session_id, int32_t *timeout_ms);
-/* Whether such a session waits behind an unanswered question for ZKL_SESSION_OF_NOBODY. */
+/* Whether active sessions are yet to be reported while a batch of leases is unconfirmed. The next batch,
+ * which would report them, cannot begin before that confirmation. */
 bool zkl_server_has_late_touches(const struct zkl_server *server);
 /* The leader's answers: to the oldest sync that waits, and to a REVALIDATE. */
 void zkl_server_synced(struct zkl_server *server, struct zkl_clock clock);

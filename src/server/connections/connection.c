@@ -444,7 +444,7 @@ void zkl_connection_end_early(struct zkl_connection *connection, const char *why
 
 void zkl_connection_end_lease(struct zkl_connection *connection)
 {
-    zkl_lease_drop(connection);
+    if (connection->session == NULL) zkl_lease_note_refusal(connection);
     zkl_connection_end_early(connection,
                              zkl_list_empty(&connection->lease.link)
                                  ? "this server has read no request or heartbeat from the client"

@@ -15,8 +15,7 @@ enum {
     STALL_DIVISOR = 3
 };
 
-/* A disconnect and three refusals, after which kazoo pauses for about a second. */
-enum { DROPS_MAX = 4 };
+enum { REFUSALS_MAX = 3 }; /* after which kazoo pauses for about a second */
 
 void zkl_leases_init(struct zkl_leases *leases, const struct zkl_allocator *allocator)
 {
@@ -89,33 +88,38 @@ bool zkl_lease_begin(struct zkl_connection *connection)
     return true;
 }
 
-static int recent_drops(const struct zkl_connection *connection,
-                        const struct zkl_server_session *session)
-{
-    uint32_t age_ms = (uint32_t)connection->server->clock.now_ms - session->dropped_ms;
-    return age_ms < 2 * (int64_t)connection->timeout_ms ? session->drops : 0;
-}
-
-void zkl_lease_drop(struct zkl_connection *connection)
+void zkl_lease_note_refusal(struct zkl_connection *connection)
 {
     struct zkl_server *server = connection->server;
     struct zkl_server_session *session = zkl_sessions_find(&server->sessions,
                                                            connection->session_id);
     if (session == NULL) return;
-    session->drops = (uint8_t)lesser(recent_drops(connection, session) + 1, DROPS_MAX);
-    session->dropped_ms = (uint32_t)server->clock.now_ms;
-    if (connection->session != NULL) return;
+    if (session->refusals < REFUSALS_MAX) session->refusals++;
+    /* It was renewed on arrival, and a short wait leaves enough time for the client's pause. */
+    if (connection->phase == ZKL_CONNECTION_ATTACHING && !zkl_list_empty(&connection->lease.link))
+        return;
     /* An Apache leader takes the reported timeout, on which the client's next lease may rely. */
     if (session->connection == NULL && session->timeout_ms < connection->timeout_ms)
         session->timeout_ms = connection->timeout_ms;
     zkl_sessions_touch(&server->sessions, session, server->clock.now_ms);
-    zkl_server_ask_leader(server);
+}
+
+/* Whether the link is slow but working: the last batch was confirmed recently and late, but soon
+ * enough for a handshake. In a partition, none is confirmed. */
+static bool is_lagging(const struct zkl_connection *connection)
+{
+    const struct zkl_server *server = connection->server;
+    int64_t timeout_ms = connection->timeout_ms, lag_ms = server->leases.lag_ms;
+    return server->clock.now_ms - server->leases.confirmed_ms < timeout_ms &&
+           lag_ms >= zkl_lease_stall_max_ms(connection) &&
+           lag_ms < timeout_ms - timeout_ms / MARGIN_MIN_DIVISOR;
 }
 
 bool zkl_lease_lift_limit(struct zkl_connection *connection,
                           const struct zkl_server_session *session)
 {
-    if (session == NULL || recent_drops(connection, session) < DROPS_MAX) return false;
+    if (session == NULL || session->refusals < REFUSALS_MAX || !is_lagging(connection))
+        return false;
     zkl_list_remove(&connection->lease.link);
     zkl_list_remove(&connection->in_time);
     schedule_close(connection, 0);
@@ -186,6 +190,7 @@ bool zkl_lease_attach(struct zkl_connection *connection)
     struct zkl_lease *lease = &connection->lease;
     int64_t now_ms = connection->server->clock.now_ms;
     touch(connection);
+    connection->session->refusals = 0;
     if (!zkl_lease_applies(connection)) return true;
     if (!zkl_lease_extend(connection, lease->asked_ms)) return false;
     /* After a long wait the close is due already, and the client would not get its reply. */

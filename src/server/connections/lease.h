@@ -13,9 +13,10 @@
  * A member whose batches take a third of a timeout cannot keep a connection with that timeout. So it
  * closes a handshake once a batch has taken that long, and the client can try another member.
  *
- * The client may have no other member, and this one's link may be slow but working. So that close renews
- * the session. And because kazoo doubles its pause after each failure, until the session expires in one,
- * a client that keeps returning may wait for its whole timeout. */
+ * The client may have no other member, and this one's link may be slow but working. So a refused
+ * handshake renews the session. kazoo doubles its pause after each failure, until the session expires
+ * during one. So while batches are confirmed, though late, a client that keeps returning is allowed to
+ * wait for its whole lease. */
 #ifndef ZKLUA_SERVER_LEASE_H
 #define ZKLUA_SERVER_LEASE_H
 
@@ -40,6 +41,7 @@ struct zkl_leases {
     struct zkl_list batch;
     int64_t due_ms;   /* of the next batch; ZKL_NEVER if it is due already, or not needed */
     int64_t batch_ms; /* when the last one began */
+    int64_t confirmed_ms, lag_ms; /* when the last confirmation came, and how long it took */
     bool is_due, is_in_flight;
 };
 
@@ -49,9 +51,11 @@ void zkl_leases_init(struct zkl_leases *leases, const struct zkl_allocator *allo
 bool zkl_lease_begin(struct zkl_connection *connection);
 /* The longest time that a batch may take for this connection. */
 int64_t zkl_lease_stall_max_ms(const struct zkl_connection *connection);
-/* The connection is about to be closed by its lease. Counts that, and renews a handshake's session. */
-void zkl_lease_drop(struct zkl_connection *connection);
-/* Lets a handshake wait for its whole lease if its client keeps returning. false: it does not. */
+/* Counts a handshake that is about to be closed unconfirmed. Renews its session if it has not waited at
+ * all, or has waited for its whole lease, which leaves its client no time for a pause. */
+void zkl_lease_note_refusal(struct zkl_connection *connection);
+/* Lets a handshake wait for its whole lease if its client keeps returning and the link is slow but
+ * working. Returns whether it did. */
 bool zkl_lease_lift_limit(struct zkl_connection *connection,
                           const struct zkl_server_session *session);
 void zkl_lease_forget(struct zkl_connection *connection);

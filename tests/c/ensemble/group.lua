@@ -23,10 +23,19 @@ function pipe:feed(bytes)
   if self.group.old[self.from] then
     bytes = bytes:gsub("zklh", "none"):gsub(REPORT, without_report)
   end
-  self.peer.input = self.peer.input .. bytes
+  local late = self.peer.late
+  late[#late + 1] = { bytes = bytes, due = self.group.now + (self.group.lags[self.peer.from] or 0) }
+  self.peer:arrive()
+end
+
+function pipe:arrive()
+  while self.late[1] and self.late[1].due <= self.group.now do
+    self.input = self.input .. table.remove(self.late, 1).bytes
+  end
 end
 
 function pipe:take()
+  self:arrive()
   if self.group:is_cut(self.from, self.peer.from) then
     return ""
   end
@@ -59,6 +68,7 @@ function group.new(ids, options)
     step_time_us = options.step_time_us,
     ignores_digests = {}, -- by server, from its next start on
     withheld = {}, -- by server: it receives nothing from these bytes on
+    lags = {}, -- by server: the seconds that bytes take to reach it
     slow = {}, -- by server: a function of a disk job, true while that job has to wait
   }, group)
   for _, id in ipairs(ids) do
@@ -74,8 +84,8 @@ function group:dial(from, found)
   if not own or own[found.port .. "_port"] ~= found.port_number or self:is_cut(from.options.id, found.id) then
     return from.member:failed(found.number, "refuses")
   end
-  local near = setmetatable({ group = self, from = from.options.id, input = "", port = found.port }, pipe)
-  local far = setmetatable({ group = self, from = found.id, input = "", peer = near }, pipe)
+  local near = setmetatable({ group = self, from = from.options.id, input = "", late = {}, port = found.port }, pipe)
+  local far = setmetatable({ group = self, from = found.id, input = "", late = {}, peer = near }, pipe)
   near.peer = far
   local channel = from.member:connected(found.number)
   if channel then

@@ -174,10 +174,25 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
     end
 
     if id ~= LEADER then
+      local function expect_refusals(count, timeout, client)
+        for _ = 1, count do
+          assert.equal("at once", connect(timeout, client).ended)
+        end
+      end
+
+      --- The leader expires a session within a tick after its timeout.
+      local function expect_expiry(seconds)
+        run({}, seconds - 2 * STEP)
+        local before = all.hosts[LEADER].server:info().sessions
+        run({}, 2.4)
+        assert.same({ 1, 0 }, { before, all.hosts[LEADER].server:info().sessions })
+      end
+
       describe("that receives nothing from the leader", function()
         local client
         before_each(function()
           client = connect(4)
+          run(client, 1, true)
           all.withheld[id] = ""
           run(client, 4, true)
           assert.equal("at once", client.ended)
@@ -185,22 +200,106 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
 
         it("keeps its session for as long as it tries to resume it", function()
           all:wait(2)
-          assert.equal("at once", connect(4, client).ended)
-          run({}, 3.9)
-          assert.equal(1, all.hosts[LEADER].server:info().sessions)
-          run({}, 2.4)
-          assert.equal(0, all.hosts[LEADER].server:info().sessions)
+          expect_refusals(1, 4, client)
+          expect_expiry(4)
         end)
 
-        it("is refused three times, and then gets a reply that takes most of its timeout", function()
-          for _ = 1, 3 do
-            assert.equal("at once", connect(4, client).ended)
+        it("is refused however often it returns", function()
+          expect_refusals(8, 4, client)
+        end)
+
+        it("keeps its session for the longest timeout that it has asked for", function()
+          run({}, 0.5)
+          for _, timeout in ipairs({ 4, 8, 4 }) do -- the last two are reported together
+            expect_refusals(1, timeout, client)
           end
-          local resumed = connect(4, client)
-          run(resumed, 3.5)
-          all.withheld[id] = nil
-          run(resumed, STEP)
-          assert.same({ client.session }, { resumed.session, resumed.ended })
+          expect_expiry(8)
+        end)
+      end)
+
+      it("is not renewed by a handshake with a wrong password", function()
+        local client = connect(6)
+        run(client, 6)
+        connect(6, { session = client.session, password = ("x"):rep(16) })
+        expect_expiry(0.3)
+      end)
+
+      it("is not renewed by its disconnection", function()
+        local client = connect(6)
+        all.withheld[id] = ""
+        client:ask(PING, "")
+        expect_expiry(6)
+      end)
+
+      it("is renewed when its handshake arrives, and not again when that is closed", function()
+        local client = all.hosts[OTHER]:connect(nil, nil, 8000)
+        run(client, 1)
+        all.withheld[id] = ""
+        connect(8, client)
+        expect_expiry(8)
+      end)
+
+      describe("whose link lags", function()
+        --- Returns a client that was disconnected, just after a confirmation that took `lag`.
+        local function fall_behind(timeout, lag)
+          local client = connect(timeout)
+          run(client, timeout / 3)
+          all.lags[id] = lag
+          client:ask(PING, "")
+          all:settle()
+          run({}, lag + STEP)
+          assert.equal("at once", client.ended)
+          return client
+        end
+
+        --- The first attempt waits until its batch is overdue, and the next two are refused at once.
+        local function fourth_attempt(timeout, client)
+          assert.is_true(run(connect(timeout, client), timeout) < timeout / 2)
+          expect_refusals(2, timeout, client)
+          return connect(timeout, client)
+        end
+
+        local function expect_reply(client, seconds)
+          run(client, seconds + STEP)
+          assert.same({ true }, { client.session ~= nil, client.ended })
+        end
+
+        it("is refused three times, and then gets a reply and a lease that counts from its attempt", function()
+          local resumed = fourth_attempt(6, fall_behind(6, 5))
+          expect_reply(resumed, 5)
+          assert.is_true(run(resumed, 6) < 0.9)
+        end)
+
+        it("is refused again after it has resumed its session", function()
+          local resumed = fourth_attempt(6, fall_behind(6, 5))
+          expect_reply(resumed, 5)
+          run(resumed, 6)
+          expect_refusals(3, 6, resumed)
+        end)
+
+        it("is allowed to wait for longer than other handshakes", function()
+          local client = fall_behind(12, 9)
+          all.lags[id] = 11
+          expect_reply(fourth_attempt(12, client), 11)
+        end)
+
+        it("keeps its session if the lag outgrows its timeout while it waits", function()
+          local client = fall_behind(6, 5)
+          all.lags[id] = 8
+          assert.near(5.7, run(fourth_attempt(6, client), 6), 2 * STEP)
+          expect_expiry(6)
+        end)
+
+        it("is refused however often it returns if the lag exceeds its timeout", function()
+          local client = fall_behind(6, 6)
+          assert.equal("at once", fourth_attempt(6, client).ended)
+        end)
+
+        it("is refused however often it returns once a partition has lasted for its timeout", function()
+          local client = fall_behind(6, 5)
+          isolate()
+          run({}, 4)
+          assert.equal("at once", fourth_attempt(6, client).ended)
         end)
       end)
 

@@ -48,12 +48,17 @@ return {
     name = "refusal-not-renewed", trial = "trusting",
     what = "a lagging member closes a handshake without renewing its session",
     { file = "src/server/connections/lease.c",
-      from = "    if (connection->session != NULL) return;\n", to = "    if (session != NULL) return;\n" },
+      from = "    zkl_sessions_touch(&server->sessions, session, server->clock.now_ms);\n", to = "" },
   },
   {
     name = "always-refused", trial = "trusting",
     what = "a lagging member keeps refusing a client that has no other member",
-    { file = "src/server/connections/lease.c", from = "session) < DROPS_MAX", to = "session) <= DROPS_MAX" },
+    { file = "src/server/connections/lease.c", from = "< REFUSALS_MAX ||", to = "<= REFUSALS_MAX ||" },
+  },
+  {
+    name = "waits-in-partition", trial = "trusting",
+    what = "a partitioned member lets a returning client wait as if its link were only slow",
+    { file = "src/server/connections/lease.c", from = "!is_lagging(connection)", to = "(is_lagging(connection) && 0)" },
   },
   {
     name = "blocked-winner-again", trial = "trusting",

@@ -7,7 +7,8 @@ Route.__index = Route
 local M = {}
 
 local BALANCER = {} -- an address
-local RETURNS_MAX = 2 -- how often the balancer sends one client to the faulty member
+local RETURNS_MAX = 4 -- how often the balancer sends one client to the faulty member
+local RETURN_CHANCE = 0.8
 local KAZOO_DELAY = 0.1 -- seconds; it doubles with each round
 local KAZOO_JITTER = 0.4
 
@@ -56,7 +57,7 @@ end
 function Route:member()
   local member, all = self.addresses[self.index], self.run.server.members
   if member == BALANCER then
-    local returns = self.returns < RETURNS_MAX and random(self) < 0.5
+    local returns = self.returns < RETURNS_MAX and random(self) < RETURN_CHANCE
     member = returns and self.faulty or all[(self.faulty.id + math.floor(random(self) * (#all - 1))) % #all + 1]
   end
   if member == self.faulty then
