@@ -24,6 +24,7 @@ struct zkl_server_session {
     bool is_local; /* stands in for a learner's local session, for one request */
     uint8_t reserve_parents;           /* its empty nodes since the server became full: memory.c */
     uint8_t refusals;                  /* of its handshakes, since it was last attached here */
+    uint32_t refused_ms;               /* when the last one was; it wraps around */
     struct zkl_connection *connection; /* NULL: detached */
     int64_t askers;                /* at a leader, who may ask in its name: a learner's clients, by
                                     its number, or one of these two */

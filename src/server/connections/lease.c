@@ -88,13 +88,22 @@ bool zkl_lease_begin(struct zkl_connection *connection)
     return true;
 }
 
+/* A client that has stayed away for two timeouts has found another member. */
+static int recent_refusals(const struct zkl_connection *connection,
+                           const struct zkl_server_session *session)
+{
+    uint32_t age_ms = (uint32_t)connection->server->clock.now_ms - session->refused_ms;
+    return age_ms < 2 * (int64_t)connection->timeout_ms ? session->refusals : 0;
+}
+
 void zkl_lease_note_refusal(struct zkl_connection *connection)
 {
     struct zkl_server *server = connection->server;
     struct zkl_server_session *session = zkl_sessions_find(&server->sessions,
                                                            connection->session_id);
     if (session == NULL) return;
-    if (session->refusals < REFUSALS_MAX) session->refusals++;
+    session->refusals = (uint8_t)lesser(recent_refusals(connection, session) + 1, REFUSALS_MAX);
+    session->refused_ms = (uint32_t)server->clock.now_ms;
     /* It was renewed on arrival, and a short wait leaves enough time for the client's pause. */
     if (connection->phase == ZKL_CONNECTION_ATTACHING && !zkl_list_empty(&connection->lease.link))
         return;
@@ -104,22 +113,13 @@ void zkl_lease_note_refusal(struct zkl_connection *connection)
     zkl_sessions_touch(&server->sessions, session, server->clock.now_ms);
 }
 
-/* Whether the link is slow but working: the last batch was confirmed recently and late, but soon
- * enough for a handshake. In a partition, none is confirmed. */
-static bool is_lagging(const struct zkl_connection *connection)
-{
-    const struct zkl_server *server = connection->server;
-    int64_t timeout_ms = connection->timeout_ms, lag_ms = server->leases.lag_ms;
-    return server->clock.now_ms - server->leases.confirmed_ms < timeout_ms &&
-           lag_ms >= zkl_lease_stall_max_ms(connection) &&
-           lag_ms < timeout_ms - timeout_ms / MARGIN_MIN_DIVISOR;
-}
-
 bool zkl_lease_lift_limit(struct zkl_connection *connection,
                           const struct zkl_server_session *session)
 {
-    if (session == NULL || session->refusals < REFUSALS_MAX || !is_lagging(connection))
-        return false;
+    /* A slow link has confirmed its last batch late. A partition usually follows a prompt one. */
+    bool is_lagging = connection->server->leases.lag_ms >= zkl_lease_stall_max_ms(connection);
+    if (session == NULL || !is_lagging) return false;
+    if (recent_refusals(connection, session) < REFUSALS_MAX) return false;
     zkl_list_remove(&connection->lease.link);
     zkl_list_remove(&connection->in_time);
     schedule_close(connection, 0);

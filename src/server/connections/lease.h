@@ -15,7 +15,7 @@
  *
  * The client may have no other member, and this one's link may be slow but working. So a refused
  * handshake renews the session. kazoo doubles its pause after each failure, until the session expires
- * during one. So while batches are confirmed, though late, a client that keeps returning is allowed to
+ * during one. So if the last batch was confirmed late, a client that keeps returning is allowed to
  * wait for its whole lease. */
 #ifndef ZKLUA_SERVER_LEASE_H
 #define ZKLUA_SERVER_LEASE_H
@@ -41,7 +41,7 @@ struct zkl_leases {
     struct zkl_list batch;
     int64_t due_ms;   /* of the next batch; ZKL_NEVER if it is due already, or not needed */
     int64_t batch_ms; /* when the last one began */
-    int64_t confirmed_ms, lag_ms; /* when the last confirmation came, and how long it took */
+    int64_t lag_ms;   /* how long the last confirmation took */
     bool is_due, is_in_flight;
 };
 

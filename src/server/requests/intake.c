@@ -441,7 +441,6 @@ void zkl_intake_confirmed(struct zkl_server *server)
 {
     struct zkl_leases *leases = &server->leases;
     leases->is_in_flight = false;
-    leases->confirmed_ms = server->clock.now_ms;
     leases->lag_ms = server->clock.now_ms - leases->batch_ms;
     while (!zkl_list_empty(&leases->batch)) {
         struct zkl_connection *connection = ZKL_LIST_ELEMENT(leases->batch.next,

@@ -53,12 +53,12 @@ return {
   {
     name = "always-refused", trial = "trusting",
     what = "a lagging member keeps refusing a client that has no other member",
-    { file = "src/server/connections/lease.c", from = "< REFUSALS_MAX ||", to = "<= REFUSALS_MAX ||" },
+    { file = "src/server/connections/lease.c", from = "session) < REFUSALS_MAX", to = "session) <= REFUSALS_MAX" },
   },
   {
     name = "waits-in-partition", trial = "trusting",
     what = "a partitioned member lets a returning client wait as if its link were only slow",
-    { file = "src/server/connections/lease.c", from = "!is_lagging(connection)", to = "(is_lagging(connection) && 0)" },
+    { file = "src/server/connections/lease.c", from = "|| !is_lagging)", to = "|| (is_lagging && 0))" },
   },
   {
     name = "blocked-winner-again", trial = "trusting",
