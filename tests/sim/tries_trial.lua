@@ -1,8 +1,9 @@
 -- Simultaneous tries, without faults: in each round some processes try at the same instant, as jobs from cron do.
 --
 -- What they acquire they keep until all have their answer, so what is free then was free all the time. A semaphore
--- refuses nobody whose permits are still free; a lock or a static election goes to exactly one; and an rwlock to one
--- writer or to readers, and to all of them if only readers try.
+-- refuses no request whose permits are still free, unless it names a first waiter that wants more and is refused too.
+-- A lock or a static election goes to exactly one. An rwlock goes to one writer or to readers, and to all of them if
+-- only readers try.
 local trials = require("sim.trials")
 
 local PATH, ROUNDS = "/jobs/tried", 6
@@ -61,12 +62,13 @@ local RECIPES = {
       return try(trial, name, c:semaphore(PATH, { permits = trial.permits, dialect = trial.dialect }), one.count)
     end,
     problem = function(trial, tries)
-      local free = trial.permits
+      local free, refused = trial.permits, {}
       for _, one in ipairs(tries) do
-        free = free - (one.held and one.count or 0)
+        free, refused[one.count] = free - (one.held and one.count or 0), refused[one.count] or not one.held
       end
       for _, one in ipairs(tries) do
-        if not one.held and one.count <= free then
+        local ahead = not one.held and tonumber(one.message:match("wants(%d+)%-%S* is ahead"))
+        if not one.held and one.count <= free and not (refused[ahead or 0] and ahead > free) then
           return ("%s was refused %d while %d of %d permits were free"):format(one.name, one.count, free, trial.permits)
         end
       end
@@ -94,11 +96,11 @@ local function worker(trial, recipe)
     local c = assert(zk.connect())
     for _, tries in ipairs(trial.rounds) do
       meet(trial, zk)
-      local one, message, code = { name = name }, nil, nil
+      local one, code = { name = name }, nil
       if not tries[1] or trial.world:random(name) < 0.8 then
         tries[#tries + 1] = one
-        one.held, message, code = recipe.try(trial, c, name, one)
-        assert(one.held or code == "BUSY", message)
+        one.held, one.message, code = recipe.try(trial, c, name, one)
+        assert(one.held or code == "BUSY", one.message)
       end
       meet(trial, zk)
       assert(not one.held or one.held:release())
