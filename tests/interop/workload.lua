@@ -358,6 +358,14 @@ function workload.run(server, root)
   for name in pairs(workload.COMMANDS) do
     workload.run_command(name, c, server, root .. "/commands/" .. name)
   end
+  -- A queue's consumer deletes its worker node after a second without work. The tree must not change after this call.
+  for _, claims in ipairs({ "/recipes/queue-claims", "/commands/queue/queue-claims" }) do
+    local deadline = zk.now() + 60
+    while table.concat(c:children(root .. claims) or {}, " "):find("-worker", 1, true) do
+      assert(zk.now() < deadline, "a worker is left in " .. claims)
+      zk.sleep(0.05)
+    end
+  end
   return c
 end
 
