@@ -13,7 +13,7 @@ local flags = require "zklua.task.flag"
 local check = require "zklua.base.check"
 local ephemeral = require "zklua.contender.ephemeral"
 local fenced = require "zklua.contender.fenced"
-local follow_soon = require "zklua.contender.node_watch"
+local node_watch = require "zklua.contender.node_watch"
 local reasons = require "zklua.base.reasons"
 local reentry = require "zklua.contender.reentry"
 local running = require "zklua.contender.running"
@@ -174,7 +174,7 @@ function Held.new(client, node, of, options)
     _scopes = 0, -- functions that run under it
     _scoped = false, _released = false, _is_shared = false, -- see reentry.lua
     _times = false,
-    _wake = false, -- of node_watch.lua
+    _wake = false, _checked = false, -- of node_watch.lua
   }, options and options.meta or meta)
   held._off = node.session:on_end(function()
     held:_lose_because(SESSION_ENDED)
@@ -182,7 +182,7 @@ function Held.new(client, node, of, options)
   if not node.session.alive then
     held:_lose_because(SESSION_ENDED)
   elseif not (options and options.unwatched) then
-    follow_soon(held, options and options.watch_after)
+    node_watch.follow_soon(held, options and options.watch_after)
   end
   return held
 end

@@ -1,8 +1,11 @@
 --- Watches the node of a hold, for its deletion and for requests to release it.
+local flags = require "zklua.task.flag"
 local retry = require "zklua.contender.retry"
 local revocation = require "zklua.contender.revocation"
 
 local SHORT = 0.01 -- seconds; a hold that is released sooner is not worth a watch
+
+local M = {}
 
 -- Reads the hold's nodes, and sets watches on them. Returns true if the caller has to wait for those now.
 ---@param held zklua.Held
@@ -35,6 +38,9 @@ local function follow(held)
   held._wake = wake
   while not held._over do
     local watching, message, code = watch(held, read)
+    if held._checked and not retry.PASSING[code] then
+      held._checked:set()
+    end
     if watching then
       wake:wait()
     end
@@ -90,9 +96,10 @@ local function look_after(session, young, delay)
   end
 end
 
+--- Sets the watch after a delay.
 ---@param held zklua.Held
 ---@param delay number|nil  in place of SHORT
-local function follow_soon(held, delay)
+function M.follow_soon(held, delay)
   local runtime, session = held._client.runtime, held._node.session
   session.young, delay = session.young or {}, delay or SHORT
   local young = session.young[delay]
@@ -109,4 +116,31 @@ local function follow_soon(held, delay)
   young.arrived:set()
 end
 
-return follow_soon
+--- Sets the watch at once, for a node that may have been deleted already. `held._checked` is set when that is known.
+---@param held zklua.Held
+function M.follow_now(held)
+  local runtime = held._client.runtime
+  held._checked = flags.new(runtime)
+  runtime:daemon(function()
+    follow(held)
+    held._checked:set()
+  end)
+end
+
+--- Waits for the first read of `follow_now`.
+---@param held zklua.Held
+---@param deadline number|nil  default: until the session ends
+---@return true|nil is_held, string|nil message, string|nil code
+function M.await_check(held, deadline)
+  local client = held._client
+  local ok, message, code = held._checked:wait(deadline and client:answered(deadline) - client.runtime:now())
+  if held._over then
+    return held:_gone()
+  elseif ok == false then
+    return nil, ("TIMEOUT: the server did not confirm within the time limit that %s is still held; check the "
+      .. "connection, or allow more time"):format(held:_name()), "TIMEOUT"
+  end
+  return ok, message, code
+end
+
+return M

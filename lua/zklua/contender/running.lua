@@ -4,6 +4,7 @@ local errors = require "zklua.base.errors"
 local fresh_lease = require "zklua.contender.fresh_lease"
 local graces = require "zklua.client.grace"
 local leases = require "zklua.contender.lease"
+local node_watch = require "zklua.contender.node_watch"
 local outage = require "zklua.contender.outage"
 local pack = require "zklua.base.pack"
 local reentry = require "zklua.contender.reentry"
@@ -39,10 +40,15 @@ end
 ---@param deadline number|nil
 ---@return table|nil
 local function await_start(held, grace, deadline)
-  if grace then
-    local ok, message, code = fresh_lease.await(held, (graces.margins(grace, held._node.session.timeout)), deadline)
-    return not ok and { n = 4, true, nil, message, code, is_skipped = true } or nil
+  local message, code
+  if held._checked and not held._checked:is_set() then
+    message, code = select(2, node_watch.await_check(held, deadline))
   end
+  if grace and not code then
+    local margin = graces.margins(grace, held._node.session.timeout)
+    message, code = select(2, fresh_lease.await(held, margin, deadline))
+  end
+  return code and { n = 4, true, nil, message, code, is_skipped = true } or nil
 end
 
 ---@param held zklua.Held

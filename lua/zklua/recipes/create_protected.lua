@@ -10,6 +10,7 @@ local dialects = require "zklua.contender.dialect"
 local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.exhausted"
 local Held = require "zklua.contender.held"
+local node_watch = require "zklua.contender.node_watch"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local plain_hold = require "zklua.contender.plain_hold"
@@ -25,6 +26,7 @@ local OPTIONS = check.kinds({ container = "boolean" })
 ---@field _node zklua.Ephemeral
 ---@field _sequence integer
 ---@field _held zklua.Held|nil
+---@field _is_listed boolean|nil  a listing has shown the node, and the event loop has not run since
 local Node = {}
 Node.__index = Node
 
@@ -97,6 +99,11 @@ local function persist(self, step, ...)
   return retry.persist(self._client, node.session, "that created " .. node.path, step, self, ...)
 end
 
+---@param self zklua.protected.Node
+local function forget_listing(self)
+  self._is_listed = false
+end
+
 -- Lists the siblings once. Returns nothing if they have to be listed again.
 ---@param self zklua.protected.Node
 ---@param limits { deadline: number, fail_fast: boolean|nil }
@@ -118,6 +125,8 @@ local function read_predecessors(self, limits)
       return nil, not deleted and message or nil, code
     end
   end
+  self._is_listed = true
+  client.runtime.scheduler.daemon(forget_listing, self) -- runs at the task's next wait, even one such as ngx.sleep
   local before = { from = 0, below = self._sequence }
   return (listing:lowest(listing:count(before), before))
 end
@@ -170,11 +179,23 @@ function Node:wait_for(name, options)
   return persist(self, watch, paths.child(self._node.parent, name), client.runtime:event(), client:deadline(options))
 end
 
+-- Returns a hold even if the node cannot be read in time, or the caller cannot wait: `held:with` then waits.
 ---@param self zklua.protected.Node
 ---@return zklua.Held
 local function held_of(self)
-  self._held = self._held or Held.new(self._client, self._node,
-    { what = "lock", path = self._node.parent, id = self._client.id })
+  if self._held then
+    return self._held
+  end
+  local client, node = self._client, self._node
+  self._held = Held.new(client, node, { what = "lock", path = node.parent, id = client.id },
+    { unwatched = not self._is_listed })
+  if not (self._is_listed or self._held._over) then
+    node_watch.follow_now(self._held)
+    local runtime, deadline, fail_fast = client.runtime, client.connection:limits()
+    if runtime.scheduler.waiting() and runtime:current() and (node.session.connected or not fail_fast) then
+      node_watch.await_check(self._held, deadline)
+    end
+  end
   return self._held
 end
 

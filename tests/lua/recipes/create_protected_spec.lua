@@ -152,3 +152,119 @@ describe("a protected node", function()
     end
   end)
 end)
+
+describe("node:hold", function()
+  -- Calls body(node, ann, bob, server, zk) in virtual time. The node is ann's, whose timeout is 2 s.
+  local function spec(name, body)
+    it(name, function()
+      local world, _, start = require("support.world")()
+      local process = start("test", function(own)
+        local server = own.server()
+        local ann = assert(server:client({ timeout = 2, session_timeout = 30, log = function() end }))
+        body(assert(ann:create_protected("/a/n-")), ann, assert(server:client()), server, own)
+      end)
+      world:run(100)
+      assert.equal(0, process.status, process.failure)
+    end)
+  end
+
+  local function assert_never_starts(held)
+    assert.equal("LOST", select(3, held:with(function() error("the work has started") end)))
+  end
+
+  local function assert_lost(held)
+    assert.same({ false, true }, { held:valid(), held.lost:is_set() })
+    assert_never_starts(held)
+  end
+
+  for name, prepare in pairs({
+    ["was deleted"] = function(node, _, bob) assert(bob:delete(node.path)) end,
+    ["was deleted with its parent"] = function(node, _, bob) assert(bob:delete(node.path) and bob:delete("/a")) end,
+    ["was replaced by another session's"] = function(node, _, bob)
+      assert(bob:delete(node.path) and bob:create(node.path, "", { ephemeral = true }))
+    end,
+    ["was deleted, and the first reply is lost"] = function(node, ann, bob, server)
+      assert(bob:delete(node.path))
+      server:drop_reply(ann)
+    end,
+    ["was deleted after its listing"] = function(node, _, bob)
+      assert(node:predecessors() and bob:delete(node.path))
+    end,
+    ["was listed by another task, and then deleted"] = function(node, _, bob, _, own)
+      assert(own.spawn(node.predecessors, node):wait() and bob:delete(node.path))
+    end,
+    ["has expired with its session"] = function(_, ann, _, server) server:expire(ann) end,
+  }) do
+    spec("is lost if the node " .. name, function(node, ...)
+      prepare(node, ...)
+      local held = node:hold()
+      assert.equal(held, node:hold())
+      assert_lost(held)
+    end)
+  end
+
+  spec("reads the node after a wait that zklua does not see, such as ngx.sleep", function(node, _, bob, _, own)
+    own.spawn(function() return own.sleep(1) and bob:delete(node.path) end)
+    assert(node:predecessors())
+    own.runtime.scheduler.sleep(2)
+    assert_lost(node:hold())
+  end)
+
+  spec("sends no request directly after a listing", function(node, _, _, server, own)
+    assert(node:predecessors())
+    server:stop()
+    local began = own.now()
+    assert.is_true(node:hold():with(function() assert.equal(began, own.now()) end))
+  end)
+
+  spec("reads the node once, for the check and the watch", function(node, ann, bob, _, own)
+    local before = ann:metrics().frames_out
+    local held = node:hold()
+    assert(own.sleep(1) and node:hold():valid())
+    assert.equal(before + 1, ann:metrics().frames_out)
+    assert(bob:delete(node.path) and held.lost:wait(1))
+  end)
+
+  spec("needs no permission to read the node", function(node, _, bob, _, own)
+    assert(bob:set_acl(node.path, { own.acl.world("wa") }))
+    assert.same({ true, 1 }, { node:hold():with(function() return 1 end) })
+  end)
+
+  for name, hold in pairs({
+    ["where it cannot wait"] = function(node) return coroutine.wrap(node.hold)(node) end,
+    ["after a timeout of its task"] = function(node, _, own)
+      local held
+      own.timeout(0, function() held = node:hold() end)
+      return held
+    end,
+    ["in an outage"] = function(node, server, own)
+      server:stop()
+      local began, held = own.now(), node:hold()
+      assert.near(2, own.now() - began, 0.01)
+      own.spawn(function() return own.sleep(3) and server:start() end)
+      return held
+    end,
+  }) do
+    spec("returns a hold " .. name .. ", whose work starts if the node exists", function(node, _, _, server, own)
+      assert.same({ true, 1 }, { hold(node, server, own):with(function() return 1 end) })
+    end)
+
+    spec("returns a hold " .. name .. ", whose work needs the node", function(node, _, bob, server, own)
+      assert(bob:delete(node.path))
+      assert_never_starts(hold(node, server, own))
+    end)
+  end
+
+  spec("lets held:with give up on a node that it cannot read, and deletes that", function(node, ann, _, server, own)
+    server:stop()
+    assert.equal("TIMEOUT", select(3, node:hold():with({ wait = 1 }, error)))
+    server:start()
+    assert(own.sleep(5))
+    assert.is_false(ann:exists(node.path))
+  end)
+
+  spec("starts no work if the session ends before the node is read", function(node, _, _, server)
+    server:stop()
+    assert_never_starts(node:hold())
+  end)
+end)

@@ -71,8 +71,10 @@ describe("held:with", function()
 
   spec("stops a child process when the node is deleted", function(c, other)
     local node = assert(c:create_protected("/l/lock-"))
-    zk.spawn(other.delete, other, node.path)
-    assert.equal("LOST", code_of(node:hold():with(function() zk.run({ "sleep", "600" }) end)))
+    assert.equal("LOST", code_of(node:hold():with(function()
+      zk.spawn(other.delete, other, node.path)
+      zk.run({ "sleep", "600" })
+    end)))
   end)
 
   spec("does not call the function of a lost hold, or in a cancelled task", function(c, _, server)
@@ -355,8 +357,8 @@ describe("c:wait_until", function()
 
   spec("ends with LOST under a hold", function(c, other)
     local node, code = assert(c:create_protected("/l/lock-")), nil
-    zk.spawn(other.delete, other, node.path)
     assert.equal("LOST", code_of(node:hold():with(function()
+      zk.spawn(other.delete, other, node.path)
       code = code_of(c:wait_until(function(read) return read:exists("/a") end))
     end)))
     assert.equal("LOST", code)
