@@ -5,8 +5,11 @@
 ---
 --- Restrictions on simulated programs:
 ---
---- * Each process has its own globals, and its own copy of each module. Modules must be Lua files on `package.path`,
----   `cjson` or `cjson.safe`.
+--- * With `file`, each process has its own globals, and its own copy of each module. Modules must be Lua files on
+---   `package.path`, `cjson` or `cjson.safe`.
+--- * A `main` or `check` function shares its caller's globals and modules, so `require "zklua"` there returns the real
+---   library. Its `zk.now()` returns virtual time, but `zk.spawn` and every call that waits raise an error. Use `file`
+---   for a module that makes such calls.
 --- * `os.time`, `os.date` and `os.clock` use virtual time, in UTC. `math.random` is derived from the seed, `print` and
 ---   `io.write` go to `run:text(name)`, and `os.getenv` returns nil. A `main` function keeps its caller's globals
 ---   instead, so `math.random` there makes a seed unrepeatable.
@@ -61,7 +64,8 @@ function sim.run(options) end
 ---@class zklua.sim.Options
 ---@field file string|nil  the program, as for `zklua FILE`
 ---@field arguments string[]|nil  the arguments of `file`
----@field main (fun(zk: zklua, name: string))|nil  the program as a function, which shares its caller's globals
+---@field main (fun(zk: zklua, name: string))|nil  the program as a function, which shares its caller's globals and
+---  modules
 ---@field processes integer|string[]|nil  the number of processes, or their names; default 3. Unnamed processes are
 ---  "process-1", "process-2" and so on
 ---@field seed integer|nil  the first seed; default 1

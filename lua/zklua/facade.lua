@@ -7,6 +7,7 @@ local errors = require "zklua.base.errors"
 local ignored = require "zklua.base.ignored"
 local null = require "zklua.client.null"
 local path = require "zklua.base.path"
+local simulation = require "zklua.base.simulation"
 local wrong = require "zklua.base.wrong"
 
 local M = {}
@@ -89,7 +90,7 @@ function M.new(runtime, release)
   end
 
   function zk.now()
-    return runtime:now()
+    return simulation.world and simulation.world.time or runtime:now()
   end
 
   function zk.event()
@@ -107,6 +108,7 @@ function M.new(runtime, release)
 
   -- Tail calls, so that the runtime's complaints point at the program.
   function zk.spawn(...)
+    simulation.refuse("spawn")
     return runtime:spawn(...)
   end
 

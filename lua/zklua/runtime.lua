@@ -11,6 +11,7 @@ local luajit = require "zklua.base.luajit"
 local metrics = require "zklua.session.metrics"
 local check = require "zklua.base.check"
 local reasons = require "zklua.base.reasons"
+local simulation = require "zklua.base.simulation"
 local tasks = require "zklua.task.task"
 local wrong = require "zklua.base.wrong"
 
@@ -255,6 +256,7 @@ end
 
 -- Who waits where that is not just the task that runs in this coroutine.
 local function find_waiter(self, what)
+  simulation.refuse(what)
   local mode, reason = self.scheduler.waiting()
   if not mode and reason == reasons.IN_C_FUNCTION then
     stuck(what)

@@ -127,6 +127,49 @@ describe("sim.run", function()
     end)
   end
 
+  describe("with a module that has the real library", function()
+    local real = require("zklua")
+
+    for name, call in pairs({
+      sleep = function() return real.sleep(1) end,
+      connect = function() return real.connect("memory:") end,
+      spawn = function() return real.spawn(error) end,
+      group = function() return real.group(error) end,
+      timeout = function() return real.timeout(1, error) end,
+      run = function() return real.run({ "true" }) end,
+      event = function() return real.event():wait() end,
+      coroutine = function() return real.coroutine.wrap(real.pause)() end,
+    }) do
+      it("names the option file if main or check uses zk." .. name, function()
+        for _, options in ipairs({ { main = call }, { main = function() end, check = call } }) do
+          options.faults, options.processes = false, 1
+          assert.matches("^seed 1: [^\n]*real zklua[^\n]*`file`", (select(2, sim.run(options))))
+        end
+      end)
+    end
+
+    it("gives its zk.now the virtual time, until the run ends or raises", function()
+      local began, now = real.now(), real.now
+      assert(sim.run({ faults = false, main = function(zk)
+        assert(zk.sleep(5))
+        assert.near(zk.now(), now(), 1e-6)
+        assert.equal("/a/b", real.path.join("/a", "b"))
+      end }))
+      assert.is_false(pcall(sim.run, { file = "/none.lua" }))
+      assert.is_true(now() >= began)
+      assert(real.spawn(real.pause):wait())
+    end)
+
+    it("does the same if the module is the first to load the library", function()
+      local result = program.run({ program.zklua(), "-e", [[package.loaded.zklua = nil
+        print(require("zklua.sim").run({ faults = false, main = function(own)
+          assert(own.sleep(5) and math.abs(require("zklua").now() - own.now()) < 1e-6)
+          require("zklua").sleep(1)
+        end }))]] })
+      assert.matches("real zklua", result.stdout, 1, true)
+    end)
+  end)
+
   describe("with a file", function()
     local name
 

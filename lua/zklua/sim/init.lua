@@ -9,6 +9,7 @@ local colon = require "zklua.base.colon"
 local ignored = require "zklua.base.ignored"
 local paths = require "zklua.base.path"
 local processes = require "zklua.sim.process"
+local simulation = require "zklua.base.simulation"
 local trials = require "zklua.sim.trial"
 local wrong = require "zklua.base.wrong"
 
@@ -134,12 +135,18 @@ local function run_seed(options, seed, lines)
   if options.operator then
     trial:start_operator(options.operator)
   end
-  local ok, message = trial:run(function()
+  local outer = simulation.world
+  simulation.world = trial.world
+  local returned, ok, message = pcall(trial.run, trial, function()
     if options.check then
       return run_check(trial, options.check, log)
     end
     return true
   end)
+  simulation.world = outer
+  if not returned then
+    error(ok, 0)
+  end
   local run = setmetatable({ seed = seed, trial = trial, ok = ok, _runtime = log }, Run)
   return ok, not ok and ("seed %d: %s"):format(seed, tostring(message)) or nil, run
 end
