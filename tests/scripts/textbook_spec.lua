@@ -57,6 +57,25 @@ describe("without faults", function()
   end)
 end)
 
+it("the guide's read-write lock waits at most `wait` seconds for all predecessors together", function()
+  local page = require("support.file").read("docs/developing/write-your-own-recipe.md")
+  local text = page:match("```lua rwlock.lua\n(.-)```")
+  local world, _, start = require("support.world")()
+  local process
+  process = start("ann", function(zk)
+    local c, rwlock = assert(zk.connect()), assert(process.globals.load(text))()
+    for i = 3, 1, -1 do -- the nearest predecessor leaves first
+      local node = assert(c:create_protected("/rw/write-"))
+      zk.spawn(function() return zk.sleep(4 * i) and node:delete() end)
+    end
+    local _, _, code = rwlock.acquire(c, "/rw", "write", { wait = 5 })
+    assert.near(5, zk.now(), 0.5)
+    assert.equal("TIMEOUT", code)
+  end)
+  world:run(20)
+  assert.equal(0, process.status, process.failure)
+end)
+
 describe("when connections break", function()
   it("the textbook queue delivers each item", function()
     each_seed("textbook/queue", { "both", "10" }, CUTS, function(count)
