@@ -110,12 +110,15 @@ static void take(void)
         answer = ask(ZKL_OP_GET_CHILDREN, "/demo-lock", 0);
         if (answer->code != ZKL_CODE_OK) errx(1, "%s", zkl_code_name(answer->code));
         struct zkl_vector names = answer->result.items;
+        bool listed = false;
         for (before = -1; zkl_vector_next_string(&names, &name);) {
             if (!zkl_split_sequence(name, &size, &number)) continue;
+            if (number == ours) listed = true;
             if (number >= ours || number < before) continue;
             snprintf(path, sizeof path, "/demo-lock/%.*s", (int)name.size, (const char *)name.base);
             before = number;
         }
+        if (!listed) errx(1, "another client deleted the lock node");
         if (before < 0) return;
         if (ask(ZKL_OP_GET_DATA, path, 0)->code != ZKL_CODE_OK) continue; /* it has just gone */
         while (next(ZKL_NEVER)->kind != ZKL_EVENT_WATCH) continue;

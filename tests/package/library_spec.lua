@@ -141,4 +141,21 @@ describe("libzklua #once", function()
     second:says("inside\noutside\n")
     assert.equal(0, second:finish().code)
   end)
+
+  it("does not let a waiter in whose node was deleted", function()
+    local function zklua(...)
+      return program.run({ program.zklua(), "-s", zkserver.shared().connect_string, ... }).stdout
+    end
+    zklua("ensure", "/demo-lock")
+    zklua("create", "-s", "/demo-lock/holder-")
+    local waiter, own = lock("0"), nil
+    assert(apache.wait_for(20, function()
+      own = zklua("ls", "/demo-lock"):match("c%-lock%-%d+")
+      return own
+    end))
+    zklua("delete", "/demo-lock/" .. own)
+    zklua("delete", "/demo-lock/" .. zklua("ls", "/demo-lock"):match("holder%-%d+"))
+    local result = waiter:finish()
+    assert.same({ 1, "" }, { result.code, result.stdout })
+  end)
 end)
