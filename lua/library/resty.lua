@@ -29,6 +29,8 @@
 ---   It spares a task that takes from a `zk.channel`, or that an open request has started or waits for, and all tasks
 ---   while a request waits on a `zk.event`, flag or channel. A request that needs a task in another way can fail.
 ---   A campaign is not spared for a request that has only started it.
+---   `worker_shutdown_timeout` aborts requests, but not timers or tasks. It also closes the connection to ZooKeeper,
+---   which can fail calls in flight; the session reconnects.
 ---   The host's `member` nodes pass to the next worker without a gap, even if a worker is killed.
 ---   `nginx -s quit` deletes them immediately. After `nginx -s stop` they remain until the session expires.
 ---   If a reload changes the ensemble or chroot, the old values are served until the new ones are loaded, unless
@@ -37,6 +39,8 @@
 --- * **Overload.** From `start` on, a worker has three running timers, and one more for each connection to ZooKeeper.
 ---   Each takes one of the `worker_connections`. If nginx refuses or drops a timer, zklua starts it again every 0.25 s.
 ---   Until then, calls that need a new connection can time out; locks of ended requests are still released.
+---   A lock with more waiters than it can serve keeps changing hands only if they are in one worker. With several, put
+---   an `ngx.semaphore` in front of it, as the guide shows.
 --- * **`init_by_lua`** may require the module and keep `zk.client()`, but cannot connect, read or start a task.
 ---
 --- | A worker keeps | Limit | Beyond it |
