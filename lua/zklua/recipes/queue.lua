@@ -99,6 +99,7 @@ local function new_item(self, options, call)
   local layout, due, message, code = self._place.layout, nil, nil, nil
   items.check(layout, priority, delay)
   if delay and delay > 0 then
+    clock.warn_of_date(self._client, delay)
     message, code = select(2, self._client.connection:settle("put", self._path, call.deadline))
     if not code then
       due, message, code = clock.due(self._client, delay, call.deadline)
@@ -323,6 +324,14 @@ end
 
 --- Removes an item that is not leased, by its name, its path or `{ id = }`.
 function Queue:remove(item, options)
+  return self:_remove(item, options, removal.ADVICE)
+end
+
+---@param item any
+---@param options any
+---@param advice zklua.RemovalAdvice
+---@return zklua.PeekedItem|nil item, string|nil message, string|nil code
+function Queue:_remove(item, options, advice)
   check.value(item, "string|table", "item")
   if type(item) == "table" then
     check.value(check.options(item, ID).id, "string", "item.id")
@@ -331,9 +340,9 @@ function Queue:remove(item, options)
   if not call then
     return nil, message, code
   elseif type(item) == "table" then
-    return removal.by_id(self._place, item.id, { deadline = call.deadline })
+    return removal.by_id(self._place, item.id, { deadline = call.deadline }, advice)
   end
-  return removal.by_name(self._place, item, { deadline = call.deadline })
+  return removal.by_name(self._place, item, { deadline = call.deadline }, advice)
 end
 
 --- What was put aside, oldest first.

@@ -2,6 +2,7 @@
 local commands = require("support.commands")
 local json = require("zklua.cli.display.json")
 local patience = require("support.patience")
+local program = require("support.program")
 local uv = require("luv")
 local zk = require("zklua")
 local zkserver = require("support.zkserver")
@@ -167,6 +168,40 @@ describe("zklua queue #once", function()
     run(1, "remove --id x /q")
     assert(item:release())
     assert.same({ 2, "running1 kept1 " }, { queue:size(), remaining() })
+  end)
+
+  it("names --id if ITEM is an id", function()
+    run(0, "put --id order-7 /q a")
+    assert.matches("NONODE: .* use %-%-id ID\n$", select(2, run(1, "remove /q order-7")))
+    assert.not_matches("--id", select(2, run(1, "remove --id order-8 /q")), 1, true)
+  end)
+
+  -- The client has a chroot. The delay puts a "|" in the item's name.
+  for path, options in pairs({ ["/q"] = "--delay 1ms", ["/it's a $q[1]*"] = "--dialect kazoo-locking" }) do
+    it("names a command that removes an item which keeps failing, in " .. path, function()
+      local dialect = options:match("%-%-dialect.*") or ""
+      local item = run(0, "put --id x " .. options, path, "bad"):match("[^\n]+")
+      worker = start("take -a -t 1 " .. dialect, path, "--", "sh", "-c", "grep good && exit\n" .. JOB)
+      worker:says("pid")
+      local said = select(2, run(75, "remove --id x " .. dialect, path))
+      assert.equal(said, select(2, run(75, "remove " .. dialect, path, item)))
+      local result = program.run({ "sh", "-c", (assert(said:match("`(.*)`"), said)) },
+        { env = { PATH = shell.folder .. "/bin:" .. os.getenv("PATH"), ZKLUA_SERVER = shell.server,
+          XDG_CONFIG_HOME = shell.folder } })
+      assert.same({ 0, "", false }, { result.code, result.stderr, (c:exists(item)) })
+      run(0, "put --id x " .. dialect, path, "good")
+      shell:file("status", "1")
+      worker:says("good")
+      assert.matches("^pid %d+\ngood\n$", worker.stdout)
+      assert.equal("", (run(0, "failed " .. dialect, path)))
+    end)
+  end
+
+  it("warns of a date as --delay, and adds the item", function()
+    local out, said = run(0, "put --delay 1800000000 /q a b")
+    assert.matches("^[^\n]*looks like a Unix time[^\n]*date %+%%s[^\n]*\n$", said)
+    assert.same({ 2, 2 }, { select(2, out:gsub("\n", "")), (queue:size({ state = "delayed" })) })
+    assert.equal("", select(2, run(0, "put --delay 3650d /q a")))
   end)
 
   for _, action in ipairs({ "discard", "remove" }) do

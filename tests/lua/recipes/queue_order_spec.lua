@@ -183,6 +183,26 @@ describe("an item with a delay", function()
     assert.is_true(late < 2, late)
   end)
 
+  it("warns once for each line that passes a date as the delay, and still applies it", function()
+    local warnings = {}
+    local c = zk.server():client({ log = function(level, message)
+      warnings[#warnings + 1] = level == "warning" and message or nil
+    end })
+    local queue, date = c:queue("/q"), 1800000000
+    assert(queue:put("ten years", { delay = 3650 * 86400 }) and queue:put("never", { delay = math.huge }))
+    assert.same({}, warnings)
+    for i = 1, 2 do
+      assert(queue:put_all({ "a", "b", "c" }))
+      assert(queue:put("seconds", { delay = date + i }))
+      assert(queue:put_all({ "milliseconds" }, { delay = date * 1000 }))
+      assert(queue:take():release({ delay = date }))
+      assert(queue:take():retry({ delay = date }))
+      assert(c:queue("/q", { lease = false }):take():retry({ delay = date }))
+    end
+    assert.same({ 5, 12 }, { #warnings, (queue:size({ state = "delayed" })) })
+    assert.matches("queue_order_spec.lua:%d+: the delay 1800000001 looks like a Unix time.*T %- os.time%(%)", warnings[1])
+  end)
+
   it("does not keep a take beyond its time", patience.test(function()
     local queue = zk.server():client():queue("/q")
     assert(queue:put("late", { delay = math.huge }))

@@ -47,6 +47,44 @@ describe("queue:remove", function()
     end)
   end
 
+  it("names the option for an id that is passed as a name", function()
+    local queue = us:client():queue("/q")
+    assert(queue:put("job", { id = "order-7" }))
+    local results = { queue:remove("order-7") }
+    assert.matches("pass { id = ID }$", results[2])
+    assert.equal("NONODE", results[3])
+  end)
+
+  for _, case in ipairs({ { "apache", {} }, { "curator", { tries = 1 } }, { "kazoo", { tries = 5 } },
+    { "kazoo-locking", { tries = 1 } }, { "apache", { tries = 5, backoff = 0.01 } } }) do
+    local dialect, options = case[1], case[2]
+    it(("names a call that removes a failing item: %s, tries %s, backoff %s")
+      :format(dialect, options.tries, options.backoff), function()
+      local c, seen = us:client(), {}
+      local queue = c:queue("/my q", { dialect = dialect })
+      local path = assert(queue:put("bad", { id = "x" }))
+      options.pause, options.wait = 0.01, 0
+      local function work(item)
+        seen[#seen + 1] = item.data
+        if item.data == "bad" and not seen[2] then
+          local _, message, code = queue:remove({ id = "x" })
+          assert.equal("BUSY", code)
+          assert(assert(load("local c = ... return " .. message:match("c:delete%b()")))(c))
+          return nil, "failed"
+        end
+      end
+      assert(queue:each(work, options))
+      assert.same({ 0, {} }, { queue:size(), queue:failed() })
+      us:has_children(dialect == "kazoo-locking" and "/my q/taken" or "/my q-claims", 0)
+      -- The count and the two nodes of the id remain until a sweep, or for the id until its next use.
+      assert.same(options.tries and { zk.path.name(path) } or {}, us:children("/my q-tries"))
+      assert.equal(3, #us:children("/my q-ids"))
+      assert(queue:put("good", { id = "x" }))
+      assert(queue:each(work, options))
+      assert.same({ { "bad", "good" }, { "new" } }, { seen, us:children("/my q-ids") })
+    end)
+  end
+
   it("deletes a delayed retry with its id and its count, and leaves nothing", function()
     local queue = us:client():queue("/q")
     assert(queue:put("job", { id = "x" }))

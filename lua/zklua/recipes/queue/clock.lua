@@ -8,10 +8,13 @@
 --- clocks of an ensemble's members may differ: it is its leader's. ClickHouse Keeper has no /zookeeper, so there the
 --- node is a child of the client's root.
 local by_caller = require "zklua.base.by_caller"
+local caller = require "zklua.base.caller"
 local core = require "zklua.core"
+local ignored = require "zklua.base.ignored"
 local retry = require "zklua.contender.retry"
 
 local LATEST = 16 ^ 11 - 1 -- that fits into a name
+local DATE_MIN = 1e9 -- seconds: a delay of 31 years, or a Unix time in 2001
 local KEPT = 10 -- seconds
 local SLOW = 0.5 -- seconds; an answer that took longer says little, and mostly the question waited for a connection
 
@@ -53,6 +56,19 @@ end
 function clock.due(client, delay, deadline)
   local now, latest, code = clock.now(client, deadline)
   return now and math.min(math.ceil(latest + delay * 1000), LATEST), code and latest, code
+end
+
+--- Warns if a delay looks like a date, once for each line of the program. math.huge means "never".
+---@param client zklua.Client
+---@param delay number
+function clock.warn_of_date(client, delay)
+  if delay >= DATE_MIN and delay < math.huge then
+    local _, place = caller()
+    local start = (place and place .. ": " or "") .. "the delay"
+    ignored.warn_once(client, start, ("%s %.0f looks like a Unix time, so the item will wait for over 30 years. "
+      .. "A delay is in seconds from now: for a Unix time T in seconds, use T - os.time() in Lua, or "
+      .. "$((T - $(date +%%s))) in a shell"):format(start, delay))
+  end
 end
 
 return clock

@@ -14,12 +14,19 @@ local uuid = require "zklua.base.uuid"
 ---@class zklua.QueueRemoval
 ---@field place zklua.QueuePlace
 ---@field limit { deadline: number }
+---@field advice zklua.RemovalAdvice
 ---@field name string  of the item
 ---@field czxid number|nil  of the item, once known
 ---@field generation zklua.QueueGeneration|false|nil
 ---@field refused table<string, true>  paths of an id or a count that this client may not delete; a sweep deletes them
 
+--- How a caller deletes the node of a leased item, and how it passes an id.
+---@alias zklua.RemovalAdvice { delete: (fun(path: string): string), id: string }
+
 local M = {}
+
+---@type zklua.RemovalAdvice
+M.ADVICE = { id = "pass { id = ID }", delete = function(path) return ("call c:delete(%q)"):format(path) end }
 
 -- Reads the item and its count of attempts. An item that is unreadable has no data and no stat. False: it is missing.
 ---@param removal zklua.QueueRemoval
@@ -71,7 +78,8 @@ local function try(removal, anchor)
     local list = node.data and items.unpack(place.layout, node.data)
     return readable.record({ path = path, data = list and list[1] or node.data })
   elseif reason == "NODEEXISTS" then
-    return nil, ("BUSY: item %s is leased by a consumer; nothing was removed"):format(path), "BUSY"
+    return nil, ("BUSY: item %s is leased by a consumer; nothing was removed. To stop further attempts, %s")
+      :format(path, removal.advice.delete(path)), "BUSY"
   elseif reason == "NOAUTH" and (failed == count or id and (failed == id.link or failed == id.path)) then
     refused[failed] = true
   elseif not (failed and (reason == "NONODE" or reason == "BADVERSION")) then
@@ -83,9 +91,10 @@ end
 ---@param name string
 ---@param czxid number|nil
 ---@param limit { deadline: number }
+---@param advice zklua.RemovalAdvice
 ---@return zklua.PeekedItem|false|nil item, string|nil message, string|nil code
-local function remove(place, name, czxid, limit)
-  local removal = { place = place, limit = limit, name = name, czxid = czxid, refused = {} }
+local function remove(place, name, czxid, limit, advice)
+  local removal = { place = place, limit = limit, advice = advice, name = name, czxid = czxid, refused = {} }
   local found, message, code = read(removal)
   while found do
     local anchor, item
@@ -110,13 +119,14 @@ end
 ---@param place zklua.QueuePlace
 ---@param item string
 ---@param limit { deadline: number }
+---@param advice zklua.RemovalAdvice
 ---@return zklua.PeekedItem|nil item, string|nil message, string|nil code
-function M.by_name(place, item, limit)
+function M.by_name(place, item, limit, advice)
   local name, removed, message, code = item:match("[^/%c]*$"), nil, nil, nil
   local is_child = (item == name or item == place.items .. "/" .. name) and not paths.problem("/" .. name)
   local dialect = is_child and items.foreign(name)
   if is_child and items.read(place.layout, name) then
-    removed, message, code = remove(place, name, nil, limit)
+    removed, message, code = remove(place, name, nil, limit, advice)
   elseif dialect and place.client:exists(paths.child(place.items, name), limit) then
     return nil, ("FOREIGN: %s/%s is an item in another dialect; use dialect = %s"):format(place.items, name, dialect),
       "FOREIGN"
@@ -124,7 +134,8 @@ function M.by_name(place, item, limit)
   if removed or code then
     return removed or nil, message, code
   end
-  return nil, ("NONODE: queue %s has no item %s"):format(place.items, readable.words(item)), "NONODE"
+  return nil, ("NONODE: queue %s has no item %s; to remove an item by its id, %s")
+    :format(place.items, readable.words(item), advice.id), "NONODE"
 end
 
 --- Removes the item that has an id. A delayed retry replaces both the item and the id's link, so an id has no item
@@ -132,8 +143,9 @@ end
 ---@param place zklua.QueuePlace
 ---@param id string
 ---@param limit { deadline: number }
+---@param advice zklua.RemovalAdvice
 ---@return zklua.PeekedItem|nil item, string|nil message, string|nil code
-function M.by_id(place, id, limit)
+function M.by_id(place, id, limit, advice)
   local path, link = ids.path(place, id), nil
   while true do
     local found, message, code = ids.find(place, path, limit)
@@ -141,7 +153,7 @@ function M.by_id(place, id, limit)
     if found and (not found.id or found.id.link == link) then
       return nil, ("NONODE: queue %s has no item with the id %s"):format(place.items, readable.words(id)), "NONODE"
     elseif found and found.item then
-      removed, message, code = remove(place, paths.name(found.item), found.id.czxid, limit)
+      removed, message, code = remove(place, paths.name(found.item), found.id.czxid, limit, advice)
     end
     if removed or not found or code then
       return removed or nil, message, code

@@ -40,6 +40,7 @@ function M.delay_of(item, options)
     return nil
   end
   local delay = added_argument.options(item, "item:release or item:retry", options, { delay = "seconds" }, 1).delay
+  clock.warn_of_date(item._client, delay or 0)
   return delay and delay > 0 and delay or nil
 end
 

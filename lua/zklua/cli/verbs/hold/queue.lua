@@ -8,6 +8,7 @@ local faults = require "zklua.recipes.queue.faults"
 local hold = require "zklua.cli.verbs.hold.run"
 local input = require "zklua.cli.shell.input"
 local read_options = require "zklua.cli.verbs.hold.queue.options"
+local shell_word = require "zklua.cli.display.shell_word"
 local sorted_keys = require "zklua.base.sorted_keys"
 local values = require "zklua.cli.display.values"
 local workers = require "zklua.recipes.queue.pool"
@@ -186,13 +187,18 @@ local function discard(sh, client, path, args)
   return failed(sh, client, path, args)
 end
 
+---@type zklua.RemovalAdvice
+local REMOVAL_ADVICE = { id = "use --id ID", delete = function(path)
+  return ("run `zklua delete %s%s` with the same -s"):format(path:find("[*?[]") and "--literal " or "", shell_word(path))
+end }
+
 -- As `delete` does, it continues after an item that is missing or running.
 local function remove(sh, client, path, args)
   local ok, message, code = confirm(sh, ("remove %s from queue %s")
     :format(args.id and "the item with the id " .. args.id or table.concat(args.data, ", "), path))
   local queue = open(client, path, args)
   for _, item in ipairs(ok and (args.id and { { id = args.id } } or args.data) or {}) do
-    local removed, why, reason = queue:remove(item)
+    local removed, why, reason = queue:_remove(item, nil, REMOVAL_ADVICE)
     if removed then
       sh:emit({ path = removed.path, data = removed.data })
     else
@@ -260,7 +266,7 @@ return {
       strict = true },
     { "--drain TIME", "take: on SIGTERM, give the running COMMAND up to TIME to finish", only = WORKER, strict = true },
     { "-p --priority N", "put: the priority, 0 to 999; lower numbers are taken first (default: 100)", only = PUT },
-    { "-d --delay TIME", "put: make the item available only after TIME", only = PUT },
+    { "-d --delay TIME", "put: make the item available only after TIME, a duration such as 90 or 2h", only = PUT },
     { "--id ID", "put: add one item, unless an item with this ID is waiting or running; remove: the item",
       only = scope("to `queue put` and `remove`", { put = true, remove = true }), strict = true },
     dialect.option("queue"),
@@ -296,6 +302,9 @@ ignores the signal.
 path that `queue put` or `queues -l` prints, or its last component. The exit status is 75 if an item
 is running, and 1 if it does not exist; the other items are still removed. On a `production` server,
 `remove` and `discard` ask for confirmation in the console, and warn elsewhere, unless --yes is given.
+
+A worker also holds a failing item between attempts. To stop them, run `zklua delete` with the item's
+path. A running COMMAND is not signalled, but its item is neither requeued nor dead-lettered.
 
 `queue retry PATH ITEM...` and `queue discard PATH ITEM...` act only on the named dead letters. ITEM
 is a path that `queue failed` prints, or its last component. If one is unknown, nothing is changed
