@@ -7,8 +7,10 @@ const REASON_MAX = 80; // characters in a row of the table
 
 /** Title, kinds, and what to call who has such a thing and who waits for it; `time` is not always "age". */
 export const PARTS = [
-  { title: "Locks", kinds: ["lock", "rwlock", "semaphore"], heads: ["holder", "waiters"], roles: ["holder", "waiter"] },
-  { title: "Elections", kinds: ["election"], heads: ["leader", "candidates"], roles: ["leader", "candidate"] },
+  { title: "Locks", kinds: ["lock", "rwlock", "semaphore"], heads: ["holder", "waiters"], roles: ["holder", "waiter"],
+    time: "age, including the wait" },
+  { title: "Elections", kinds: ["election"], heads: ["leader", "candidates"], roles: ["leader", "candidate"],
+    time: "age of candidacy" },
   { title: "Queues", kinds: ["queue"], heads: ["consumers", "items"], time: "oldest ready" },
   { title: "Jobs", kinds: ["once"], heads: ["last run", "state"], time: "started" },
   { title: "Tasks", kinds: ["tasks"], heads: ["workers", "tasks"], roles: ["worker", "waiter"] },

@@ -12,7 +12,7 @@ const PROBLEMS = { NONODE: "does not exist", NOAUTH: "no permission", BADDATA: "
 
 const PARTS = { read: "reader", write: "writer" };
 
-// What can be taken from who has it.
+// What can be taken from who has it. A holder's node dates from its request.
 const REMOVABLE = new Set(["lock", "rwlock", "semaphore", "election"]);
 
 const SHOWN = 3; // names
@@ -68,6 +68,7 @@ export function everybody(thing, roles, page, cells) {
       thing.idle?.map((one) => row(thing, one, "idle", since)),
       thing.waiting.map((one, i) => row(thing, one,
         one.delayed ? `delayed until ${exact(one.due)}` : `${i + 1}. ${roles[1]}`, since, null, cells?.[i])))),
+  REMOVABLE.has(thing.kind) && h("p", { class: "note" }, "Ages include the time spent waiting."),
   thing.by && h("p", { class: "note" }, `Node layout: ${thing.by}.`),
   thing.tasks?.length > 0 && tasks(thing.tasks), thing.unread > 0 && h("p", null, `and ${count(thing.unread)} more`)];
 }

@@ -84,6 +84,20 @@ describe("in a browser #once", function()
     browser:shows("dead%-letter queue.*no such mailbox", ".uses")
   end)
 
+  it("says that the age of a holder or leader includes its wait, on a phone too", function()
+    browser:open(visitor:address("#/held"))
+    for _, look in ipairs({ { width = 390, height = 844 }, {} }) do
+      browser:look(look)
+      for part, label in pairs({ locks = "age, including the wait", elections = "age of candidacy" }) do
+        local heading = (".part-%s > thead .time"):format(part)
+        browser:shows(label, heading)
+        assert.equal("none", browser:run("return getComputedStyle(document.querySelector(arguments[0])).clipPath", heading))
+      end
+    end
+    browser:open(visitor:address("#/tree/locks/" .. PLACE))
+    browser:shows("Ages include the time spent waiting", ".uses")
+  end)
+
   it("has a heading above each column of the tree", function()
     browser:open(visitor:address("#/tree/app"))
     browser:shows("name%s+children%s+size%s+modified", ".headings")
