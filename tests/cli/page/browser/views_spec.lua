@@ -91,7 +91,8 @@ describe("in a browser #once", function()
       for part, label in pairs({ locks = "age, including the wait", elections = "age of candidacy" }) do
         local heading = (".part-%s > thead .time"):format(part)
         browser:shows(label, heading)
-        assert.equal("none", browser:run("return getComputedStyle(document.querySelector(arguments[0])).clipPath", heading))
+        assert.equal("none",
+          browser:run("return getComputedStyle(document.querySelector(arguments[0])).clipPath", heading))
       end
     end
     browser:open(visitor:address("#/tree/locks/" .. PLACE))

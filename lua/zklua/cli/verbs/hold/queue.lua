@@ -189,7 +189,8 @@ end
 
 ---@type zklua.RemovalAdvice
 local REMOVAL_ADVICE = { id = "use --id ID", delete = function(path)
-  return ("run `zklua delete %s%s` with the same -s"):format(path:find("[*?[]") and "--literal " or "", shell_word(path))
+  local literal = path:find("[*?[]") and "--literal " or ""
+  return ("run `zklua delete %s%s` with the same -s"):format(literal, shell_word(path))
 end }
 
 -- As `delete` does, it continues after an item that is missing or running.
