@@ -48,6 +48,38 @@ describe("a command that holds something #once", function()
     assert.equal(path .. "/entry-100-0000000000\none\n", result.stdout, result.stderr)
   end)
 
+  for _, line in ipairs({ "lock -n $P --", "lock -w 0.01 $P --", "semaphore -n $P 1 --", "queue take -n $P/q --",
+    "queue take -w 0.01 $P/q --", "queue take -n $P/q #" }) do
+    it("skips silently with --quiet: " .. line, function()
+      local holder = line:find("^sem") and "z semaphore $P 1" or "z lock $P"
+      local skip = '"$Z" ' .. line:gsub("%$P", "$Q $P") .. " echo never"
+      local result = sh(("%s -- sh -c '%s\necho $?; Q=--quiet; %s\necho $?'"):format(holder, skip, skip))
+      assert.equal("75\n75\n", result.stdout)
+      assert.matches("^zklua: %u+: [^\n]+\n$", result.stderr)
+    end)
+  end
+
+  it("skips silently with --quiet where the command has a process of its own", function()
+    local result = sh([[z lock $P -- sh -c '"$Z" every -n 2 0.1 lock -n --quiet $P -- true; echo $?
+      echo "lock -n -E -1 --quiet $P -- true" | "$Z"; echo $?']])
+    assert.same({ "1\n1\n", "" }, { result.stdout, result.stderr })
+  end)
+
+  for line, expected in pairs({
+    ["lock -n --quiet $P -- no-such-command"] = { 127, "command not found" },
+    ["create $P '' world:anyone:r; z lock -n --quiet $P/a -- true"] = { 1, "NOAUTH" },
+    ["queue put --dialect kazoo $P x; z queue take -n --quiet $P"] = { 1, "FOREIGN" },
+    ["lock --quiet $P -- true"] = { 64, "--quiet applies only with --nonblock or --wait" },
+    ["queue take --quiet $P"] = { 64, "--quiet applies only to `queue take` with --nonblock or --wait" },
+    ["queue put -w 1 --quiet $P x"] = { 64, "--quiet applies only to `queue take`" },
+  }) do
+    it("prints the error of " .. line, function()
+      local result = sh("z " .. line)
+      assert.equal(expected[1], result.code)
+      assert.matches(expected[2], result.stderr, 1, true)
+    end)
+  end
+
   it("names the option that a foreign node needs", function()
     assert.matches("is an item in another dialect; use --dialect kazoo",
       sh("z queue put --dialect kazoo $P x; z queue take -n $P").stderr, 1, true)

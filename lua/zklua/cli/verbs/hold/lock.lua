@@ -12,10 +12,10 @@ lock /locks/nightly -- ./report.sh --all   wait for the lock, in order of arriva
 lock -n /locks/nightly -- ./report.sh      do not run if another client holds the lock
 lock --dialect kazoo /py -- ./report.sh    share the lock with programs that use kazoo
 
-You can put this in the crontab of any number of hosts. To also skip a job that another host has
-just finished, use `once`.
+You can put this in the crontab of any number of hosts; with --quiet, a host that skips the run sends
+no mail. To also skip a job that another host has just finished, use `once`.
 
-*/5 * * * * ZKLUA_SERVER=zk1:2181,zk2:2181 zklua lock -n /locks/mail -- fetchmail
+*/5 * * * * ZKLUA_SERVER=zk1:2181,zk2:2181 zklua lock -n --quiet /locks/mail -- fetchmail
 
 ZKLUA_TOKEN_DECIMAL is set to the fencing token, a number that grows from holder to holder, so a
 resource can reject a stale holder. ZKLUA_TOKEN is the same number in hexadecimal (0x2a), which

@@ -128,7 +128,7 @@ local work = hold.apart(function(sh, args, client, command, wait)
   elseif last then
     return hold.finish_work(sh, command, last[1], last[2], last[3])
   end
-  return nil, wait == 0 and empty_message(path)
+  return nil, args.quiet and "" or wait == 0 and empty_message(path)
     or ("EMPTY: no item became available in queue %s in time"):format(path), "EMPTY"
 end)
 
@@ -143,7 +143,7 @@ local function take(sh, client, path, args, wait)
     elseif fault then
       return nil, fault.message, fault.code
     elseif not item then
-      return nil, code == "EMPTY" and wait == 0 and empty_message(path) or message, code
+      return nil, code == "EMPTY" and (args.quiet and "" or wait == 0 and empty_message(path)) or message, code
     end
     some = true
     sh:emit({ path = item.path, data = item.data })
@@ -256,6 +256,10 @@ return {
     { "-n --nonblock", "take: do not wait if the queue is empty", only = TAKE },
     { "-w --wait TIME", "take: wait at most TIME for an item, such as 30, 15m or 2h",
       only = TAKE, overridden_by = { "--nonblock" }, otherwise = "limits only the time to connect" },
+    { "--quiet", "take: print no message if -n or -w finds no item; errors are still printed", strict = true,
+      only = { "to `queue take` with --nonblock or --wait", function(args)
+        return TAKE[2](args) and (args.nonblock or args.wait)
+      end } },
     { "-a --all", "take: keep taking items, one at a time; retry, discard: all dead letters",
       only = scope("to `queue take`, `retry` and `discard`", { take = true, retry = true, discard = true }) },
     { "-t --tries N", "take: dead-letter an item after N failed attempts (default: never)", only = WORKER },

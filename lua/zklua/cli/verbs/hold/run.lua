@@ -129,7 +129,8 @@ local function elsewhere(sh, args)
   if not status then
     return nil, message, code
   elseif status ~= 0 then
-    return nil, ("%s exited with status %d"):format(sh.words[1], status), "COMMAND"
+    local is_hidden = args.quiet and status == (args.conflict_exit_code or STATUS.BUSY) % 256
+    return nil, is_hidden and "" or ("%s exited with status %d"):format(sh.words[1], status), "COMMAND"
   end
   return true
 end

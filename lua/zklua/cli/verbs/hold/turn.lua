@@ -7,6 +7,8 @@ local started_file = require "zklua.cli.verbs.hold.started_file"
 
 local turn = {}
 
+local MAY_SKIP = { "with --nonblock or --wait", function(args) return args.nonblock or args.wait end }
+
 --- Returns the options of the command.
 ---@param kind "lock"|"semaphore"
 ---@return string[][]
@@ -17,7 +19,9 @@ function turn.options(kind)
       overridden_by = { "--nonblock" }, otherwise = "limits only the time to connect" },
     { "-E --conflict-exit-code N", "the exit status if -n or -w fails to acquire it (default: 75)",
       range = { least = -255, most = 255 }, -- as with `exit`, -1 is 255; beyond these, a conflict could exit with 0
-      only = { "with --nonblock or --wait", function(args) return args.nonblock or args.wait end } },
+      only = MAY_SKIP },
+    { "--quiet", "print no message if -n or -w fails to acquire it; errors are still printed",
+      only = MAY_SKIP, strict = true },
     started_file.OPTION,
     dialect.option(kind),
   })
@@ -53,7 +57,7 @@ function turn.run(kind, open, name)
       if why == "BUSY" and args.conflict_exit_code then
         (sh.root or sh).status = args.conflict_exit_code
       end
-      return nil, message, why
+      return nil, why == "BUSY" and args.quiet and "" or message, why
     end
     local result, problem, status = hold.run(client, command, args.command,
       { held = held, kind = kind, path = name and name(path, held) or path, started_file = args.started_file })
