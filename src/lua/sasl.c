@@ -43,8 +43,13 @@ static bool take_option(void *context, const char *module, const char *name, con
         { "ticketCache", login->ticketCache },
     };
     bool is_kerberos = ends_with(module, ".Krb5LoginModule");
+    /* Kafka's modules only supply a name and a password, which Java then uses for DIGEST-MD5
+     * unless an earlier module has supplied credentials. */
+    bool is_kafka = ends_with(module, ".PlainLoginModule") ||
+                    ends_with(module, ".ScramLoginModule");
+    if (is_kafka && login->is_known && strcmp(module, login->module) != 0) return true;
     snprintf(login->module, sizeof(login->module), "%s", module);
-    login->is_known = is_kerberos || ends_with(module, ".DigestLoginModule");
+    login->is_known = is_kerberos || is_kafka || ends_with(module, ".DigestLoginModule");
     login->mechanism = is_kerberos ? ZKL_SASL_GSSAPI : ZKL_SASL_DIGEST_MD5;
     for (size_t i = 0; i < sizeof(wanted) / sizeof(wanted[0]); i++) {
         if (strcmp(name, wanted[i].name) == 0) {
@@ -75,7 +80,8 @@ static struct zkl_sasl *new_by_file(const char *file, const char *section,
             sasl = zkl_sasl_new(options, message);
         } else {
             snprintf(message, ZKL_SASL_MESSAGE_SIZE,
-                     "%.200s: section %s must use DigestLoginModule or Krb5LoginModule, not %s",
+                     "%.200s: section %s must use DigestLoginModule, PlainLoginModule, "
+                     "ScramLoginModule or Krb5LoginModule, not %s",
                      file, section, login.module[0] != '\0' ? login.module : "nothing");
         }
     }

@@ -164,12 +164,12 @@ static bool read_modules(struct reader *reader, struct words *words, zkl_jaas_op
             }
             next(reader, &words->value);
             if (!is_word(&words->value)) return fail(reader, "missing option value"), false;
+            if (option == NULL) continue; /* another program's section */
             if (strstr(words->value.text, "${") != NULL) {
                 return fail(reader, "${...} substitution is not supported: write the value itself"),
                        false;
             }
-            if (option != NULL &&
-                !option(context, words->module.text, words->name.text, words->value.text)) {
+            if (!option(context, words->module.text, words->name.text, words->value.text)) {
                 return true;
             }
         }

@@ -59,7 +59,8 @@ M.READ = {
     { "ZKLUA_SASL_TICKETS", "Kerberos credential cache", default = "the user's" },
     { "ZKLUA_SASL_SERVICE", "service name, or full Kerberos principal, of the server", default = "`zookeeper`" },
     { "ZKLUA_SASL_JAAS", "JAAS file to read the credentials from, for each connection; it must not be world-readable" },
-    { "ZKLUA_SASL_SECTION", "section of the JAAS file", default = "`Client`" },
+    { "ZKLUA_SASL_SECTION", "section of the JAAS file, with `DigestLoginModule`, `Krb5LoginModule`, or Kafka's "
+      .. "`PlainLoginModule` or `ScramLoginModule`", default = "`Client`" },
     { "ZKLUA_SASL_REQUIRED", "`off` also accepts a server that does not support SASL", default = "`on`" },
   } },
   { title = "zkServer.sh", reader = "`zkServer.sh`", rows = {

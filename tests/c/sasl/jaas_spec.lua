@@ -3,6 +3,7 @@ local core = require("zklua.core")
 local uv = require("luv")
 
 local DIGEST = "org.apache.zookeeper.server.auth.DigestLoginModule"
+local MODULES = "section Client must use DigestLoginModule, PlainLoginModule, ScramLoginModule or Krb5LoginModule"
 
 describe("a JAAS file", function()
   local name
@@ -36,12 +37,22 @@ describe("a JAAS file", function()
       .. " required username=eve password=x; };", "Other"))
   end)
 
+  it("may have Kafka's login modules, which only supply a user name and a password", function()
+    for _, module in ipairs({ "plain.PlainLoginModule", "scram.ScramLoginModule" }) do
+      local entry = "org.apache.kafka.common.security." .. module .. " required username=%q password=%q;"
+      assert.equal("kafka", user(("KafkaServer { %s };\nClient { %s };")
+        :format(entry:format("admin", "${password}"), entry:format("kafka", "x"))))
+      assert.same({ user('Client { a.Krb5LoginModule required keyTab="/nowhere"; };') },
+        { user(('Client { a.Krb5LoginModule required keyTab="/nowhere"; %s };'):format(entry:format("kafka", "x"))) })
+    end
+  end)
+
   it("says what is wrong with it, and where", function()
     for text, why in pairs({
       [""] = "missing section Client { ... };",
       ["Server { };"] = "missing section Client { ... };",
-      ["Client { };"] = "section Client must use DigestLoginModule or Krb5LoginModule, not nothing",
-      ["Client { a.B required x=1; };"] = "section Client must use DigestLoginModule or Krb5LoginModule, not a.B",
+      ["Client { };"] = MODULES .. ", not nothing",
+      ["Client { a.B required x=1; };"] = MODULES .. ", not a.B",
       ["Client {\n a.B required x=\n; };"] = "line 3: missing option value",
       ["Client {\n a.B required x 1; };"] = "line 2: expected '=' after the option name",
       ["Client { a.B required x=\"1"] = "line 1: unterminated quoted string",
