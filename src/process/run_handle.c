@@ -18,7 +18,7 @@
 #include "process/procfs.h"
 #include "process/shared_memory.h"
 
-enum { KILL_ROUNDS_MAX = 1000 }; /* a millisecond apart */
+enum { KILL_ROUNDS_MAX = 90 }; /* with growing pauses, about a second in all */
 
 static size_t shared_size(int lease_count)
 {
@@ -124,7 +124,7 @@ static void kill_unguarded(const struct zkl_run *run)
     kill(child, SIGSTOP);
     zkl_family_signal(child, none, SIGSTOP);
     for (int i = 0; i < KILL_ROUNDS_MAX && zkl_family_signal(child, none, SIGKILL).heard; i++)
-        poll(NULL, 0, 1);
+        poll(NULL, 0, 1 + i / 4);
     kill(child, SIGKILL);
 }
 

@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/bounds.h"
 #include "host/stderr_queue.h"
 #include "main/interrupt.h"
 #include "main/supervisor/command_lock.h"
@@ -25,6 +26,7 @@
 enum {
     AFTER_ASKING = 10000,
     AFTER_KILLING = 1000,
+    AFTER_KILLING_MAX = 250000,
     AFTER_REFUSAL = 500000, /* we may not end him, and he can take hours */
 };
 
@@ -125,10 +127,23 @@ static const char *claim(const struct zkl_family *family, const char *text)
     return family->refused == 0 ? text : "";
 }
 
+/* A process that waits in the kernel can take long to die, and each search reads all of /proc. So the
+ * pause is a sixteenth of the time for which SIGKILL has found the same processes. */
+static long long pause_after_killing(const struct zkl_family *family)
+{
+    static struct zkl_family last;
+    static long long since_us;
+    if (!last.heard || family->count != last.count || family->first != last.first) {
+        last = *family;
+        since_us = now_us();
+    }
+    return lesser(greater((now_us() - since_us) / 16, AFTER_KILLING), AFTER_KILLING_MAX);
+}
+
 static long long look_again(struct zkl_front *front, const struct zkl_family *family, int signal)
 {
     if (family->refused != 0) tell_refused(front, family->refused);
-    if (family->heard) return signal == SIGKILL ? AFTER_KILLING : AFTER_ASKING;
+    if (family->heard) return signal == SIGKILL ? pause_after_killing(family) : AFTER_ASKING;
     return family->refused != 0 ? AFTER_REFUSAL : 0;
 }
 

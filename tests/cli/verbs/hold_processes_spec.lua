@@ -134,6 +134,35 @@ describe("the processes of a command under a lock #once", function()
     end)
   end
 
+  it("search for a killed process less and less often while it cannot exit", function()
+    capabilities.need(pending, "ptrace")
+    local front = start({ "lock", path, "--", "sh", "-c", "sleep 600 & echo $! begun; wait" })
+    local stuck = front:says("(%d+) begun")
+    local keeper = child_of(front.pid, "zk-keeper")
+    local tracer = program.start({ "python3", "-uc", ([[
+import ctypes, sys
+SEIZE, STOP_AT_EXIT = 0x4206, 0x40
+print("traced", ctypes.CDLL(None).ptrace(SEIZE, %s, 0, STOP_AT_EXIT))
+sys.stdin.read()]]):format(stuck) }, { stdin = true })
+    finally(function()
+      tracer:kill("sigkill")
+      tracer:finish()
+    end)
+    tracer:says("traced 0")
+    uv.kill(keeper, "sigkill") -- the others then send SIGKILL at once
+    front:says("killing the command", "stderr")
+    local function wakeups()
+      return read(("/proc/%d/status"):format(front.pid)):match("\nvoluntary_ctxt_switches:%s*(%d+)")
+    end
+    assert(zkserver.wait_for(10, function()
+      local before, is_asleep = wakeups(), state_of(front.pid) == "S"
+      uv.sleep(50)
+      return is_asleep and state_of(front.pid) == "S" and wakeups() == before
+    end))
+    tracer:kill("sigkill")
+    assert.equal(70, front:finish().code)
+  end)
+
   -- As `systemctl kill` does it.
   it("leave a signal that all of them get to the command", function()
     for _, name in ipairs({ "sigusr1", "sigquit", "sigterm" }) do
