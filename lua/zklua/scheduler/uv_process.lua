@@ -6,30 +6,46 @@ local net = require "zklua.scheduler.uv_net"
 local M = {}
 
 local CHECK_PAUSE_MAX_MS = 2000
+local CHUNK, READS_MAX = 65536, 32 -- bytes of one read, and reads in one turn of the loop, as in libuv
 
--- Collects what a pipe says, up to `limit` bytes; what comes after is read and dropped, so that
--- the child never blocks on us. Returns a function that gives the text.
+-- Collects the output of a pipe up to `limit` bytes, and drops the rest, so that the child never blocks. Calls
+-- finish(fits) at its end, or when memory runs out. Returns the poll handle, and a function that gives the text.
+-- It does not use uv.read_start, which allocates each chunk where no pcall can catch a failure.
 local function collect(scheduler, pipe, limit, finish)
-  local parts, size, cut = {}, 0, false
-  uv.read_start(pipe, function(_, chunk)
-    if chunk then
-      local room = limit - size
-      if #chunk > room then
-        chunk, cut = chunk:sub(1, room), true
+  local fd, parts, size, cut = uv.fileno(pipe), {}, 0, false
+  local function read() -- returns whether the output has ended
+    for _ = 1, READS_MAX do
+      local chunk, _, code = uv.fs_read(fd, CHUNK, -1)
+      if not chunk or chunk == "" then
+        return code ~= "EAGAIN"
+      elseif #chunk > limit - size then
+        chunk, cut = chunk:sub(1, limit - size), true
       end
       if #chunk > 0 then
         parts[#parts + 1] = chunk
         size = size + #chunk
       end
+    end
+  end
+  local poll = assert(uv.new_poll(fd))
+  uv.poll_start(poll, "r", function()
+    local fits, has_ended = pcall(read)
+    if not fits then
+      parts = nil
+      collectgarbage()
+    elseif not has_ended then
       return
     end
     scheduler._enter()
+    scheduler._close(poll)
     scheduler._close(pipe)
-    finish()
+    finish(fits)
     scheduler._leave()
   end)
-  return function()
-    return table.concat(parts), cut
+  return poll, function() -- nil: it does not fit into memory
+    local fits, text = pcall(table.concat, parts)
+    parts = nil
+    return fits and text or nil, cut
   end
 end
 
@@ -122,7 +138,7 @@ local function run(scheduler, argv, options, done)
     local message, code = uv.translate_sys_error(control)
     return nil, message, code
   end
-  local state, pipes, readers, unread = {}, {}, {}, 0
+  local state, pipes, polls, readers, unread = {}, {}, {}, {}, 0
   local is_stopped, is_done = false, false
 
   local function finish()
@@ -135,6 +151,8 @@ local function run(scheduler, argv, options, done)
       local cut
       result[name], cut = read()
       result.truncated = result.truncated or cut or nil
+      result.is_out_of_memory = result.is_out_of_memory or not result[name] or nil
+      scheduler._close(polls[name])
     end
     for name, pipe in pairs(pipes) do
       if is_stopped or name ~= "stdin" then -- a daemon may still be reading
@@ -161,12 +179,22 @@ local function run(scheduler, argv, options, done)
     end
   end
 
+  local function stop()
+    is_stopped = true
+    guard:stop()
+    advance()
+  end
+
   for name, fd in pairs({ stdout = stdout, stderr = stderr }) do
     if fd >= 0 then
       pipes[name], unread = open(fd), unread + 1
-      readers[name] = collect(scheduler, pipes[name], options.limit, function()
+      polls[name], readers[name] = collect(scheduler, pipes[name], options.limit, function(fits)
         unread = unread - 1
-        advance()
+        if fits then
+          advance()
+        else
+          stop()
+        end
       end)
     end
   end
@@ -193,11 +221,7 @@ local function run(scheduler, argv, options, done)
     advance()
   end)
   return {
-    stop = function()
-      is_stopped = true
-      guard:stop()
-      advance()
-    end,
+    stop = stop,
     set_leases = function(leases)
       guard:set_leases(leases)
     end,

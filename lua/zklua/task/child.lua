@@ -11,7 +11,8 @@
 --- * With `options.direct`, which excludes leases, the child's parent process is the program.
 --- * `options.warn(message)` reports processes that cannot be stopped.
 --- * `done({ code, signal, stdout, stderr, truncated })` is called once: when the child has exited and its outputs have
----   ended, or when the signalled processes are gone.
+---   ended, or when the signalled processes are gone. If an output does not fit into memory, the processes are
+---   stopped, and the table has `is_out_of_memory`.
 local api = require "zklua.base.api"
 local deadlines = require "zklua.task.deadline"
 local check = require "zklua.base.check"
@@ -228,7 +229,9 @@ local function run(runtime, argv, options, shares_grace)
     return nil, message or ("LOST: the lease ran out, so %s was stopped (run)"):format(argv[1]), code or "LOST"
   end
   local result = child.result
-  if result.signal ~= 0 then
+  if result.is_out_of_memory then
+    return nil, ("NOMEM: not enough memory for the output of %s; set a lower `limit` (run)"):format(argv[1]), "NOMEM"
+  elseif result.signal ~= 0 then
     result.code = 128 + result.signal
   end
   if is_checked and result.code ~= 0 then

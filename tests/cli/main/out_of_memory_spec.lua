@@ -23,6 +23,22 @@ describe("with little memory, zklua #once", function()
     assert.same({ 0, "" }, run([[-e 'assert(not pcall(string.rep, "x", 1e9))']]))
   end)
 
+  for name, call in pairs({
+    ["standard output"] = '{ "sh", "-c", "echo $$ >PID; exec yes" }, { limit = math.huge }',
+    ["standard error"] = '{ "sh", "-c", "echo $$ >PID; exec yes >&2" }, { limit = math.huge, stderr = "capture" }',
+    ["the result"] = '{ "sh", "-c", "echo $$ >PID; exec head -c 60000000 /dev/zero" }',
+  }) do
+    it("fails zk.run, stops its child and releases the lock if there is no room for " .. name, function()
+      local pid_file = os.tmpname()
+      finally(function() os.remove(pid_file) end)
+      local result = run(([[-e 'local lock = zk.connect():lock("/l")
+        local _, _, message, code = lock:with(function() return zk.run(%s) end)
+        assert(not require("luv").kill(assert(io.open("%s")):read("n"), 0) and lock:try())
+        io.stderr:write(code, "\n", message)']]):format(call:gsub("PID", pid_file), pid_file))
+      assert.same({ 0, "NOMEM\nNOMEM: not enough memory for the output of sh; set a lower `limit` (run)" }, result)
+    end)
+  end
+
   it("refuses an endless file by its limit", function()
     assert.same({ 2, "zklua: /dev/zero is larger than the limit of 16777216 bytes\n" }, run("reconfig -f /dev/zero"))
     assert.same({ 1, "zklua: /dev/zero, line 1: the record is longer than the limit of 419430400 bytes; "
