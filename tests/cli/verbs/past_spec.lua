@@ -128,6 +128,24 @@ for name, support in pairs({ ["Apache ZooKeeper"] = apache, ["zklua server"] = z
       assert.equal("ip:127.0.0.1:drwa\n", desk:run("getAcl " .. root .. "/box"))
     end)
 
+    it("restores a job's runs among those that it has had since", function()
+      local job = support.fresh_path("job")
+      local function once(id)
+        assert(client:once(job, { every = 0, id = id }, function() uv.sleep(3) end))
+      end
+      once("a")
+      once("b")
+      local zxid = server:four_letter("srvr"):match("Zxid: (0x%x+)")
+      assert(client:delete(job, { recursive = true }))
+      once("c")
+      local start = assert(client:once(job):runs())[1].start
+      assert.equal(0, run("restore", job, "--at", zxid, "--data", server.dir .. "/data", "--to",
+        server.connect_string).code)
+      local runs = assert(client:once(job):runs())
+      assert.same({ "a", "b", "c" }, { runs[1].id, runs[2].id, runs[3].id })
+      assert.near(start, runs[3].start, 0.002)
+    end)
+
     it("comes back whole, and only what is missing", function()
       local full = moments[8] -- with an ephemeral node
       client:delete(root, { recursive = true })

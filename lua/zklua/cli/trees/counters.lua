@@ -58,6 +58,12 @@ function M.note(counters, path, sequence)
   counters.next[parent] = math.max(counters.next[parent], tonumber(digits) + 1)
 end
 
+--- Leaves the counter of `parent` as it is.
+---@param parent string
+function M.forget(counters, parent)
+  counters.next[parent] = counters.next[parent] and 0
+end
+
 -- Makes and deletes as many children of each as it takes; { path, steps, at } each.
 local function step(client, list, meter)
   local transaction, some = client:transaction():without_stats(), 0

@@ -21,8 +21,11 @@ local KEPT = 20 -- runs that are always remembered
 local STARTS = "zklua-starts"
 local AHEAD_MIN = 300 -- seconds; a start that is less far in the future is taken for the usual difference of clocks
 local FORCED = "/run%-forced%-%-?%d+$"
+local RECORD = "^(%l+)%f[%s%z] ?([^\r\n]*)\r?\n?(.*)$"
 
 local M = {}
+
+M.STATES = { running = true, ok = true, failed = true }
 
 --- The most failed attempts that are remembered. A job with more `tries` is never exhausted.
 M.TRIES_MAX = 1000
@@ -55,18 +58,54 @@ end
 ---@field start number  in milliseconds
 ---@field rank number  the run's sequence number, raised so that it is above those of the lines before it
 
--- Returns the starts by name, and the czxid of the newest run that they can describe.
 ---@param data string
----@param stat zklua.Stat
----@return table<string, zklua.once.Start> starts, number zxid
-local function parse_starts(data, stat)
+---@return table<string, zklua.once.Start> starts  by name
+---@return zklua.once.Start last
+local function parse_starts(data)
   local starts, last = {}, { start = 0, rank = -1 }
   for name, number, tag, start in data:gmatch("%f[%w](run%-[%l-]*(%d+))/(%w*) (%d+)") do
     last = { tag = tag, start = tonumber(start), rank = math.max(tonumber(number) or 0, last.rank + 0.0001) }
     starts[name] = last
   end
-  -- The node is written right after its last run has begun. Otherwise it was copied, perhaps before the runs.
-  return starts, stat.mtime - last.start < 1000 and stat.mzxid or math.huge
+  return starts, last
+end
+
+-- Returns the start that `starts` has for a run, in milliseconds.
+---@param starts table<string, zklua.once.Start>
+---@param run zklua.OnceRun
+---@return number|nil
+local function start_in(starts, run)
+  local line = starts[paths.name(run.path)]
+  return line and line.tag == tag_of(run.id) and line.start or nil
+end
+
+--- Returns a function that gives a run's start in seconds if `data` has its line, and the rank of the last line.
+---@param data string  of the node that stores the starts
+---@return fun(run: zklua.OnceRun): number|nil
+---@return number rank
+function M.stored_starts(data)
+  local starts, last = parse_starts(data)
+  return function(run)
+    local start = start_in(starts, run)
+    return start and start / 1000
+  end, last.rank
+end
+
+--- Returns a run's sequence number.
+---@param run zklua.OnceRun
+---@return number
+function M.number(run)
+  return tonumber(run.path:match("%d*$")) or 0
+end
+
+--- Returns the state and the ID of a child of PATH/runs, if it has the name and the data of a run.
+---@param name string
+---@param data string
+---@return { state: string, id: string }|nil
+function M.recognize(name, data)
+  local state, id = stored.text(data):match(RECORD)
+  local is_run = (name:find("^run%-%d+$") or name:find("^run%-forced%-%d+$")) and M.STATES[state]
+  return is_run and { state = state, id = id } or nil
 end
 
 ---@param path string
@@ -75,14 +114,15 @@ end
 ---@param starts table<string, zklua.once.Start>
 ---@return zklua.OnceRun run, boolean is_copy
 local function parse(path, data, stat, starts)
-  local state, id, reason = stored.text(data):match("^(%l+)%f[%s%z] ?([^\r\n]*)\r?\n?(.*)$")
+  local state, id, reason = stored.text(data):match(RECORD)
   local run = { path = path, state = state or "failed", id = id or "", reason = reason ~= "" and reason or nil }
   local line, has_ended = starts[paths.name(path)], state ~= "running"
-  local start = line and line.tag == tag_of(run.id) and line.start or nil
+  local start = start_in(starts, run)
   -- The end of a run is a write, so version 0 shows a copy. So does a line for another run of this name.
   local is_copy = start and start ~= stat.ctime or has_ended and (stat.version == 0 or line ~= nil and not start)
   run.start, run.start_unknown = (start or stat.ctime) / 1000, is_copy and not start or nil
-  run.seconds = has_ended and (is_copy and 0 or (stat.mtime - stat.ctime) / 1000) or nil
+  local has_own_times = not is_copy or start == stat.ctime - 1 -- see merged_starts_text
+  run.seconds = has_ended and (has_own_times and (stat.mtime - stat.ctime) / 1000 or 0) or nil
   return run, is_copy
 end
 
@@ -104,7 +144,10 @@ function M.read(client, path, options)
   local starts, starts_zxid, czxids, originals, ranks = {}, 0, {}, {}, {}
   local runs, why, reason = client:read_children(path, wanted, options or {}, function(node, data, stat)
     if node == starts_path then
-      starts, starts_zxid = parse_starts(data, stat)
+      local last
+      starts, last = parse_starts(data)
+      -- The node is written right after its last run has begun. Otherwise it was copied, perhaps before the runs.
+      starts_zxid = stat.mtime - last.start < 1000 and stat.mzxid or math.huge
       return nil
     end
     -- A run that an older client has recorded since the starts were written has no line, whatever its name.
@@ -121,7 +164,7 @@ function M.read(client, path, options)
   local highest = 0
   for _, run in ipairs(runs) do
     local line = not run.start_unknown and not originals[run] and starts[paths.name(run.path)]
-    local number = line and line.rank or tonumber(run.path:match("%d*$")) or 0
+    local number = line and line.rank or M.number(run)
     highest = math.max(highest, number)
     ranks[run] = originals[run] and highest or number
   end
@@ -148,6 +191,21 @@ function M.starts_text(runs)
     lines[#lines + 1] = name and ("%s/%s %.0f\n"):format(name, tag_of(run.id), run.start * 1000) or nil
   end
   return table.concat(lines)
+end
+
+--- The same for a history into which copied runs were inserted. `read` orders only copies by their lines. So if the
+--- numbers do not give the order, the other runs get a start 1 ms before their ctime, which makes them copies too.
+---@param history zklua.once.History
+---@return string
+function M.merged_starts_text(history)
+  local is_ordered = true
+  for i = 2, #history.runs do
+    is_ordered = is_ordered and M.number(history.runs[i - 1]) < M.number(history.runs[i])
+  end
+  for run, stat in pairs(is_ordered and {} or history.originals) do
+    run.start = (stat.ctime - 1) / 1000
+  end
+  return M.starts_text(history.runs)
 end
 
 --- Returns the path of a new run's node, without its sequence number.
