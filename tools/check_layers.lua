@@ -80,7 +80,7 @@ local LUA_LAYERS = {
   -- The executable's folders. The library's packages do not contain them, so no layer above lists one.
   ["cli.display"] = { "core", "base", "outside" },
   ["cli.api"] = { "base", "cli.display", "outside" },
-  ["cli.trees"] = { "core", "base", "task", "client", "cli.display", "outside" },
+  ["cli.trees"] = { "core", "base", "task", "client", "recipes", "cli.display", "outside" },
   ["cli.admin"] = { "core", "base", "task", "session", "client", "layouts", "contender", "cli.display", "outside" },
   ["cli.shell"] = { "core", "base", "task", "session", "client", "cli.display", "cli.trees", "cli.admin", "outside" },
   ["cli.held"] = {

@@ -28,6 +28,7 @@ local M = {}
 -- Whether `other`, of the destination, records the same run as `run`.
 ---@param other zklua.OnceRun
 ---@param run zklua.OnceRun
+---@return boolean
 local function is_same(other, run)
   if other.id == run.id and (other.start_unknown or run.start_unknown) then
     return other.state == run.state or other.state == "running" or run.state == "running"
@@ -36,6 +37,7 @@ local function is_same(other, run)
 end
 
 -- Writes the source's runs among the destination's. Returns the merged starts, or false if they have not changed.
+---@param copy table
 ---@param job zklua.trees.Job
 ---@return string|false|nil starts, string|nil message, string|nil code
 local function merge(copy, job)
@@ -92,7 +94,9 @@ local function date_runs(job, text)
 end
 
 -- Copies the runs that were held back as ordinary nodes.
+---@param copy table
 ---@param job zklua.trees.Job
+---@return true|nil, string|nil message, string|nil code
 local function release(copy, job)
   for _, run in ipairs(job.is_merged and job.runs or {}) do
     local ok, message, code = copy:bring(run.new, run.old)
@@ -104,7 +108,11 @@ local function release(copy, job)
 end
 
 -- Completes a job. `new` and `old` are the nodes of its starts, if it has any; `new` gets the data to be copied.
+---@param copy table
 ---@param job zklua.trees.Job
+---@param new table|nil
+---@param old table|nil
+---@return true|nil, string|nil message, string|nil code
 local function complete(copy, job, new, old)
   if not (job.runs[1] and (job.is_certain or new or old)) then
     return release(copy, job)
@@ -116,8 +124,9 @@ local function complete(copy, job, new, old)
       local kind = old and "changed" or "created"
       copy.count[kind] = copy.count[kind] + 1
       if copy.writer then
+        local client = copy.to.client ---@type zklua.Client
         local acl = copy.reads.acl and acl_text.decode(job.folder.acl) or nil
-        message, code = select(2, copy.to.client:set(records.starts_path(job.path), text, { create = true, acl = acl }))
+        message, code = select(2, client:set(records.starts_path(job.path), text, { create = true, acl = acl }))
       end
     end
     if code then
@@ -173,7 +182,7 @@ function M.visit(copy, path, new, old)
     end
   end
   if new and path:sub(-5) == "/runs" then
-    jobs[#jobs + 1] = { path = paths.parent(path), folder = new, runs = {}, highest = 0,
+    jobs[#jobs + 1] = { path = assert(paths.parent(path)), folder = new, runs = {}, highest = 0,
       is_merged = old and old.children_count > 0 and not copy.mirror,
       is_certain = (new.data:find("^tries=%d") or old and old.data:find("^tries=%d")) ~= nil }
   end
