@@ -2,11 +2,11 @@
 local new_world = require("support.world")
 
 describe("a fleet of queue workers", function()
-  local world, server, start, workers, clients, handled, put_at, listed
+  local world, server, start, workers, clients, handled, put_at, listed, is_before_3_9
 
   before_each(function()
     world, server, start = new_world()
-    workers, clients, handled, put_at, listed = {}, {}, {}, {}, 0
+    workers, clients, handled, put_at, listed, is_before_3_9 = {}, {}, {}, {}, 0, false
   end)
 
   local function run(seconds)
@@ -19,7 +19,10 @@ describe("a fleet of queue workers", function()
 
   local function connect(zk)
     local c = assert(zk.connect())
-    local listings = c.listings
+    local listings, watches, fire = c.listings, c.connection.watches, c.connection.watches.fire
+    function watches.fire(_, session, type, path, kinds, zxid) -- an event's zxid is all that shows ZooKeeper 3.9
+      return fire(watches, session, type, path, kinds, not is_before_3_9 and zxid or nil)
+    end
     function c.listings(...)
       local results, message, code = listings(...)
       for _, result in ipairs(results or {}) do
@@ -132,6 +135,51 @@ describe("a fleet of queue workers", function()
       at_least(8 * count, items)
     end)
   end
+
+  describe("with one-shot watches", function()
+    local function expect_few_listings()
+      produce(5, 1)
+      run(1.5)
+      local requests, _, items = measure(3)
+      assert.equal(3, items)
+      at_most(45, requests) -- about 140 if each event makes every worker list the queue
+      at_most(0.1, longest_delay())
+    end
+
+    it("lets few idle workers follow each item before ZooKeeper 3.9, and none poll without items", function()
+      is_before_3_9 = true
+      add_workers(12, 0, 0)
+      run(4)
+      expect_few_listings()
+      run(4)
+      assert.equal(0, (measure(60)))
+    end)
+
+    it("lets few idle workers follow each item if persistent watches have omitted a child", function()
+      add_workers(12, 0, 0)
+      run(1)
+      produce(1, 0) -- after its events, the workers have persistent watches
+      run(4)
+      start("other", function(zk)
+        assert(assert(zk.connect()):create("/q-claims/private", "", { acl = zk.acl.world("w") }))
+      end, 30)
+      run(4)
+      expect_few_listings()
+    end)
+
+    it("delays no item by 2 s when the workers that watch are stopped", function()
+      is_before_3_9 = true
+      add_workers(4)
+      produce(6, 1)
+      run(2.5)
+      for i = 1, 2 do
+        workers[(handled[#handled].by + i - 1) % 4 + 1]:pause(20)
+      end
+      run(4)
+      assert.equal(6, #handled)
+      at_most(2, longest_delay())
+    end)
+  end)
 
   it("does not list the delayed items for each new one", function()
     fill(30, { delay = 86400 })

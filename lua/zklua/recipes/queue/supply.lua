@@ -134,7 +134,8 @@ end
 function Supply:changes_fast()
   local view, now = self.view, self.client.runtime:now()
   local rate = self.rate or { since = now, changes = view.changes }
-  local periods, most = (now - rate.since) / CHECK, view.events_max / (rate.is_high and 2 or 1)
+  local events_per_listing = view:needs_one_shot() and 1 or view.events_max
+  local periods, most = (now - rate.since) / CHECK, events_per_listing / (rate.is_high and 2 or 1)
   local is_high = math.abs(view.changes - rate.changes) > most * math.max(1, periods)
   self.rate = (is_high or periods >= 1) and { since = now, changes = view.changes, is_high = is_high } or rate
   return self.rate.is_high

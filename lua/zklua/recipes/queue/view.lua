@@ -35,7 +35,7 @@ local ROUND = 128 -- finished items after which the requeued ones get another tu
 ---@field feed zklua.QueueFeed|nil
 ---@field tickets table<string, number>  their sort keys
 ---@field changes number  children of both parents that were ever created or deleted
----@field events_max number  events that cost as much as a listing
+---@field events_max number  events of persistent watches that cost as much as a listing
 ---@field private expires number
 ---@field private first_expiry number|nil  `expires` before any renewal
 ---@field private probed_at number
@@ -361,6 +361,13 @@ function View:list(limit, feed)
   return true
 end
 
+--- Whether a feed is known to be limited to one-shot watches, so that each event costs a listing. See feed.lua.
+---@return boolean|nil
+function View:needs_one_shot()
+  local server = self.place.client.connection.server
+  return server.mixes_watches == false or server.keeper or self.is_one_shot
+end
+
 --- Starts a feed, and lists the queue.
 ---@param limit zklua.GetOptions
 ---@param wake fun(name: string?)  called after each event
@@ -369,7 +376,7 @@ end
 function View:watch(limit, wake, expects_many)
   local server, feed = self.place.client.connection.server, Feed.new(self.place, self.events_max, wake)
   self.feed = feed
-  if expects_many and server.mixes_watches and not (server.keeper or self.is_one_shot) then
+  if expects_many and server.mixes_watches and not self:needs_one_shot() then
     feed:listen("claims", limit)
     feed:listen("items", limit)
   else
