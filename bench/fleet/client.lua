@@ -7,8 +7,8 @@ local uv = require("luv")
 ---@class bench.FleetQueue
 ---@field put fun(data: string)
 ---@field put_all? fun(list: string[], delay: number|nil)
----@field each fun(handler: (fun(data: string): boolean), number: integer, count: integer)  acknowledges each item;
----  stops after the handler returns false
+---@field each fun(handler: (fun(data: string): boolean), number: integer, count: integer, tasks: integer)
+---  acknowledges each item; stops after the handler returns false
 ---@field size fun(): integer  items that are not acknowledged
 ---@field sleep fun(seconds: number)
 
@@ -66,10 +66,11 @@ COMMANDS.size = queue.size
 
 --- Appends each item's data and the time to LOG. Stops after an item if LOG has been deleted.
 ---@param job_seconds number
----@param number integer  of this worker, from 0
----@param count integer  of the workers
+---@param number integer  of this process, from 0
+---@param count integer  of the processes
+---@param tasks integer  items that this process handles at once; more than 1 only for the kind "queue"
 ---@return string
-function COMMANDS.work(job_seconds, number, count)
+function COMMANDS.work(job_seconds, number, count, tasks)
   local log = assert(uv.fs_open(log_path, "a", 0))
   print("working")
   queue.each(function(data)
@@ -78,13 +79,13 @@ function COMMANDS.work(job_seconds, number, count)
       queue.sleep(job_seconds)
     end
     return assert(uv.fs_fstat(log)).nlink > 0
-  end, number, count)
+  end, number, count, tasks)
   return "stopped"
 end
 
 io.stdout:setvbuf("line")
 print("ready")
 for line in io.lines() do
-  local name, first, second, third = line:match("^(%a+) ?(%S*) ?(%S*) ?(%S*)$")
-  print(COMMANDS[name](tonumber(first), tonumber(second), tonumber(third)))
+  local name, first, second, third, fourth = line:match("^(%a+) ?(%S*) ?(%S*) ?(%S*) ?(%S*)$")
+  print(COMMANDS[name](tonumber(first), tonumber(second), tonumber(third), tonumber(fourth)))
 end

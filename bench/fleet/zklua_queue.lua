@@ -9,12 +9,12 @@ local function of_queue(queue)
     put = function(data) assert(queue:put(data)) end,
     put_all = function(list, delay) assert(queue:put_all(list, { delay = delay })) end,
     size = function() return (assert(queue:size())) end,
-    each = function(handler)
+    each = function(handler, _, _, tasks)
       assert(queue:each(function(item)
         if not handler(item.data) then
           queue:close()
         end
-      end))
+      end, { tasks = tasks }))
     end,
   }
 end

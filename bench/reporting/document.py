@@ -490,6 +490,11 @@ class Page:
         self.blocks += [table(["workload", "puts per second", "backlog", "items due tomorrow", "time of a job, s"], [
             [row["label"], *(rounded(row[key]) for key in ("rate", "backlog", "delayed", "job_s"))]
             for row in part.settings["rows"]]), fleet_table(part, ["zklua", "plain", "redis"])]
+        for row in part.settings["rows"]:
+            if row.get("tasks", 1) > 1:
+                self.text("""In the rows "{label}", zklua's workers are coroutines that share a process and its session
+                    (`tasks = {tasks}`), and the memory is that of a process. Redis has one process and connection for
+                    each worker, as in the other rows.""".format(**row))
         self.text("""The plain calls are the floor: the four requests that take and acknowledge an item, by workers that
             know their items in advance. The ratio to Redis compares the rate if there is a backlog, and otherwise the
             median delay. Only that figure appears in %s.""" % link_to(NOT_AHEAD))

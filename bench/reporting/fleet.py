@@ -36,10 +36,16 @@ class Row:
     job_s: float = 0
     delayed: int = 0
     recipe: str = "queue"
+    tasks: int = 1  # the most workers in one zklua process
+
+    def tasks_by_process(self, count: int) -> list[int]:
+        """Spreads `count` workers evenly over as few processes as possible."""
+        processes = math.ceil(count / self.tasks)
+        return [len(range(number, count, processes)) for number in range(processes)]
 
     def applies_to(self, client: str) -> bool:
         if client == FLOOR:
-            return self.backlog > 0
+            return self.backlog > 0 and self.tasks == 1
         return client != "redis" or (self.recipe == "queue" and not self.delayed)
 
 
@@ -47,6 +53,7 @@ ROWS = [
     Row("idle", "idle", 20),
     Row("backlog", "backlog", 0, backlog=20000, job_s=0.1),
     Row("backlog-producer", "backlog and producer", 20, backlog=20000, job_s=0.1),
+    Row("ten-per-process", "backlog and producer, 10 per process", 20, backlog=20000, job_s=0.1, tasks=10),
     Row("delayed", "idle, delayed items", 20, delayed=10000),
     Row("tasks", "idle, `c:tasks`", 1, recipe="tasks"),
 ]
@@ -137,10 +144,11 @@ def figures(row: Row, items: list[Item], before: Counters, after: Counters) -> F
 
 
 class Round:
-    """A new server, a producer and workers. Closing `stack` stops them."""
+    """A new server, a producer, and a worker process for each entry of `tasks`. Closing `stack` stops them."""
 
-    def __init__(self, stack: contextlib.ExitStack, row: Row, server: Any, command: list[object], count: int) -> None:
-        self.row, self.server, self.put = row, server, 0
+    def __init__(self, stack: contextlib.ExitStack, row: Row, server: Any, command: list[object],
+                 tasks: list[int]) -> None:
+        self.row, self.server, self.tasks, self.put = row, server, tasks, 0
         stack.callback(server.stop)
         with open(server.directory + "/log", "wb") as log:  # server.start would need a build with the benchmarks
             server.process = subprocess.Popen(server.command(), stdout=log, stderr=log, preexec_fn=die_with_parent)
@@ -150,7 +158,7 @@ class Round:
         directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="zklua-bench-", dir="/dev/shm"))
         self.log = stack.enter_context(open(directory + "/handled", "w+"))
         clients = []
-        for _ in range(1 + count):
+        for _ in range(1 + len(tasks)):
             clients.append(Worker([*command, server.port, self.log.name]))
             stack.callback(clients[-1].stop)
             clients[-1].receive()
@@ -204,7 +212,7 @@ class Round:
         self.ask("fill", row.delayed, DAY_S)
         self.ask("fill", row.backlog)
         for number, worker in enumerate(self.workers):
-            worker.send("work", row.job_s, number, len(self.workers))
+            worker.send("work", row.job_s, number, len(self.workers), self.tasks[number])
         for worker in self.workers:
             worker.receive()
         if not row.backlog:
@@ -216,7 +224,7 @@ class Round:
                                    for worker in self.workers)
         if row.backlog:
             os.unlink(self.log.name)  # stops the workers
-            if self.put - len(self.handled()) < 2 * len(self.workers):
+            if self.put - len(self.handled()) < 2 * sum(self.tasks):
                 sys.exit("the backlog of %d items ran out: lower --seconds or --workers" % row.backlog)
             for worker in self.workers:
                 worker.receive()
@@ -238,13 +246,14 @@ def measure(part: Part, executables: dict[str, pathlib.Path], with_redis: bool, 
     part.settings.update(dataclasses.asdict(settings), rows=[dataclasses.asdict(row) for row in rows])
     clients = [*executables, *(["redis"] if with_redis else [])]
     for _, row, count, client in itertools.product(range(settings.rounds), rows, settings.workers, clients):
-        if not row.applies_to(client):
+        if not row.applies_to(client) or count == 1 < row.tasks:  # a single worker shares no process
             continue
         print("fleet: %s, %d workers, %s" % (row.name, count, client), file=sys.stderr)
         with contextlib.ExitStack() as stack:
             if client == "redis":
-                one = Round(stack, row, Redis(CURRENT.build), ["lua5.4", CLIENT, "redis"], count)
+                one = Round(stack, row, Redis(CURRENT.build), ["lua5.4", CLIENT, "redis"], [1] * count)
             else:
                 one = Round(stack, row, Zklua(CURRENT.build, executable=server) if server else Apache(CURRENT.build),
-                            [executables[client], CLIENT, FLOOR if client == FLOOR else row.recipe], count)
+                            [executables[client], CLIENT, FLOOR if client == FLOOR else row.recipe],
+                            row.tasks_by_process(count))
             part.add("%s %d" % (row.name, count), client, one.measure(settings))

@@ -18,7 +18,7 @@ end
 
 describe("the fleet benchmark #once", function()
   for _, case in ipairs({ { "delayed" }, { "tasks" }, { "backlog-producer" }, { "idle", "redis" },
-    { "backlog", "plain" } }) do
+    { "backlog", "plain" }, { "ten-per-process" } }) do
     it("runs " .. table.concat(case, " on "), function()
       local result = program.run({ "bench/fleet/run", case[1], "--workers", "2", "--seconds", "0.1",
         "--server", program.zklua(), "--client", case[2] or program.zklua() })
@@ -26,6 +26,11 @@ describe("the fleet benchmark #once", function()
       assert.matches("| 2 | [^|]+" .. ("| [%d.,]+ "):rep(3), result.stdout)
     end)
   end
+
+  it("spreads the workers of a row over processes", function()
+    assert.same({ { 1, 1 }, { 2 }, { 10, 10 }, { 9, 8, 8 } }, evaluate([[[idle.tasks_by_process(2),
+      *(Row("", "", 0, tasks=10).tasks_by_process(count) for count in (2, 20, 25))] ]]))
+  end)
 
   it("accepts a round only if no item was lost, repeated, early or left behind", function()
     assert.same({ cjson.null, cjson.null, "item 2 was handled 2 times", "item 2 was handled before it was due",

@@ -55,7 +55,8 @@ describe("bench/report --saved #once", function()
       fleet = part({ workers = { 100 }, rows = {
         { name = "idle", label = "idle", rate = 20, backlog = 0, delayed = 0, job_s = 0 },
         { name = "backlog", label = "backlog", rate = 0, backlog = 20000, delayed = 0, job_s = 0.1 },
-      } }, { "idle 100", "backlog 100" }),
+        { name = "shared", label = "10 per process", rate = 0, backlog = 20000, delayed = 0, job_s = 0.1, tasks = 10 },
+      } }, { "idle 100", "backlog 100", "shared 100" }),
       failover = part({ interval_s = 0.1, workloads = { "read" }, cases = {
         { name = "apache-leader-stopped", servers = "apache", role = "leader", fault = "stopped" },
       } }, { "apache-leader-stopped read" }),
@@ -307,6 +308,8 @@ describe("bench/report --saved #once", function()
       local page = report().page
       assert.equal(introduction, page:match("^.-\n## "))
       has(page, "64 CPUs (Z80)")
+      has(page, "| 10 per process | 100 | zklua | ")
+      has(page, "In the rows \"10 per process\", zklua's workers are coroutines")
       has(page, "| backlog | 100 | zklua | 450 | 7 | 2 | - | - | - | 8 | rate 0.9 | - |")
       has(page, "| idle, 100 workers: median delay, ms | Redis | 4 | behind |")
 
