@@ -20,8 +20,7 @@
 ---   `zk.timeout`, `zk.shield`) returns `true` followed by the callback's results, or its own `nil, message, code`.
 ---   `assert` therefore works whatever the callback returns. An error raised in the callback is raised again. The
 ---   exception is an error that only reports an interrupted wait, as `assert(call())` raises it: that error is returned
----   as TIMEOUT, LOST or CANCELLED. The manual's section "What a callback returns"
----   (docs/developing/basics.md#what-a-callback-returns) lists all callbacks, and the results that log a warning.
+---   as TIMEOUT, LOST or CANCELLED. The next section lists all callbacks, and the results that log a warning.
 --- * **Following changes.** Live values, settings and journals pass each value to a callback with `each(fn)`. Caches,
 ---   groups, elections and service discovery return a stream of states from `changes()`.
 --- * **Invalid arguments** and other programming errors raise an error at the caller's line. Examples are a wrong type,
@@ -66,6 +65,33 @@
 ---   built without Lua 5.2 compatibility ignores `__len` on tables, so there `#` is 0 for queues and channels too.
 --- * **Fork.** In a child forked from the process that connected, every call on the parent's clients raises an error.
 ---   The child has no copy of the parent's connections, so it can connect again or exit without affecting the parent.
+---
+--- ## What a callback returns
+---
+--- To fail a job, raise an error or return `nil, message` as the first two results. `return pcall(f)` and
+--- `return lock:try()` do not do that, and neither does `zk.run` without `check = true`. `return zk.timeout(60, f)` fails
+--- the job at the timeout, or if `f` raises an error, but not if `f` returns `nil, message`, which then follows `true`.
+---
+--- | function given to | `nil, message` | `false, message` | a raised error | other results |
+--- |---|---|---|---|---|
+--- | `queue:each` | fails | succeeds † | fails | acknowledge the item |
+--- | `tasks:work` | fails | succeeds † | fails | a string or number is the job's result; a table is dropped † |
+--- | `once:run` | fails, returned | succeeds, returned after `true` † | fails, raised | returned after `true` |
+--- | `c:share` | fails, returned | fails, raised | fails, raised | a string is stored |
+--- | `check` of `c:settings` | fails | fails | fails | a true value accepts the version |
+--- | `journal:each` | succeeds, ignored † | succeeds, returned † | fails, raised | any but `nil` end `each` |
+--- | `stream:each`, `live:each`, `settings:each`, `changes:each` | ignored † | returned | raised | any but `nil` end `each` |
+--- | `partition:each` | ignored † | ignored † | raised | ignored; the member keeps the item |
+--- | `c:update` | ignored † | raised | raised | a string is written; `nil` writes nothing |
+--- | `c:retry` | returned; a transient code repeats the step | returned | raised | returned |
+--- | `c:wait_until` | returned; a transient code keeps waiting | ignored | raised | a true value ends the wait |
+--- | `live:wait` | ignored | ignored | raised | a true value ends the wait |
+--- | `lock:with`, `held:with`, `election:campaign`, `zk.timeout`, `zk.shield`, `zk.group`, `zk.spawn` | returned after `true` | returned after `true` | raised | returned after `true`; for a task, only by `task:wait` |
+--- | `c:on`, the option `watch` | ignored † | ignored † | sent to `on_error` | ignored |
+---
+--- † Logs a warning with the function's line and the fix. To avoid it for an intended result, return nothing.
+--- `true, nil, message` and the result of a failed command are treated like `false, message`. A plain `false` logs no
+--- warning, and neither does the `false` of `c:exists` or `once:run`.
 ---
 --- ## Defaults
 ---
@@ -3004,7 +3030,7 @@ function Queue:remove(item, options) end
 --- logged. The item is then requeued for any consumer, or dead-lettered after `tries` attempts; see `queue:failed`. If
 --- `fn` has raised an error, the zklua executable exits with status 1, even if a later attempt succeeded. Returning nil
 --- and a message does not cause that.
---- The manual's section "What a callback returns" (docs/developing/basics.md#what-a-callback-returns) has other results.
+--- The manual's section "What a callback returns" (docs/reference/api.md#what-a-callback-returns) has other results.
 ---
 --- With `tries` or `backoff`, an attempt is counted when it starts, across all consumers, and `item.tries` is its
 --- number. It counts if `fn` releases the item itself, also with a delay, and if the consumer is killed or loses its
@@ -3573,7 +3599,7 @@ local Once = {}
 --- Runs `fn(held)` unless the job has already succeeded in this period. If another run is in progress, waits for its
 --- outcome first. A run fails if `fn` raises an error (which is raised again) or returns nil and a message. It also
 --- fails if one of its waits was interrupted. The manual's section "What a callback returns"
---- (docs/developing/basics.md#what-a-callback-returns) has other results.
+--- (docs/reference/api.md#what-a-callback-returns) has other results.
 ---
 --- ```lua
 --- local backup = c:once("/jobs/backup", { every = 72000 })
@@ -3987,7 +4013,7 @@ function Journal:read(number, options) end
 --- the last entry that any program processed under the name `reader`. A new name starts at the oldest entry. An entry
 --- counts as processed when `fn` returns. If `fn` raises an error or one of its waits is interrupted, the entry is
 --- delivered again; returning nil and a message does not do that. The manual's section "What a callback returns"
---- (docs/developing/basics.md#what-a-callback-returns) has other results.
+--- (docs/reference/api.md#what-a-callback-returns) has other results.
 ---
 --- Only one program at a time reads under a name. Another one waits, and takes over when the first stops or dies.
 ---
@@ -4400,7 +4426,7 @@ function Tasks:list(options) end
 ---
 --- * **A function** runs in its own coroutine. If it returns a string or number, that is the result. It fails if it
 ---   raises an error, which is sent to `on_error`, or returns nil and a message, which is logged. The manual's section
----   "What a callback returns" (docs/developing/basics.md#what-a-callback-returns) has other results.
+---   "What a callback returns" (docs/reference/api.md#what-a-callback-returns) has other results.
 --- * **A command** reads the task's data from standard input and writes the result to standard output. Trailing
 ---   newlines are removed, as by a shell's `$(...)`. It fails if its exit status is not 0. `ZKLUA_TASK` is the task's
 ---   name, `ZKLUA_TOKEN_DECIMAL` is the fencing token, and `ZKLUA_TOKEN` is the same token in hexadecimal. In an

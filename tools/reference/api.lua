@@ -312,7 +312,7 @@ local function distribute(text)
       sections[name] = nil
     end
   end
-  move("api.md", { "Conventions" })
+  move("api.md", { "Conventions", "What a callback returns" })
   for _, topic in ipairs(TOPICS) do
     move("api/" .. topic.file, topic.sections)
   end

@@ -1,5 +1,5 @@
 --- Warns when a callback returns a failure that the library takes for success, or a value that it drops. The meaning of
---- the results never changes: see "What a callback returns" in docs/developing/basics.md.
+--- the results never changes: see "What a callback returns" in lua/library/zklua.lua.
 local escape = require "zklua.base.escape"
 local ignored = require "zklua.base.ignored"
 local readable = require "zklua.base.readable"

@@ -193,8 +193,8 @@ local HEALTHY = {
 }
 
 describe("the manual's table", function()
-  local file = assert(io.open("docs/developing/basics.md"))
-  local section = file:read("*a"):match("## What a callback returns\n(.-)\n## ")
+  local file = assert(io.open("docs/reference/api.md"))
+  local section = file:read("*a"):match("## What a callback returns\n(.*)")
   file:close()
   local COLUMNS = { down, function() return false, "down" end, function() error("down") end }
   local listed = {}
@@ -214,6 +214,17 @@ describe("the manual's table", function()
 
   it("lists every call", function()
     assert.same(CALLS, listed)
+  end)
+
+  it("is true for a job that returns the results of zk.timeout", function()
+    for _, call in ipairs({ "queue:each", "once:run", "tasks:work" }) do
+      local function outcome(fn)
+        return (select(2, try(call, function(_, zk) return zk.timeout(0.01, fn, zk) end)):match("%a+"))
+      end
+      assert.equal("fails", outcome(function(zk) zk.sleep(30) end), call)
+      assert.equal("fails", outcome(function() error("down") end), call)
+      assert.equal("succeeds", outcome(down), call)
+    end
   end)
 
   it("is true for a transient code", function()
