@@ -729,8 +729,12 @@ function zk.run(argv, options) end
 
 -- Utilities ------------------------------------------------------------------------------------
 
---- Returns the metrics of all clients since the program started. They cover latency by operation, pending requests,
---- lost connections and sessions, watch events, and the wait and hold times of locks, permits and leadership.
+--- Returns the metrics of all clients since the program started, each with a `# HELP` line:
+---
+--- * Requests: `zklua_request_duration_seconds` by operation, `zklua_request_errors_total`, `zklua_requests_pending`.
+--- * Connections and sessions: `zklua_clients`, `zklua_reconnects_total`, `zklua_session_expiries_total`,
+---   `zklua_watch_events_total`, `zklua_received_bytes_total`, `zklua_sent_bytes_total`.
+--- * Locks, permits and leadership: `zklua_lock_wait_seconds`, `zklua_lock_hold_seconds`, `zklua_lock_busy_total`.
 ---
 --- Lock metrics are labelled with `kind` and `path`. After 30 distinct paths, further ones are summed as
 --- `path="other"`.

@@ -126,6 +126,9 @@ that lags by over 128 MiB, or a member that is busy with one large transaction, 
 ]]
 
 AFTER["Ensemble"] = [[
+A member with a slow disk does not stand for election for 1 s. One that has won twice without serving stays out of one
+election.
+
 A member also has these limits:
 
 | It keeps | Limit | Beyond it |
@@ -194,7 +197,8 @@ before, and for a server that is configured by options such as `--data`.
 
 AFTER["Container image"] = [[
 The variables of `zkServer.sh`, such as `JVMFLAGS`, apply too. `ZOO_LOG_DIR` defaults to `/logs`, but the default
-command logs to standard error. A value has at most 128 KiB.
+command logs to standard error. A value has at most 128 KiB. With Podman, build with `--format docker`, or the image has
+no health check.
 
 * If no `zoo.cfg` exists, it is written to `/conf`, or to `/data/zklua-generated.cfg` if `/conf` is read-only. For
   metrics, copy the `ZOO_CFG_EXTRA` of [compose.yml](../container/compose.yml). With neither `ZOO_` variables nor a

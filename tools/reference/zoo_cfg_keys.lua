@@ -191,7 +191,8 @@ M.APPLIED = {
       .. "are rejected." },
     { "ensembleAuthName", "Comma-separated [names of this ensemble](../operating/authentication.md#guard-against-"
       .. "connecting-to-the-wrong-ensemble), which clients can check."
-      .. " A name grants no access, and a client that states none is not checked." },
+      .. " A name grants no access, and a client that states none is not checked. A server with another name logs"
+      .. " the mismatch and closes the connection." },
     { "X509AuthenticationProvider.superUser", "Subject of the client certificate that identifies the superuser." },
     { "superUser*", "SASL name of a superuser. `superUser.1`, `superUser.2` and so on name more." },
     { "skipACL", "`yes` disables all ACL checks." },
