@@ -4496,7 +4496,8 @@ function TaskInHand:report(text) end
 -- Building blocks for your own recipes ---------------------------------------------------------
 
 --- Calls `fn(...)` until it returns something other than `nil, message` and a transient code, and returns that. `fn`
---- must be idempotent: a write that has failed may have been applied. An error in `fn` is raised, not retried.
+--- must be idempotent: a write that has failed may have been applied. An error in `fn`, also from `assert`, is raised,
+--- not retried.
 ---
 --- ```lua
 --- print((c:retry(30, c.set, c, "/mode", "fast", { create = true })).data_length) --> 4
