@@ -2218,7 +2218,9 @@ function Held:release() end
 ---
 --- Beyond 32 contenders of one client, waiters share their listings of the wait queue, and keep the order of
 --- arrival. So that an overloaded lock keeps changing hands, the foremost of them may exceed `wait` by about 0.1 s. The
---- same applies to read-write locks and semaphores, but not to a dialect with a `prefix`.
+--- same applies to read-write locks and semaphores, but not to a dialect with a `prefix`. It works only within one
+--- client: if the waiters of several clients overload a lock, almost none gets it. Then let one task of each client
+--- wait at a time.
 ---
 --- If a child of `path` ends in a sequence number and matches neither `dialect` nor `sees`, it may be another program's
 --- contender, so locks and elections fail with FOREIGN. A persistent child is ignored if its name is all digits, if it
@@ -2850,7 +2852,8 @@ local Queue = {}
 ---@class zklua.PutOptions: zklua.WriteOptions
 ---@field priority integer|nil  0 to 999, lowest first; default 100. A client that is taking items sees another client's
 ---  more urgent item within 0.1 s, or 0.1 s for each 1,000 items in a longer queue
----@field delay number|nil  seconds before the item can be taken, measured on the server's clock; default: no delay
+---@field delay number|nil  seconds before the item can be taken, measured on the server's clock; default: no delay.
+---  A finite value of 1e9 or more looks like a date, and logs a warning
 ---@field id string|nil  for `put` only: 1 to 200 bytes; nothing is added while the queue has an item with this id
 
 --- Adds an item. After CONNECTIONLOSS the item may have been added, so a retry can duplicate it. With `repeatable` it
@@ -2989,6 +2992,10 @@ function Queue:peek(options) end
 --- assert(mail:put("reminder", { delay = 3600, id = "order-7" }))
 --- print(assert(mail:remove({ id = "order-7" })).data) --> reminder
 --- ```
+---
+--- A worker also holds a failing item between its attempts. To stop those, delete the item's path with `c:delete`. A
+--- running attempt continues, but the item is neither requeued nor dead-lettered, and its id is free. Its nodes below
+--- `PATH-tries` and `PATH-ids` remain until a later cleanup.
 ---
 --- Errors: BUSY (the item is leased), NONODE (the queue has no such item), FOREIGN.
 ---@param item string|{ id: string }  the item's name or path, which a delayed retry changes, or the `id` of its `put`
@@ -3162,7 +3169,8 @@ function Item:done() end
 
 --- Options of `item:release` and `item:retry`.
 ---@class zklua.ReleaseOptions
----@field delay number|nil  seconds before the item can be taken again; default: no delay
+---@field delay number|nil  seconds before the item can be taken again; default: no delay. A date logs a warning,
+---  as for `put`
 
 --- Requeues the item: by default immediately, in its original position, although later items may be delivered first.
 --- With `lease = false` it goes to the end of the queue instead, and after CONNECTIONLOSS it may have been requeued.
@@ -4657,6 +4665,11 @@ function ProtectedNode:wait_for(name, options) end
 --- recipe decides when the node holds the lock. The fencing token is the node's `czxid`, so it is greater than that of
 --- every predecessor. Do the work in `held:with`, whose end deletes the node, as `held:release()` does. Calling `hold`
 --- again returns the same object; calling it after the node was deleted in that way raises an error.
+---
+--- If another client has deleted the node, the hold is lost, and `held:with` does not start its function. To find out,
+--- `hold` reads the node, unless `node:predecessors` has listed it and the task has not waited since; a blocking call
+--- is not a wait. If the read takes longer than the client's `timeout`, or the task cannot wait, `hold` still returns
+--- the hold, and `held:with` waits for the read.
 ---
 --- ```lua
 --- local node = assert(c:create_protected("/locks/a/lock-"))

@@ -16,6 +16,7 @@ elections -l /scheduler      include sessions, addresses, fencing tokens and nod
 
 Lists the elections of zklua, Curator's LeaderLatch, Kafka, Patroni, HBase, Solr and others. Those of kazoo, Curator's
 LeaderSelector and zklua before 0.4 are listed by `locks`, unless a current zklua candidate takes part.
+Times are measured from when a client became a candidate: ZooKeeper does not record when it became the leader.
 
 --appoint returns at once. The old leader's COMMAND gets SIGTERM, and ID leads when it has exited. Static
 elections and LeaderLatch do not support this.
