@@ -3634,7 +3634,8 @@ function Once:run(options, fn) end
 ---@class zklua.OnceRun
 ---@field id string  ID of the client that ran the job
 ---@field start number  start time, in seconds since 1970 on the server's clock
----@field start_unknown true|nil  the record was copied without its start, and `start` is the time of the copy
+---@field start_unknown true|nil  the record was copied without its start, and `start` is the time of the copy. If
+---  the job had already run at the destination, the record comes before those runs, and begins no period of `every`
 ---@field seconds number|nil  duration of the run; nil while it is running, and 0 in a copy
 ---@field state "running"|"ok"|"failed"  status of the run
 ---@field reason string|nil  why the run failed

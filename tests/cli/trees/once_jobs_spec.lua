@@ -18,7 +18,7 @@ local function scenario(fn)
       assert(zk.sleep(0.01))
     end
     function t.sh(line)
-      return assert(desk:run((line:gsub("FILE", file):gsub("^%l+", "%0 --yes"):gsub("^diff %-%-yes", "diff"))))
+      return assert(desk:run((line:gsub("FILE", file):gsub("^%l+", "%0 --yes"))))
     end
     -- One run a minute for each letter: o succeeds, f fails, F is forced, and 6 is a success without a stored start.
     -- Their IDs are h/1, h/2 and so on.
@@ -74,79 +74,63 @@ local function range(from, to)
   return list
 end
 
-describe("a job that is copied onto its later runs", function()
-  for _, copy in ipairs({ "load -o FILE /p", "cp -o /backup /p", "cp -o /backup/job/runs /p/job/runs" }) do
-    for old, new in pairs({ ooo = "o", fo = "oo", o = "foo", oFf = "o", ["666"] = "o", ["6"] = "6" }) do
-      it(("is due after the last one: %s, %s and then %s"):format(copy, old, new), scenario(function(t)
-        t.run("/backup/job", old)
-        t.sh("dump /backup FILE")
-        t.pass(DAY)
-        t.run("/p/job", new)
-        t.pass(HOUR - 30)
-        t.sh(copy)
-        assert.equal("nothing to do\n", t.sh(copy))
-        assert.same(range(1, #old + #new), t.order("/p/job"))
-        assert.is_false(t.call("/p/job", { every = HOUR }))
-        t.sh("cp /p /second")
-        assert.same(range(1, #old + #new), t.order("/second/job"))
-        t.pass(40)
-        assert.same({ true, true }, { t.call("/p/job", { every = HOUR }), t.call("/second/job", { every = HOUR }) })
+describe("a job whose old runs are copied back after it has run again", function()
+  local WAYS = {
+    ["over the existing nodes"] = function(t) t.sh("load -o FILE /job") end,
+    ["as restore does, without the existing nodes"] = function(t)
+      t.sh("load FILE /old")
+      for _, name in ipairs(assert(t.c:children("/old/runs"))) do
+        assert(t.c:create("/job/runs/" .. name, (assert(t.c:get("/old/runs/" .. name)))))
+      end
+    end,
+  }
+
+  for way, copy in pairs(WAYS) do
+    local function restore(t, old, new)
+      t.run("/backup", old)
+      t.sh("dump /backup FILE")
+      t.age(30) -- the first runs have been pruned
+      t.pass(DAY)
+      t.run("/job", new)
+      t.pass(HOUR - 200)
+      copy(t)
+      assert.same(range(1, #old + #new), t.order("/job"))
+    end
+
+    for old, new in pairs({ ooo = "o", fo = "oo", o = "foo", oFf = "o", ["666"] = "o", ["6"] = "6", ff = "F" }) do
+      it(("is due a period after the last run: %s, %s and then %s"):format(way, old, new), scenario(function(t)
+        restore(t, old, new)
+        assert.is_false(t.call("/job", { every = HOUR }))
+        t.pass(210)
+        assert.is_true(t.call("/job", { every = HOUR }))
+        local order = range(1, #old + #new)
+        order[#order + 1] = 0
+        assert.same(order, t.order("/job"))
+        assert.is_false(t.call("/job", { every = HOUR }))
       end))
     end
+
+    it("counts only the later failures: " .. way, scenario(function(t)
+      restore(t, "off", "ff")
+      assert.equal("EXHAUSTED", t.call("/job", { every = HOUR, tries = 2 }))
+      assert.is_true(t.call("/job", { every = HOUR, tries = 3 }))
+    end))
+
+    it("is done by an old success if it has no period: " .. way, scenario(function(t)
+      restore(t, "o", "f")
+      assert.is_false(t.call("/job", {}))
+    end))
   end
 
-  it("keeps the later failures, with their durations", scenario(function(t)
-    t.run("/backup", "ooo")
+  it("is done by a copied success that is known to be later", scenario(function(t)
+    t.run("/job", "o")
     t.pass(DAY)
-    t.run("/job", "ff")
-    t.sh("cp -o /backup /job")
-    assert.equal("EXHAUSTED", t.call("/job", { every = HOUR, tries = 2 }))
-    assert.equal("BUSY", t.call("/job", { every = HOUR, backoff = 600 }))
-    assert.near(1, assert(t.c:once("/job"):runs())[5].seconds, 0.1)
-  end))
-
-  it("is done by a copied success whose name a later failure has", scenario(function(t)
-    t.run("/backup", "o")
-    t.run("/job", "f")
-    t.sh("cp -o /backup /job")
-    assert.is_false(t.call("/job", { every = HOUR }))
-  end))
-
-  it("counts a later forced run for the copied period", scenario(function(t)
     t.run("/backup", "oo")
-    t.pass(HOUR / 2)
-    t.run("/job", "F")
-    t.sh("cp -o /backup /job")
-    t.pass(HOUR / 2)
-    assert.is_true(t.call("/job", { every = HOUR }))
-  end))
-
-  it("does not undo the end of a run", scenario(function(t)
-    assert(t.c:once("/job", function() t.sh("dump /job FILE") end))
-    t.sh("load -o FILE")
-    assert.is_false(t.call("/job", {}))
-  end))
-
-  it("equals its source after a repeated copy, and after mirror", scenario(function(t)
-    for _ = 1, 2 do
-      t.run("/a", "ofF")
-      t.sh("cp -o /a /b")
-      assert.equal("", t.sh("diff /a /b"))
-    end
-    t.run("/b", "o")
-    t.sh("mirror /a /b")
-    assert.equal("", t.sh("diff /a /b"))
-  end))
-
-  it("is not confused with a job below it, or with other nodes of the same names", scenario(function(t)
-    for _, root in ipairs({ "/a", "/b" }) do
-      t.run(root, "o")
-      t.run(root .. "/sub", "o")
-      assert(t.c:create(root .. "/user/runs/run-0000000000", "ok from " .. root, { parents = true }))
-    end
-    t.sh("cp -o /a /b")
-    assert.same({ { 1, 3 }, { 2, 4 } }, { t.order("/b"), t.order("/b/sub") })
-    assert.equal("", t.sh("diff /a/user /b/user"))
+    t.sh("dump /backup FILE")
+    t.age(30)
+    t.sh("load -o FILE /job")
+    assert.same({ 1, 2, 3 }, t.order("/job"))
+    assert.is_false(t.call("/job", { every = HOUR }))
   end))
 end)
 
@@ -185,15 +169,6 @@ describe("the sequence counter of a copied job", function()
     assert.equal("EXHAUSTED", t.call("/r/job", { every = HOUR, tries = 5 }))
   end))
 
-  it("keeps a run without a stored start last in a second copy", scenario(function(t)
-    load_old(t, "of", 2000)
-    t.run("/q/job", "66")
-    t.sh("dump /q FILE")
-    t.sh("load FILE /r")
-    t.sh("cp /q /s")
-    assert.same({ range(1, 4), range(1, 4), range(1, 4) }, { t.order("/q/job"), t.order("/r/job"), t.order("/s/job") })
-  end))
-
   for name, case in pairs({
     ["a young job"] = { "oo", 500 }, ["a run without a stored start"] = { "o6", 1500 },
     ["a dump of the runs alone"] = { "oo", 1500, "/job/runs" },
@@ -204,10 +179,11 @@ describe("the sequence counter of a copied job", function()
     end))
   end
 
-  it("is raised if another node is among the runs, or they only have the names of runs", scenario(function(t)
+  it("is raised if the highest number is not a run's, or the nodes only have the names of a job", scenario(function(t)
     t.run("/a/job", "o")
     assert(t.c:create("/a/job/runs/item-0000001500"))
     assert(t.c:create("/a/user/runs/run-0000001500", "ok h/1", { parents = true }))
+    assert(t.c:create("/a/user/zklua-starts", "run-0000001500"))
     t.sh("cp /a /b")
     assert.same({ 1501, 1501 }, { t.counter("/b/job/runs"), t.counter("/b/user/runs") })
   end))

@@ -128,22 +128,30 @@ for name, support in pairs({ ["Apache ZooKeeper"] = apache, ["zklua server"] = z
       assert.equal("ip:127.0.0.1:drwa\n", desk:run("getAcl " .. root .. "/box"))
     end)
 
-    it("restores a job's runs among those that it has had since", function()
-      local job = support.fresh_path("job")
+    it("restores a job's runs before a later one, and then also its counter", function()
+      local job, skip = support.fresh_path("job"), client:transaction()
       local function once(id)
         assert(client:once(job, { every = 0, id = id }, function() uv.sleep(3) end))
       end
+      once("its name is taken later")
+      for _ = 1, 1000 do
+        skip:create(job .. "/runs/x"):delete(job .. "/runs/x")
+      end
+      assert(skip:commit())
       once("a")
-      once("b")
       local zxid = server:four_letter("srvr"):match("Zxid: (0x%x+)")
+      local function restore()
+        assert.equal(0, run("restore", job, "--at", zxid, "--data", server.dir .. "/data", "--to",
+          server.connect_string).code)
+        once("next")
+        local runs = assert(client:once(job):runs())
+        assert(client:delete(job, { recursive = true }))
+        return { runs[1].id, runs[2].id, tonumber(runs[3].path:match("%d+$")) }
+      end
       assert(client:delete(job, { recursive = true }))
-      once("c")
-      local start = assert(client:once(job):runs())[1].start
-      assert.equal(0, run("restore", job, "--at", zxid, "--data", server.dir .. "/data", "--to",
-        server.connect_string).code)
-      local runs = assert(client:once(job):runs())
-      assert.same({ "a", "b", "c" }, { runs[1].id, runs[2].id, runs[3].id })
-      assert.near(start, runs[3].start, 0.002)
+      assert.same({ "its name is taken later", "a", 2 }, restore())
+      once("b")
+      assert.same({ "a", "b", 1002 }, restore())
     end)
 
     it("comes back whole, and only what is missing", function()

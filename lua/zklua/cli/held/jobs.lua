@@ -5,6 +5,8 @@
 local paths = require "zklua.base.path"
 local records = require "zklua.recipes.once.records"
 
+local STATES = { running = true, ok = true, failed = true }
+
 local M = {}
 
 --- The kinds for `search.find` and `places.new`. `c:inspect` does not report this kind.
@@ -34,7 +36,7 @@ function M.summary(client, path)
   local runs = history.runs
   local is_job = false -- another program's nodes may have the same names
   for _, run in ipairs(runs) do
-    is_job = is_job or records.STATES[run.state] and (run.id ~= "" or run.state ~= "failed" or run.reason ~= nil)
+    is_job = is_job or STATES[run.state] and (run.id ~= "" or run.state ~= "failed" or run.reason ~= nil)
   end
   if not is_job then
     return false

@@ -7,7 +7,6 @@ local counters = require "zklua.cli.trees.counters"
 local dump = require "zklua.cli.trees.dump"
 local dump_file = require "zklua.cli.trees.dump_file"
 local late_acls = require "zklua.cli.trees.late_acls"
-local once_jobs = require "zklua.cli.trees.once_jobs"
 local paths = require "zklua.base.path"
 local progress = require "zklua.cli.display.progress"
 local side_by_side = require "zklua.cli.trees.side_by_side"
@@ -86,15 +85,16 @@ local function count_on(self, path, sequence)
   return true
 end
 
-function Copy:bring(new, old)
+local function bring(self, new, old)
   local writer, path = self.writer, new.path
   local data = not new.null and new.data or nil
   local sequence = new.sequence or new.cversion and self.from:shows_counters() and dump.sequence(new) or nil
-  new.sequence = sequence
   if writer then
     local ok, message, code = count_on(self, path, sequence)
     if not ok then
       return nil, message, code
+    elseif data and not (old and self.missing and old.data ~= data) then
+      counters.note_data(self.counters, path, data)
     end
   end
   if not old then
@@ -130,9 +130,8 @@ function Copy:bring(new, old)
 end
 
 local function visit(self, new, old)
-  local path = (new or old).path
   if self.doomed[1] then
-    local ok, message, code = close_doomed(self, path)
+    local ok, message, code = close_doomed(self, (new or old).path)
     if not ok then
       return nil, message, code
     end
@@ -149,12 +148,8 @@ local function visit(self, new, old)
   if new and old and old.ephemeral_owner and not self.missing then
     return nil, ("%s is ephemeral in the destination but persistent in the source"):format(self.to:at(old.path)),
       "NODEEXISTS"
-  end
-  local state, message, code = once_jobs.visit(self, path, new, old)
-  if state ~= true then
-    return state ~= nil or nil, message, code
   elseif new then
-    return self:bring(new, old)
+    return bring(self, new, old)
   end
   return not old or remove(self, old)
 end
@@ -180,7 +175,7 @@ end
 -- Goes through both trees; with a writer, changes the second.
 local function run(self, writer)
   self.count, self.doomed, self.writer, self.counters = new_count(), {}, writer, counters.new()
-  self.seen, self.late, self.jobs = 0, late_acls.new(self.view), {}
+  self.seen, self.late = 0, late_acls.new(self.view)
   self.meter = progress.new(self.sh, writer and "nodes copied" or "nodes compared", self.total)
   local from, message, code = self.from:nodes(self.reads)
   if not from then
@@ -195,9 +190,6 @@ local function run(self, writer)
   end)
   from:close()
   self.meter:add(self.seen % TELL)
-  if ok then
-    ok, message, code = once_jobs.visit(self)
-  end
   if ok then
     ok, message, code = close_doomed(self, nil)
   end

@@ -6,6 +6,7 @@
 local paths = require "zklua.base.path"
 local pipelines = require "zklua.client.pipeline"
 local progress = require "zklua.cli.display.progress"
+local records = require "zklua.recipes.once.records"
 local sequences = require "zklua.base.sequence"
 
 local M = {}
@@ -14,6 +15,8 @@ local MOST = 1000000 -- steps
 local BATCH = 250 -- of which each is two operations
 local PARENTS_MAX = 10000 -- whose counters wait
 local CHILD = "zklua-counter"
+local FEW = 1000 -- steps that cost little
+local STARTS = records.starts_path("/")
 
 function M.new()
   return { next = {}, parents = {}, above = {} }
@@ -58,10 +61,16 @@ function M.note(counters, path, sequence)
   counters.next[parent] = math.max(counters.next[parent], tonumber(digits) + 1)
 end
 
---- Leaves the counter of `parent` as it is.
----@param parent string
-function M.forget(counters, parent)
-  counters.next[parent] = counters.next[parent] and 0
+--- Takes notice of data that the copy has. The stored starts of a `once` job keep its runs in order without a counter,
+--- provided that they include the run with the highest number. They are copied after the runs.
+---@param path string
+---@param data string
+function M.note_data(counters, path, data)
+  local runs = path:sub(-#STARTS) == STARTS and path:sub(1, -#STARTS) .. "runs"
+  local number = counters.next[runs]
+  if number and number > FEW and records.has_start(data, number - 1) then
+    counters.next[runs] = 0
+  end
 end
 
 -- Makes and deletes as many children of each as it takes; { path, steps, at } each.

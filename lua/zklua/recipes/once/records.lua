@@ -21,11 +21,8 @@ local KEPT = 20 -- runs that are always remembered
 local STARTS = "zklua-starts"
 local AHEAD_MIN = 300 -- seconds; a start that is less far in the future is taken for the usual difference of clocks
 local FORCED = "/run%-forced%-%-?%d+$"
-local RECORD = "^(%l+)%f[%s%z] ?([^\r\n]*)\r?\n?(.*)$"
 
 local M = {}
-
-M.STATES = { running = true, ok = true, failed = true }
 
 --- The most failed attempts that are remembered. A job with more `tries` is never exhausted.
 M.TRIES_MAX = 1000
@@ -45,6 +42,7 @@ M.TRIES_MAX = 1000
 ---@class zklua.once.History
 ---@field runs zklua.OnceRun[]  the oldest first
 ---@field originals table<zklua.OnceRun, zklua.Stat>  the stats of the runs that were not copied
+---@field restored table<zklua.OnceRun, true>  the runs that were copied into the job after a later run
 
 -- Returns the part of a run's ID that distinguishes it from other runs that have had its name.
 ---@param id string
@@ -58,54 +56,18 @@ end
 ---@field start number  in milliseconds
 ---@field rank number  the run's sequence number, raised so that it is above those of the lines before it
 
+-- Returns the starts by name, and the czxid of the newest run that they can describe.
 ---@param data string
----@return table<string, zklua.once.Start> starts  by name
----@return zklua.once.Start last
-local function parse_starts(data)
+---@param stat zklua.Stat
+---@return table<string, zklua.once.Start> starts, number zxid
+local function parse_starts(data, stat)
   local starts, last = {}, { start = 0, rank = -1 }
   for name, number, tag, start in data:gmatch("%f[%w](run%-[%l-]*(%d+))/(%w*) (%d+)") do
     last = { tag = tag, start = tonumber(start), rank = math.max(tonumber(number) or 0, last.rank + 0.0001) }
     starts[name] = last
   end
-  return starts, last
-end
-
--- Returns the start that `starts` has for a run, in milliseconds.
----@param starts table<string, zklua.once.Start>
----@param run zklua.OnceRun
----@return number|nil
-local function start_in(starts, run)
-  local line = starts[paths.name(run.path)]
-  return line and line.tag == tag_of(run.id) and line.start or nil
-end
-
---- Returns a function that gives a run's start in seconds if `data` has its line, and the rank of the last line.
----@param data string  of the node that stores the starts
----@return fun(run: zklua.OnceRun): number|nil
----@return number rank
-function M.stored_starts(data)
-  local starts, last = parse_starts(data)
-  return function(run)
-    local start = start_in(starts, run)
-    return start and start / 1000
-  end, last.rank
-end
-
---- Returns a run's sequence number.
----@param run zklua.OnceRun
----@return number
-function M.number(run)
-  return tonumber(run.path:match("%d*$")) or 0
-end
-
---- Returns the state and the ID of a child of PATH/runs, if it has the name and the data of a run.
----@param name string
----@param data string
----@return { state: string, id: string }|nil
-function M.recognize(name, data)
-  local state, id = stored.text(data):match(RECORD)
-  local is_run = (name:find("^run%-%d+$") or name:find("^run%-forced%-%d+$")) and M.STATES[state]
-  return is_run and { state = state, id = id } or nil
+  -- The node is written right after its last run has begun. Otherwise it was copied, perhaps before the runs.
+  return starts, stat.mtime - last.start < 1000 and stat.mzxid or math.huge
 end
 
 ---@param path string
@@ -114,16 +76,36 @@ end
 ---@param starts table<string, zklua.once.Start>
 ---@return zklua.OnceRun run, boolean is_copy
 local function parse(path, data, stat, starts)
-  local state, id, reason = stored.text(data):match(RECORD)
+  local state, id, reason = stored.text(data):match("^(%l+)%f[%s%z] ?([^\r\n]*)\r?\n?(.*)$")
   local run = { path = path, state = state or "failed", id = id or "", reason = reason ~= "" and reason or nil }
   local line, has_ended = starts[paths.name(path)], state ~= "running"
-  local start = start_in(starts, run)
+  local start = line and line.tag == tag_of(run.id) and line.start or nil
   -- The end of a run is a write, so version 0 shows a copy. So does a line for another run of this name.
   local is_copy = start and start ~= stat.ctime or has_ended and (stat.version == 0 or line ~= nil and not start)
   run.start, run.start_unknown = (start or stat.ctime) / 1000, is_copy and not start or nil
-  local has_own_times = not is_copy or start == stat.ctime - 1 -- see merged_starts_text
-  run.seconds = has_ended and (has_own_times and (stat.mtime - stat.ctime) / 1000 or 0) or nil
+  run.seconds = has_ended and (is_copy and 0 or (stat.mtime - stat.ctime) / 1000) or nil
   return run, is_copy
+end
+
+-- Finds the copies that were made after a run here but are not known to follow it, as when a deleted job has run again
+-- before its restore. Lowers their `czxids` below that run's.
+---@param czxids table<zklua.OnceRun, number>
+---@param originals table<zklua.OnceRun, zklua.Stat>
+---@param starts table<string, zklua.once.Start>
+---@return table<zklua.OnceRun, true>
+local function backdate_restored(czxids, originals, starts)
+  local restored = {}
+  for run in pairs(czxids) do
+    for original, stat in pairs(originals[run] and {} or originals) do
+      if stat.czxid < czxids[run] then
+        local line, other = starts[paths.name(run.path)], starts[paths.name(original.path)]
+        if run.start_unknown or (other and line.rank < other.rank) or (not other and run.start < original.start) then
+          czxids[run], restored[run] = stat.czxid - 0.5, true
+        end
+      end
+    end
+  end
+  return restored
 end
 
 --- Reads all runs. Their order is that of their sequence numbers. But another tool's copy can restart the counter, so
@@ -144,10 +126,7 @@ function M.read(client, path, options)
   local starts, starts_zxid, czxids, originals, ranks = {}, 0, {}, {}, {}
   local runs, why, reason = client:read_children(path, wanted, options or {}, function(node, data, stat)
     if node == starts_path then
-      local last
-      starts, last = parse_starts(data)
-      -- The node is written right after its last run has begun. Otherwise it was copied, perhaps before the runs.
-      starts_zxid = stat.mtime - last.start < 1000 and stat.mzxid or math.huge
+      starts, starts_zxid = parse_starts(data, stat)
       return nil
     end
     -- A run that an older client has recorded since the starts were written has no line, whatever its name.
@@ -158,20 +137,21 @@ function M.read(client, path, options)
   if not runs then
     return nil, why, reason
   end
+  local restored = backdate_restored(czxids, originals, starts)
   table.sort(runs, function(a, b)
     return czxids[a] < czxids[b]
   end)
   local highest = 0
   for _, run in ipairs(runs) do
     local line = not run.start_unknown and not originals[run] and starts[paths.name(run.path)]
-    local number = line and line.rank or M.number(run)
+    local number = line and line.rank or tonumber(run.path:match("%d*$")) or 0
     highest = math.max(highest, number)
     ranks[run] = originals[run] and highest or number
   end
   table.sort(runs, function(a, b)
     return ranks[a] < ranks[b] or ranks[a] == ranks[b] and czxids[a] < czxids[b]
   end)
-  return { runs = runs, originals = originals }
+  return { runs = runs, originals = originals, restored = restored }
 end
 
 --- Returns the path of the node that stores the starts.
@@ -193,19 +173,12 @@ function M.starts_text(runs)
   return table.concat(lines)
 end
 
---- The same for a history into which copied runs were inserted. `read` orders only copies by their lines. So if the
---- numbers do not give the order, the other runs get a start 1 ms before their ctime, which makes them copies too.
----@param history zklua.once.History
----@return string
-function M.merged_starts_text(history)
-  local is_ordered = true
-  for i = 2, #history.runs do
-    is_ordered = is_ordered and M.number(history.runs[i - 1]) < M.number(history.runs[i])
-  end
-  for run, stat in pairs(is_ordered and {} or history.originals) do
-    run.start = (stat.ctime - 1) / 1000
-  end
-  return M.starts_text(history.runs)
+--- Returns whether `data` stores the start of the run with this sequence number.
+---@param data string
+---@param number number
+---@return boolean
+function M.has_start(data, number)
+  return data:find(("%%f[%%w]run%%-[%%l-]*%010.0f/%%w* %%d"):format(number)) ~= nil
 end
 
 --- Returns the path of a new run's node, without its sequence number.
@@ -272,9 +245,10 @@ function M.credible(history, every, at, zxid)
     local stat, problem = history.originals[run], nil
     local is_awaited = stat and zxid and stat.mzxid > zxid
     local lead = success and success.start <= at and success.start - run.start or 0 -- how far the time has gone back
+    local is_undated = run.start_unknown and history.restored[run] and every < math.huge -- its period may be long over
     if run.start - at > margin and not is_awaited then
       problem = "%s started in the future (%s), so it begins no period; check the clocks"
-    elseif stat or lead <= 0 or run.state ~= "ok" then -- else an old success was restored after a newer one
+    elseif not is_undated and (stat or lead <= 0 or run.state ~= "ok") then -- else it was restored after a newer one
       credible[#credible + 1] = run
       if run.state == "ok" then
         success, warning = run, nil

@@ -22,7 +22,7 @@ cp /app zk2:2181/app                  to other servers
 cp zk1:2181,zk2:2181/app @app.jsonl   to a file, like `dump`
 
 Data and ACLs are copied. Ephemeral nodes are not, because they belong to their sessions. The same
-credentials are used on both sides. Sequence counters and `once` jobs are handled as in `help load`.
+credentials are used on both sides.
 
 Before it overwrites nodes, the command shows the counts and asks for confirmation. Without a
 terminal, --yes is required. --dry-run only prints the counts.]],

@@ -18,12 +18,8 @@ load app.jsonl /copy       load to another path
 load --dry-run app.jsonl   read the whole file and write nothing
 
 Ephemeral nodes are skipped. Sequential children that are created later get higher numbers than
-those in the dump, except the runs of a `once` job that has had over 1,000: their stored starts
-keep them in order.
-
-If a `once` job has runs at the destination, the dump's runs are merged with them in the order of
-their starts. A run whose name is taken gets one more leading zero. If the job has run at the
-destination, a run without a stored start counts as the oldest, and is dated 1970.
+those in the dump. The exception is a `once` job with over 1,000 past runs, whose order does not
+depend on the numbers.
 
 A truncated file is rejected. If a file is corrupt in the middle, or standard input is truncated,
 the nodes up to that point are loaded, and the command reports the line number and what it loaded.

@@ -152,8 +152,7 @@ Like `show`, the command reads the snapshots and transaction logs in a data dire
 missing nodes with their data, ACL and type (container or TTL), including missing parents.
 Versions start again at 0. Existing nodes are left unchanged, and reported if their data differs.
 Ephemeral nodes are reported and skipped. Sequential children that are created later get higher
-numbers than the restored ones. The runs of a `once` job are an exception to these rules: they are
-merged with its later runs, even without --overwrite, as in `help load`.
+numbers than the restored ones, as in `help load`.
 
 During the restore, a node with a restrictive ACL temporarily has an ACL that allows access only
 from this host. If the process is killed, that ACL remains until you run the same command again with
