@@ -719,7 +719,7 @@ function Channel:close() end
 --- * There, and with a preloaded library or a sanitizer, it keeps a copy-on-write copy of the program's memory.
 ---
 --- Errors: CANCELLED, COMMANDFAILED, LOST, TIMEOUT, or a system error name such as "ENOENT" if the program cannot be
---- started.
+--- started. "ENOMEM" also means that the output did not fit into memory; the child is then stopped.
 ---@param argv string[]|{ check: boolean }  the program and its arguments; no shell is used
 ---@param options zklua.RunOptions|nil  input, output, environment and time limit
 ---@return zklua.RunResult|nil result  exit status and captured output

@@ -230,7 +230,7 @@ local function run(runtime, argv, options, shares_grace)
   end
   local result = child.result
   if result.is_out_of_memory then
-    return nil, ("NOMEM: not enough memory for the output of %s; set a lower `limit` (run)"):format(argv[1]), "NOMEM"
+    return nil, ("ENOMEM: not enough memory for the output of %s; set a lower `limit` (run)"):format(argv[1]), "ENOMEM"
   elseif result.signal ~= 0 then
     result.code = 128 + result.signal
   end

@@ -35,7 +35,7 @@ describe("with little memory, zklua #once", function()
         local _, _, message, code = lock:with(function() return zk.run(%s) end)
         assert(not require("luv").kill(assert(io.open("%s")):read("n"), 0) and lock:try())
         io.stderr:write(code, "\n", message)']]):format(call:gsub("PID", pid_file), pid_file))
-      assert.same({ 0, "NOMEM\nNOMEM: not enough memory for the output of sh; set a lower `limit` (run)" }, result)
+      assert.same({ 0, "ENOMEM\nENOMEM: not enough memory for the output of sh; set a lower `limit` (run)" }, result)
     end)
   end
 
