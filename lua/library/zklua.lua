@@ -2825,7 +2825,8 @@ function Election:appoint(id, options) end
 --- writes in a row, so use several tasks for throughput.
 ---
 --- If a queue changes more than 20 times plus a tenth of its length in 1.5 s, all idle consumers but two list it every
---- 1.5 s instead of watching it. A consumer remembers 256 items and an eighth of the queue, and lists it again for more.
+--- 1.5 s instead of watching it. Before ZooKeeper 3.9, two changes in that time are enough.
+--- A consumer remembers 256 items and an eighth of the queue, and lists it again for more.
 --- Ids and attempt counts of items that other programs have removed stay until there are 16 and twice the queue's
 --- length; then each `put` with an id, or delayed retry, deletes up to 256.
 ---

@@ -291,8 +291,9 @@ item is requeued at its old position. Delivery is therefore at least once: COMMA
 twice. A run that is terminated by a signal to zklua does not count as an attempt; if COMMAND still
 exits with 0, zklua exits by that signal. If the last run exceeded --timeout, the exit status is 124.
 
-COMMAND gets the item's path in ZKLUA_PATH. With --tries or --backoff, attempts are counted, and
-ZKLUA_ATTEMPT is the attempt number, from 1; otherwise it is empty.
+COMMAND gets the item's path in ZKLUA_PATH, and its fencing token in ZKLUA_TOKEN_DECIMAL, as in
+`help lock`. With --tries or --backoff, attempts are counted, and ZKLUA_ATTEMPT is the attempt
+number, from 1; otherwise it is empty.
 With --backoff, a failed item is requeued with a delay, under a new path, and other items run
 meanwhile. That needs permission to create items; without it, the delay ends when zklua exits.
 
