@@ -39,7 +39,7 @@
 --- * **Overload.** From `start` on, a worker has three running timers, and one more for each connection to ZooKeeper.
 ---   Each takes one of the `worker_connections`. If nginx refuses or drops a timer, zklua starts it again every 0.25 s.
 ---   Until then, calls that need a new connection can time out; locks of ended requests are still released.
----   A lock with more waiters than it can serve keeps changing hands only if they are in one worker. With several, put
+---   A lock with more waiters than it can serve keeps its pace only if they are in one worker. With several, put
 ---   an `ngx.semaphore` in front of it, as the guide shows.
 --- * **`init_by_lua`** may require the module and keep `zk.client()`, but cannot connect, read or start a task.
 ---

@@ -2219,7 +2219,7 @@ function Held:release() end
 --- Beyond 32 contenders of one client, waiters share their listings of the wait queue, and keep the order of
 --- arrival. So that an overloaded lock keeps changing hands, the foremost of them may exceed `wait` by about 0.1 s. The
 --- same applies to read-write locks and semaphores, but not to a dialect with a `prefix`. It works only within one
---- client: if the waiters of several clients overload a lock, almost none gets it. Then let one task of each client
+--- client: if the waiters of several clients overload a lock, few get it in time. Then let one task of each client
 --- wait at a time.
 ---
 --- If a child of `path` ends in a sequence number and matches neither `dialect` nor `sees`, it may be another program's
