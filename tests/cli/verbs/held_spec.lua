@@ -146,43 +146,32 @@ describe("verbs for what is held", function()
     assert(client:delete("/mail", { recursive = true }))
     assert.equal("/mail 0 0 0 1", counts("queues --json /mail"))
     assert(client:delete("/mail-claims", { recursive = true }))
-    assert.same({ "", "no queues found at /mail, which does not exist; /mail has 1 dead letter: "
+    assert.same({ "", "no queues found at /mail, which does not exist; it has 1 dead letter: "
       .. "run `zklua queue failed /mail`\n" }, { run("queues -l /mail"), desk.said })
     assert.equal("/jobs 0 0 1 0, /mail 0 0 0 1, /mail-failed 0 0 0 0", counts("queues --json"))
     assert.matches("^/jobs 1 item [^\n]*\n/mail%-failed 1 item [^\n]*\n$", run("queues"))
   end)
 
-  it("name the dead letters of up to three queues where they list no queue", function()
-    local function add(path, count, dialect)
-      other = connect("ann")
-      local queue = other:queue(path, { dialect = dialect })
-      for _ = 1, count do
-        assert(queue:put("x") and queue:take():fail("bad"))
-      end
-      other:close()
-    end
+  it("name the dead letters of a queue that they do not list", function()
     local function said(line)
       assert.equal("", run(line))
       return desk.said
     end
     desk = desks.new({ connect = { servers = client.connection.options.endpoints[1] } }, client)
-    add("/my mail", 2)
+    other = connect("ann")
+    local queue = other:queue("/my mail")
+    for _ = 1, 2 do
+      assert(queue:put("x") and queue:take():fail("bad"))
+    end
+    other:close()
     assert(client:queue("/logins-failed"):put("no dead letter"))
     for _, verb in ipairs({ "queues", "queues -l" }) do
-      assert.equal("no queues found at or below /my mail; /my mail has 2 dead letters: "
+      assert.equal("no queues found at or below /my mail; it has 2 dead letters: "
         .. "run `zklua queue failed '/my mail'`\n", said(verb .. " '/my mail'"))
       assert.equal("no queues found at /logins, which does not exist\n", said(verb .. " /logins"))
     end
     assert.matches("^/my mail%-failed/.*\n/my mail%-failed/", run(said("queues '/my mail'"):match("`zklua (.*)`")))
     assert.not_matches("dead", said("locks '/my mail'"))
-    assert(client:delete("/my mail-failed", { recursive = true }) and client:delete("/logins-failed/qn-0000000000"))
-    for i = 1, 5 do
-      add("/app/q" .. i, 1, { prefix = "job" }) -- other dead letters are listed as the queue PATH-failed
-    end
-    for _, line in ipairs({ "queues", "queues -l", "queues /app", "queues -l /app" }) do
-      assert.matches("^no queues found[^;]*; /app/q1 has 1 dead letter: [^;]*; /app/q2 [^;]*; /app/q3 [^;]*; "
-        .. "more queues have dead letters: add %-%-json\n$", said(line))
-    end
   end)
 
   it("count a queue that is too large to inspect #once", function()

@@ -6,7 +6,6 @@ local inspect = require "zklua.cli.held.inspect"
 local kinds = require "zklua.cli.held.kinds"
 local lines = require "zklua.cli.verbs.held.lines"
 local look_at = require "zklua.cli.held.look"
-local paths = require "zklua.base.path"
 local places = require "zklua.cli.held.places"
 local queues = require "zklua.cli.held.queues"
 local removal = require "zklua.cli.verbs.held.removal"
@@ -25,7 +24,6 @@ local ELSEWHERE = { elections = ". Elections of kazoo, Curator's LeaderSelector 
 local ELSEWHERE_0_3 = { elections = ". With ZKLUA_API=0.3, most elections are listed by `zklua locks`" }
 
 local AT_ONCE = 100 -- paths that are inspected, and shown together
-local DEAD_MAX = 3 -- queues whose dead letters a message names
 
 local CROWDED = "LIMIT: the result is incomplete: %s has too many children to inspect. Name one of them to inspect it"
 
@@ -67,12 +65,7 @@ end
 
 -- Emits all that is below a path: true, or nil, message, CODE.
 local function show_below(self, path)
-  local function owner(node)
-    local queue = node.children_count > 0 and node.path:match("^(.*[^/])%-failed$")
-    self.unlisted[#self.unlisted + 1] = queue and not paths.problem(queue) and queue or nil
-    return self.owner and self.owner(node)
-  end
-  local found, message, code = search.find(self.client, path, self.kinds, self.is_quiet, owner, self.shared)
+  local found, message, code = search.find(self.client, path, self.kinds, self.is_quiet, self.owner, self.shared)
   if not found then
     return nil, message, code
   end
@@ -132,22 +125,13 @@ local function named_elections(sh, path, things)
 end
 
 -- The end of "no queues found". A queue with only dead letters is not listed, because scripts wait for empty output.
----@param self table  `unlisted` has the paths that may be such queues
+---@param self table
+---@param path string
 ---@return string
-local function dead_letters(self)
-  local parts = {}
-  for _, path in ipairs(self.kinds.queue and self.unlisted or {}) do
-    local dead, _, code = queues.dead_letters(self.client, path)
-    if not dead and code ~= "NOAUTH" then
-      break
-    elseif dead and dead.count > 0 and #parts == DEAD_MAX then
-      return table.concat(parts) .. "; more queues have dead letters: add --json"
-    elseif dead and dead.count > 0 then
-      parts[#parts + 1] = ("; %s has %s dead letter%s: run `zklua queue failed %s`")
-        :format(path, when.count(dead.count), dead.count == 1 and "" or "s", shell_word(path))
-    end
-  end
-  return table.concat(parts)
+local function dead_letters(self, path)
+  local dead = self.kinds.queue and path ~= "/" and queues.dead_letters(self.client, path)
+  return dead and dead.count > 0 and ("; it has %s dead letter%s: run `zklua queue failed %s`")
+    :format(when.count(dead.count), dead.count == 1 and "" or "s", shell_word(path)) or ""
 end
 
 -- Why there is nothing at a path where somebody looks for locks: it is a queue.
@@ -160,7 +144,7 @@ local function say_nothing(self, path, things)
     end
   end
   self.sh:note(("no %s found%s%s"):format(self.name, path == "/" and "" or " at or below " .. path,
-    (self.sh.is_0_3 and ELSEWHERE_0_3 or ELSEWHERE)[self.name] or dead_letters(self)))
+    (self.sh.is_0_3 and ELSEWHERE_0_3 or ELSEWHERE)[self.name] or dead_letters(self, path)))
 end
 
 -- What is at each of the paths that were given, or else below it.
@@ -168,13 +152,12 @@ local function show(sh, name, look, owner)
   local list, shared = sh.args.path, {}
   return sh:each(list[1] and list or { "." }, function(client, path)
     local self = { sh = sh, client = client, name = name, kinds = kinds.OF[name], is_quiet = kinds.QUIET[name],
-      look = look, owner = owner, shared = shared, count = 0, denied = denials.new(), limit = nil, advice = nil,
-      unlisted = { path ~= "/" and path or nil } }
+      look = look, owner = owner, shared = shared, count = 0, denied = denials.new(), limit = nil, advice = nil }
     local things, ok, message, code
     if list[1] and path ~= "/" then
       things, message, code = look(client, path)
       if code == "NONODE" then -- as after the last one in a line has gone
-        sh:note(("no %s found at %s, which does not exist%s"):format(name, path, dead_letters(self)))
+        sh:note(("no %s found at %s, which does not exist%s"):format(name, path, dead_letters(self, path)))
         return true
       elseif not things then
         return nil, message, code
