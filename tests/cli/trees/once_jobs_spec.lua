@@ -97,7 +97,7 @@ describe("a job whose old runs are copied back after it has run again", function
       assert.same(range(1, #old + #new), t.order("/job"))
     end
 
-    for old, new in pairs({ ooo = "o", fo = "oo", o = "foo", oFf = "o", ["666"] = "o", ["6"] = "6", ff = "F" }) do
+    for old, new in pairs({ ooo = "o", fo = "oo", o = "foo", oFf = "o", ["666"] = "o", ff = "F" }) do
       it(("is due a period after the last run: %s, %s and then %s"):format(way, old, new), scenario(function(t)
         restore(t, old, new)
         assert.is_false(t.call("/job", { every = HOUR }))
@@ -121,6 +121,17 @@ describe("a job whose old runs are copied back after it has run again", function
       assert.is_false(t.call("/job", {}))
     end))
   end
+
+  it("is not one that mirror has copied during a run, from clients that store no starts", scenario(function(t)
+    local run = assert(t.c:create("/a/runs/run-", "running h/0", { sequential = true, parents = true }))
+    t.sh("mirror /a /b")
+    assert(t.c:set(run, "ok h/0"))
+    t.pass(DAY)
+    t.run("/a", "6")
+    t.sh("mirror /a /b")
+    assert.same({ 0, 1 }, t.order("/b"))
+    assert.is_false(t.call("/b", { every = HOUR }))
+  end))
 
   it("is done by a copied success that is known to be later", scenario(function(t)
     t.run("/job", "o")

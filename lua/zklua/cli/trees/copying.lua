@@ -91,10 +91,11 @@ local function bring(self, new, old)
   local sequence = new.sequence or new.cversion and self.from:shows_counters() and dump.sequence(new) or nil
   if writer then
     local ok, message, code = count_on(self, path, sequence)
+    local is_kept = old and self.missing and old.data ~= data
     if not ok then
       return nil, message, code
-    elseif data and not (old and self.missing and old.data ~= data) then
-      counters.note_data(self.counters, path, data)
+    elseif data and not is_kept then
+      counters.skip_for_once(self.counters, path, data)
     end
   end
   if not old then

@@ -16,7 +16,7 @@ local BATCH = 250 -- of which each is two operations
 local PARENTS_MAX = 10000 -- whose counters wait
 local CHILD = "zklua-counter"
 local FEW = 1000 -- steps that cost little
-local STARTS = records.starts_path("/")
+local STARTS_SUFFIX = records.starts_path("/")
 
 function M.new()
   return { next = {}, parents = {}, above = {} }
@@ -61,12 +61,12 @@ function M.note(counters, path, sequence)
   counters.next[parent] = math.max(counters.next[parent], tonumber(digits) + 1)
 end
 
---- Takes notice of data that the copy has. The stored starts of a `once` job keep its runs in order without a counter,
---- provided that they include the run with the highest number. They are copied after the runs.
+--- Leaves the counter of a `once` job's runs as it is, if `path` and `data` are the job's stored starts, which are copied
+--- after the runs. They keep the runs in order, provided that they include the run with the highest number.
 ---@param path string
 ---@param data string
-function M.note_data(counters, path, data)
-  local runs = path:sub(-#STARTS) == STARTS and path:sub(1, -#STARTS) .. "runs"
+function M.skip_for_once(counters, path, data)
+  local runs = path:sub(-#STARTS_SUFFIX) == STARTS_SUFFIX and path:sub(1, -#STARTS_SUFFIX) .. "runs"
   local number = counters.next[runs]
   if number and number > FEW and records.has_start(data, number - 1) then
     counters.next[runs] = 0

@@ -87,29 +87,24 @@ local function parse(path, data, stat, starts)
   return run, is_copy
 end
 
--- Finds the copies that were made after a run here but are not known to follow it, as when a deleted job has run again
--- before its restore. Lowers their `czxids` below that run's.
----@param czxids table<zklua.OnceRun, number>
----@param originals table<zklua.OnceRun, zklua.Stat>
+-- Whether a copy is older than a run that was here before it. A copy without a start counts as older only if that run
+-- has a line: otherwise the run may itself be a copy, which was made while it ran and overwritten at its end.
+---@param copy zklua.OnceRun
+---@param original zklua.OnceRun
 ---@param starts table<string, zklua.once.Start>
----@return table<zklua.OnceRun, true>
-local function backdate_restored(czxids, originals, starts)
-  local restored = {}
-  for run in pairs(czxids) do
-    for original, stat in pairs(originals[run] and {} or originals) do
-      if stat.czxid < czxids[run] then
-        local line, other = starts[paths.name(run.path)], starts[paths.name(original.path)]
-        if run.start_unknown or (other and line.rank < other.rank) or (not other and run.start < original.start) then
-          czxids[run], restored[run] = stat.czxid - 0.5, true
-        end
-      end
-    end
+---@return boolean
+local function is_older(copy, original, starts)
+  local line = starts[paths.name(original.path)]
+  if copy.start_unknown then
+    return line ~= nil
+  elseif line then
+    return starts[paths.name(copy.path)].rank < line.rank
   end
-  return restored
+  return copy.start < original.start
 end
 
 --- Reads all runs. Their order is that of their sequence numbers. But another tool's copy can restart the counter, so
---- a run that was not copied follows all runs that existed when it began.
+--- a run that was not copied follows all runs that existed when it began, and the older ones that were restored since.
 ---@param client zklua.Client
 ---@param path string  PATH
 ---@param options zklua.CallOptions|nil
@@ -123,7 +118,7 @@ function M.read(client, path, options)
   for i, name in ipairs(names) do
     wanted[i + 1] = "runs/" .. name
   end
-  local starts, starts_zxid, czxids, originals, ranks = {}, 0, {}, {}, {}
+  local starts, starts_zxid, births, originals, ranks = {}, 0, {}, {}, {}
   local runs, why, reason = client:read_children(path, wanted, options or {}, function(node, data, stat)
     if node == starts_path then
       starts, starts_zxid = parse_starts(data, stat)
@@ -131,15 +126,22 @@ function M.read(client, path, options)
     end
     -- A run that an older client has recorded since the starts were written has no line, whatever its name.
     local run, is_copy = parse(node, data, stat, (stat.version == 0 or stat.czxid <= starts_zxid) and starts or {})
-    czxids[run], originals[run] = stat.czxid, not is_copy and stat or nil
+    births[run], originals[run] = stat.czxid, not is_copy and stat or nil
     return run
   end)
   if not runs then
     return nil, why, reason
   end
-  local restored = backdate_restored(czxids, originals, starts)
+  local restored = {}
+  for _, run in ipairs(runs) do
+    for original, stat in pairs(originals[run] and {} or originals) do
+      if stat.czxid < births[run] and is_older(run, original, starts) then
+        births[run], restored[run] = stat.czxid - 0.5, true
+      end
+    end
+  end
   table.sort(runs, function(a, b)
-    return czxids[a] < czxids[b]
+    return births[a] < births[b]
   end)
   local highest = 0
   for _, run in ipairs(runs) do
@@ -149,7 +151,7 @@ function M.read(client, path, options)
     ranks[run] = originals[run] and highest or number
   end
   table.sort(runs, function(a, b)
-    return ranks[a] < ranks[b] or ranks[a] == ranks[b] and czxids[a] < czxids[b]
+    return ranks[a] < ranks[b] or ranks[a] == ranks[b] and births[a] < births[b]
   end)
   return { runs = runs, originals = originals, restored = restored }
 end
