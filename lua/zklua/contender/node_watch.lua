@@ -38,8 +38,8 @@ local function follow(held)
   held._wake = wake
   while not held._over do
     local watching, message, code = watch(held, read)
-    if held._checked and not retry.PASSING[code] then
-      held._checked:set()
+    if held._first_read and not retry.PASSING[code] then
+      held._first_read:set()
     end
     if watching then
       wake:wait()
@@ -116,24 +116,28 @@ function M.follow_soon(held, delay)
   young.arrived:set()
 end
 
---- Sets the watch at once, for a node that may have been deleted already. `held._checked` is set when that is known.
+--- Sets the watch at once, for a node that may have been deleted already. The flag `held._first_read` is set when
+--- that is known.
 ---@param held zklua.Held
 function M.follow_now(held)
   local runtime = held._client.runtime
-  held._checked = flags.new(runtime)
+  held._first_read = flags.new(runtime)
   runtime:daemon(function()
     follow(held)
-    held._checked:set()
+    held._first_read:set()
   end)
 end
 
---- Waits for the first read of `follow_now`.
+--- Waits for the first read of `follow_now`, if that is in progress.
 ---@param held zklua.Held
 ---@param deadline number|nil  default: until the session ends
 ---@return true|nil is_held, string|nil message, string|nil code
-function M.await_check(held, deadline)
+function M.await_first_read(held, deadline)
+  if not held._first_read or held._first_read:is_set() then
+    return true
+  end
   local client = held._client
-  local ok, message, code = held._checked:wait(deadline and client:answered(deadline) - client.runtime:now())
+  local ok, message, code = held._first_read:wait(deadline and client:answered(deadline) - client.runtime:now())
   if held._over then
     return held:_gone()
   elseif ok == false then

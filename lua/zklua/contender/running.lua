@@ -40,10 +40,7 @@ end
 ---@param deadline number|nil
 ---@return table|nil
 local function await_start(held, grace, deadline)
-  local message, code
-  if held._checked and not held._checked:is_set() then
-    message, code = select(2, node_watch.await_check(held, deadline))
-  end
+  local _, message, code = node_watch.await_first_read(held, deadline)
   if grace and not code then
     local margin = graces.margins(grace, held._node.session.timeout)
     message, code = select(2, fresh_lease.await(held, margin, deadline))

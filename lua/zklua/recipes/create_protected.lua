@@ -183,18 +183,17 @@ end
 ---@param self zklua.protected.Node
 ---@return zklua.Held
 local function held_of(self)
-  if self._held then
-    return self._held
-  end
   local client, node = self._client, self._node
-  self._held = Held.new(client, node, { what = "lock", path = node.parent, id = client.id },
-    { unwatched = not self._is_listed })
-  if not (self._is_listed or self._held._over) then
-    node_watch.follow_now(self._held)
-    local runtime, deadline, fail_fast = client.runtime, client.connection:limits()
-    if runtime.scheduler.waiting() and runtime:current() and (node.session.connected or not fail_fast) then
-      node_watch.await_check(self._held, deadline)
+  if not self._held then
+    self._held = Held.new(client, node, { what = "lock", path = node.parent, id = client.id },
+      { unwatched = not self._is_listed })
+    if not self._is_listed then
+      node_watch.follow_now(self._held)
     end
+  end
+  local runtime, deadline, fail_fast = client.runtime, client.connection:limits()
+  if runtime.scheduler.waiting() and runtime:current() and (node.session.connected or not fail_fast) then
+    node_watch.await_first_read(self._held, deadline)
   end
   return self._held
 end

@@ -210,6 +210,31 @@ describe("node:hold", function()
     assert_lost(node:hold())
   end)
 
+  spec("is lost for a second task that calls it during the read", function(node, _, bob, _, own)
+    assert(bob:delete(node.path))
+    local first = own.spawn(node.hold, node)
+    assert_lost(select(2, own.spawn(node.hold, node):wait()))
+    assert(first:wait())
+  end)
+
+  spec("does not take a refused read for an answer", function(node, ann, bob)
+    assert(bob:delete(node.path))
+    function ann.get()
+      ann.get = nil
+      return nil, "THROTTLEDOP", "THROTTLEDOP"
+    end
+    assert_lost(node:hold())
+  end)
+
+  spec("does not wait for a connection with fail_fast", function(_, _, _, server, own)
+    local node = assert(assert(server:client({ fail_fast = true, log = function() end })):create_protected("/a/n-"))
+    server:stop()
+    assert(own.sleep(0.1))
+    local began = own.now()
+    node:hold()
+    assert.equal(began, own.now())
+  end)
+
   spec("sends no request directly after a listing", function(node, _, _, server, own)
     assert(node:predecessors())
     server:stop()
