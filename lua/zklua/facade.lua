@@ -108,7 +108,7 @@ function M.new(runtime, release)
 
   -- Tail calls, so that the runtime's complaints point at the program.
   function zk.spawn(...)
-    simulation.refuse("spawn")
+    simulation.refuse_if_running("spawn")
     return runtime:spawn(...)
   end
 

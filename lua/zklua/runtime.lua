@@ -256,7 +256,7 @@ end
 
 -- Who waits where that is not just the task that runs in this coroutine.
 local function find_waiter(self, what)
-  simulation.refuse(what)
+  simulation.refuse_if_running(what)
   local mode, reason = self.scheduler.waiting()
   if not mode and reason == reasons.IN_C_FUNCTION then
     stuck(what)

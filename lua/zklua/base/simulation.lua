@@ -8,7 +8,7 @@ local simulation = {}
 
 --- Raises an error during a simulation.
 ---@param what string  the call
-function simulation.refuse(what)
+function simulation.refuse_if_running(what)
   if simulation.world then
     wrong(("%s was called on the real zklua in a simulation: use the option `file`, which gives each process its "
       .. "own modules, or use only the argument of `main` or `check`"):format(what))

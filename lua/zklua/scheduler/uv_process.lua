@@ -43,6 +43,9 @@ local function collect(scheduler, pipe, limit, finish)
     scheduler._leave()
   end)
   return poll, function() -- nil: it does not fit into memory
+    if not parts then
+      return nil, cut
+    end
     local fits, text = pcall(table.concat, parts)
     parts = nil
     return fits and text or nil, cut

@@ -134,7 +134,7 @@ describe("the processes of a command under a lock #once", function()
     end)
   end
 
-  it("search for a killed process less and less often while it cannot exit", function()
+  it("search for a killed process less and less often while it cannot exit #extra", function()
     capabilities.need(pending, "ptrace")
     local front = start({ "lock", path, "--", "sh", "-c", "sleep 600 & echo $! begun; wait" })
     local stuck = front:says("(%d+) begun")
