@@ -53,6 +53,7 @@ describe("queue:remove", function()
     local results = { queue:remove("order-7") }
     assert.matches("pass { id = ID }$", results[2])
     assert.equal("NONODE", results[3])
+    assert.not_matches("ID", (select(2, queue:remove("qn-0000000007"))))
   end)
 
   for _, case in ipairs({ { "apache", {} }, { "curator", { tries = 1 } }, { "kazoo", { tries = 5 } },

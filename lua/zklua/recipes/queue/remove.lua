@@ -125,7 +125,8 @@ function M.by_name(place, item, limit, advice)
   local name, removed, message, code = item:match("[^/%c]*$"), nil, nil, nil
   local is_child = (item == name or item == place.items .. "/" .. name) and not paths.problem("/" .. name)
   local dialect = is_child and items.foreign(name)
-  if is_child and items.read(place.layout, name) then
+  local is_item = is_child and items.read(place.layout, name)
+  if is_item then
     removed, message, code = remove(place, name, nil, limit, advice)
   elseif dialect and place.client:exists(paths.child(place.items, name), limit) then
     return nil, ("FOREIGN: %s/%s is an item in another dialect; use dialect = %s"):format(place.items, name, dialect),
@@ -134,8 +135,8 @@ function M.by_name(place, item, limit, advice)
   if removed or code then
     return removed or nil, message, code
   end
-  return nil, ("NONODE: queue %s has no item %s; to remove an item by its id, %s")
-    :format(place.items, readable.words(item), advice.id), "NONODE"
+  return nil, ("NONODE: queue %s has no item %s"):format(place.items, readable.words(item))
+    .. (is_item and "" or "; to remove an item by its id, " .. advice.id), "NONODE"
 end
 
 --- Removes the item that has an id. A delayed retry replaces both the item and the id's link, so an id has no item
