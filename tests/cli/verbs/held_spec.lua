@@ -152,6 +152,19 @@ describe("verbs for what is held", function()
     assert.matches("^/jobs 1 item [^\n]*\n/mail%-failed 1 item [^\n]*\n$", run("queues"))
   end)
 
+  it("do not take the count of a deleted item for a queue", function()
+    other = connect("ann")
+    local queue = other:queue("/app/mail")
+    assert(queue:put("bad"))
+    assert(queue:each(function(item) return nil, assert(other:delete(item.path)) and "failed" end,
+      { tries = 5, wait = 0, pause = 0 }))
+    other:close()
+    assert.equal(1, #assert(client:children("/app/mail-tries")))
+    for _, line in ipairs({ "queues", "queues -l /app", "queues --json /app" }) do
+      assert.not_matches("tries", (run(line)))
+    end
+  end)
+
   it("name the dead letters of a queue that they do not list", function()
     local function said(line)
       assert.equal("", run(line))

@@ -29,11 +29,14 @@ local STOPPED = "LIMIT: the result is incomplete: only the first %s nodes were s
 ---@field stopped string|nil  the error if the walk reached its limit
 ---@field advice string|nil   why `dump` could not be used
 
--- Returns the children to visit, without the items, dead letters, attempt counts or ids of a queue that has so many
--- that they alone would end the walk. `queues` collects the paths that have claims beside them.
+-- Returns the children to visit, without the items, dead letters or ids of a queue that has so many that they alone
+-- would end the walk. `queues` collects the paths that have claims beside them.
 local function without_items(queues, parent, names)
+  if queues[parent:match("^(.*)%-tries$")] then
+    return {} -- counts of attempts have the names of items, and outlast an item that is deleted
+  end
   local is_ids = parent:find("%-ids$") and names[#names] == "new"
-  local is_queue = queues[parent:match("^(.*)%-failed$") or parent:match("^(.*)%-tries$") or parent]
+  local is_queue = queues[parent:match("^(.*)%-failed$") or parent]
   local rest, item = {}, #names >= NODES_MAX and (is_ids and "." or is_queue and ("%d"):rep(10))
   for i, name in ipairs(names) do
     rest[#rest + 1] = not (item and i > 1 and name:find(item)) and name or nil
