@@ -79,6 +79,9 @@ describe("a job whose old runs are copied back after it has run again", function
     ["over the existing nodes"] = function(t) t.sh("load -o FILE /job") end,
     ["as restore does, without the existing nodes"] = function(t)
       t.sh("load FILE /old")
+      while t.counter("/job/runs") < t.counter("/old/runs") do
+        assert(t.c:transaction():create("/job/runs/x"):delete("/job/runs/x"):commit())
+      end
       for _, name in ipairs(assert(t.c:children("/old/runs"))) do
         assert(t.c:create("/job/runs/" .. name, (assert(t.c:get("/old/runs/" .. name)))))
       end
@@ -109,6 +112,15 @@ describe("a job whose old runs are copied back after it has run again", function
         assert.is_false(t.call("/job", { every = HOUR }))
       end))
     end
+
+    it("keeps its schedule in a later copy: " .. way, scenario(function(t)
+      restore(t, "oo", "o")
+      t.run("/job", "o")
+      t.sh("dump /job FILE")
+      t.pass(HOUR)
+      t.sh("load FILE /moved")
+      assert.is_true(t.call("/moved", { every = HOUR }))
+    end))
 
     it("counts only the later failures: " .. way, scenario(function(t)
       restore(t, "off", "ff")

@@ -246,7 +246,8 @@ function M.credible(history, every, at, zxid)
   for _, run in ipairs(history.runs) do
     local stat, problem = history.originals[run], nil
     local is_awaited = stat and zxid and stat.mzxid > zxid
-    local lead = success and success.start <= at and success.start - run.start or 0 -- how far the time has gone back
+    local is_dated = success and not success.start_unknown and success.start <= at
+    local lead = success and is_dated and success.start - run.start or 0 -- how far the time has gone back
     local is_undated = run.start_unknown and history.restored[run] and every < math.huge -- its period may be long over
     if run.start - at > margin and not is_awaited then
       problem = "%s started in the future (%s), so it begins no period; check the clocks"
