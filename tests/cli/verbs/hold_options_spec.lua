@@ -61,8 +61,9 @@ describe("a command that holds something #once", function()
 
   it("skips silently with --quiet where the command has a process of its own", function()
     local result = sh([[z lock $P -- sh -c '"$Z" every -n 2 0.1 lock -n --quiet $P -- true; echo $?
-      echo "lock -n -E -1 --quiet $P -- true" | "$Z"; echo $?']])
+      echo "lock -n --quiet $P -- true" | "$Z"; echo $?']])
     assert.same({ "1\n1\n", "" }, { result.stdout, result.stderr })
+    assert.matches("exited with status 1", sh([[echo "lock -n -E 1 --quiet $P -- false" | "$Z"]]).stderr, 1, true)
   end)
 
   for line, expected in pairs({
