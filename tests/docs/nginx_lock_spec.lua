@@ -14,10 +14,11 @@ local LOCATIONS = {
       hang = function() ngx.log(ngx.NOTICE, "is holding") ngx.sleep(3600) end,
     }
     ngx.log(ngx.NOTICE, "has arrived")
-    local ok, result, code = with_lock("/stock", tonumber(ngx.var.arg_wait) or 3600, ENDS[ngx.var.arg_by] or function()
-      return "sold"
+    local wait = tonumber(ngx.var.arg_wait) or math.huge
+    local ok, result, code, last = with_lock("/stock", wait, ENDS[ngx.var.arg_by] or function()
+      return "so", nil, "ld"
     end)
-    ngx.print(ok and result or code)
+    ngx.print(ok and result .. last or code)
   ]],
   contenders = [[
     local c, counts, total, most = zk.client(), {}, 0, 0

@@ -71,6 +71,8 @@ it("the guide's read-write lock waits at most `wait` seconds for all predecessor
     local _, _, code = rwlock.acquire(c, "/rw", "write", { wait = 5 })
     assert.near(5, zk.now(), 0.5)
     assert.equal("TIMEOUT", code)
+    assert.equal("TIMEOUT", select(3, rwlock.acquire(c, "/rw", "write", 5)))
+    assert.near(10, zk.now(), 0.5)
   end)
   world:run(20)
   assert.equal(0, process.status, process.failure)

@@ -148,16 +148,22 @@ describe("sim.run", function()
       end)
     end
 
-    it("gives its zk.now the virtual time, until the run ends or raises", function()
+    it("gives its zk.now the virtual time, until the run ends", function()
       local began, now = real.now(), real.now
       assert(sim.run({ faults = false, main = function(zk)
         assert(zk.sleep(5))
         assert.near(zk.now(), now(), 1e-6)
         assert.equal("/a/b", real.path.join("/a", "b"))
       end }))
-      assert.is_false(pcall(sim.run, { file = "/none.lua" }))
       assert.is_true(now() >= began)
       assert(real.spawn(real.pause):wait())
+    end)
+
+    it("lets it wait again after a check has raised its error", function()
+      local result = program.run({ program.zklua(), "-e", [[
+        assert(not pcall(require("zklua.sim").run, { faults = false, main = function() end, check = error }))
+        assert(require("zklua").sleep(0))]] }, { env = { ZKLUA_API = "0.6" } })
+      assert.equal(0, result.code, result.stderr)
     end)
 
     it("does the same if the module is the first to load the library", function()

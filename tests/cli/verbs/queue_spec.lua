@@ -199,7 +199,7 @@ describe("zklua queue #once", function()
 
   it("warns of a date as --delay, and adds the item", function()
     local out, said = run(0, "put --delay 1800000000 /q a b")
-    assert.matches("^[^\n]*looks like a Unix time[^\n]*date %+%%s[^\n]*\n$", said)
+    assert.matches("^[^\n]*looks like a date[^\n]*date %+%%s[^\n]*\n$", said)
     assert.same({ 2, 2 }, { select(2, out:gsub("\n", "")), (queue:size({ state = "delayed" })) })
     assert.equal("", select(2, run(0, "put --delay 3650d /q a")))
   end)

@@ -200,7 +200,7 @@ describe("an item with a delay", function()
       assert(c:queue("/q", { lease = false }):take():retry({ delay = date }))
     end
     assert.same({ 5, 12 }, { #warnings, (queue:size({ state = "delayed" })) })
-    assert.matches("queue_order_spec.lua:%d+: the delay 1800000001 looks like a Unix time.*T %- os.time%(%)",
+    assert.matches("queue_order_spec.lua:%d+: the delay 1800000001 looks like a date.*T %- os.time%(%)",
       warnings[1])
   end)
 

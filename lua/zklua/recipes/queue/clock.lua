@@ -65,7 +65,7 @@ function clock.warn_of_date(client, delay)
   if delay >= DATE_MIN and delay < math.huge then
     local _, place = caller()
     local start = (place and place .. ": " or "") .. "the delay"
-    ignored.warn_once(client, start, ("%s %.0f looks like a Unix time, so the item will wait for over 30 years. "
+    ignored.warn_once(client, start, ("%s %.0f looks like a date, so the item will wait for over 30 years. "
       .. "A delay is in seconds from now: for a Unix time T in seconds, use T - os.time() in Lua, or "
       .. "$((T - $(date +%%s))) in a shell"):format(start, delay))
   end
