@@ -104,6 +104,7 @@ export function dead_letters(page) {
 
   async function load(position = from) {
     const request = requests += 1;
+    list.scrollTop = position === from ? list.scrollTop : 0;
     from = position;
     try {
       const found = await get(`dead_letters?${new URLSearchParams({ queue, from: String(from) })}`);
@@ -126,6 +127,9 @@ export function dead_letters(page) {
   }
 
   return function (thing) {
+    const { scrollTop } = list;
+    queueMicrotask(() => list.scrollTo(0, scrollTop)); // the caller moves the element, which resets that
+    list.classList.toggle("short", Boolean(thing.holders[0] || thing.idle?.[0])); // so that the consumers stay in view
     queue = thing.dead_letters_of || thing.path;
     if (thing.dead_version !== version) {
       version = thing.dead_version;

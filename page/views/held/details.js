@@ -29,16 +29,12 @@ export function details(page) {
   return function (thing, roles) {
     if (thing.kind === "once") {
       return job(thing);
-    } else if (thing.kind !== "queue") {
-      return everybody(thing, roles, page);
     }
-    const { roles: names } = told(thing), is_live = !thing.dead_letters_of;
-    // The consumers come first, because the other two lists can be several screens long.
-    return [is_live && (thing.holders[0] || thing.idle?.[0])
-        && [h("h3", null, "Consumers"), everybody({ ...thing, waiting: [], unread: 0, by: thing.waiting[0] ? null : thing.by }, names)],
-      (letters ??= dead_letters(page))(thing),
-      is_live && thing.waiting[0]
-        && [h("h3", null, "Items"), everybody({ ...thing, holders: [], idle: [] }, names, page, data_cells(thing))],
+    const is_queue = thing.kind === "queue";
+    const has_table = !is_queue || !thing.dead_letters_of && (thing.holders[0] || thing.waiting[0] || thing.idle?.[0]);
+    return [is_queue && (letters ??= dead_letters(page))(thing),
+      has_table && [is_queue && h("h3", null, "Consumers and items"), everybody(thing, told(thing).roles || roles, page,
+        is_queue && data_cells(thing))],
       thing.ready + thing.delayed > 0 && !thing.waiting[0]
         && h("p", { class: "note" }, "Items are not listed here. To see their data, open ", path(thing.path), ".")];
   };
