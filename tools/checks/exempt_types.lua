@@ -33,7 +33,7 @@
 ---@field _scopes integer|nil
 ---@field _is_shared boolean|nil
 ---@field _wake zklua.Event|nil
----@field _checked zklua.Flag|false  see node_watch.lua
+---@field _first_read zklua.Flag|false  see node_watch.lua
 ---@field _leases zklua.Lease[]  of the work under it, the outermost first
 ---@field _plain_lease zklua.Lease|nil  see plain_hold.lua
 ---@field _pending_writes integer|nil  the part of `_depth` that bookkeeping.lua keeps

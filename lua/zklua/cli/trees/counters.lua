@@ -61,8 +61,8 @@ function M.note(counters, path, sequence)
   counters.next[parent] = math.max(counters.next[parent], tonumber(digits) + 1)
 end
 
---- Leaves the counter of a `once` job's runs as it is, if `path` and `data` are the job's stored starts, which are copied
---- after the runs. They keep the runs in order, provided that they include the run with the highest number.
+--- Leaves the counter of a `once` job's runs as it is, if `path` and `data` are the job's stored starts, which are
+--- copied after the runs. They keep the runs in order, provided that they include the run with the highest number.
 ---@param path string
 ---@param data string
 function M.skip_for_once(counters, path, data)

@@ -129,7 +129,7 @@ local function elsewhere(sh, args)
   if not status then
     return nil, message, code
   elseif status ~= 0 then
-    local is_hidden = args.quiet and status == STATUS.BUSY -- another status may be COMMAND's, even that of -E
+    local is_hidden = args.quiet and status == STATUS.BUSY and not args.conflict_exit_code -- -E's may be COMMAND's
     return nil, is_hidden and "" or ("%s exited with status %d"):format(sh.words[1], status), "COMMAND"
   end
   return true
