@@ -29,7 +29,7 @@ function field(title, value) {
  * @returns {(thing: { path: string, dead_letters_of?: string, dead_version?: string }) => HTMLElement|false}
  */
 export function dead_letters(page) {
-  const status = h("p", { role: "status", tabindex: -1 }), list = h("div");
+  const status = h("p", { role: "status", tabindex: -1 }), list = h("div", { class: "list" });
   const range = h("small"), newer = turner("Newer", -PAGE), older = turner("Older", PAGE);
   const all = h("button", { onclick: retry_all }, "Retry all");
   const tools = h("span", { class: "actions", hidden: true }, newer, older, page.write && all);
@@ -129,7 +129,6 @@ export function dead_letters(page) {
   return function (thing) {
     const { scrollTop } = list;
     queueMicrotask(() => list.scrollTo(0, scrollTop)); // the caller moves the element, which resets that
-    list.classList.toggle("short", Boolean(thing.holders[0] || thing.idle?.[0])); // so that the consumers stay in view
     queue = thing.dead_letters_of || thing.path;
     if (thing.dead_version !== version) {
       version = thing.dead_version;
