@@ -48,6 +48,7 @@ describe("what is held", function()
   end
 
   it("shows dead letters with their queue, but not the items of a queue that only has such a name", function()
+    assert(desk.client:ensure("/gone-claims") and desk.client:ensure("/gone-tries/qn-0000000000")) -- no queue either
     local jobs = desk.client:queue("/jobs")
     assert(jobs:put("x"))
     assert(assert(jobs:take()):fail("no such user"))

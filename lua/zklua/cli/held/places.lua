@@ -105,7 +105,7 @@ function M.new(client, kinds)
     end
   end
   return setmetatable({ prefix = client:resolve("/"):gsub("/$", ""), kinds = kinds, rules = rules, found = {},
-    kin = {}, runtime = client.runtime }, Places)
+    kin = {}, queues = {}, runtime = client.runtime }, Places)
 end
 
 -- The path to inspect if this is a node of a rule.
@@ -178,18 +178,25 @@ function Places:could_hold(path)
 end
 
 --- Which of the children of a node, sorted, to look at: of many that stand in one line, one. Then a queue of a million
---- items is no more to look through than an empty one.
+--- items is no more to look through than an empty one. Notes in `queues` the paths that have claims beside them.
 ---@param parent string
 ---@param names string[]
 ---@return string[]
 function Places:choose(parent, names)
-  if #names > CROWD then
+  if self.queues[parent:match("^(.*)%-tries$")] then
+    return {} -- counts of attempts have the names of items, and outlast an item that is deleted
+  elseif #names > CROWD then
     local first = new_node(paths.child(parent, names[1]), false)
     local last = new_node(paths.child(parent, names[#names]), false)
     for _, rule in ipairs(self.rules) do
       if rule.names and rule.is_certain and self:_match(rule, first) and self:_match(rule, last) then
         return { names[1] }
       end
+    end
+  end
+  for _, name in ipairs(self.kinds.queue and names or {}) do
+    if name:sub(-7) == "-claims" then
+      self.queues[paths.child(parent, name):sub(1, -8)] = true
     end
   end
   return names

@@ -3,7 +3,6 @@
 local connect_string = require "zklua.session.connect_string"
 local denials = require "zklua.cli.trees.denied"
 local ephemerals = require "zklua.cli.held.ephemerals"
-local paths = require "zklua.base.path"
 local places = require "zklua.cli.held.places"
 local sorted_keys = require "zklua.base.sorted_keys"
 local walks = require "zklua.cli.trees.walk"
@@ -30,29 +29,22 @@ local STOPPED = "LIMIT: the result is incomplete: only the first %s nodes were s
 ---@field advice string|nil   why `dump` could not be used
 
 -- Returns the children to visit, without the items, dead letters or ids of a queue that has so many that they alone
--- would end the walk. `queues` collects the paths that have claims beside them.
+-- would end the walk. `queues` has the paths that have claims beside them.
 local function without_items(queues, parent, names)
-  if queues[parent:match("^(.*)%-tries$")] then
-    return {} -- counts of attempts have the names of items, and outlast an item that is deleted
-  end
   local is_ids = parent:find("%-ids$") and names[#names] == "new"
   local is_queue = queues[parent:match("^(.*)%-failed$") or parent]
   local rest, item = {}, #names >= NODES_MAX and (is_ids and "." or is_queue and ("%d"):rep(10))
   for i, name in ipairs(names) do
     rest[#rest + 1] = not (item and i > 1 and name:find(item)) and name or nil
-    if name:sub(-7) == "-claims" then
-      queues[paths.child(parent, name):sub(1, -8)] = true
-    end
   end
   return rest
 end
 
 -- Adds the nodes below a path, or only the nearest, as Walk:visit does.
 local function walk(search, client, path, found, owner, is_near)
-  local queues = {}
   local function choose(parent, names)
     names = found:choose(parent, names)
-    names = found.kinds.queue and without_items(queues, parent, names) or names
+    names = found.kinds.queue and without_items(found.queues, parent, names) or names
     return is_near and #names > FEW and { unpack(names, 1, FEW) } or names
   end
   local options = { closed = not is_near and search.denied.add or nil, choose = choose, depth = is_near and NEAR }
