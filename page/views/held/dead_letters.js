@@ -29,7 +29,7 @@ function field(title, value) {
  * @returns {(thing: { path: string, dead_letters_of?: string, dead_version?: string }) => HTMLElement|false}
  */
 export function dead_letters(page) {
-  const status = h("p", { role: "status", tabindex: -1 }), list = h("div", { class: "list" });
+  const status = h("p", { role: "status", tabindex: -1 }), list = h("div", { class: "cards" });
   const range = h("small"), newer = turner("Newer", -PAGE), older = turner("Older", PAGE);
   const all = h("button", { onclick: retry_all }, "Retry all");
   const tools = h("span", { class: "actions", hidden: true }, newer, older, page.write && all);

@@ -65,13 +65,13 @@ describe("failed jobs in a browser #once", function()
     open(reader, "/mail")
     browser:shows("2 ready%s+1 running%s+1 delayed%s+22 dead")
     browser:shows("1–20 of 22, newest first.*delayed until")
-    local top = browser:run([[document.querySelector(".letters .list").scrollTop = 200;
+    local top = browser:run([[document.querySelector(".letters .cards").scrollTop = 200;
       const top = (element) => element.getBoundingClientRect().top;
       return (top(document.querySelector(".more table")) - top(document.querySelector(".letters"))) / innerHeight]])
     assert.is_true(top < 0.6, "the consumers are too far below the dead letters' heading")
     assert(queue:put("d"))
     browser:shows("3 ready")
-    assert.equal(200, browser:run('return document.querySelector(".letters .list").scrollTop'))
+    assert.equal(200, browser:run('return document.querySelector(".letters .cards").scrollTop'))
     local text = browser:text(".letters")
     for _, part in ipairs({ HTML, "\\x1B[31m\\x00\\xFF\\xFE", "bell\\x07 \\u{202E}", "邮箱不存在", "订单订单",
       "The first 2.0 KB of 1.0 MB." }) do
