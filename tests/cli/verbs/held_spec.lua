@@ -163,6 +163,11 @@ describe("verbs for what is held", function()
     for _, line in ipairs({ "queues", "queues -l /app", "queues --json /app" }) do
       assert.not_matches("tries", (run(line)))
     end
+    assert(client:queue("/app/mail-tries/eu"):put("x"))
+    assert.matches("^/app/mail%-tries/eu [^\n]*\n$", (run("queues /app")))
+    assert(client:delete("/app/mail-tries", { recursive = true }) and client:queue("/app/mail-tries"):put("x"))
+    assert(client:ensure("/app/mail-tries-claims")) -- it has had a consumer, so it is a queue of its own
+    assert.matches("^/app/mail%-tries ", (run("queues /app")))
   end)
 
   it("name the dead letters of a queue that they do not list", function()

@@ -183,8 +183,12 @@ end
 ---@param names string[]
 ---@return string[]
 function Places:choose(parent, names)
-  if self.queues[parent:match("^(.*)%-tries$")] then
-    return {} -- counts of attempts have the names of items, and outlast an item that is deleted
+  if self.queues[parent:match("^(.*)%-tries$")] and not self.queues[parent] then
+    local others = {} -- counts of attempts have the names of items, and outlast an item that is deleted
+    for _, name in ipairs(names) do
+      others[#others + 1] = not name:find("%d%d%d%d%d%d%d%d%d%d") and name or nil
+    end
+    names = others
   elseif #names > CROWD then
     local first = new_node(paths.child(parent, names[1]), false)
     local last = new_node(paths.child(parent, names[#names]), false)
