@@ -12,7 +12,7 @@ const PROBLEMS = { NONODE: "does not exist", NOAUTH: "no permission", BADDATA: "
 
 const PARTS = { read: "reader", write: "writer" };
 
-// What can be taken from who has it. A holder's node dates from its request.
+// The kinds whose holder or leader can be removed. That client's node dates from the start of its wait.
 const REMOVABLE = new Set(["lock", "rwlock", "semaphore", "election"]);
 
 const SHOWN = 3; // names

@@ -309,8 +309,9 @@ path that `queue put` or `queues -l` prints, or its last component. The exit sta
 is running, and 1 if it does not exist; the other items are still removed. On a `production` server,
 `remove` and `discard` ask for confirmation in the console, and warn elsewhere, unless --yes is given.
 
-A worker also holds a failing item between attempts. To stop them, run `zklua delete` with the item's
-path. A running COMMAND is not signalled, but its item is neither requeued nor dead-lettered.
+A worker also holds a failing item between attempts. To stop the attempts, run `zklua delete` with the
+item's path. A running COMMAND is not signalled, but its item is neither requeued nor
+dead-lettered.
 
 `queue retry PATH ITEM...` and `queue discard PATH ITEM...` act only on the named dead letters. ITEM
 is a path that `queue failed` prints, or its last component. If one is unknown, nothing is changed

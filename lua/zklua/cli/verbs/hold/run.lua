@@ -129,7 +129,8 @@ local function elsewhere(sh, args)
   if not status then
     return nil, message, code
   elseif status ~= 0 then
-    local is_hidden = args.quiet and status == STATUS.BUSY and not args.conflict_exit_code -- -E's may be COMMAND's
+    -- --quiet hides only the default status of a skipped run: the status of -E may be a usual one of COMMAND.
+    local is_hidden = args.quiet and status == STATUS.BUSY and not args.conflict_exit_code
     return nil, is_hidden and "" or ("%s exited with status %d"):format(sh.words[1], status), "COMMAND"
   end
   return true
