@@ -1,5 +1,5 @@
 -- In a clone, `luarocks make`, `luarocks build` and `luarocks pack` accept this file and need no network.
--- `tools/git_rockspec` writes a copy that fetches the source from a git URL. See "Packaging" in CONTRIBUTING.md.
+-- `tools/git_rockspec` writes a copy that fetches the source from a git URL. See packaging/README.md.
 rockspec_format = "3.0"
 package = "zklua"
 version = "1.0.0-1"
