@@ -33,6 +33,31 @@ from work_round import WorkRound
 TICK_MIN = 600  # kazoo may wait 400 ms for each ping, which must be at most a third of the shortest session
 WORK_TICK_MIN = 200
 SESSION_TICK = 1000 * session_round.TICK
+EPILOG = """\
+A fault is named KIND-TARGET. The target is the leader, a follower, the observer, or (except with --sessions) a
+minority that includes the leader. The kinds are:
+  silent, deaf, mute                 packets between members are dropped: both ways, to the target, or from it
+  closed, closed_here, closed_there  like silent, and connections are closed: at both ends, the target, or its peers
+  reset                              like closed_there, and the peers' new connections to the target fail at once,
+                                     so they elect without delay
+  kill, stop                         `kill -9`, SIGSTOP
+  quorum_dropped, quorum_reset,      only with --sessions: that port is blocked between the target and its peers
+  election_dropped, election_reset
+
+examples:
+  tools/lock_faults 500                         # about 15 minutes
+  tools/lock_faults 16 --tick 2000              # ZooKeeper's usual tickTime
+  tools/lock_faults 20 --only 'closed.*leader'  # the three closed kinds, at the leader
+  tools/lock_faults --sessions                  # about 4 minutes; fails if --zklua is release 0.6
+  tools/lock_faults --work apache --tick 2000   # about 7 minutes; set ZKLUA_LEASE_RENEWAL=sync to see it fail
+  tools/lock_faults 2 --work apache --only reset --zklua PATH  # release 0.6 has two holders
+
+Run it after a change to sessions, pings or elections. Run it with --work after a change to the lease, or to how
+functions and commands are stopped. The test suite runs only a few faults (locks_spec.lua). If a result is
+`inconclusive`, repeat that fault with fewer --ensembles or a longer --tick.
+It needs `tools/build`, `tools/setup apache`, permission to create user namespaces, and a kernel that supports
+`ss --kill`. tests/interop/membership/README.md explains the methods, the bound and its exceptions.
+"""
 
 
 def old_executable(text):
@@ -47,23 +72,25 @@ def old_executable(text):
 
 
 def parse_options():
-    parser = argparse.ArgumentParser(prog="tools/lock_faults", description=__doc__)
+    parser = argparse.ArgumentParser(prog="tools/lock_faults", description=__doc__, epilog=EPILOG,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("faults", type=int, nargs="?", help="the number of faults (default: one of each)")
-    add("--only", type=re.compile, default="", metavar="REGEX", help="inject only the faults whose name matches; a "
-        f"name is KIND-TARGET, with the kinds {', '.join(KINDS)} and the targets {', '.join(TARGETS)}; --sessions adds "
-        f"{', '.join(session_round.KINDS[len(KINDS):])}, and has no minority")
-    add("--ensembles", type=int, default=6, metavar="N", help="the number that run in parallel (default 6)")
+    add("--only", type=re.compile, default="", metavar="REGEX", help="inject only the faults whose name matches")
+    add("--ensembles", type=int, default=6, metavar="N", help="how many run in parallel, 1 to 20 (default 6)")
     add("--tick", type=int, metavar="MS", help=f"tickTime (default and minimum {TICK_MIN}; with --work, at least "
         f"{WORK_TICK_MIN}; with --sessions, always {SESSION_TICK})")
     servers = parser.add_mutually_exclusive_group().add_argument
-    servers("--apache-leader", action="store_true", help="run Apache ZooKeeper on all voters except one follower")
+    servers("--apache-leader", action="store_true",
+            help="run Apache ZooKeeper on all voters except one follower; this can find two holders")
     servers("--work", choices=("apache", "apache-3.4", "zklua"),
-            help="judge the running work of zklua's holders, on ensembles of these servers")
+            help="judge the running work of zklua's holders, on ensembles of these servers (apache-3.4 is 3.4.13)")
     servers("--sessions", action="store_true", help="also judge whether clients keep their sessions, and their waits")
     add("--old", type=old_executable, metavar="RELEASE",
-        help="run this release, such as 0.6, or the executable at this path, on every second member")
-    add("--seed", type=int, default=random.randrange(10 ** 6), help="selects faults and clients, but not their timing")
+        help="run this release, such as 0.6, or the executable at this path, on every second member; not with "
+        "--work. If the faulty member runs it, --sessions judges only the locks")
+    add("--seed", type=int, default=random.randrange(10 ** 6),
+        help="selects faults and clients, but not their timing (default: random)")
     add("--zklua", default="build/release/zklua", metavar="PATH", help="the executable (default %(default)s)")
     add("--keep", action="store_true", help="keep the servers' files and logs")
     options = parser.parse_args()

@@ -29,6 +29,22 @@ POOL = range(1, 7)
 ATTEMPTS_MAX = 30  # in a row that change nothing
 # A server's limits for a silent leader or a hung disk need not shrink with tickTime, so some faults last longer.
 LONG_SHARE, LONG_S = 0.25, (1.5, 3.5)
+EPILOG = """\
+A fault named kill is `kill -9`, and stop is SIGSTOP. Those named isolate and split are partitions. In deafen and
+the faults named link, single links fail in one or both directions. at_step means before a random disk step.
+
+examples:
+  tools/membership 200                    # 200 changes, on zklua alone
+  tools/membership 200 --apache 2,4,6     # a mixed ensemble
+  tools/membership 50 --only disk,step    # only disk faults, and crashes at a disk step
+  tools/membership 60 --faults 0          # measure the time without service; add `--apache all` to compare
+  tools/membership 5 --sabotage rollback  # see the checks fail
+
+Run it after a change to src/ensemble; `tools/test --all` runs only the unit tests of its checks and disk faults.
+`tools/sim reconfig 1 1000` tests the same in simulation.
+It needs `tools/build`, Python 3, `ip`, Linux 5.19, and permission to create user namespaces. --apache needs
+`tools/setup apache`. tests/interop/membership/README.md explains the method and the checks.
+"""
 
 
 def parse_options():
@@ -38,7 +54,8 @@ def parse_options():
             raise ValueError(text)
         return numbers
 
-    parser = argparse.ArgumentParser(prog="tools/membership", description=__doc__)
+    parser = argparse.ArgumentParser(prog="tools/membership", description=__doc__, epilog=EPILOG,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("changes", type=int, nargs="?", default=20, help="the number of changes to commit (default 20)")
     add("--apache", type=ids, default=frozenset(), metavar="IDS",
@@ -47,8 +64,9 @@ def parse_options():
     add("--only", type=lambda text: faults.matching(text.split(",")), default=list(faults.WEIGHTS), metavar="WORDS",
         help='inject only the faults whose name contains one of these words, such as "disk,step"; the faults are '
         + ", ".join(fault.__name__ for fault in faults.WEIGHTS))
-    add("--tick", type=int, default=100, metavar="MS", help="tickTime (default 100)")
-    add("--seed", type=int, default=random.randrange(10 ** 6), help="selects changes and faults, but not their timing")
+    add("--tick", type=int, default=100, metavar="MS", help="tickTime (default 100); raise it on a busy machine")
+    add("--seed", type=int, default=random.randrange(10 ** 6),
+        help="selects changes and faults, but not their timing (default: random)")
     add("--zklua", default="build/release/zklua", metavar="PATH", help="the executable (default %(default)s)")
     add("--sabotage", choices=[*sabotage.ACTIONS, "no-sync"], help="break a guarantee, to see the checks fail")
     add("--keep", action="store_true", help="keep the servers' files and logs")

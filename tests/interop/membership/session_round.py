@@ -1,6 +1,6 @@
 """One fault of one member, in which every client can reach a quorum: it must keep its session, and its wait is bounded.
 
-CONTRIBUTING.md derives the bound and the exceptions. Each client also holds a lock, which is judged as in any round.
+README.md derives the bound and the exceptions. Each client also holds a lock, which is judged as in any round.
 """
 import asyncio
 import itertools
