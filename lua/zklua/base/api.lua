@@ -1,4 +1,6 @@
 --- The values of ZKLUA_API. A value selects its release's behaviour wherever a later release has changed it.
+---
+--- The behaviour of 0.1 is in api_0_1.lua. That of later releases has no module: search for `is_0_3` and `api.before`.
 local api = {}
 
 local RELEASES = { "0.1", "0.3", "0.4", "0.5", "0.6", "0.7", "1.0" } -- oldest first

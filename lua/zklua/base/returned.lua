@@ -37,6 +37,7 @@ end
 
 -- Finds the failure among some results. It may follow the `true` of pcall, zk.timeout, lock:with and the like.
 -- Returns how many of those come first, and the failure's three values.
+-- It must know each call of the library whose `false` is an answer, and not a failure.
 local function failure_in(rule, depth, first, ...)
   local message, code = ...
   if first == true then

@@ -4,6 +4,9 @@
 --- it is released, so no successor starts early if the session survives. When that time has come and the server has had
 --- no chance to answer, the lease is *in doubt*, and task.lua holds the work back until it is renewed or lapses.
 --- So it does after a blocking call that has left the lease stale (fresh_lease.lua).
+---
+--- The core computes the lease (src/client/lease.h). The margins before its end are in client/grace.lua, and those of
+--- commands in recipes/tasks/command.lua and cli/verbs/hold/run.lua. src/client/lease.c limits them in an ensemble.
 local graces = require "zklua.client.grace"
 local handlers = require "zklua.base.handlers"
 local ignored = require "zklua.base.ignored"

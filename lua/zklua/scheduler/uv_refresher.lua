@@ -3,6 +3,8 @@
 --- While any of them is open, a timer records when the loop has last polled. Their staleness derives from that time
 --- (client/mirror.lua). When it is too long ago, a read *refreshes*: it takes the input that has arrived and runs the
 --- scheduler's daemons. Everything else that becomes ready waits for the loop.
+---
+--- A daemon must therefore not call the program's functions. Use `scheduler.background` for one that does.
 local core = require "zklua.core"
 
 local now = core.now

@@ -3,6 +3,8 @@
 --- Meanwhile the server may have closed the connection or expired the session. A request sent then would fail, and a
 --- write would have an unknown outcome. So the call first waits until the client is connected with a valid lease, or
 --- has tried every server. A call on a healthy session does not wait.
+---
+--- A recipe that binds itself to `present_session()` must call `connection:settle` first.
 local deadlines = require "zklua.task.deadline"
 local errors = require "zklua.base.errors"
 local handlers = require "zklua.base.handlers"
