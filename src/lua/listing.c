@@ -1,5 +1,7 @@
 /* The children of a node as one userdata, and scans of it. A recipe that needs a few names out of
- * thousands makes a Lua string only for those. See lua/library/core.lua for the methods. */
+ * thousands makes a Lua string only for those. See lua/library/core.lua for the methods.
+ *
+ * To add a scan, register it in `scans` in module.c, and describe it in lua/library/core.lua. */
 #include "lua/listing.h"
 
 #include <string.h>

@@ -1,5 +1,9 @@
 /* Lets a forked process that never calls exec drop the name and the memory of its parent. Except on
- * Linux, it keeps both. */
+ * Linux, it keeps both.
+ *
+ * The guard of zk.run works in this way, so that the Lua module needs no helper program. Its copy of
+ * the heap is gone, so code that runs in it must not use malloc, stdio or the locale.
+ * tests/c/lua/module_spec.lua lists the functions that it may call. */
 #ifndef ZKLUA_PROCESS_DETACH_H
 #define ZKLUA_PROCESS_DETACH_H
 

@@ -1,7 +1,11 @@
 /* Measures the server's work, so that each kind of it gets a budget of time in each turn of the loop.
  *
  * Work counts its steps. After a few of them it calls options.progress, which returns the time. Without
- * that hook the time stands still, and no budget is ever spent. */
+ * that hook the time stands still, and no budget is ever spent.
+ *
+ * `memory:` has no hook, and a simulation has one only with step_time_us. One transaction is never
+ * split between turns. While a turn is long, the driver's hook also pings the other members
+ * (zkl_member_interrupt), so a busy leader is not replaced, but one whose loop hangs is. */
 #ifndef ZKLUA_SERVER_WORK_H
 #define ZKLUA_SERVER_WORK_H
 

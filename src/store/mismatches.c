@@ -1,5 +1,6 @@
 /* The file zklua.mismatches, beside the logs: the zxid ranges in which this member logged digests
- * that differed from its own tree (zkl_server_mismatches). One line per range, "FIRST LAST" in hex. */
+ * that differed from its own tree (zkl_server_mismatches). One line per range, "FIRST LAST" in hex.
+ * A restart accepts these mismatches and no others. */
 #include <stdio.h>
 
 #include "store/internal.h"

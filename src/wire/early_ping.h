@@ -1,6 +1,10 @@
 /* zklua's one addition to the client protocol. A ping whose record is the int32 1 asks the server to
  * answer this ping and all later ones on the connection without regard to the order of requests.
- * Apache ZooKeeper never reads the record of a ping. */
+ * Apache ZooKeeper never reads the record of a ping.
+ *
+ * Nor does zetcd (readReqOp). Envoy's ZooKeeper filter (DecoderImpl::decode) forwards the record, but
+ * counts a decoder error. ClickHouse Keeper (KeeperTCPHandler) would misread it, so the client omits
+ * it if the session password is all zeros, as Keeper's is. */
 #ifndef ZKLUA_WIRE_EARLY_PING_H
 #define ZKLUA_WIRE_EARLY_PING_H
 

@@ -1,4 +1,9 @@
-/* Whether a member votes, and whether it stands for election. */
+/* Whether a member votes, and whether it stands for election.
+ *
+ * A member with a slow disk does not stand in the first second of an election. The disk is slow if a
+ * write took longer than failoverDelay in the last minute, or if a snapshot or the watermark has been
+ * pending for 3 s. After a member has won twice without serving, it does not stand for initLimit
+ * ticks. It still votes, but only for a log that is at least as long as its own. */
 #include "ensemble/election/election.h"
 
 enum {

@@ -7,7 +7,9 @@
  *
  *  - notifications carry the remaining time, so that the next leader knows it;
  *  - session timeouts at the leader count from the end of that time;
- *  - no member is elected that would not know of it. */
+ *  - no member is elected that would not know of it.
+ *
+ * A member that has sent no election message since this server started counts as Apache ZooKeeper. */
 #include "base/moment.h"
 #include "ensemble/election/election.h"
 

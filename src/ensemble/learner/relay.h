@@ -2,7 +2,10 @@
  *
  * They join and get transactions through the leader's code (following.c, sending.c). That works on
  * member->master, which here is a struct zkl_leader that is always serving and whose commit point is
- * what this follower has applied. What only a leader can decide is passed on to the leader. */
+ * what this follower has applied. What only a leader can decide is passed on to the leader.
+ *
+ * As in Apache ZooKeeper, if a session moves between this follower and one of its observers, a late
+ * request on the old connection does not fail with SESSIONMOVED. */
 #ifndef ZKLUA_ENSEMBLE_RELAY_H
 #define ZKLUA_ENSEMBLE_RELAY_H
 

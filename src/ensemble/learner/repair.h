@@ -3,7 +3,10 @@
  *
  * The learner first joins with its real epoch and zxid. So it counts towards the leader's epoch, and a
  * leader that lacks its transactions rejects it. When the leader answers with DIFF or TRUNC, the
- * learner connects again as one without data, and gets a snapshot. */
+ * learner connects again as one without data, and gets a snapshot.
+ *
+ * A mismatch causes at most one such snapshot per leader epoch. If a leader has reused the learner's
+ * last zxid for another write, the mismatch shows only at the next write. */
 #ifndef ZKLUA_ENSEMBLE_REPAIR_H
 #define ZKLUA_ENSEMBLE_REPAIR_H
 

@@ -14,7 +14,12 @@
  *
  * A change frees the list that it replaces, and reports that in `replaced`. The election points into
  * the lists, so zkl_election_relist must follow before the election's next call. member.c does that
- * after each call that can change a list; the election does it when it adopts a list itself. */
+ * after each call that can change a list; the election does it when it adopts a list itself.
+ *
+ * At startup a member takes the list with the higher version: that of zklua.members, or that of
+ * zoo.cfg, which wins a tie. The version of zoo.cfg is the suffix of dynamicConfigFile, or else
+ * `version`, or else 0. A new leader that finds a proposed list completes it with NEWLEADER, and one
+ * that lacks the list drops it. */
 #ifndef ZKLUA_ENSEMBLE_LISTS_H
 #define ZKLUA_ENSEMBLE_LISTS_H
 

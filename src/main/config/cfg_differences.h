@@ -1,5 +1,8 @@
 /* The values that zklua limits, widens or drops, which `zklua preflight` reports as `differs`.
- * They have no influence on a start. */
+ * They have no influence on a start.
+ *
+ * If the server should print a note too, call zkl_cfg_conclude instead of adding a row. A difference
+ * that depends on the key stores, the data or the host belongs in lua/zklua/cli/verbs/ensemble/preflight. */
 #ifndef ZKLUA_MAIN_CONFIG_CFG_DIFFERENCES_H
 #define ZKLUA_MAIN_CONFIG_CFG_DIFFERENCES_H
 

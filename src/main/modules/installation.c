@@ -1,5 +1,6 @@
 /* The Lua module zklua.installation: what `zklua server` would make of an Apache installation. It runs
- * the server's own code up to the point where that would open a socket or the data.
+ * the server's own code up to the point where that would open a socket or the data. It does not run
+ * main/container, so `zklua preflight` does not see the container's variables.
  *
  *     installation.read{ directory = DIR, name = ZOO.CFG, environment_file = FILE,
  *                        flags = { { text = FLAGS or word = FLAG, origin = NAME }, ... } }
