@@ -2,8 +2,9 @@
 -- bursts, and in every eighth seed as a backlog. Some have ids, some fail and are retried after a delay, and some kill
 -- their worker. A further fault pauses all consumers but the last few in the idle line.
 --
--- It has the checks of queue_trial.lua, and those of queue/jobs.lua and queue/liveness.lua. Its totals show which of
--- the consumer's strategies the seeds have reached.
+-- A time limit would hide a lost wake-up. The trial has the checks of queue_trial.lua, except that for overlapping
+-- work, and those of queue/jobs.lua and queue/liveness.lua. Its totals show which of the consumer's strategies the
+-- seeds have reached.
 local audit = require("sim.queue.audit")
 local histories = require("sim.history")
 local jobs = require("sim.queue.jobs")

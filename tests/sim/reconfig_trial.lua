@@ -1,5 +1,11 @@
 -- An ensemble changes its members a few times, and a fault strikes in the middle of most changes. The runs are short
 -- and have few requests, so that many seeds are cheap. All checks of the ensemble trial apply, and those in reconfig/.
+--
+-- * Each commit is on the disks of a quorum of every list that counts.
+-- * Each list is what its request asked for, and an answered change is stored in every quorum of its list.
+-- * A member that could win an election has the committed list.
+-- * A sync followed by a read is linearizable.
+-- * The members recover.
 local ambushes = require("sim.reconfig.ambush")
 local checks = require("sim.reconfig.checks")
 local clients = require("sim.reconfig.clients")

@@ -3,6 +3,7 @@
 -- The judgement is the server's tree: whenever somebody gets a permit there are no more than the number of
 -- then, and who writes under the guard of his has all of them there. In half of the seeds the number is in
 -- the node, and changes. In half an operator deletes nodes. Afterwards nobody waits, and no node is left.
+-- If the operator has deleted the node with the number of permits, a worker may get BADDATA.
 local histories = require("sim.history")
 local holders = require("sim.holders")
 local trials = require("sim.trials")

@@ -4,6 +4,9 @@
 -- * Replies, including those to pings, come in the order of the requests.
 -- * No client is disconnected without a fault, or by a short election if its timeout is ordinary.
 -- * A client that can reach a quorum keeps its session, and its wait is bounded (trusting/liveness.lua).
+--
+-- Every third seed (1, 4, 7 and so on) tests the last of these. In every fifteenth (10, 25 and so on), its fault is a
+-- link that lags but works, and no holder may lose its session.
 local episodes = require("sim.trusting.episodes")
 local runs = require("sim.trusting.run")
 local worlds = require("zklua.scheduler.sim_world")

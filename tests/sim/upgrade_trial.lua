@@ -1,5 +1,8 @@
 -- The trusting trial during a rolling upgrade: some members run the last release. That release's own zklua.core is
 -- built from git history, and loaded beside the current one.
+--
+-- Liveness is not checked if the faulty member runs that release, or if such members may have to join a leader whose
+-- port is blocked.
 local releases = require("package.releases.list")
 local trusting = require("sim.trusting_trial")
 

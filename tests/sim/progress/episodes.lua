@@ -1,5 +1,19 @@
 --- The faults of the progress trial, and what must hold while each lasts. An episode is a function(run). It does
 --- nothing if no quorum would remain, which can happen with groups and weights.
+---
+--- The gap is the time from the writer's first attempt at a write to the acknowledgement. Its limits are:
+---
+---   episode                                              longest gap                               with defaults
+---   a slow or hung disk, a faulty learner, slow links    2 s                                       2 s
+---   a slow or hung disk during an election               failoverDelay + 3 s                       4 s
+---   the leader is stopped, killed or partitioned         failoverDelay + 1 s                       2 s
+---   all members pause at once, for less than syncLimit   the pause + 2 s
+---   the best candidate reaches only the old leader       2 failoverDelay + 2 s                     4 s
+---   each member outside a quorum has any fault           syncLimit + tick + 2 failoverDelay + 5 s  19 s
+---   the members pause in turn, and leases.lua            syncLimit + 2 initLimit + 3 s             53 s
+---
+--- The last is the general limit. It also applies where failoverDelay is off, to a forced election over slow links, and
+--- to the recovery of all members after the fault. An episode that sets `run.is_calm` may cause no election.
 local hosts = require("sim.ensemble.host")
 local impairments = require("sim.ensemble.impairments")
 local leases = require("sim.progress.leases")

@@ -1,5 +1,14 @@
 --- Checks ids, delayed retries and counts of attempts. A job is what one `put` adds; each delayed retry replaces its
 --- item by a new one.
+---
+--- * No two items have the same id at a time.
+--- * A refused duplicate adds nothing, and names an item that had the id during the call.
+--- * A delayed retry replaces its item once, and is not claimed before the delay ends.
+--- * `each` runs an item at most `tries` times, and does not dead-letter it before its last attempt.
+--- * An item runs alone after two crashes, or after one before its last attempt.
+--- * No count or id is left at the end.
+---
+--- A deletion by the operator excuses only a check that depends on the deleted item, claim, count or id.
 local audit = require("sim.queue.audit")
 local trials = require("sim.trials")
 

@@ -1,4 +1,7 @@
 --- The faults of the trusting trial. An episode is a function(run) that also places the clients.
+---
+--- They leave out the cases in which a necessary close cannot reach the client: the client's own link is silent, a
+--- partitioned member is also stopped, or a stopped member has a session that was resumed with a longer timeout.
 local clients = require("sim.trusting.client")
 local impairments = require("sim.ensemble.impairments")
 local liveness = require("sim.trusting.liveness")
@@ -261,7 +264,8 @@ local function keep_writing(run, leader)
 end
 
 --- A learner's link from the leader is slow but works, or the links of all learners are. The holders know only one
---- member: that learner, or else the leader.
+--- member: that learner, or else the leader. At the leader a handshake can wait for two rounds, so kazoo takes part
+--- only up to half of its usual lag.
 function M.lag(run)
   local near, _, role = divide(run)
   local member, timeout = near[1], run:one_of({ 6, 6, 10 })
