@@ -1,7 +1,7 @@
 --- What happens to the ensemble and its clients in the failover trial. A quorum always remains.
 ---
 --- The limit of 2 s for a call does not run while there is no leader. While a member is slow or two of five hang, calls
---- only have to succeed. Under a harmless condition, an idle client may also send nothing but its usual pings.
+--- only have to succeed.
 local clients = require("sim.failover.clients")
 local members = require("zklua.sim.member")
 local trials = require("zklua.sim.trial")
