@@ -1,9 +1,7 @@
 --- What nginx with resty.zklua has to bear: calls, lost connections, reloads and a server that is killed, all under
 --- load. Each part takes how much of it there is to be, and returns figures; what must not happen is in `failures`.
---- A spec runs a little of it, bench/nginx/endure a lot.
 local load = require("interop.resty.load")
 local proxy = require("support.proxy")
-local uv = require("luv")
 local workers = require("interop.resty.workers")
 local zkserver = require("support.zkserver")
 
@@ -30,11 +28,9 @@ local LOCATIONS = {
 local Endurance = {}
 Endurance.__index = Endurance
 
---- kB that the worker has: of Lua without what is compiled, which comes and goes; and of the machine.
+--- kB that the worker has: of Lua without what is compiled, which comes and goes.
 local function memory(self)
-  local lua = tonumber((self.nginx:get("/memory")))
-  local status = assert(io.open(("/proc/%d/status"):format(self.nginx:workers()[1]))):read("*a")
-  return lua, tonumber(status:match("VmRSS:%s*(%d+)"))
+  return tonumber((self.nginx:get("/memory")))
 end
 
 -- Runs fn(load) under load. What it returns, and what went wrong.
@@ -42,7 +38,7 @@ local function under_load(self, paths, fn)
   local requests = load(self.nginx, WIDTH, paths, "1\n")
   local figures = fn(requests)
   requests:stop()
-  figures.requests, figures.failures, figures.slowest = requests.count, requests.failures, requests.slowest
+  figures.failures = requests.failures
   return figures
 end
 
@@ -51,27 +47,21 @@ end
 function Endurance:requests(count)
   return under_load(self, { "/cached", "/get", "/lock", "/calls" }, function(requests)
     requests:more(count / 10)
-    local lua, machine = memory(self)
+    local before = memory(self)
     requests:more(count)
-    local lua_then, machine_then = memory(self)
-    return { lua_kb = lua_then - lua, machine_kb = machine_then - machine }
+    return { lua_kb = memory(self) - before }
   end)
 end
 
 --- So many losses of the connections that all sessions have.
 function Endurance:reconnects(count)
   return under_load(self, { "/cached", "/all", "/lock" }, function(requests)
-    local lua, machine
-    for i = 1, count do
+    for _ = 1, count do
       requests:go_on(LIFE)
-      if i == math.ceil(count / 10) then
-        lua, machine = memory(self)
-      end
       self.way:cut()
       requests:more(WIDTH)
     end
-    local lua_then, machine_then = memory(self)
-    return { lua_kb = lua_then - lua, machine_kb = machine_then - machine, connections = self.way.accepted }
+    return {}
   end)
 end
 
@@ -97,23 +87,20 @@ function Endurance:reloads(count)
   return figures
 end
 
---- The server is killed and begun again, so many times, while some requests read from memory and others ask it:
---- seconds until all of those are answered once it serves, at most.
+--- The server is killed and begun again, so many times, while some requests read from memory and others ask it.
 function Endurance:crashes(count)
   return under_load(self, { "/cached" }, function(requests)
-    local asking, back = load(self.nginx, WIDTH, { "/get" }, "1\n"), 0
+    local asking = load(self.nginx, WIDTH, { "/get" }, "1\n")
     for _ = 1, count do
       asking:more(WIDTH)
       self.zookeeper:kill()
       requests:more(WIDTH * 10)
       self.zookeeper:restart()
-      local from = uv.hrtime()
       asking:more(WIDTH)
-      back = math.max(back, (uv.hrtime() - from) / 1e9)
     end
     asking:stop()
     table.move(asking.failures, 1, #asking.failures, #requests.failures + 1, requests.failures)
-    return { back = back }
+    return {}
   end)
 end
 

@@ -1,4 +1,4 @@
--- A little of what bench/nginx/endure does a lot of.
+-- nginx with resty.zklua under load: memory use, lost connections, reloads and a killed server.
 local endurance = require("interop.resty.endurance")
 
 --- kB of Lua that calls may leave: what the last requests hold, and tables that have grown once.

@@ -2,30 +2,23 @@
 ---
 ---   local load = start(server, 8, { "/get", "/cached" }, "1\n")
 ---   ...
----   load:stop()     -- load.count, load.failures, load.slowest["/get"]
+---   load:stop()     -- load.count, load.failures
 local uv = require("luv")
 
 ---@class tests.Load
 ---@field count integer  requests that were answered as they should be
 ---@field failures string[]  what the others were told
----@field slowest table<string, number>  seconds of the longest that succeeded, by path
 local Load = {}
 Load.__index = Load
 
-local function seconds()
-  return uv.hrtime() / 1e9
-end
-
 local function begin(self)
   local path = self.paths[self.begun % #self.paths + 1]
-  local from = seconds()
   self.begun, self.open = self.begun + 1, self.open + 1
   self.server:request(path, function(request)
     local body, status = request:answer()
     self.open = self.open - 1
     if body == self.expected then
       self.count = self.count + 1
-      self.slowest[path] = math.max(self.slowest[path] or 0, seconds() - from)
     else
       self.failures[#self.failures + 1] = ("%s: %s %s"):format(path, status, body)
     end
@@ -70,7 +63,7 @@ end
 ---@return tests.Load
 return function(server, width, paths, expected)
   local self = setmetatable({ server = server, paths = paths, expected = expected, begun = 0, open = 0, count = 0,
-    failures = {}, slowest = {} }, Load)
+    failures = {} }, Load)
   for _ = 1, width do
     begin(self)
   end
