@@ -7,6 +7,16 @@
 --- and requests and bytes a second for each view, which is what the server has read and written in ten seconds more
 --- than in ten without the page. The last two are of servers with 50 locks that somebody holds and nothing else: one
 --- where nobody writes, and one where somebody writes another node each second.
+if arg[1] == "--help" then
+  io.write([=[
+usage: lua5.4 bench/page.lua [ROUNDS [times]]
+
+Measures how soon the web UI shows 100 locks among 10,000 nodes, and what each open view costs the server.
+ROUNDS defaults to 20. With `times`, it leaves out the costs of the views.
+]=])
+  return
+end
+
 local root = (arg[0]:match("^(.*)bench/[^/]*$") or "./")
 package.path = ("%slua/?.lua;%slua/?/init.lua;%stests/?.lua;"):format(root, root, root) .. package.path
 package.cpath = root .. "build/release/lua5.4/?.so;" .. package.cpath

@@ -6,6 +6,15 @@
 --- A server of each kind has 1,000 sessions that hold a node and watch it. Four more read as fast as they can.
 --- Medians over the rounds. Other work on the machine disturbs the rates more than `top` does; the share of a core
 --- that the server takes with nobody reading is steadier, and comes last.
+if arg[1] == "--help" then
+  io.write([[
+usage: lua5.4 bench/top.lua [ROUNDS]
+
+Measures what `zklua top` costs a server with 1,000 sessions. ROUNDS defaults to 5.
+]])
+  return
+end
+
 local root = arg[0]:match("^(.*)bench/[^/]*$") or "./"
 local build = root .. "build/release"
 package.cpath = build .. "/lua5.4/?.so;" .. package.cpath

@@ -5,6 +5,16 @@
 ---
 --- Both are at the same `zklua server`. Rounds alternate, and medians are printed: gets a second, CPU of the client for
 --- each, and the ratios.
+if arg[1] == "--help" then
+  io.write([=[
+usage: lua5.4 bench/client/tls.lua [ROUNDS [COUNT]]
+
+Measures COUNT gets with and without TLS. ROUNDS defaults to 5, and COUNT to 100000.
+Run it from the root of the repository, with the LUA_PATH and LUA_CPATH that the first lines of this file show.
+]=])
+  return
+end
+
 local certificates = require "support.certificates"
 local program = require "support.program"
 local zk = require "zklua"

@@ -5,6 +5,16 @@
 ---       LUA_CPATH="build/release/lua5.4/?.so;;" lua5.4 bench/server/tls.lua
 ---
 --- The key is of RSA, 2048 bits. Rounds alternate, and medians are printed.
+if arg[1] == "--help" then
+  io.write([[
+usage: lua5.4 bench/server/tls.lua [ROUNDS]
+
+Measures the TLS handshakes of `zklua server`, beside `openssl s_server`. ROUNDS defaults to 5.
+Run it from the root of the repository, with the LUA_PATH and LUA_CPATH that the first lines of this file show.
+]])
+  return
+end
+
 local core = require "zklua.core"
 local uv = require "luv"
 
