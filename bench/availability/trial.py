@@ -1,5 +1,9 @@
 """One ensemble of three, its clients and at most one fault of its leader.
 
+For the disk faults, a seccomp filter suspends fsync and fdatasync, which works the same for C, Java and Go. All three
+members have the filter from their start, so its cost is also part of the normal latency. The JVMs use only the C1
+compiler and the serial collector.
+
 bench/reporting/availability.py starts this program in new user, network and PID namespaces, with a plan in JSON as its
 argument. Times are seconds of CLOCK_MONOTONIC. The two exchange these lines:
 

@@ -1,5 +1,9 @@
 """One ensemble whose follower is killed again and again, each time with a new herd of clients that all reconnect.
 
+The follower is restarted for each round. A session is lost if the client's first read after the kill fails. An overflow
+of the listen queue is an increase of the kernel's ListenOverflows. The queue holds 1,024 connections in zklua, and 50
+in Apache ZooKeeper unless clientPortListenBacklog is set.
+
 bench/reporting/failover.py starts this program in new user, network and PID namespaces, with a plan in JSON as its
 argument. For each line of input, a JSON command that starts zklua_herd.lua, it prints one line of JSON: the figures,
 or null if a client left the follower before the fault.

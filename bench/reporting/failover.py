@@ -1,4 +1,9 @@
-"""Runs the trials of bench/failover, with a faulty server or with none, and computes their figures."""
+"""Runs the trials of bench/failover, with a faulty server or with none, and computes their figures.
+
+Six ensembles run side by side, and their faults come 2 s apart in random order. To leave CPU time for each other, the
+JVMs use only the C1 compiler and the serial collector. Without a fault, a move is a `disconnected` event of zklua, and
+the kernel counts the new TCP connections.
+"""
 import contextlib
 import dataclasses
 import itertools

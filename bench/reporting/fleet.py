@@ -1,4 +1,13 @@
-"""Runs the fleet workloads with bench/fleet/client.lua. bench/README.md describes the method."""
+"""Runs the fleet workloads with bench/fleet/client.lua. bench/README.md describes the method.
+
+The sources of the figures:
+
+    items     handlers started
+    requests  the increase of `Received` in `srvr`, or of Redis's `total_commands_processed`
+    bytes     `ss`, for the server's open connections, so other loopback traffic does not count
+    CPU       the workers' user and system time, from `schedstat`
+    memory    the median resident memory of a process at the end of the round, including shared pages
+"""
 import collections
 import contextlib
 import dataclasses
