@@ -1,5 +1,4 @@
---- The nodes of the programs that ZooKeeper is mostly run for, as those write them: for specs, and for an ensemble
---- on which all of them are at home (tests/interop/neighbours.lua).
+--- The nodes of the programs that ZooKeeper is mostly run for, as those write them.
 ---
 --- Where each layout is documented, or which of its files writes it, stands beside it. ClickHouse's nodes are what
 --- 18.16 has written here; tests/interop/clickhouse_spec.lua looks at the real one.
