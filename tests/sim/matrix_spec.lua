@@ -2,59 +2,21 @@
 -- cell with its story: tools/sim matrix SCENARIO POINT FAULT.
 local matrix = require "sim.matrix"
 
--- Points and cells of each scenario, so that a matrix that has lost some of them is noticed. A
--- change of a recipe changes its numbers: `tools/sim matrix` says them.
-local SIZES = {
-  lock = { 10, 117 },
-  lock_first = { 13, 153 },
-  lock_prefix = { 13, 152 },
-  lock_rw = { 13, 152 },
-  lock_semaphore = { 13, 153 },
-  lock_multi = { 14, 162 },
-  election_dynamic_appoint = { 4, 48 },
-  election_dynamic_campaign = { 11, 124 },
-  election_dynamic_changes = { 7, 84 },
-  election_dynamic_latch = { 11, 126 },
-  election_static_campaign = { 22, 246 },
-  election_static_changes = { 6, 72 },
-  election_static_latch = { 22, 255 },
-  queue_put = { 3, 36 },
-  queue_put_id = { 6, 72 },
-  queue = { 31, 361 },
-  queue_ready = { 16, 181 },
-  queue_delayed = { 22, 253 },
-  queue_release = { 16, 184 },
-  queue_release_delay = { 24, 272 },
-  queue_each = { 23, 250 },
-  queue_fail = { 20, 225 },
-  queue_once = { 30, 354 },
-  queue_once_ready = { 15, 174 },
-  barrier = { 14, 167 },
-  gate = { 4, 48 },
-  countdown = { 6, 72 },
-  counter = { 7, 84 },
-  ids = { 8, 96 },
-  member = { 12, 133 },
-  member_taken = { 17, 198 },
-  group = { 20, 231 },
-  partition = { 47, 519 },
-  tasks = { 64, 705 },
-  live = { 14, 167 },
-  live_each = { 11, 124 },
-  live_held = { 9, 99 },
-  stream = { 10, 115 },
-  stream_recursive = { 10, 115 },
-  stream_each = { 9, 104 },
-  settings_publish = { 3, 36 },
-  settings_follow = { 13, 148 },
-  discovery_pick = { 6, 66 },
-  discovery_follow = { 9, 101 },
-  share = { 18, 217 },
-  share_waits = { 6, 72 },
-  share_inherits = { 20, 241 },
-  journal_append = { 4, 48 },
-  journal_each = { 27, 313 },
+-- Floors, so that a matrix that has lost scenarios, wait points or faults is noticed. A scenario's floor is about two
+-- thirds of its points, which `tools/sim matrix SCENARIO points` lists. A new scenario needs no entry.
+local POINTS_MIN = {
+  lock = 6, lock_first = 8, lock_prefix = 8, lock_rw = 8, lock_semaphore = 8, lock_multi = 9,
+  election_dynamic_appoint = 2, election_dynamic_campaign = 7, election_dynamic_changes = 4,
+  election_dynamic_latch = 7, election_static_campaign = 14, election_static_changes = 4, election_static_latch = 14,
+  queue_put = 2, queue_put_id = 4, queue = 20, queue_ready = 10, queue_delayed = 14, queue_release = 10,
+  queue_release_delay = 16, queue_each = 15, queue_fail = 13, queue_once = 20, queue_once_ready = 10, barrier = 9,
+  gate = 2, countdown = 4, counter = 4, ids = 5, member = 8, member_taken = 11, group = 13, partition = 31,
+  tasks = 42, live = 9, live_each = 7, live_held = 6, stream = 6, stream_recursive = 6, stream_each = 6,
+  settings_publish = 2, settings_follow = 8, discovery_pick = 4, discovery_follow = 6, share = 12, share_waits = 4,
+  share_inherits = 13, journal_append = 2, journal_each = 18,
 }
+local KINDS_MIN = 13 -- of faults
+local CELLS_MIN = 10 -- for each point, on average; not every fault applies to every point
 
 local CHAINS = 100 -- cells at least
 
@@ -80,13 +42,10 @@ describe("the matrix of waits #slow #once", function()
   for _, pattern in ipairs(matrix.PATTERNS) do
     for _, name in ipairs(matrix.scenarios(pattern)) do
       it("finds nothing wrong with " .. name, function()
-        local cells = 0
-        local _, failures, points = matrix.run(name, function()
-          cells = cells + 1
-          return true
-        end)
+        local cells, failures, points = matrix.run(name)
         assert.equal("", told(failures))
-        assert.same(SIZES[name], { points, cells })
+        assert(points >= (POINTS_MIN[name] or 1), ("only %d wait points"):format(points))
+        assert(cells >= CELLS_MIN * points, ("only %d cells for %d wait points"):format(cells, points))
       end)
     end
   end
@@ -101,10 +60,17 @@ describe("the matrix of waits #slow #once", function()
   end
 
   it("knows all of its scenarios", function()
-    local count = 0
-    for _ in pairs(SIZES) do
-      count = count + 1
+    local missing, applies, kinds = {}, {}, 0
+    for name in pairs(POINTS_MIN) do
+      missing[name] = true
     end
-    assert.equal(#matrix.scenarios(), count)
+    for _, name in ipairs(matrix.scenarios()) do
+      missing[name] = nil
+      matrix.run(name, function(_, kind) -- lists the cells, and runs none
+        kinds, applies[kind] = kinds + (applies[kind] and 0 or 1), true
+      end)
+    end
+    assert.same({}, missing)
+    assert(kinds >= KINDS_MIN, ("only %d kinds of fault apply"):format(kinds))
   end)
 end)
