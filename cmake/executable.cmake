@@ -5,14 +5,6 @@ file(GLOB STORE_SOURCES CONFIGURE_DEPENDS src/store/*.c)
 add_library(zklua_store STATIC ${STORE_SOURCES})
 target_include_directories(zklua_store PRIVATE src)
 target_link_libraries(zklua_store PUBLIC zklua_core PRIVATE zklua_options zklua::zlib ${CMAKE_DL_LIBS})
-# Two mistakes on purpose, for the crash specs to find (tests/c/store/crash_spec.lua).
-option(ZKLUA_BUG_EARLY_ACK "Inject a bug: treat a batch as durable before its fsync" OFF)
-option(ZKLUA_BUG_NO_DIRECTORY_SYNC "Inject a bug: never fsync directories" OFF)
-foreach(bug ZKLUA_BUG_EARLY_ACK ZKLUA_BUG_NO_DIRECTORY_SYNC)
-  if(${bug})
-    target_compile_definitions(zklua_store PUBLIC ${bug})
-  endif()
-endforeach()
 
 # The HTTP request parser, on llhttp.
 file(GLOB HTTP_SOURCES CONFIGURE_DEPENDS src/http/*.c)

@@ -265,9 +265,7 @@ static int write_on(struct zkl_log *log, const uint8_t *bytes, size_t size)
     set_aside(log, size);
     int status = zkl_file_write(files, log->file, bytes, size, log->position);
     log->full = zkl_is_full(status); /* a sync that says so must not be repeated */
-#ifndef ZKLUA_BUG_EARLY_ACK
     if (status == 0) status = files->sync(files->context, log->file);
-#endif
     if (status == 0) log->position += (int64_t)size;
     return status;
 }

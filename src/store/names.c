@@ -224,13 +224,7 @@ int zkl_file_write(const struct zkl_files *files, int file, const void *bytes, s
 
 int zkl_sync_names(const struct zkl_files *files, const char *directory)
 {
-#ifdef ZKLUA_BUG_NO_DIRECTORY_SYNC
-    (void)files;
-    (void)directory;
-    return 0;
-#else
     return files->sync_directory(files->context, directory);
-#endif
 }
 
 int zkl_file_put(const struct zkl_files *files, const char *directory, const char *name,

@@ -502,14 +502,5 @@ int zkl_testing_open_store(lua_State *L)
         lua_pushcfunction(L, function->func);
         lua_setfield(L, -2, function->name);
     }
-    /* The mistake that was built in, for the crash specs. */
-#if defined ZKLUA_BUG_EARLY_ACK
-    lua_pushstring(L, "EARLY_ACK");
-#elif defined ZKLUA_BUG_NO_DIRECTORY_SYNC
-    lua_pushstring(L, "NO_DIRECTORY_SYNC");
-#else
-    lua_pushnil(L);
-#endif
-    lua_setfield(L, -2, "bug");
     return 1;
 }

@@ -5,7 +5,7 @@
 --- the matrix of waits that find it; spec, the file of cases that does; or unseen, why nothing of
 --- this does. Then the changes: a file, an old text that occurs once in it, and the new one.
 ---
---- `tools/bugs` shows and tries them; README.md has the table of what was found when.
+--- `tools/bugs` lists and tries them.
 local bugs = {
   -- Contending ------------------------------------------------------------------------------------
   {
@@ -599,6 +599,23 @@ static size_t path_bytes]] },
     what = "the server keeps a one-shot watch after it has fired",
     { file = "src/server/connections/watches.c",
       from = "if (entry->kind & ONE_SHOT) drop", to = "if (entry->kind & ONE_SHOT & 0) drop" },
+  },
+  {
+    name = "early-ack", spec = "tests/c/store/crash_spec.lua",
+    what = "the server treats a batch of the transaction log as durable without an fsync",
+    { file = "src/store/log.c",
+      from = [[
+    if (status == 0) status = files->sync(files->context, log->file);
+    if (status == 0) log->position += (int64_t)size;]],
+      to = [[
+    if (status == 0) log->position += (int64_t)size;]] },
+  },
+  {
+    name = "no-directory-sync", spec = "tests/c/store/crash_spec.lua",
+    what = "the server never syncs a directory after it has created or renamed a file",
+    { file = "src/store/names.c",
+      from = "return files->sync_directory(files->context, directory);",
+      to = "return files == NULL || directory == NULL;" },
   },
 }
 
