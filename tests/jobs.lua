@@ -18,6 +18,8 @@ local function without_apache_3_8()
     and "Apache ZooKeeper 3.8.0 is not installed" or nil
 end
 
+local NOT_QUICK = {}
+
 -- A file that needs the package group apache runs against Apache ZooKeeper, and any other against zklua server.
 -- .github/workflows/test.yml lists these names too.
 -- A static check that takes seconds belongs in source, or in consistency if it needs the build. Both have the variables
@@ -31,10 +33,11 @@ local JOBS = {
   { name = "types", about = "the type checkers, and eslint", stage = 2, build = false, needs = "lint",
     checks = with_parts({}, "eslint lua-language-server mypy tsc") },
   { name = "core", about = "the C core, library, recipes, commands, server, scripts, and simulations with a few seeds",
-    without = "extra", env = CORE_ENV, checks = CORE_CHECKS },
-  { name = "quick", about = "core without its slow cases and those of whole programs", optional = true, quick = true,
-    part_of = "core", without = "extra,slow,once", env = CORE_ENV, checks = CORE_CHECKS },
-  { name = "clean", about = "the README's tools/run and tools/test in a new minimal Debian 12, as an ordinary user",
+    without = "extra", env = CORE_ENV, checks = CORE_CHECKS,
+    plain = { part_of = "core", without = "extra,slow,heavy", env = { ZKLUA_SEEDS = "1" } } },
+  { name = "quick", about = "the cheap files of core, without their slow and heavy cases", optional = true, quick = true,
+    part_of = "core", except = NOT_QUICK, without = "extra,slow,heavy", env = CORE_ENV, checks = CORE_CHECKS },
+  { name = "clean", about = "the README's tools/run, and core, in a new minimal Debian 12, as an ordinary user",
     replaces = "core", needs = "chroot", checks = { bookworm = "tools/test_clean bookworm" } },
   { name = "system", about = "TLS, SASL, terminals, and other cases that need a privilege or a further package",
     needs = "utilities" },

@@ -12,14 +12,16 @@ local catalog = {}
 ---@field stage integer|nil    1 or 2; the default is 3. A stage starts when the one before it has ended, and leaves out
 ---                            what earlier stages ran with the same command and variables. Stage 1 does not wait for
 ---                            the others' packages
----@field slow boolean|nil     its files start early, like those with #slow cases
+---@field slow boolean|nil     its files start early, like those with #slow cases and those in a job's `except`
 ---@field limit integer|nil    the seconds that one of its spec files may take, if not the usual 20 minutes
 ---@field quick boolean|nil    --quick runs it
 ---@field without string|nil   the tags of the cases that it leaves out, separated by commas
 ---@field env table<string, string>|nil
 ---@field checks table<string, string>|nil  shell commands by name; each counts as one test
 ---@field fills boolean|nil    its checks have no timeouts, so they may run beside a nested run, as further builds do
----@field part_of string|nil   it runs the files of this job
+---@field part_of string|nil   it runs the files of this job; one in which it finds no case is no error
+---@field except string[][]|nil  rows of a folder and those of its files that the job leaves out
+---@field plain table|nil      fields that replace the others if the command line selects no job and no file
 ---@field replaces string|nil  its check runs tools/test for this job elsewhere, so --all leaves that job out
 ---@field repeats boolean|nil  it only runs again what another job has run
 ---@field optional boolean|nil --all does not run it
@@ -28,9 +30,10 @@ local catalog = {}
 ---@class testing.Spec
 ---@field path string
 ---@field jobs table<string, boolean>  by name
+---@field except table<string, boolean>  the jobs that leave it out, by name
 ---@field needs string   package groups; in the core job's files, only the cases tagged #extra need them
 ---@field extra boolean  it has cases tagged #extra
----@field slow boolean   it has cases tagged #slow, or is in a slow job
+---@field slow boolean   it starts early
 ---@field size integer
 
 ---@class testing.Catalog
@@ -97,6 +100,21 @@ local function gap(spec, by_name)
     or "is in no job: add it to a row"
 end
 
+--- Marks the files that a job leaves out.
+---@param job testing.Job
+---@param by_key table<string, testing.Spec>
+---@param problems string[]
+local function mark_exceptions(job, by_key, problems)
+  for key in pairs(index(job.except or {}, problems)) do
+    local spec = by_key[key]
+    if spec and spec.jobs[job.part_of] then
+      spec.except[job.name], spec.slow = true, true
+    else
+      problems[#problems + 1] = ("%s leaves out %s, which is no spec file of %s"):format(job.name, key, job.part_of)
+    end
+  end
+end
+
 ---@param path string
 ---@return table<string, boolean>
 local function read_reasons(path)
@@ -117,17 +135,18 @@ function catalog.load(root, seed)
   for _, job in ipairs(jobs) do
     by_name[job.name] = job
   end
-  local by_key, used = index(rows, problems), {}
+  local by_key, used, spec_by_key = index(rows, problems), {}, {}
   local paths = find_specs(root, {})
   table.sort(paths)
   for i, path in ipairs(paths) do
-    local key = path:sub(#root + 2, -#"_spec.lua" - 1)
-    key = by_key[key] and key or key:gsub("[^/]*$", "*", 1)
+    local own_key = path:sub(#root + 2, -#"_spec.lua" - 1)
+    local key = by_key[own_key] and own_key or own_key:gsub("[^/]*$", "*", 1)
     used[key] = true
     local file <close> = assert(io.open(path))
     local row, text = by_key[key] or {}, file:read("a")
-    specs[i] = { path = path, jobs = {}, needs = row[4] or "", size = #text,
+    specs[i] = { path = path, jobs = {}, except = {}, needs = row[4] or "", size = #text,
       extra = text:find("#extra") ~= nil, slow = text:find("#slow") ~= nil }
+    spec_by_key[own_key] = specs[i]
     for name in (row[3] or ""):gmatch("%S+") do
       specs[i].jobs[name] = true
       specs[i].slow = specs[i].slow or (by_name[name] or {}).slow == true
@@ -138,6 +157,9 @@ function catalog.load(root, seed)
   for key in pairs(by_key) do
     problems[#problems + 1] = not used[key]
       and key .. " matches no spec file (a row names a file without _spec.lua)" or nil
+  end
+  for _, job in ipairs(jobs) do
+    mark_exceptions(job, spec_by_key, problems)
   end
   table.sort(problems)
   return { jobs = jobs, by_name = by_name, specs = specs, problems = problems,

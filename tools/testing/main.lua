@@ -22,6 +22,25 @@ local function or_usage_error(value, message)
   return value
 end
 
+--- Returns the paths below `folder` that differ from the last commit or are new, as a set.
+---@param folder string
+---@return table<string, boolean>
+local function changed_files(folder)
+  local changed = {}
+  uv.os_setenv("folder", folder)
+  -- The first command fails for a source archive that lies in another project's repository.
+  local pipe = assert(io.popen([[exec 2>/dev/null; cd "$folder" && git ls-files --error-unmatch jobs.lua >/dev/null &&
+    git diff -z --name-only --relative HEAD && git ls-files -z --others --exclude-standard]]))
+  uv.os_unsetenv("folder")
+  for path in pipe:read("a"):gmatch("[^\0]+") do
+    changed[folder .. "/" .. path] = true
+  end
+  if not pipe:close() then
+    print("note: git cannot list the changed spec files here, so --quick runs only its usual files")
+  end
+  return changed
+end
+
 io.stdout:setvbuf("line")
 local root = (os.getenv("ZKLUA_SPECS_DIR") or ""):match(".+")
 local record_path = (root or "build") .. "/last_test_run"
@@ -37,7 +56,8 @@ if options.list then
   os.exit(0)
 end
 
-local planned = or_usage_error(plan.make(known, options, logs, last and last.tasks))
+local changed = options.quick and not last and changed_files(root or "tests") or nil
+local planned = or_usage_error(plan.make(known, options, logs, last and last.tasks, changed))
 local run = results.new(options, known.allowed_skips, planned.tasks)
 for key, patterns in pairs(last and last.tasks or {}) do
   run.unpassed[key] = patterns -- also those that the plan lacks

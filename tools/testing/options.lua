@@ -12,6 +12,7 @@ local FLAGS = { ["--all"] = true, ["--quick"] = true, ["--failed"] = true, ["--l
 ---@field patterns string[]
 ---@field all boolean|nil
 ---@field quick boolean|nil
+---@field plain boolean|nil   the command line selects no job and no file
 ---@field list boolean|nil
 ---@field failed boolean|nil
 ---@field strict boolean|nil
@@ -87,6 +88,7 @@ function options.parse(words)
   elseif parsed.seeds and not (parsed.seeds:find("^%d+$") or parsed.seeds:find("^%d+%-%d+$")) then
     return nil, ("ZKLUA_SEEDS must be a count or a range such as 16-21, not '%s'"):format(parsed.seeds)
   end
+  parsed.plain = not (parsed.all or parsed.quick or parsed.jobs[1] or parsed.patterns[1])
   if parsed.build and not parsed.quick then
     parsed.jobs = { "core" }
   end

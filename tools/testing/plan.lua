@@ -79,6 +79,7 @@ local function select_jobs(catalog, options)
     end
   end
   for _, job in ipairs(catalog.jobs) do
+    job = options.plain and job.plain and setmetatable(job.plain, { __index = job }) or job
     jobs[#jobs + 1] = (named[job.name] or options.quick and job.quick
       or every and not job.optional and not replaced[job.name]) and job or nil
   end
@@ -114,6 +115,7 @@ local function spec_task(job, spec, seeds)
     may_be_empty = job.part_of ~= nil, only_extra = spec.jobs.core and spec.extra and job.name == "system",
     argv = { "lua5.4", "tests/support/run_busted.lua", "--output=tests/support/report.lua",
       "--run=" .. (job.profile or "default"), spec.path } }
+  task.argv[#task.argv + 1] = not job.profile and "--ignore-lua" or nil -- it need not start again on another Lua
   task.argv[#task.argv + 1] = job.without and "--exclude-tags=" .. job.without
   task.argv[#task.argv + 1] = task.only_extra and "--tags=extra" or nil
   task.env.ZKLUA_SPECS_SERVER = (" " .. needs .. " "):find(" apache ") and "apache" or "zklua"
@@ -174,8 +176,9 @@ end
 ---@param options testing.Options
 ---@param logs string  a directory
 ---@param only table<string, string[]>|nil  the tasks of a testing.Record; the plan leaves out all others
+---@param changed table<string, boolean>|nil  the paths of spec files that --quick runs as a pattern would
 ---@return testing.Plan|nil, string|nil
-function plan.make(catalog, options, logs, only)
+function plan.make(catalog, options, logs, only, changed)
   local jobs, message = select_jobs(catalog, options)
   if not jobs then
     return nil, message
@@ -183,6 +186,7 @@ function plan.make(catalog, options, logs, only)
   local patterns_alone = options.patterns[1] and not (options.all or options.quick or options.jobs[1])
 
   local candidates, names = {}, {}
+  changed = changed or {}
   for _, job in ipairs(jobs) do
     for name, command in pairs(not patterns_alone and job.checks or {}) do
       local task = { name = name, argv = { "sh", "-c", command }, env = {}, nested = job.replaces and true,
@@ -190,9 +194,16 @@ function plan.make(catalog, options, logs, only)
       candidates[#candidates + 1] = { job, task, job.needs or "" }
     end
     for _, spec in ipairs(catalog.specs) do
-      if (patterns_alone and usual_jobs(spec, jobs) or spec.jobs)[job.part_of or job.name] then
+      if (patterns_alone and usual_jobs(spec, jobs) or spec.jobs)[job.part_of or job.name]
+        and not (spec.except[job.name] or job.part_of and changed[spec.path]) then
         candidates[#candidates + 1] = { job, spec_task(job, spec, options.seeds) }
       end
+    end
+  end
+  for _, spec in ipairs(options.quick and catalog.specs or {}) do
+    for name in pairs((changed[spec.path] or only) and usual_jobs(spec, catalog.jobs) or {}) do
+      local job = catalog.by_name[name]
+      candidates[#candidates + 1] = not job.quick and { job, spec_task(job, spec, options.seeds) } or nil
     end
   end
   local first_stage = {} -- by identity, of the tasks that leave out no case
