@@ -1,16 +1,19 @@
 -- --container and --no-container of the commands that run a recipe.
 local commands = require "support.commands"
+local zk = require "zklua"
 local zkserver = require "support.zkserver"
 
 describe("the parents of a command's recipe #once", function()
-  local cli, server
+  local cli, client, server
 
   setup(function()
     server = zkserver.start({ config = { ["znode.container.checkIntervalMs"] = 50 } })
     cli = commands.new(server.connect_string)
+    client = assert(zk.connect(server.connect_string))
   end)
 
   teardown(function()
+    client:close()
     cli:close()
     server:stop()
   end)
@@ -28,12 +31,23 @@ describe("the parents of a command's recipe #once", function()
     assert.equal(0, result.code, result.stderr)
   end
 
-  -- Returns once the server has looked for empty containers twice.
+  local function is_gone(path)
+    local stat, message = client:exists(path)
+    assert(stat ~= nil, message)
+    return not stat
+  end
+
+  -- Returns once the server has completed two searches for empty containers: a semaphore has two levels of them.
   local function await_removal()
-    for _ = 1, 2 do
-      succeed("create -c /probe")
-      succeed("create -e /probe/child")
-      succeed("wait --gone /probe")
+    local deadline = zk.now() + 60
+    for _ = 1, 3 do
+      assert(client:create("/probe", "", { container = true }))
+      assert(client:create("/probe/child"))
+      assert(client:delete("/probe/child"))
+      repeat
+        zk.sleep(0.02)
+        assert(zk.now() < deadline, "the server does not remove an empty container")
+      until is_gone("/probe")
     end
   end
 
@@ -60,14 +74,14 @@ describe("the parents of a command's recipe #once", function()
       end
       await_removal()
       for option, is_container in pairs(expected) do
-        assert.equal(is_container and 1 or 0, run("stat /p" .. i .. option .. (case[3] or "")).code, option)
+        assert.equal(is_container, is_gone("/p" .. i .. option .. (case[3] or "")), option)
       end
     end)
   end
 
   for _, api in ipairs({ "0.1", "0.3", "0.4" }) do
     it("are containers with ZKLUA_API=" .. api .. ", unless --no-container is given", function()
-      local statuses = {}
+      local expected = {}
       for i, lines in ipairs({ "queue put %s a; queue take %s", "lock --dialect kazoo %s -- true",
         "semaphore --dialect kazoo %s 2 -- true", "elect --dialect kazoo %s -- true" }) do
         local path = ("/api%s-%d"):format(api, i)
@@ -75,11 +89,11 @@ describe("the parents of a command's recipe #once", function()
           succeed(line:format(path), api)
           succeed(line:format("--no-container " .. path .. "-kept"), api)
         end
-        statuses[path], statuses[path .. "-kept"] = 1, 0
+        expected[path], expected[path .. "-kept"] = true, false
       end
       await_removal()
-      for path, status in pairs(statuses) do
-        assert.equal(status, run("stat " .. path).code, path)
+      for path, is_container in pairs(expected) do
+        assert.equal(is_container, is_gone(path), path)
       end
     end)
   end
@@ -91,6 +105,6 @@ describe("the parents of a command's recipe #once", function()
       assert.equal(64, result.code)
       assert.matches("use --container or --no-container, not both", result.stderr, 1, true)
     end
-    assert.equal(1, run("stat /both").code)
+    assert.is_true(is_gone("/both"))
   end)
 end)
