@@ -31,9 +31,10 @@ describe("verbs for what is held", function()
 
   -- As it is in the end: who waits takes a moment.
   local function shows(line, expected)
-    local deadline = zk.now() + 25
+    local deadline, pause = zk.now() + 25, 0.005
     while run(line) ~= expected and zk.now() < deadline do
-      zk.sleep(0.005)
+      zk.sleep(pause)
+      pause = math.min(2 * pause, 0.1)
     end
     assert.equal(expected, run(line))
   end
