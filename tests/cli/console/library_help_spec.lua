@@ -53,6 +53,15 @@ describe("the Lua library #once", function()
   }
 
   describe("in help", function()
+    local function check_no_help(topics)
+      local status = cli:run({ "help", "nothing" }).code
+      for _, topic in ipairs(topics) do
+        local result = cli:run({ "help", topic })
+        assert.equal(status, result.code)
+        assert.matches("^zklua: no help for ", result.stderr)
+      end
+    end
+
     it("has a function's signature, description, example and options", function()
       local text = help("lock:with")
       assert.matches("^lock:with%(options, fn%)\n\nAcquires the lock", text)
@@ -89,11 +98,11 @@ describe("the Lua library #once", function()
         { "help a:unlock", "held:release" }, { "help campaign", "election:campaign" }, { "help craete", "create" },
         { "help getChildren", "c:children" }, { "help ensure_path", "c:ensure" }, { "help unlock", "held:release" },
       }, "stderr", "?)")
-      for _, topic in ipairs({ "c:nothing", ":", "%", "c:get:x", "", ("c"):rep(10000) }) do
-        local result = cli:run({ "help", topic })
-        assert.equal(cli:run({ "help", "nothing" }).code, result.code)
-        assert.matches("^zklua: no help for ", result.stderr)
-      end
+      check_no_help({ "c:nothing", ":", "%", "c:get:x", "" })
+    end)
+
+    it("has the status of a usage error for a very long name", function()
+      check_no_help({ ("c"):rep(10000) })
     end)
 
     it("has every declared class and function", function()
