@@ -121,7 +121,8 @@ describe("a process that ends", function()
   -- Luv's loop calls back what was under way when the state is closed, after nearly all is gone.
   for _, where in ipairs({ "nohost.invalid", "127.0.0.1:" .. apache.unused_port() }) do
     for turns = 0, 3 do
-      it(("%d turns after it began to connect to %s is silent"):format(turns, where), function()
+      local tag = turns == 1 and "" or " #heavy"
+      it(("%d turns after it began to connect to %s is silent"):format(turns, where) .. tag, function()
         local result = run(([[
           for _ = 1, 8 do zk.spawn(zk.connect, %q, { timeout = 20 }) end
           for _ = 1, %d do assert(zk.pause()) end]]):format(where, turns))

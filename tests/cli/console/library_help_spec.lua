@@ -78,7 +78,7 @@ describe("the Lua library #once", function()
       assert.matches("^zklua.Lock\n.*\n  lock:acquire%(options%)\n", help("Lock"))
     end)
 
-    it("accepts variables of any name, classes, fields, chains and the other modules", function()
+    it("accepts variables of any name, classes, fields, chains and the other modules #heavy", function()
       check_lines(PRELUDE, {
         { "help a:with", "lock:with(options, fn)" }, { "help t.inner:try", "lock:try(options)" },
         { "help b", "zklua.Held" }, { "help g:valid", "held:valid(options)" }, { "help g:done", "item:done()" },
@@ -101,7 +101,7 @@ describe("the Lua library #once", function()
       check_no_help({ "c:nothing", ":", "%", "c:get:x", "" })
     end)
 
-    it("has the status of a usage error for a very long name", function()
+    it("has the status of a usage error for a very long name #heavy", function()
       check_no_help({ ("c"):rep(10000) })
     end)
 
@@ -125,7 +125,7 @@ describe("the Lua library #once", function()
   end)
 
   describe("on an unknown method", function()
-    it("suggests ours for Java's, Curator's and kazoo's names, and for a misspelling", function()
+    it("suggests ours for Java's, Curator's and kazoo's names, and for a misspelling #heavy", function()
       check_lines(PRELUDE, {
         { "c:getChildren('/')", "c:children" }, { "c:get_children('/')", "c:children" }, { "c:getData('/')", "c:get" },
         { "c:setData('/', nil, {})", "c:set" }, { "c:get_acls('/')", "c:get_acl" }, { "c:setACL()", "c:set_acl" },
@@ -141,7 +141,7 @@ describe("the Lua library #once", function()
       }, "stderr", "?\n")
     end)
 
-    it("recognizes every kind of object", function()
+    it("recognizes every kind of object #heavy", function()
       local cases = {}
       for i, object in ipairs(OBJECTS) do
         cases[i] = { ("(%s):frobnicate()"):format(object[1]), "zklua help zklua." .. object[2] }
@@ -149,7 +149,7 @@ describe("the Lua library #once", function()
       check_lines(PRELUDE, cases, "stderr", "` to list its functions\n")
     end)
 
-    it("names only functions that exist", function()
+    it("names only functions that exist #heavy", function()
       local catalog = require("zklua.cli.api.catalog").read()
       local topics = require("zklua.cli.api.topics")
       for _, row in ipairs(require("zklua.cli.api.foreign_names")) do
@@ -163,7 +163,7 @@ describe("the Lua library #once", function()
       end
     end)
 
-    it("suggests it in callbacks, tasks and coroutines", function()
+    it("suggests it in callbacks, tasks and coroutines #heavy", function()
       check_lines("", {
         { "c:lock('/z'):with(function(x) x:unlock() end)", "held:release" },
         { "zk.group(function(x) x:spawn(function() c:getData('/') end) end)", "c:get" },
@@ -175,7 +175,7 @@ describe("the Lua library #once", function()
       }, "stderr", "?\n")
     end)
 
-    it("suggests it in a script, in -e and on standard input, with the usual status", function()
+    it("suggests it in a script, in -e and on standard input, with the usual status #heavy", function()
       for code, meant in pairs({
         ["local x = zk.connect()\nx:getChildren('/')"] = "c:children",
         ["local t = { zk }\nlocal function f() local m = t[1]\nm.conect() end f()"] = "zk.connect",
@@ -195,7 +195,7 @@ describe("the Lua library #once", function()
       assert.matches("did you mean c:state?", result.stderr, 1, true)
     end)
 
-    it("leaves the program's own objects alone", function()
+    it("leaves the program's own objects alone #heavy", function()
       check_lines("queue = setmetatable({}, { __index = function(_, key) assert(key == 'offer') end })", {
         { "queue:offer(nil, c)", "(method 'offer')" }, { "queue.offer()", "(field 'offer')" },
         { "string.conect()", "(field 'conect')" }, { "('x'):getChildren()", "(method 'getChildren')" },

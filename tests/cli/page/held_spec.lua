@@ -60,7 +60,7 @@ describe("what is held", function()
     assert.equal("/jobs", data.inspect[1].dead_letters_of)
   end)
 
-  it("counts a delayed item as ready when it is due, although nothing was written", function()
+  it("counts a delayed item as ready when it is due, although nothing was written #heavy", function()
     assert(desk.client:create("/jobs", ""))
     assert(desk.client:create(("/jobs/|%011X|qn-"):format((os.time() + 2) * 1000), "", { sequential = true }))
     assert(desk.client:queue("/jobs"):put("x", { delay = 86400 }))
@@ -84,7 +84,7 @@ describe("what is held", function()
     shows("", { path = "/locks" })
   end)
 
-  it("has no more of a crowd than a person reads, and says how many there are", function()
+  it("has no more of a crowd than a person reads, and says how many there are #heavy", function()
     local txn = desk.client:transaction():create("/l", "")
     for i = 1, 1100 do
       txn:create("/l/" .. i, ""):create(("/l/%d/lock-0000000001"):format(i), "x", { ephemeral = true })
@@ -145,7 +145,7 @@ describe("what is held", function()
     assert.matches("disabled: cons, dump.* superuser %(%-%-auth @FILE, where FILE contains digest:super:", data.advice)
   end)
 
-  it("is found behind more nodes than a server tells of at once #once", function()
+  it("is found behind more nodes than a server tells of at once #once #heavy", function()
     at_server({ ["4lw.commands.whitelist"] = "*" })
     assert(desk.client:create("/crowd", ""))
     for _ = 1, 5 do -- 4.5 MB of names
@@ -160,7 +160,7 @@ describe("what is held", function()
     assert.matches("truncated its response to `dump`", data.notes[1], 1, true)
   end)
 
-  it("costs a server next to nothing while nobody comes or goes, and says from where they are #once", function()
+  it("costs a server next to nothing while nobody comes or goes, and says from where they are #once #heavy", function()
     at_server({ ["4lw.commands.whitelist"] = "*" })
     local txn = desk.client:transaction():create("/nodes", "")
     for i = 1, 2000 do
@@ -183,7 +183,8 @@ describe("what is held", function()
   end)
 
   for name, start in pairs({ ["Apache ZooKeeper"] = apache.shared, ["zklua server"] = zkserver.shared }) do
-    it("costs " .. name .. " one request for each look while nobody writes, and is followed when somebody does #once",
+    it("costs " .. name .. " one request for each look while nobody writes, and is followed when somebody"
+      .. " does #once #heavy",
       function()
         desk = desks.new(assert(zk.connect(start().connect_string)))
         finally(function() desk:close() end)

@@ -25,7 +25,7 @@ describe("a page that is open #once", function()
     return one
   end
 
-  it("starts without a server, says since when there is none, and comes back by itself", function()
+  it("starts without a server, says since when there is none, and comes back by itself #heavy", function()
     local server = ends(zkserver.start())
     server:kill()
     local visitor = ends(visitors.start({ "-s", server.connect_string }))
@@ -70,7 +70,7 @@ describe("a page that is open #once", function()
     assert.matches("timeout 10000 ms", server:log(), 1, true)
   end)
 
-  it("says that only a login helps, and does not try again and again", function()
+  it("says that only a login helps, and does not try again and again #heavy", function()
     local folder = assert(uv.fs_mkdtemp(uv.os_tmpdir() .. "/zklua-users-XXXXXX"))
     local users, wrong = folder .. "/users", folder .. "/wrong"
     files.write(users, "digest:ann:secret\n")
@@ -96,7 +96,7 @@ describe("a page that is open #once", function()
     os.execute("rm -r '" .. folder .. "'")
   end)
 
-  it("has another session when one is lost", function()
+  it("has another session when one is lost #heavy", function()
     local server = ends(zkserver.start({ tick_time = 200, session_min = 400 }))
     local visitor = ends(visitors.start({ "-s", server.connect_string, "-timeout", "1000" }))
     local stream = ends(visitor:live("view=sessions"))

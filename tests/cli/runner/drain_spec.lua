@@ -25,7 +25,7 @@ end
 ]]
 
 for _, host in ipairs({ "zklua", child.INTERPRETER }) do
-  describe("drain in " .. host .. (host == "zklua" and " #once" or ""), function()
+  describe("drain in " .. host .. (host == "zklua" and " #once" or " #heavy"), function()
     local c, queue, shell, worker
 
     before_each(function()
@@ -111,14 +111,14 @@ for _, host in ipairs({ "zklua", child.INTERPRETER }) do
       expect("returned true", "c0")
     end)
 
-    it("ends a loop that ignores the result", function()
+    it("ends a loop that ignores the result #heavy", function()
       terminate("while true do each(3600) end")
       finish_job("a")
       assert.matches("returned true\nreturned CANCELLED", worker:finish().stdout)
       assert.equal(2, queue:size())
     end)
 
-    it("does not disturb a handler that blocks and computes", function()
+    it("does not disturb a handler that blocks and computes #heavy", function()
       terminate([[each(3600, function() print("started") assert(io.read()) for _ = 1, 1e5 do end end)]])
       zk.sleep(0.3) -- without drain, the executable interrupts code after 0.2 s
       worker.input:write("line\n")
@@ -133,7 +133,7 @@ for _, host in ipairs({ "zklua", child.INTERPRETER }) do
     end)
 
     if host == "zklua" then
-      it("interrupts an endless computation at the limit", function()
+      it("interrupts an endless computation at the limit #heavy", function()
         terminate([[each(0.05, function() print("started") while true do end end)]])
         assert.same({ 15, 3 }, { worker:finish().signal, (queue:size()) })
       end)

@@ -52,7 +52,7 @@ describe("with ZKLUA_API=0.3 #once", function()
     assert.same({ "lock\n", "election\n" }, { output(line, "0.3"), output(line) })
   end)
 
-  it("an incomplete or inconsistent result is a warning", function()
+  it("an incomplete or inconsistent result is a warning #heavy", function()
     cli.server = serve()
     assert.equal(0, cli:run({ "create", "/private", "", "world:anyone:c" }).code)
     for pattern, line in pairs({ NOAUTH = { "queues" }, whitelist = { "top", "-n", "1" },
@@ -72,7 +72,7 @@ describe("a command #once", function()
   before_each(function() cli = commands.new() end)
   after_each(function() cli:close() end)
 
-  it("warns about an unknown value of ZKLUA_API, and ignores it", function()
+  it("warns about an unknown value of ZKLUA_API, and ignores it #heavy", function()
     for api, found in pairs({ ["0.3\r"] = "ZKLUA_API ends with a carriage return (U+000D)",
       ["0.3 "] = "ZKLUA_API ends with a space (U+0020)", ["0.3.0"] = '"0.3.0"' }) do
       for _, line in ipairs({ { "ls", "/" }, { zkcli = true, "ls", "/" }, { "lock", "/l", "--", "true" },

@@ -6,7 +6,7 @@ local zkserver = require "support.zkserver"
 for _, api in ipairs({ "0.3", "0.6", "0.7" }) do
   local is_old = api ~= "0.7"
 
-  describe("with ZKLUA_API=" .. api .. " #once", function()
+  describe("with ZKLUA_API=" .. api .. " #once" .. (api ~= "0.3" and "" or " #heavy"), function()
     local c, cli
 
     before_each(function()
@@ -37,7 +37,7 @@ for _, api in ipairs({ "0.3", "0.6", "0.7" }) do
         end
       end)
 
-    it("`queues` " .. (is_old and "omits" or "shows") .. " an empty queue with an idle worker", function()
+    it("`queues` " .. (is_old and "omits" or "shows") .. " an empty queue with an idle worker #heavy", function()
       assert(c:create("/app/q-claims/_c_a-worker", "ann", { parents = true, ephemeral = true }))
       assert(c:create("/app/q"))
       for _, line in ipairs({ "queues -l /app/q", "queues --json /app/q", "queues -l /app", "queues --json" }) do

@@ -20,7 +20,7 @@ describe("an invisible character #once", function()
     return result.stdout
   end
 
-  it("stays in a path", function()
+  it("stays in a path #heavy", function()
     for char, name in pairs({ [" "] = "a space (U+0020)", [NBSP] = "a no-break space (U+00A0)",
       [ZWSP] = "a zero-width space (U+200B)" }) do
       local warning, path = "warning: argument 1 of create ends with " .. name, "/a" .. char
@@ -52,7 +52,7 @@ describe("an invisible character #once", function()
       { "-e", "", env = { ZKLUA_SERVER = "memory:/app" .. NBSP } })
   end)
 
-  it("is named in credentials, which are sent as they are", function()
+  it("is named in credentials, which are sent as they are #heavy", function()
     local script = "create /a x auth::cdrwa\ngetAcl /a\n"
     for char, name in pairs({ [" "] = "a space (U+0020)", ["\t"] = "a tab (U+0009)", [NBSP] = "a no-break space" }) do
       local id, found = "ann:secret" .. char, " ends with " .. name
@@ -92,7 +92,7 @@ describe("an invisible character #once", function()
     assert.not_matches("secret", log)
   end)
 
-  it("gets no warning in data, or where it is removed", function()
+  it("gets no warning in data, or where it is removed #heavy", function()
     cli:file("auth", BOM .. "digest:ann:two words\r\n")
     for _, line in ipairs({
       { "create", "/two words", " x\r\n" .. NBSP }, { "queue", "put", "/q", "a ", "b\r" },

@@ -78,7 +78,7 @@ describe("a number on the command line #once", function()
   end)
 
   for name, case in pairs(CASES) do
-    it("works or is a usage error that names the range: " .. name, function()
+    it("works or is a usage error that names the range: " .. name .. (#case[2] == 0 and "" or " #heavy"), function()
       for _, value in ipairs(case[2]) do
         local result = run(case[1], value)
         assert.equal(0, result.code, result.stderr)

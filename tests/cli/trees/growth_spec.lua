@@ -139,7 +139,7 @@ describe("each command that walks a tree", function()
   -- The number is the most round trips for 500 nodes. Each level of a deep tree takes its own.
   for name, case in pairs({ flat = { flat, 30 }, deep = { deep, 250 }, ["wide and nested"] = { nested, 170 },
     skewed = { skewed, 50 } }) do
-    it("has a cost in proportion to a " .. name .. " tree", function()
+    it("has a cost in proportion to a " .. name .. " tree" .. (case[1] == nested and "" or " #heavy"), function()
       local small = on_tree(case[1], 50, costs_of_all)
       for what, cost in pairs(on_tree(case[1], 500, costs_of_all)) do
         assert_proportional(what, small[what], cost)
@@ -168,7 +168,7 @@ describe("each command that walks a tree", function()
   end)
 end)
 
-describe("a walk of a tree that is larger than its read-ahead", function()
+describe("a walk of a tree that is larger than its read-ahead #heavy", function()
   local LARGE = ("x"):rep(100000)
 
   -- Returns the cost of a walk, which calls each(walk, client) after each node.

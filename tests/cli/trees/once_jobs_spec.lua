@@ -101,7 +101,8 @@ describe("a job whose old runs are copied back after it has run again", function
     end
 
     for old, new in pairs({ ooo = "o", fo = "oo", o = "foo", oFf = "o", ["666"] = "o", ff = "F" }) do
-      it(("is due a period after the last run: %s, %s and then %s"):format(way, old, new), scenario(function(t)
+      local tag = old == "fo" and "" or " #heavy"
+      it(("is due a period after the last run: %s, %s and then %s"):format(way, old, new) .. tag, scenario(function(t)
         restore(t, old, new)
         assert.is_false(t.call("/job", { every = HOUR }))
         t.pass(210)
@@ -165,7 +166,7 @@ describe("the sequence counter of a copied job", function()
     t.sh("load FILE /q" .. (root or ""))
   end
 
-  it("is not raised, and the order stays right through further runs and copies", scenario(function(t)
+  it("is not raised, and the order stays right through further runs and copies #heavy", scenario(function(t)
     load_old(t, "ofFo", 100000)
     local path = "/q/job"
     assert.equal(4, t.counter(path .. "/runs"))
@@ -202,7 +203,8 @@ describe("the sequence counter of a copied job", function()
     end))
   end
 
-  it("is raised if the highest number is not a run's, or the nodes only have the names of a job", scenario(function(t)
+  it("is raised if the highest number is not a run's, or the nodes only have the names of a job #heavy",
+    scenario(function(t)
     t.run("/a/job", "o")
     assert(t.c:create("/a/job/runs/item-0000001500"))
     assert(t.c:create("/a/user/runs/run-0000001500", "ok h/1", { parents = true }))

@@ -41,7 +41,8 @@ describe("a walk", function()
 
   for name, shape in pairs({ wide = { 5000 }, bushy = { 20, 20, 20 }, thin = { 2, 2, 2, 2, 2, 2, 2, 2, 2 },
     long = { 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1 } }) do
-    it("gives all nodes of a " .. name .. " tree, each before what is below it", function()
+    local tag = (name == "thin" or name == "long") and "" or " #heavy"
+    it("gives all nodes of a " .. name .. " tree, each before what is below it" .. tag, function()
       client:create("/t")
       grow("/t", shape)
       local list = paths_of()
@@ -59,7 +60,7 @@ describe("a walk", function()
     end)
   end
 
-  it("does not mind depth", function()
+  it("does not mind depth #heavy", function()
     local path = ""
     for _ = 1, 12 do
       local transaction = client:transaction()

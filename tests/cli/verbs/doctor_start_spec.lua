@@ -63,7 +63,8 @@ describe("a data directory #once", function()
   end)
 
   for _, settings in ipairs({ "", "dataLogDir=@/data/\n", "dataLogDir=@//data\n" }) do
-    it("that is intact passes, with the settings: " .. settings:gsub("\n", ""), function()
+    local tag = settings == "" and "" or " #heavy"
+    it("that is intact passes, with the settings: " .. settings:gsub("\n", "") .. tag, function()
       local config = prepare({}, settings)
       assert.same({ 0, {}, "" }, { doctor(config) })
       assert.matches("zxid 0x9, 13 nodes", run("server", "--check", config).stdout)
@@ -108,7 +109,8 @@ describe("a data directory #once", function()
     { "a corrupt zklua.auth", { ["data/zklua.auth"] = "short" }, says = "zklua.auth: it is corrupt" },
     { "a truncated zklua.secret", { ["data/zklua.secret"] = "short" }, says = "zklua.secret has 5 bytes" },
   }) do
-    it("is not passed as healthy with " .. case[1], function()
+    local tag = case[1] == "a corrupt last entry" and "" or " #heavy"
+    it("is not passed as healthy with " .. case[1] .. tag, function()
       local config = prepare(case[2], case[3])
       local checked = run("server", "--check", config)
       assert.equal(1, checked.code)
@@ -124,7 +126,7 @@ describe("a data directory #once", function()
     end)
   end
 
-  it("that was served standalone passes if it stays standalone, or took no writes", function()
+  it("that was served standalone passes if it stays standalone, or took no writes #heavy", function()
     for zxid, settings in pairs({ ["5"] = "server.1=a:1:2\n", ["9"] = MEMBERS }) do
       local config = prepare({ ["data/version-2/zklua.alone"] = zxid }, settings)
       assert.same({ 0, {}, "" }, { doctor(config) })
@@ -132,7 +134,7 @@ describe("a data directory #once", function()
     end
   end)
 
-  it("whose dataLogDir is another name for dataDir is reported", function()
+  it("whose dataLogDir is another name for dataDir is reported #heavy", function()
     assert(uv.fs_symlink("data", dir .. "/link"))
     for _, name in ipairs({ "link", "data/." }) do
       local config = prepare({}, "clientPort=0\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n"
@@ -194,14 +196,14 @@ describe("a data directory #once", function()
     assert.is_nil(select(2, doctor(config)).start)
   end)
 
-  it("with an empty log or an incomplete snapshot is reported although they are new", function()
+  it("with an empty log or an incomplete snapshot is reported although they are new #heavy", function()
     local status, found = doctor(prepare({ ["data/version-2/log.a"] = "", ["data/version-2/snapshot.9"] = "ZKSN" }))
     assert.equal(1, status)
     assert.equal("log.a is empty: Apache ZooKeeper before 3.9.3 will not start with this file", found.logs)
     assert.matches("snapshot.9 is truncated", found.snapshots, 1, true)
   end)
 
-  it("whose currentEpoch is older than its data is reported, unless Apache completes the update", function()
+  it("whose currentEpoch is older than its data is reported, unless Apache completes the update #heavy", function()
     local changes = { ["data/version-2/currentEpoch"] = "1", ["data/version-2/acceptedEpoch"] = "2",
       ["data/version-2/log.200000001"] = records.log({ records.create(0x200000001, "/a", "") }) }
     assert.matches("currentEpoch is 1, but log.200000001 is from epoch 2", select(2, doctor(prepare(changes))).epoch)

@@ -193,7 +193,7 @@ describe("verbs for what is held", function()
     assert.not_matches("dead", said("locks '/my mail'"))
   end)
 
-  it("count a queue that is too large to inspect #once", function()
+  it("count a queue that is too large to inspect #once #heavy", function()
     local queue, batch = client:queue("/jobs"), {}
     for i = 1, 1000 do
       batch[i] = ""
@@ -310,7 +310,7 @@ describe("verbs for what is held", function()
     assert.equal("/x ann (read lock) now\n", run("locks /x"))
   end)
 
-  it("keep names and data of others away from the terminal, and end where there is much", function()
+  it("keep names and data of others away from the terminal, and end where there is much #heavy", function()
     assert(client:create("/x\226\128\174", ""))
     assert(client:create("/x\226\128\174/lock-", "\27[31mred\n\226\128\174", { ephemeral = true, sequential = true }))
     assert(client:create("/big", ""))
@@ -333,7 +333,7 @@ describe("verbs for what is held", function()
     end
   end
 
-  it("say where a walk has stopped, and pass over a long queue as if it were short #once", function()
+  it("say where a walk has stopped, and pass over a long queue as if it were short #once #heavy", function()
     fill("/a", "qn-", 2000)
     fill("/b", "other-", 100000)
     assert(client:queue("/c/near"):put("x"))

@@ -45,7 +45,8 @@ local function told(list, ...)
 end
 
 for name, start in pairs({ ["Apache ZooKeeper"] = apache.shared, ["zklua server"] = zkserver.shared }) do
-  describe("history, beside a running server: " .. name .. " #once", function()
+  local tag = name == "zklua server" and "" or " #heavy"
+  describe("history, beside a running server: " .. name .. " #once" .. tag, function()
     local address, data, path, writer, writer_id, zxid
 
     setup(function()

@@ -65,7 +65,8 @@ describe("the parents of a command's recipe #once", function()
     { "queue put OPTION PATH a; queue take OPTION PATH -- true", false, "-claims" },
     { "queue put OPTION PATH a; queue take OPTION PATH -- true", false },
   }) do
-    it("follow the options: " .. case[1] .. " (PATH" .. (case[3] or "") .. ")", function()
+    local tag = (i == 1 or i == 9) and "" or " #heavy"
+    it("follow the options: " .. case[1] .. " (PATH" .. (case[3] or "") .. ")" .. tag, function()
       local expected = { ["--container"] = true, ["--no-container"] = false, [""] = case[2] }
       for option in pairs(expected) do
         for line in case[1]:gmatch("[^;]+") do
@@ -80,7 +81,7 @@ describe("the parents of a command's recipe #once", function()
   end
 
   for _, api in ipairs({ "0.1", "0.3", "0.4" }) do
-    it("are containers with ZKLUA_API=" .. api .. ", unless --no-container is given", function()
+    it("are containers with ZKLUA_API=" .. api .. ", unless --no-container is given #heavy", function()
       local expected = {}
       for i, lines in ipairs({ "queue put %s a; queue take %s", "lock --dialect kazoo %s -- true",
         "semaphore --dialect kazoo %s 2 -- true", "elect --dialect kazoo %s -- true" }) do

@@ -37,7 +37,7 @@ describe("a command that holds something #once", function()
     ["elect --dialect curator-latch $P"] = "%-latch%-%d+\n$",
     ["elect --dialect kazoo $P"] = "__lock__%d+\n$",
   }) do
-    it("names its node by " .. line, function()
+    it("names its node by " .. line .. (line:find("^lock") and "" or " #heavy"), function()
       assert.matches(name, sh("z " .. line .. ' -- "$Z" ls $P').stdout)
     end)
   end
@@ -50,7 +50,7 @@ describe("a command that holds something #once", function()
 
   for _, line in ipairs({ "lock -n $P --", "lock -w 0.01 $P --", "semaphore -n $P 1 --", "queue take -n $P/q --",
     "queue take -w 0.01 $P/q --", "queue take -n $P/q #" }) do
-    it("skips silently with --quiet: " .. line, function()
+    it("skips silently with --quiet: " .. line .. (line == "lock -n $P --" and "" or " #heavy"), function()
       local holder = line:find("^sem") and "z semaphore $P 1" or "z lock $P"
       local skip = '"$Z" ' .. line:gsub("%$P", "$Q $P") .. " echo never"
       local result = sh(("%s -- sh -c '%s\necho $?; Q=--quiet; %s\necho $?'"):format(holder, skip, skip))
@@ -59,7 +59,7 @@ describe("a command that holds something #once", function()
     end)
   end
 
-  it("skips silently with --quiet where the command has a process of its own", function()
+  it("skips silently with --quiet where the command has a process of its own #heavy", function()
     local result = sh([[z lock $P -- sh -c '"$Z" every -n 2 0.1 lock -n --quiet $P -- true; echo $?
       echo "lock -n --quiet $P -- true" | "$Z"; echo $?']])
     assert.same({ "1\n1\n", "" }, { result.stdout, result.stderr })

@@ -79,7 +79,7 @@ describe("the processes of a command under a lock #once", function()
     return state ~= nil and state ~= "Z" and state ~= "X"
   end
 
-  it("give up their place in line by whatever signal they end", function()
+  it("give up their place in line by whatever signal they end #heavy", function()
     local holder = start({ "lock", path, "--", "sh", "-c", "echo mine; cat" }, { stdin = true })
     holder:says("mine")
     local function line()
@@ -104,7 +104,7 @@ describe("the processes of a command under a lock #once", function()
   end)
 
   for _, alone in ipairs({ "front", "keeper", "guard" }) do
-    it("kill the command although standard error is full, and lose no message: the " .. alone, function()
+    it("kill the command although standard error is full, and lose no message: the " .. alone .. " #heavy", function()
       local pipe, proxy = full_pipe(), proxies.start(server)
       local front = pipe:start({ ZKLUA, "-s", proxy.connect_string, "-timeout", "4000", "lock", path, "--",
         "sh", "-c", "trap '' TERM; echo $$ begun; exec sleep 600" })
@@ -164,7 +164,7 @@ sys.stdin.read()]]):format(stuck) }, { stdin = true })
   end)
 
   -- As `systemctl kill` does it.
-  it("leave a signal that all of them get to the command", function()
+  it("leave a signal that all of them get to the command #heavy", function()
     for _, name in ipairs({ "sigusr1", "sigquit", "sigterm" }) do
       local child = start({ "lock", path, "--", "sh", "-c", ([[
         trap 'echo heard; sleep 0.5; exit 3' %s
@@ -250,7 +250,7 @@ sys.stdin.read()]]):format(stuck) }, { stdin = true })
         ("if grep -qs '^State:.[^ZX]' /proc/%s/status; then echo overlap; else echo alone; fi"):format(child) })
     end
 
-    it("delay the next command until the front alone has killed what was left", function()
+    it("delay the next command until the front alone has killed what was left #heavy", function()
       local guard = child_of(keeper, "zk-guard")
       uv.kill(keeper, "sigstop")
       assert(zkserver.wait_for(25, function() return state_of(keeper) == "T" end))
@@ -285,7 +285,7 @@ sys.stdin.read()]]):format(stuck) }, { stdin = true })
     child:finish()
   end)
 
-  it("spare nobody who is called as this machine's own server is", function()
+  it("spare nobody who is called as this machine's own server is #heavy", function()
     file.write(dir .. "/server", "echo $$ begun; trap '' TERM; while :; do sleep 0.01; done")
     local child = start({ "lock", path, "--", "sh", "-c", "sh server --local & wait" }, { cwd = dir })
     local escaped = child:says("(%d+) begun")
@@ -316,7 +316,7 @@ sys.stdin.read()]]):format(stuck) }, { stdin = true })
     child:finish()
   end)
 
-  it("tell the command of each outage, and forget one that has passed", function()
+  it("tell the command of each outage, and forget one that has passed #heavy", function()
     local proxy = proxies.start(server)
     local child = program.start({ ZKLUA, "-s", proxy.connect_string, "-timeout", "12000", "lock", path, "--",
       "sh", "-c", [[

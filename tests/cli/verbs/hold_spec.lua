@@ -199,7 +199,7 @@ describe("a command under a lock #once", function()
     proxy:stop()
   end)
 
-  it("is killed when the machine wakes up too late", function()
+  it("is killed when the machine wakes up too late #heavy", function()
     local suspend, proxy = suspended(dir), proxies.start(server)
     local child = program.start({ ZKLUA, "-s", proxy.connect_string, "-timeout", "30000", "lock", path, "--",
       "sh", "-c", "echo begun; sleep 77" }, { env = suspend.env })
@@ -263,7 +263,7 @@ describe("a command under a lock #once", function()
     holder:finish()
   end)
 
-  it("prints nothing after a signal while a request is in flight", function()
+  it("prints nothing after a signal while a request is in flight #heavy", function()
     local proxy = proxies.start(server)
     finally(function() proxy:stop() end)
     proxy:hold_reply("create")
@@ -293,7 +293,7 @@ describe("a command under a lock #once", function()
     assert.matches("^%S+/%d+  %d+%-%d+%-%S+Z +%S+s  exit status 1\n[^\n]+  exit status 0\n$", runs)
   end)
 
-  it("has done its work only when it has ended by itself", function()
+  it("has done its work only when it has ended by itself #heavy", function()
     local proxy = proxies.start(server)
     local polite = "trap 'exit 0' TERM; echo begun; while :; do sleep 0.02; done"
     local function stop(child)
@@ -326,7 +326,7 @@ describe("a command under a lock #once", function()
     proxy:stop()
   end)
 
-  it("has done its work when the signal comes behind its end", function()
+  it("has done its work when the signal comes behind its end #heavy", function()
     local proxy = proxies.start(server)
     local child = program.start({ ZKLUA, "-s", proxy.connect_string, "once", path, "--", "sh", "-c",
       "echo begun; read x" }, { stdin = true })
@@ -350,7 +350,7 @@ describe("a command under a lock #once", function()
     assert.matches("  exit status 0\n$", run({ "once", "--status", path }).stdout)
   end)
 
-  it("says so when it has done its work and that cannot be noted", function()
+  it("says so when it has done its work and that cannot be noted #heavy", function()
     assert.equal(0, run({ "queue", "put", path .. "/queue", "a" }).code)
     for _, words in ipairs({ { "once", path .. "/job" }, { "queue", "take", path .. "/queue" } }) do
       local proxy = proxies.start(server)
@@ -371,7 +371,7 @@ describe("a command under a lock #once", function()
     end
   end)
 
-  it("is not blamed on an item when somebody stops it, or it cannot begin", function()
+  it("is not blamed on an item when somebody stops it, or it cannot begin #heavy", function()
     assert.equal(0, run({ "queue", "put", path, "a" }).code)
     local child = start({ "queue", "take", "-a", "-t", "1", path, "--", "sh", "-c", "echo begun; exec sleep 77" })
     child:says("begun")
@@ -382,7 +382,7 @@ describe("a command under a lock #once", function()
     assert.equal("a", run({ "queue", "take", "-n", "-t", "1", path, "--", "cat" }).stdout)
   end)
 
-  it("is not begun again in a period in which it has failed too often, and says so", function()
+  it("is not begun again in a period in which it has failed too often, and says so #heavy", function()
     assert.equal(3, run({ "once", "-t", "1", path, "--", "sh", "-c", "exit 3" }).code)
     local result = run({ "once", "-t", "1", path, "--", "echo", "never" })
     assert.same({ 76, "" }, { result.code, result.stdout })
@@ -396,7 +396,7 @@ describe("a command under a lock #once", function()
     end
   end)
 
-  it("gets a signal that arrives before its parent has returned from fork", function()
+  it("gets a signal that arrives before its parent has returned from fork #heavy", function()
     file.write(dir .. "/slow_fork.c", [[
       #define _GNU_SOURCE
       #include <dlfcn.h>
@@ -413,7 +413,7 @@ describe("a command under a lock #once", function()
     assert.same({ 5, 0 }, { result.code, result.signal })
   end)
 
-  it("leads again after another has, but not when it has ended by itself", function()
+  it("leads again after another has, but not when it has ended by itself #heavy", function()
     local proxy = proxies.start(server)
     local child = start({ "elect", path, "--", "sh", "-c",
       "trap 'echo reading' HUP; echo leading; until read x; do sleep 0.02; done; exit 5" }, { stdin = true }, proxy)
@@ -468,7 +468,7 @@ describe("a command under a lock #once", function()
     assert.equal(15, child:finish().signal)
   end)
 
-  it("gets items of a queue by their priority, and when they are due", function()
+  it("gets items of a queue by their priority, and when they are due #heavy", function()
     assert.equal(0, run({ "queue", "put", path, "plain" }).code)
     assert.equal(0, run({ "queue", "put", "-d", "100ms", path, "late" }).code)
     assert.equal(0, run({ "queue", "put", "-p", "7", path, "urgent" }).code)

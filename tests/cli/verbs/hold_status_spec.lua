@@ -42,14 +42,15 @@ describe("--started-file #once", function()
   for _, name in ipairs({ "lock", "once", "elect" }) do
     local run = ("z %s $S $P -- "):format(name)
 
-    it("is written when " .. name .. " starts the command, whatever its status", function()
+    local tag = name == "lock" and "" or " #heavy"
+    it("is written when " .. name .. " starts the command, whatever its status" .. tag, function()
       for _, status in ipairs({ 0, 1, 69, 75, 127 }) do
         expect(("z %s $S $P/%d -- sh -c 'exit %d'"):format(name, status, status), status, "started\n")
       end
       expect(run .. "test -s started", 0, "started\n")
     end)
 
-    it("is empty when " .. name .. " fails before that, with a documented status", function()
+    it("is empty when " .. name .. " fails before that, with a documented status #heavy", function()
       local dead = "127.0.0.1:" .. ports.reserve(1)[1]
       expect(run .. "no-such-command", 127, "", "command not found")
       expect(run .. "/", 126, "", "Permission denied")
@@ -62,7 +63,7 @@ describe("--started-file #once", function()
       assert.matches("\n1 for any other error[^\n]*NOAUTH", verbs.find(name).details)
     end)
 
-    it("stays empty when " .. name .. " rejects its arguments", function()
+    it("stays empty when " .. name .. " rejects its arguments" .. (name == "lock" and "" or " #heavy"), function()
       file.write(marker, "")
       expect(("z %s $S --bad $P -- echo never"):format(name), 64, "")
       expect(("z --bad %s $S $P -- echo never"):format(name), 2, "")
@@ -70,7 +71,7 @@ describe("--started-file #once", function()
       expect(("z --compat %s $S --bad $P -- echo never"):format(name), 1, "")
     end)
 
-    it("is empty when " .. name .. " is killed while it waits", function()
+    it("is empty when " .. name .. " is killed while it waits" .. (name == "lock" and "" or " #heavy"), function()
       local holder = start(('exec "$Z" %s $P -- sh -c "echo mine; cat"'):format(name), true)
       holder:says("mine")
       local waiter = start(('exec "$Z" %s $S $P -- echo never'):format(name))
@@ -83,7 +84,7 @@ describe("--started-file #once", function()
       holder:finish()
     end)
 
-    it("keeps " .. name .. " from starting the command after it was killed with the file still empty", function()
+    it("keeps " .. name .. " from starting the command after it was killed with the file still empty #heavy", function()
       local disk = slow_disk(assert(uv.fs_mkdtemp(dir .. "/disk-XXXXXX")))
       local holder = start(('exec "$Z" %s $P -- sh -c "echo mine; cat"'):format(name), true)
       holder:says("mine")
@@ -102,7 +103,7 @@ describe("--started-file #once", function()
       assert.same({ "", "" }, { waiter:finish().stdout, file.read(marker) })
     end)
 
-    it("must be a regular file that " .. name .. " can write", function()
+    it("must be a regular file that " .. name .. " can write" .. (name == "lock" and "" or " #heavy"), function()
       for _, bad in ipairs({ "absent/file", ".", "/dev/null", "fifo", "''" }) do
         local result = start(("[ -p fifo ] || mkfifo fifo; z %s --started-file %s $P -- echo never"):format(name, bad))
           :finish()
@@ -112,7 +113,7 @@ describe("--started-file #once", function()
     end)
   end
 
-  it("is empty when the lock is held, or the job is done or has no attempts left", function()
+  it("is empty when the lock is held, or the job is done or has no attempts left #heavy", function()
     expect('z lock $P -- "$Z" lock -n $S $P -- echo never', 75, "")
     expect('z semaphore $P-s 1 -- "$Z" semaphore -n -E 0 $S $P-s 1 -- echo never', 0, "")
     expect("z once $P-done -- true; z once $S $P-done -- echo never", 0, "")

@@ -4,7 +4,7 @@ local storm = require("cli.verbs.hold_storm")
 
 local FIRST, LAST = require("support.seeds")(100, 1 / 100)
 
-describe("commands under a lock, in a storm #once", function()
+describe("commands under a lock, in a storm #once #heavy", function()
   for _, on_local in ipairs({ false, true }) do
     it("never run two at once, on " .. (on_local and "local:" or "a server"), function()
       for seed = FIRST, LAST do

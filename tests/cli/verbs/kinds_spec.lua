@@ -59,7 +59,7 @@ describe("the kind of what is held", function()
     default = {}, kazoo = { dialect = "kazoo" }, apache = { dialect = "apache" }, latch = { dialect = "curator-latch" },
     ["custom prefix"] = { dialect = { prefix = "sub" } }, priority = { priority = 7, dialect = "kazoo" },
   }) do
-    it("is an election for c:election: " .. name, function()
+    it("is an election for c:election: " .. name .. (name == "default" and "" or " #heavy"), function()
       local election = client:election("/app/e", options)
       assert(election:latch())
       zk.spawn(function()
@@ -122,7 +122,7 @@ describe("the kind of what is held", function()
     end
 
     for _, cluster in ipairs({ "/service/shop", "/shop", "/db/prod/citus/0" }) do
-      it("is an election and a group at " .. cluster, function()
+      it("is an election and a group at " .. cluster .. (cluster == "/service/shop" and "" or " #heavy"), function()
         add_member(cluster, 1)
         add_member(cluster, 2)
         add_member(cluster, 3, ',"tags":{"nofailover":true}')

@@ -180,7 +180,7 @@ describe("the executable #once", function()
     { "[-n] -e 'print(1)'", "-n has no effect on Lua code" },
     { "-e 'print(1)' [job.lua]", "the arguments after -e CODE have no effect" },
   }) do
-    it("warns of " .. row[1], function()
+    it("warns of " .. row[1] .. (row[1]:find("^lock") and "" or " #heavy"), function()
       local with, without = variants(row[1])
       local result, expected = run(with, row[3]), run(without, row[3])
       assert_one_warning(row[2], result.stderr)

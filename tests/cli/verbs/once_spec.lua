@@ -42,7 +42,7 @@ describe("zklua once #once", function()
     assert.is_true(runs[2].start - runs[1].start - runs[1].seconds >= 0.498)
   end)
 
-  it("is not blocked by a host that was killed during its backoff", function()
+  it("is not blocked by a host that was killed during its backoff #heavy", function()
     expect([[z once $P -- false
       "$Z" once $P --tries 7 --backoff 1h -- echo never &
       until [ "$(z get $P/runs)" = tries=7 ] && [ -z "$(z ls $P/lock 2>/dev/null)" ]; do sleep 0.05; done
@@ -50,7 +50,7 @@ describe("zklua once #once", function()
       z once $P --backoff 1ms -- echo again]], 0, "again\n", "")
   end)
 
-  it("stops a run and its children at --timeout, and counts it as failed even with status 0", function()
+  it("stops a run and its children at --timeout, and counts it as failed even with status 0 #heavy", function()
     local result = run([[z once $P -t 1 --timeout 2 -- sh -c 'trap "exit 0" TERM; sleep 600 & echo $!; wait']])
     local reason = "TIMEOUT: the run exceeded its time limit of 2 s"
     assert.same({ 124, ("zklua: %s; the command of %s was stopped\n"):format(reason, path) },
@@ -93,7 +93,7 @@ describe("zklua once #once", function()
   end)
 
   for name, copy in pairs({ cp = "z cp $P/a $P/b", load = "z dump $P/a - | z load - $P/b" }) do
-    it("runs and lists a job like its original after " .. name, function()
+    it("runs and lists a job like its original after " .. name .. " #heavy", function()
       expect("z once $P/a -- true; z once $P/a --force -- true; sleep 0.3; z once $P/a -e 1ms -- false; "
         .. "{ " .. copy .. "; } >/dev/null 2>&1", 0, "", "")
       local original, copied = records("z once --list --json $P/a")[1], records("z once --list --json $P/b")[1]
@@ -103,7 +103,7 @@ describe("zklua once #once", function()
     end)
   end
 
-  it("warns about a run that was copied without its start", function()
+  it("warns about a run that was copied without its start #heavy", function()
     expect("z once $P/a -e 1h -- true; z delete $P/a/zklua-starts; z cp $P/a $P/b >/dev/null 2>&1", 0, "", "")
     for line, warning in pairs({
       ["z once $P/b -e 1h -- false"] = "run-0000000000 was copied without its start",
@@ -117,7 +117,7 @@ describe("zklua once #once", function()
     expect("z once $P/a -e 1h -- false; z once $P/b -- false", 0, "", "")
   end)
 
-  it("asks for the ephemeral nodes only once, however many paths a wildcard matches", function()
+  it("asks for the ephemeral nodes only once, however many paths a wildcard matches #heavy", function()
     run("for job in a1 b1 b2 b3; do z once $P/$job -- true; done")
     local proxy = proxies.start(server, nil, 0)
     finally(function() proxy:stop() end)
@@ -148,7 +148,7 @@ describe("zklua once #once", function()
     expect("z once $P -- true; z once -s $P -e 1h -t 2 --no-container -- echo never >/dev/null", 0, "", warnings)
   end)
 
-  it("rejects meaningless options", function()
+  it("rejects meaningless options #heavy", function()
     for line, message in pairs({
       ["-- true"] = "missing argument 'PATH'",
       ["--list --status $P"] = "--list cannot be used with --status",

@@ -25,7 +25,7 @@ local function copy(server)
 end
 
 for name, support in pairs({ ["Apache ZooKeeper"] = apache, ["zklua server"] = zkserver }) do
-  describe("the past of " .. name, function()
+  describe("the past of " .. name .. (name == "zklua server" and "" or " #heavy"), function()
     local server, client, desk, root, dir
     local moments = {} -- { zxid, dump } after each change
 
@@ -128,7 +128,7 @@ for name, support in pairs({ ["Apache ZooKeeper"] = apache, ["zklua server"] = z
       assert.equal("ip:127.0.0.1:drwa\n", desk:run("getAcl " .. root .. "/box"))
     end)
 
-    it("restores a job's runs before a later one, and then also its counter", function()
+    it("restores a job's runs before a later one, and then also its counter #heavy", function()
       local job, skip = support.fresh_path("job"), client:transaction()
       local function once(id)
         assert(client:once(job, { every = 0, id = id }, function() uv.sleep(3) end))
@@ -191,7 +191,7 @@ for name, support in pairs({ ["Apache ZooKeeper"] = apache, ["zklua server"] = z
       assert.equal("two\255", (client:get(root)))
     end)
 
-    it("has a whole tree before the first of its nodes went, and says so before the last", function()
+    it("has a whole tree before the first of its nodes went, and says so before the last #heavy", function()
       local top = root .. "/top"
       local other = assert(zk.connect(server.connect_string))
       assert(client:ensure(top .. "/a/b"))
@@ -237,7 +237,7 @@ for name, support in pairs({ ["Apache ZooKeeper"] = apache, ["zklua server"] = z
     end)
 
     -- As Apache makes them while it serves: what is written meanwhile is in it, too, and its end says up to where.
-    it("is not taken from a snapshot that holds what came later", function()
+    it("is not taken from a snapshot that holds what came later #heavy", function()
       local fuzzy = copy(server)
       local exported = run("server", "--to-ensemble", "a,b,c", fuzzy, fuzzy .. "/out")
       assert.equal(0, exported.code, exported.stderr)

@@ -59,7 +59,7 @@ describe("zklua queue #once", function()
     return (run(0, "failed /q"):gsub("[^\n]*\t", ""):gsub("\n", ""))
   end
 
-  it("rejects invalid options before it changes anything", function()
+  it("rejects invalid options before it changes anything #heavy", function()
     for line, message in pairs({
       ["put --drain 1 /q a"] = "--drain applies only",
       ["take --backoff 1 /q"] = "--backoff applies only",
@@ -104,7 +104,7 @@ describe("zklua queue #once", function()
         assert.same({ "b", requeued }, { dead(), remaining() })
       end)
 
-      it(action .. " changes nothing if a name is unknown, or with --readonly", function()
+      it(action .. " changes nothing if a name is unknown, or with --readonly #heavy", function()
         for _, name in ipairs({ "", "other", "/other" .. letters[2].path }) do
           assert.matches("has no dead letter", select(2, run(1, action .. " /q", letters[1].path, name)), 1, true)
         end
@@ -145,7 +145,7 @@ describe("zklua queue #once", function()
     assert.equal("c1 ", remaining())
   end)
 
-  it("adds the words after -- as they are, unless DATA precedes them", function()
+  it("adds the words after -- as they are, unless DATA precedes them #heavy", function()
     local words = { "-v", "", "-", "@file", "@@x", "--", "--help", "two words" }
     run(0, "put /q --", (table.unpack or unpack)(words))
     run(0, "put --id x /q -- -x")
@@ -178,7 +178,7 @@ describe("zklua queue #once", function()
 
   -- The client has a chroot. The delay puts a "|" in the item's name.
   for path, options in pairs({ ["/q"] = "--delay 1ms", ["/it's a $q[1]*"] = "--dialect kazoo-locking" }) do
-    it("names a command that removes an item which keeps failing, in " .. path, function()
+    it("names a command that removes an item which keeps failing, in " .. path .. " #heavy", function()
       local dialect = options:match("%-%-dialect.*") or ""
       local item = run(0, "put --id x " .. options, path, "bad"):match("[^\n]+")
       worker = start("take -a -t 1 " .. dialect, path, "--", "sh", "-c", "grep good && exit\n" .. JOB)
@@ -252,7 +252,7 @@ describe("zklua queue #once", function()
   end)
 
   for _, options in ipairs({ "", "--drain 1h" }) do
-    it("fails an attempt at --timeout, even with status 0, and continues " .. options, function()
+    it("fails an attempt at --timeout, even with status 0, and continues " .. options .. " #heavy", function()
       run(0, "put /q slow quick")
       local out = run(0, "take -a -n -t 1 --timeout 2 " .. options .. " /q -- sh -c", "grep quick && exit\n" .. JOB)
       assert.matches("signalled\nquick\n$", out)
@@ -261,7 +261,7 @@ describe("zklua queue #once", function()
     end)
   end
 
-  it("kills a job that ignores SIGTERM after --timeout, and exits with 124", function()
+  it("kills a job that ignores SIGTERM after --timeout, and exits with 124 #heavy", function()
     run(0, "put /q a")
     local out, said = run(124, "take -t 9 --timeout 1 /q -- sh -c", "trap '' TERM; sleep 600 & echo $!; wait")
     assert.matches("exceeded its time limit of 1 s", said, 1, true)
@@ -299,24 +299,24 @@ describe("zklua queue #once", function()
     end)
 
     for _, status in ipairs({ "3", "143" }) do
-      it("does not count the status " .. status .. ", which a signal to the process group can cause", function()
+      it("does not count the status " .. status .. ", which a signal to the process group can cause #heavy", function()
         draining("-a --drain 1h")
         shell:file("status", status)
         expect(15, "a1 b1 ", "")
       end)
     end
 
-    it("requeues the item at the limit", function()
+    it("requeues the item at the limit #heavy", function()
       draining("--drain 50ms")
       expect(15, "a1 b1 ", "")
     end)
 
-    it("does not complete an item whose job exits with 0 at --timeout", function()
+    it("does not complete an item whose job exits with 0 at --timeout #heavy", function()
       draining("-a --drain 1h --timeout 3")
       expect(15, "a1 b1 ", "")
     end)
 
-    it("requeues the item at a second signal", function()
+    it("requeues the item at a second signal #heavy", function()
       draining("-a --drain 1h")
       worker:kill("sigterm")
       expect(15, "a1 b1 ", "")
@@ -329,7 +329,7 @@ describe("zklua queue #once", function()
       assert.is_nil((uv.kill(pid, 0)))
     end)
 
-    it("does not defer SIGINT", function()
+    it("does not defer SIGINT #heavy", function()
       run(0, "put /q a")
       worker = start("take -a --drain 1h /q -- sh -c", JOB)
       worker:says("pid")
@@ -337,7 +337,7 @@ describe("zklua queue #once", function()
       expect(2, "a1 ", "")
     end)
 
-    it("does not delay an idle worker", function()
+    it("does not delay an idle worker #heavy", function()
       run(0, "put /q a")
       worker = start("take -a --drain 1h /q -- true")
       patience.eventually(zk, function() return queue:size() == 0 end)
@@ -345,7 +345,7 @@ describe("zklua queue #once", function()
       expect(15, "", "")
     end)
 
-    it("changes nothing without a signal", function()
+    it("changes nothing without a signal #heavy", function()
       run(75, "take -n --drain 1h /q -- true")
       run(0, "put /q a b")
       assert.same({ "ab", "" }, { run(0, "take -a -n --drain 1h /q -- cat") })

@@ -149,7 +149,7 @@ describe("register #once", function()
       { found.scheme, found.address, found.port, found.weight, found.payload.zone })
   end)
 
-  it("rejects invalid arguments before it starts the command", function()
+  it("rejects invalid arguments before it starts the command #heavy", function()
     for _, case in ipairs({
       { "invalid address", "web", "80" }, { "invalid address", "web", "h:0" }, { "invalid address", "web", "h:65536" },
       { "invalid address", "web", "::1:80" }, { "invalid address", "web", "[1:::2]:80" },
@@ -204,7 +204,7 @@ describe("register #once", function()
     assert(uv.kill(pid, 0))
   end)
 
-  it("changes state only after --rise passes or --fall failures in a row", function()
+  it("changes state only after --rise passes or --fall failures in a row #heavy", function()
     -- Each check waits for the test to give it an exit status.
     local one = start({ "register", "web", "h:80", "--rise", "2", "--fall", "3", "--check-interval", "100ms",
       "--check-timeout", "1h", "--check",
@@ -254,7 +254,7 @@ describe("register #once", function()
     exits(tonumber(file.read(shell.folder .. "/children"):match("%d+")))
   end)
 
-  it("leaves no check running when a signal kills it", function()
+  it("leaves no check running when a signal kills it #heavy", function()
     for _, signal in ipairs({ "sigquit", "sigkill" }) do
       local one = start({ "register", "web", "h:80", "--check-timeout", "1h", "--check",
         "echo $$ >" .. signal .. "; exec sleep 100" })
@@ -339,7 +339,7 @@ describe("register #once", function()
     assert.matches("NODEEXISTS", result.stderr)
   end)
 
-  it("leaves the node to the process that has registered last, while that one runs", function()
+  it("leaves the node to the process that has registered last, while that one runs #heavy", function()
     shell:file("healthy", "")
     local first = start({ "register", "web", "h:80", "--weight", "1", "--check", "test -e healthy",
       "--check-interval", "100ms" })
@@ -364,7 +364,7 @@ describe("register #once", function()
     assert.matches("NOAUTH", result.stderr)
   end)
 
-  it("retries a later registration that is rejected", function()
+  it("retries a later registration that is rejected #heavy", function()
     assert(c:ensure("/services/web"))
     shell:file("healthy", "")
     local one = backend("register", "web", "h:80", "--check", "test -e healthy", "--check-interval", "100ms")
@@ -378,7 +378,7 @@ describe("register #once", function()
     has_instances(1)
   end)
 
-  it("starts the command without ZooKeeper, and registers again after a session expiry", function()
+  it("starts the command without ZooKeeper, and registers again after a session expiry #heavy", function()
     local servers = proxied()
     proxy:refuse()
     local one, pid = backend("-s", servers, "-timeout", "1500", "register", "web", "h:80")
@@ -402,7 +402,7 @@ describe("register #once", function()
     assert(uv.kill(pid, 0))
   end)
 
-  it("stops the command although ZooKeeper hangs", function()
+  it("stops the command although ZooKeeper hangs #heavy", function()
     local one = backend("-s", proxied(), "register", "web", "h:80", "--drain", "100ms")
     one:says(": registered", "stderr")
     proxy:pause()
@@ -413,7 +413,7 @@ describe("register #once", function()
     assert.equal(7, one:finish().code)
   end)
 
-  it("logs a deregistration that ZooKeeper confirms late", function()
+  it("logs a deregistration that ZooKeeper confirms late #heavy", function()
     local one = backend("-s", proxied(), "register", "web", "h:80", "--drain", "1h")
     one:says(": registered", "stderr")
     proxy:pause()
@@ -424,7 +424,7 @@ describe("register #once", function()
     assert.same({}, names())
   end)
 
-  it("exits without a command although ZooKeeper hangs", function()
+  it("exits without a command although ZooKeeper hangs #heavy", function()
     local one = start({ "-s", proxied(), "register", "web", "h:80" })
     one:says(": registered", "stderr")
     proxy:pause()

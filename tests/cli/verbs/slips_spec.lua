@@ -101,7 +101,7 @@ describe("a slip #once", function()
       { result.code, result.stderr })
   end)
 
-  it("of a full disk shows in the status, and costs no item of a queue", function()
+  it("of a full disk shows in the status, and costs no item of a queue #heavy", function()
     for _, line in ipairs({ "zklua get /app/a", "zklua dump /", "zklua --json ls /", "zklua -e 'print(1)'",
       "zklua queue put /full x >/dev/null; zklua queue take -n /full" }) do
       local result = sh(line .. " >/dev/full")
@@ -136,7 +136,7 @@ describe("a slip #once", function()
     other:finish()
   end)
 
-  it("of a stream that is closed is no empty one", function()
+  it("of a stream that is closed is no empty one #heavy", function()
     local result = sh("zklua set /app/a text; zklua set /app/a - <&-")
     assert.same({ 2, "zklua: standard input: Bad file descriptor\n" }, { result.code, result.stderr })
     result = sh("zklua queue put /closed <&-")
@@ -154,7 +154,7 @@ describe("a slip #once", function()
     assert.same({ 0, "a\n", "" }, { result.code, result.stdout, result.stderr })
   end)
 
-  it("is none when somebody reads no further", function()
+  it("is none when somebody reads no further #heavy", function()
     local result = sh("zklua ls -R / | head -1; zklua -e 'for i = 1, 1e5 do print(i) end' | head -1")
     assert.same({ "/\n1\n", "" }, { result.stdout, result.stderr })
   end)

@@ -187,7 +187,7 @@ print(sorted((n, os.getxattr("etc/app.conf", n)) for n in os.listxattr("etc/app.
     assert.equal(1, reloads())
   end)
 
-  it("retries a failed command although the node does not change", function()
+  it("retries a failed command although the node does not change #heavy", function()
     shell:file("broken", "")
     watch(RELOAD)
     watcher:says("the command failed: exit status 1; retrying in 2 s", "stderr")
@@ -248,7 +248,7 @@ print(sorted((n, os.getxattr("etc/app.conf", n)) for n in os.listxattr("etc/app.
       script('unshare --mount sh script "$0"'))
   end)
 
-  it("waits for a server that is down, and continues after session expiry", function()
+  it("waits for a server that is down, and continues after session expiry #heavy", function()
     local address = "127.0.0.1:" .. ports.reserve(1)[1]
     shell.server = address
     start({ "-timeout", "1000", "watch", "--output", FILE, "/config", "--", "sh", "-c", RELOAD[3] })

@@ -52,7 +52,7 @@ for name, host in pairs({ ["an interpreter"] = child.INTERPRETER, ["the executab
       end
     end)
 
-    it("writes one message of any size", function()
+    it("writes one message of any size #heavy", function()
       assert.equal(#"zklua: \n" + 2000000, #run('warn(("x"):rep(2000000))').stderr)
     end)
 
@@ -82,7 +82,7 @@ for name, host in pairs({ ["an interpreter"] = child.INTERPRETER, ["the executab
       end)
     end
 
-    it("drops and counts the oldest messages beyond 1 MiB", function()
+    it("drops and counts the oldest messages beyond 1 MiB #heavy", function()
       start_blocked('for i = 1, 1100 do warn(("%04d"):format(i) .. ("x"):rep(1012)) end print("done")'):says("done")
       local text, count = pipe:finish().stderr:gsub("zklua: (%d+)x+\n", "%1 ")
       assert.equal(1 + 1024, count)
@@ -127,7 +127,7 @@ for name, host in pairs({ ["an interpreter"] = child.INTERPRETER, ["the executab
         assert.same({ "zklua: child", "zklua: parent" }, lines)
       end)
     else
-      it("keeps the final error when the buffer is full", function()
+      it("keeps the final error when the buffer is full #heavy", function()
         start_blocked([[
           for _ = 1, 1100 do warn(("x"):rep(1016)) end
           zk.spawn(function() zk.sleep(60) warn("later") print("done") end)

@@ -30,7 +30,7 @@ describe("zk.run under a hold", function()
     end
   end)
 
-  it("kills them at os.exit", function()
+  it("kills them at os.exit #heavy", function()
     for _, host in ipairs({ child.INTERPRETER, program.zklua() }) do
       for _, exit in ipairs({ "os.exit(0)", "os.exit(0, true)" }) do
         local one = start(("lock():with(function() beside(function() %s end) end)"):format(exit), STUBBORN,
@@ -66,7 +66,7 @@ describe("zk.run under a hold", function()
     end
   end)
 
-  it("leaves the daemon of a command only if that succeeds", function()
+  it("leaves the daemon of a command only if that succeeds #heavy", function()
     for last, result in pairs({ ["exit 0"] = "0", ["exit 3"] = "3", ["kill -9 $$"] = "137" }) do
       local one = start(HOLD, 'sleep 300 >&- 2>&- & echo "guard $PPID tree $!." >&2; ' .. last)
       one:finish()
@@ -75,7 +75,7 @@ describe("zk.run under a hold", function()
     end
   end)
 
-  it("logs the processes that it stops after a failure, and nothing if there are none", function()
+  it("logs the processes that it stops after a failure, and nothing if there are none #heavy", function()
     local one = start(HOLD, [[sleep 300 >&- 2>&- & first=$!; sleep 300 >&- 2>&- &
       for pid in $first $!; do until grep -q sleep /proc/$pid/comm; do :; done; done
       echo "guard $PPID tree $first $!." >&2; exit 1]])
@@ -86,13 +86,13 @@ describe("zk.run under a hold", function()
     assert.equal("", one:finish().stderr:match("\n(.*)"))
   end)
 
-  it("logs them with the log function of the hold's client", function()
+  it("logs them with the log function of the hold's client #heavy", function()
     local one = start("lock({ log = print }):with(function() run() zk.sleep(0.05) end)",
       'sleep 300 >&- 2>&- & echo "guard $PPID tree $!." >&2; exit 1')
     assert.matches("warning\tsh: failed under a hold, so its leftover process " .. one.tree[1], one:finish().stdout)
   end)
 
-  it("leaves the daemon of a failed command with keep_daemons, which ZKLUA_API=0.5 turns on #once", function()
+  it("leaves the daemon of a failed command with keep_daemons, which ZKLUA_API=0.5 turns on #once #heavy", function()
     for _, how in ipairs({ { "true", true }, { "nil", true, api = "0.5" }, { "nil", true, api = "0.1" },
       { "false", false, api = "0.5" }, { "nil", false, api = "0.6" } }) do
       for last, result in pairs({ ["exit 3"] = "3", ["kill -9 $$"] = "137" }) do
@@ -104,7 +104,7 @@ describe("zk.run under a hold", function()
     end
   end)
 
-  it("keeps the daemons of a failed command while the program is blocked, and after it is killed", function()
+  it("keeps the daemons of a failed command while the program is blocked, and after it is killed #heavy", function()
     local one = start("lock():with(function() beside(print) end)",
       'sleep 300 >&- 2>&- & echo "guard $PPID tree $!." >&2; exit 3', { api = "0.5" })
     wait_until_gone({ one.guard })
@@ -141,7 +141,7 @@ describe("zk.run under a hold", function()
     assert.matches("^late", one.stdout)
   end)
 
-  it("keeps the child of a blocked program on memory:", function()
+  it("keeps the child of a blocked program on memory: #heavy", function()
     local one = start("lock({ session_timeout = 1 }):with(function() beside(print) end)",
       'echo "guard $PPID tree $$." >&2; sleep 1.2', { servers = "memory:" })
     wait_until_gone(one.tree)

@@ -103,7 +103,7 @@ describe("zk.run", function()
     assert.same(before, count())
   end)
 
-  it("works in a host whose standard files are closed", function()
+  it("works in a host whose standard files are closed #heavy", function()
     local code = [[assert(require("zklua").run({ "sh", "-c", "true >&2 && cat" }, { stdin = "x" }).stdout == "x")]]
     for _, closed in ipairs({ "<&-", ">&-", "2>&-", "<&- >&- 2>&-" }) do
       assert.equal(0, sh('"$LUA" -e "$CODE" ' .. closed, { env = { LUA = child.INTERPRETER, CODE = code,
@@ -130,7 +130,7 @@ describe("zk.run", function()
     assert.is_true(seen < 5)
   end)
 
-  it("prints nothing when an order races with the guard's exit", function()
+  it("prints nothing when an order races with the guard's exit #heavy", function()
     assert.equal("", program.run({ program.zklua(), "-e",
       'for i = 1, 100 do zk.run({ "true" }, { timeout = i / 1e5 }) end' }).stderr)
   end)
@@ -192,7 +192,7 @@ describe("zk.run", function()
     end
   end)
 
-  it("spares a SIGINT handler's commands after Ctrl-C, but not after a SIGINT to the program alone", function()
+  it("spares a SIGINT handler's commands after Ctrl-C, but not after a SIGINT to the program alone #heavy", function()
     local script = [[sh -c 'trap "echo got TERM. >&2; exit" TERM; trap "sleep 0.3; echo got INT\$?. >&2; exit" INT
       sleep 300 & echo "guard $0 tree $$ $!." >&2; wait' $PPID; true]]
     for _, host in ipairs({ child.INTERPRETER, program.zklua() }) do

@@ -39,7 +39,7 @@ end
 describe("zk.run with ZKLUA_API=0.5", function()
   guarded.prepare()
 
-  it("makes the program the parent of an unbound child only", function()
+  it("makes the program the parent of an unbound child only #heavy", function()
     local script = 'echo "guard $PPID tree $$." >&2; exit 3'
     for _, case in ipairs({ { "run()", true }, { "run()", true, host = { program.zklua() } },
       { "run()", true, api = "0.1" }, { "lock():acquire() run()", true },
@@ -61,7 +61,7 @@ describe("zk.run with ZKLUA_API=0.5", function()
       print((select(3, zk.run({ "/" }))))]]))
   end)
 
-  it("returns the status of each of many children, also in a host that ignores or blocks SIGCHLD", function()
+  it("returns the status of each of many children, also in a host that ignores or blocks SIGCHLD #heavy", function()
     for _, launcher in ipairs({ "exec", "trap '' CHLD; exec", "exec env --block-signal=CHLD" }) do
       assert.equal("210\n", output_of([[
         local sum = 0
@@ -96,7 +96,7 @@ describe("zk.run with ZKLUA_API=0.5", function()
     end)
   end
 
-  it("returns EMFILE wherever the descriptors run out", function()
+  it("returns EMFILE wherever the descriptors run out #heavy", function()
     assert.matches("^[EMFIL ]+ [0 ]+$", output_of([[
       zk.run({ "true" })
       local files = {}
@@ -110,7 +110,7 @@ describe("zk.run with ZKLUA_API=0.5", function()
       end]], "ulimit -n 64; exec"))
   end)
 
-  it("leaves no descriptor or zombie", function()
+  it("leaves no descriptor or zombie #heavy", function()
     assert.equal("true\t\n", output_of([[
       local uv = require "luv"
       local function descriptors()
@@ -159,7 +159,7 @@ describe("zk.run with ZKLUA_API=0.5", function()
     end
   end)
 
-  it("spares the daemon of an earlier command, and a child that outlives the program", function()
+  it("spares the daemon of an earlier command, and a child that outlives the program #heavy", function()
     local one = start("run() zk.run({ 'sleep', '300' }, { timeout = 0.05 })",
       'sleep 300 >&- 2>&- & echo "guard $PPID tree $!." >&2; exit 1')
     one:finish()
@@ -173,7 +173,7 @@ describe("zk.run with ZKLUA_API=0.5", function()
     assert.same(one.tree, living(one.tree))
   end)
 
-  it("stops background processes at Ctrl-C, but lets a SIGINT handler finish", function()
+  it("stops background processes at Ctrl-C, but lets a SIGINT handler finish #heavy", function()
     local one = start("run_in_loop()", [[sh -c 'trap "echo got TERM. >&2; exit" TERM
       trap "sleep 0.3; echo got INT. >&2; exit" INT
       sleep 300 & echo "guard $0 tree $$ $!." >&2; wait' $PPID; true]], program.zklua())
