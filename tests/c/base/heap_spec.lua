@@ -1,5 +1,6 @@
 local base = require("zklua_testing").base
 local codec = require("c.wire.codec")
+local fast = require("c.fast")
 
 describe("a heap", function()
   it("gives the earliest first, whatever is put in and taken out between", function()
@@ -13,15 +14,15 @@ describe("a heap", function()
           model[place] = nil
         else
           model[place] = random.below(1000)
-          assert.is_true(heap:insert(place, model[place]))
+          fast.is_true(heap:insert(place, model[place]))
         end
         local least
         for _, deadline in pairs(model) do
           least = math.min(least or deadline, deadline)
         end
         local first, deadline = heap:first()
-        assert.are.equal(least, deadline)
-        assert.are.equal(least, first and model[first])
+        fast.equal(least, deadline)
+        fast.equal(least, first and model[first])
       end
       assert.are.equal(0, heap:free().bytes)
     end

@@ -1,5 +1,6 @@
 local base = require("zklua_testing").base
 local codec = require("c.wire.codec")
+local fast = require("c.fast")
 
 describe("a map", function()
   it("has what was put in and not taken out", function()
@@ -13,17 +14,17 @@ describe("a map", function()
       for _ = 1, 3000 do
         local key = random.below(600)
         if random.below(3) > 0 and not model[key] then
-          assert.is_true(map:insert(key, hash(key)))
+          fast.is_true(map:insert(key, hash(key)))
           model[key], count = true, count + 1
         elseif random.below(2) == 0 then
-          assert.are.equal(model[key] or false, map:remove(key, hash(key)))
+          fast.equal(model[key] or false, map:remove(key, hash(key)))
           count = count - (model[key] and 1 or 0)
           model[key] = nil
         end
-        assert.are.equal(model[key] or false, map:has(key, hash(key)))
+        fast.equal(model[key] or false, map:has(key, hash(key)))
       end
       for key = 0, 599 do
-        assert.are.equal(model[key] or false, map:has(key, hash(key)))
+        fast.equal(model[key] or false, map:has(key, hash(key)))
       end
       assert.are.equal(count, (map:shape()))
       local memory = map:free()

@@ -71,17 +71,21 @@ function Lab:frame_for(link, taken)
   return world.reply_frame(taken.xid, taken.op, result, 0, self.zxid)
 end
 
+-- Returns whether anything happened on the link.
 function Lab:serve(link)
   local w, server = self.w, link.server
+  local is_active = not link.is_open
   if w.now < link.opens or server.mode == "off" and not link.is_open then
-    return
+    return false
   elseif server.mode == "refuses" then
-    return w.client:disconnected(link.number)
+    w.client:disconnected(link.number)
+    return true
   elseif not link.is_open then
     link.is_open = true
     w.client:connected(link.number)
   end
   for _, taken in ipairs(w:take(link.number)) do
+    is_active = true
     self.frames = self.frames + 1
     if taken.op and taken.op ~= op.ping then
       table.insert(link.requests, taken)
@@ -91,21 +95,27 @@ function Lab:serve(link)
       at = w.now + (server.latency and server.latency(taken) or 0), bytes = self:frame_for(link, taken) })
   end
   while server.mode == "serves" and not link.is_dead and link.out[1] and link.out[1].at <= w.now do
+    is_active = true
     w:feed(table.remove(link.out, 1).bytes, link.number)
   end
+  return is_active
 end
 
 -- Runs for `ms`, or until `is_done()`; returns how long that took.
 function Lab:run(ms, is_done)
   local began = self.w.now
   while true do
-    for _ = 1, 3 do
-      self:take_events()
-      for _, link in ipairs(self.links) do
-        self:serve(link)
-      end
-    end
     self:take_events()
+    for _ = 1, 3 do
+      local is_active = false
+      for _, link in ipairs(self.links) do
+        is_active = self:serve(link) or is_active
+      end
+      if not is_active then
+        break
+      end
+      self:take_events()
+    end
     if self.w.now >= began + ms or is_done and is_done() then
       return self.w.now - began
     end

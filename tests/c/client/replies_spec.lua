@@ -1,5 +1,6 @@
 --- What is made of the stream of frames: in order, whatever the pieces it comes in, up to any
 --- byte at which it ends.
+local fast = require("c.fast")
 local world = require("c.client.world")
 
 local op = world.op
@@ -166,7 +167,7 @@ describe("replies", function()
             lost = lost + 1
           else
             answered = answered + 1
-            assert.are.equal(0, lost)
+            fast.equal(0, lost)
           end
         end
       end
@@ -174,8 +175,8 @@ describe("replies", function()
       -- open over the loss.
       local expected = whole - (whole >= 8 and 1 or 0) - (whole >= 15 and 1 or 0)
       expected = math.min(expected, 24)
-      assert.are.equal(expected, answered)
-      assert.are.equal(24 - expected - (whole < 10 and 1 or 0), lost)
+      fast.equal(expected, answered)
+      fast.equal(24 - expected - (whole < 10 and 1 or 0), lost)
       w:free()
     end
   end)

@@ -1,6 +1,7 @@
 --- What is kept of transactions for learners: found by zxid, in order, from the oldest that is kept to
 --- the last that was prepared.
 local codec = require("c.wire.codec")
+local fast = require("c.fast")
 local host = require("c.server.host")
 local testing = require("zklua_testing")
 local txn = testing.txn
@@ -70,13 +71,13 @@ describe("a history", function()
           local first = #all - #found + 1
           assert.is_true(first <= committed + 1)
           for i = #all, first, -1 do
-            assert.are.same(all[i], found[i - first + 1])
+            fast.same(all[i], found[i - first + 1])
             bytes = bytes + (i <= committed and #all[i][2] or 0)
           end
-          assert.are.equal(first > 1 and all[first - 1][1] or 0, number(core:history_start()))
-          assert.is_true(bytes < max + 10000 + 2000)
+          fast.equal(first > 1 and all[first - 1][1] or 0, number(core:history_start()))
+          fast.is_true(bytes < max + 10000 + 2000)
           local at = random.below(#found) + 1
-          assert.are.equal(#found - at, #walk(core, hex(found[at][1])))
+          fast.equal(#found - at, #walk(core, hex(found[at][1])))
         end
       end
       assert.are.equal(0, core:free().bytes)

@@ -1,6 +1,7 @@
 --- What a leader has decided, in a server that serves clients of its own or none yet: learned, given
 --- to the disk, and committed.
 local codec = require("c.wire.codec")
+local fast = require("c.fast")
 local history = require("c.server.history")
 local prep = require("zklua_testing").prep
 local prepared = require("c.server.prepared")
@@ -38,19 +39,19 @@ describe("what is learned", function()
         end
         local committed = 0
         for i, step in ipairs(steps) do
-          assert.are.same({ "OK", false }, { core:learn(step.payload) })
+          fast.same({ "OK", false }, { core:learn(step.payload) })
           local zxid, payload = core:next()
-          assert.are.equal(("0x%x"):format(i), zxid)
-          assert.are.equal(step.payload, payload)
+          fast.equal(("0x%x"):format(i), zxid)
+          fast.equal(step.payload, payload)
           if random.below(4) == 0 or i == #steps then
             local before = committed
             committed = i - (i < #steps and random.below(i - committed + 1) or 0)
             core:commit(committed - before)
             if committed > 0 then
               local note = ("seed %d, zxid %d"):format(seed, committed)
-              assert.are.same(steps[committed].tree, core:tree(), note)
-              assert.are.equal(steps[committed].digest, core:state().digest, note)
-              assert.are.same(steps[committed].sessions, core:sessions(), note)
+              fast.same(steps[committed].tree, core:tree(), note)
+              fast.equal(steps[committed].digest, core:state().digest, note)
+              fast.same(steps[committed].sessions, core:sessions(), note)
             end
           end
         end

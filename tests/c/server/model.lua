@@ -20,6 +20,11 @@ function model.long(value)
   return codec.unhex(("0"):rep(16 - #digits) .. digits)
 end
 
+-- Anchored, because an unanchored pattern takes quadratic time on long names.
+local function name_of(path)
+  return path:match("^.*/(.*)$")
+end
+
 local function node(fields)
   local result = {
     data = "", acl = model.open_acl, czxid = 0, mzxid = 0, ctime_ms = 0, mtime_ms = 0,
@@ -51,7 +56,7 @@ function model:add(path, added)
   self.paths[#self.paths + 1] = path
   self.place[path] = #self.paths
   if path ~= "/" then
-    self.names[model.parent(path)][path:match("[^/]*$")] = true
+    self.names[model.parent(path)][name_of(path)] = true
   end
 end
 
@@ -61,7 +66,7 @@ function model:remove(path)
     self.paths[self.place[path]], self.place[last] = last, self.place[path]
   end
   self.nodes[path], self.names[path], self.place[path] = nil, nil, nil
-  self.names[model.parent(path)][path:match("[^/]*$")] = nil
+  self.names[model.parent(path)][name_of(path)] = nil
 end
 
 function model.parent(path)

@@ -1,5 +1,6 @@
 local unpack = table.unpack or unpack
 local codec = require("c.wire.codec")
+local fast = require("c.fast")
 local files = require("c.store.files")
 local history = require("c.server.history")
 local prep = require("zklua_testing").prep
@@ -11,9 +12,9 @@ local function fresh()
 end
 
 local function assert_same_state(step, core, note)
-  assert.are.same(step.tree, core:tree(), note)
-  assert.are.equal(step.digest, core:state().digest, note)
-  assert.are.same(step.sessions, core:sessions(), note)
+  fast.same(step.tree, core:tree(), note)
+  fast.equal(step.digest, core:state().digest, note)
+  fast.same(step.sessions, core:sessions(), note)
 end
 
 --- Ids for access lists: the table as it is when there are only those of the first tree, and
@@ -86,7 +87,7 @@ describe("a log", function()
       local core = fresh()
       for i, step in ipairs(steps) do
         local note = ("seed %d, zxid %d"):format(seed, i)
-        assert.are.same({ "OK", false }, { core:replay(step.payload) }, note)
+        fast.same({ "OK", false }, { core:replay(step.payload) }, note)
         if i % 10 == 0 or i == #steps then
           assert_same_state(step, core, note)
         end
@@ -108,8 +109,8 @@ describe("a log", function()
       for i = 1, #steps do
         local note = ("seed %d, snapshot %d to %d, zxid %d"):format(seed, first, last, i)
         local status, skipped, why = core:replay(steps[i].payload)
-        assert.are.equal("OK", status, note .. ": " .. (why or ""))
-        assert.are.equal(i <= first, skipped, note)
+        fast.equal("OK", status, note .. ": " .. (why or ""))
+        fast.equal(i <= first, skipped, note)
         if i >= last then
           assert_same_state(steps[i], core, note)
         end
@@ -134,7 +135,7 @@ describe("a log", function()
       for i = 1, #steps do
         local note = ("seed %d, snapshot %d to %d, zxid %d"):format(seed, first, last, i)
         local status, _, why = core:replay(steps[i].payload)
-        assert.are.equal("OK", status, note .. ": " .. (why or ""))
+        fast.equal("OK", status, note .. ": " .. (why or ""))
         if i >= last then
           assert_same_state(steps[i], core, note)
         end

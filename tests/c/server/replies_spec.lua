@@ -1,4 +1,5 @@
 local codec = require("c.wire.codec")
+local fast = require("c.fast")
 local host = require("c.server.host")
 
 local op = host.op
@@ -143,7 +144,7 @@ describe("what each connection hears of a change", function()
     writer:create("/go")
     h:settle()
     for i = 1, 10000 do
-      assert.are.same({ "event created /go" }, watchers[i]:brief())
+      fast.same({ "event created /go" }, watchers[i]:brief())
     end
     assert.are.same({ "1 OK" }, writer:brief())
     assert.are.equal(0, h.server:count().watches)

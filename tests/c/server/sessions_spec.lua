@@ -1,4 +1,5 @@
 local codec = require("c.wire.codec")
+local fast = require("c.fast")
 local sessions = require("zklua_testing").sessions
 
 local TICK = 3000
@@ -47,13 +48,13 @@ describe("the table of sessions", function()
         known[id] = nil
       else
         local timeout = random.below(60000)
-        assert.is_true(t:insert(id, timeout, 0))
+        fast.is_true(t:insert(id, timeout, 0))
         known[id] = timeout
       end
       local other = id_of(random.below(300) + 1)
       local timeout, logged = t:find(other)
-      assert.are.equal(known[other], timeout)
-      assert.are.equal(known[other], logged)
+      fast.equal(known[other], timeout)
+      fast.equal(known[other], logged)
     end
   end)
 
@@ -333,8 +334,8 @@ describe("the table of sessions", function()
         end
         for id in pairs((expired(t, now))) do
           local session = alive[id]
-          assert.is_true(now > session.since + session.timeout, "too early")
-          assert.is_true(now <= session.since + session.timeout + 2 * tick, "too late")
+          fast.is_true(now > session.since + session.timeout, "too early")
+          fast.is_true(now <= session.since + session.timeout + 2 * tick, "too late")
           alive[id] = nil
           t:remove(id)
         end

@@ -1,4 +1,5 @@
 local codec = require("c.wire.codec")
+local fast = require("c.fast")
 local growth = require("c.server.growth")
 local model = require("c.server.model")
 local snapshot_file = require("c.server.snapshot_file")
@@ -255,7 +256,7 @@ describe("a snapshot", function()
       assert.are.equal(DEPTH + 4, #file.nodes)
       local nodes = described(file)
       for depth = 1, DEPTH do
-        assert.are.equal("x", nodes[("/d"):rep(depth)].data)
+        fast.equal("x", nodes[("/d"):rep(depth)].data)
       end
       assert.are.equal(0, tree:free().bytes)
     end

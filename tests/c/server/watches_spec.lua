@@ -1,4 +1,5 @@
 local codec = require("c.wire.codec")
+local fast = require("c.fast")
 local watches = require("zklua_testing").watches
 
 local DATA, CHILD, PERSISTENT, RECURSIVE = 1, 2, 4, 8
@@ -242,12 +243,12 @@ describe("the server's watches", function()
       for name, watch in pairs(model.set) do
         local connection, watched, kind = watch[1], watch[2], watch[3]
         local own = watched == path
-        local below = watched == "/" or path:sub(1, #watched + 1) == watched .. "/"
+        local below = kind == RECURSIVE and (watched == "/" or path:sub(1, #watched + 1) == watched .. "/")
         local hears
         if event == CHILDREN then
           hears = own and (kind == CHILD or kind == PERSISTENT)
         else
-          hears = own and (kind ~= CHILD or event == DELETED) or below and kind == RECURSIVE
+          hears = own and (kind ~= CHILD or event == DELETED) or below
         end
         if hears then
           told[connection] = true
@@ -285,16 +286,16 @@ describe("the server's watches", function()
           model.add(connection, path, kind)
         elseif what < 12 then
           local asked = random.below(16)
-          assert.are.equal(model.remove(connection, path, asked), t:remove(connection, path, asked))
+          fast.equal(model.remove(connection, path, asked), t:remove(connection, path, asked))
         elseif what == 12 and random.below(10) == 0 then
           t:remove_all(connection)
           model.remove_all(connection)
         else
           local event = random.below(4) + 1
           local told = t:fire(event, path)
-          assert.are.same(model.fire(event, path), sorted(told))
+          fast.same(model.fire(event, path), sorted(told))
         end
-        assert.are.equal(model.kinds(connection, path, ALL), t:kinds(connection, path))
+        fast.equal(model.kinds(connection, path, ALL), t:kinds(connection, path))
       end
       local count, recursive, watched, path_count = 0, 0, {}, 0
       for _, watch in pairs(model.set) do
