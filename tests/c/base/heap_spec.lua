@@ -3,8 +3,8 @@ local codec = require("c.wire.codec")
 local fast = require("c.fast")
 
 describe("a heap", function()
-  it("gives the earliest first, whatever is put in and taken out between", function()
-    for seed = 1, 4 do
+  local function gives_earliest(first_seed, last_seed)
+    for seed = first_seed, last_seed do
       local random, heap = codec.random(seed), base.heap()
       local model = {}
       for _ = 1, 1500 do
@@ -26,6 +26,14 @@ describe("a heap", function()
       end
       assert.are.equal(0, heap:free().bytes)
     end
+  end
+
+  it("gives the earliest first, whatever is put in and taken out between", function()
+    gives_earliest(1, 1)
+  end)
+
+  it("gives the earliest first, whatever is put in and taken out between, with more seeds #heavy", function()
+    gives_earliest(2, 4)
   end)
 
   it("ignores what is not in it", function()

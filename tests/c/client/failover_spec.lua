@@ -191,7 +191,8 @@ describe("early failover", function()
     end)
 
     for _, timeout in ipairs({ 2000, 4000, 10000, 30000 }) do
-      it(("while idle, with a third of a %d ms lease to spare"):format(timeout), function()
+      local tag = timeout > 4000 and " #heavy" or ""
+      it(("while idle, with a third of a %d ms lease to spare"):format(timeout) .. tag, function()
         connected({ timeout = timeout })
         lab.server.mode = "hung"
         lab:run(2 * timeout, function()
@@ -239,7 +240,7 @@ describe("early failover", function()
       assert.is_true(lab:read() <= 1200)
     end)
 
-    it("in time to save a session that is as short as the ensemble's wait for its leader", function()
+    it("in time to save a session that is as short as the ensemble's wait for its leader #heavy", function()
       for seed = 1, 33 do
         if seed > 1 then
           w:free()
@@ -451,7 +452,7 @@ describe("early failover", function()
       assert_stayed(xid)
     end)
 
-    it("and sends only its pings over a round trip of 300 ms", function()
+    it("and sends only its pings over a round trip of 300 ms #heavy", function()
       start({ timeout = 3000 })
       lab:everywhere(function() return 300 end)
       lab:connect()
@@ -576,7 +577,7 @@ describe("early failover", function()
           assert_stays(xid, 0)
         end)
 
-        it("whose disk delays everything, and probes it only at first", function()
+        it("whose disk delays everything, and probes it only at first #heavy", function()
           lab:everywhere(function() return 4000 end)
           for _ = 1, 10 do
             assert_stays(w:get("/a"), 3)
@@ -648,7 +649,7 @@ describe("early failover", function()
     assert.are.equal(1200 + 5000, lab:connect())
   end)
 
-  it("sends few probes to an ensemble that stays slow", function()
+  it("sends few probes to an ensemble that stays slow #heavy", function()
     connected()
     lab:everywhere(function() return 1500 end)
     for _ = 1, 40 do
@@ -678,7 +679,7 @@ describe("early failover", function()
   end)
 
   for name, readonly in pairs({ ["with one link"] = false, ["with readonly_allowed"] = true }) do
-    describe("without set_failover, " .. name .. ",", function()
+    describe("without set_failover, " .. name .. (readonly and ", #heavy" or ","), function()
       -- Connects, and pauses the server, which it returns.
       local function paused(output_size_max)
         connected({ unconfigured = true, readonly = readonly, output_size_max = output_size_max })
@@ -1007,7 +1008,7 @@ describe("early failover", function()
       end)
     end)
 
-    it("stays by default for a write, a read behind one, a sync, a ping and a handshake", function()
+    it("stays by default for a write, a read behind one, a sync, a ping and a handshake #heavy", function()
       start({ unconfigured = true })
       lab:everywhere(function(taken) return not taken.op and 3000 or taken.op ~= op.get and 15000 end)
       assert.are.equal(3000, lab:connect())

@@ -302,7 +302,7 @@ describe("a peer that sends", function()
     end)
   end
 
-  it("any of them byte by byte loses the link just so", function()
+  it("any of them byte by byte loses the link just so #heavy", function()
     for _, case in ipairs(cases) do
       meet(case, 1)
     end
@@ -382,7 +382,7 @@ describe("a peer that sends what is odd but allowed", function()
     assert.are.equal(data, events[1].result.data)
   end)
 
-  it("a multi-read's reply over the limit, byte by byte: it is skipped, and the link stays", function()
+  it("a multi-read's reply over the limit, byte by byte: it is skipped, and the link stays #heavy", function()
     w:free()
     w = world.new({ reply_size_max = LIMIT })
     w:attach()

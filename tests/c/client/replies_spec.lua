@@ -144,7 +144,7 @@ describe("replies", function()
     w:free()
   end)
 
-  it("end at any byte: what was whole is answered, the rest is lost", function()
+  it("end at any byte: what was whole is answered, the rest is lost #heavy", function()
     local _, frames = prepare()
     local bytes = table.concat(frames)
     local ends, sum = {}, 0

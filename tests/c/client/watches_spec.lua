@@ -456,7 +456,7 @@ describe("a watch", function()
       assert.are.same({ "disconnect protocol", "state disconnected", "connect" }, w:events())
     end)
 
-    it("comes in pieces of at most 128 KiB of paths, all of them", function()
+    it("comes in pieces of at most 128 KiB of paths, all of them #heavy", function()
       local count = 10000
       local paths = {}
       for i = 1, count do

@@ -235,7 +235,7 @@ describe("the guard of zk.run #once", function()
     assert.matches("NOW", program.run({ "readelf", "-d", (package.searchpath("zklua.core", package.cpath)) }).stdout)
   end)
 
-  it("calls only system call wrappers and string functions", function()
+  it("calls only system call wrappers and string functions #heavy", function()
     local allowed = [[ _exit access chdir clone close dup2 environ execvp fcntl fork getpgrp getpid getppid kill madvise
       memchr memcmp memcpy memmove memset mmap munmap open pause poll prctl pthread_self read readlink send setsid
       shutdown sigaction sigdelset sigemptyset sigfillset signal sigprocmask socketpair stat strchr strcmp strcspn

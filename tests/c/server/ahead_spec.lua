@@ -54,7 +54,7 @@ end
 
 describe("requests that come together", function()
   for seed = 1, 3 do
-    it("are answered as if they came one by one, seed " .. seed, function()
+    it("are answered as if they came one by one, seed " .. seed .. (seed > 1 and " #heavy" or ""), function()
       local below = codec.random(seed).below
       local together, one = new_host()
       local alone, other = new_host()
@@ -82,7 +82,7 @@ describe("requests that come together", function()
     end)
   end
 
-  it("may end with a length that is nonsense", function()
+  it("may end with a length that is nonsense #heavy", function()
     for _, length in ipairs({ "\127\255\255\255", "\255\255\255\255", "\255\255\255\252" }) do
       local h, c = new_host()
       local frame = host.request_frame(1, host.op.get, { path = "/d1" })

@@ -126,7 +126,7 @@ describe("a connection", function()
       assert.are.equal(1001, #c:receive())
     end)
 
-    it("over 4 MiB stops reading, and goes on when it was sent", function()
+    it("over 4 MiB stops reading, and goes on when it was sent #heavy", function()
       new()
       local c = h:attach()
       large(c)
@@ -196,7 +196,7 @@ describe("a connection", function()
       assert.are.equal("after output", c.gone)
     end)
 
-    it("over 16 MiB closes who does not read, and nobody else notices", function()
+    it("over 16 MiB closes who does not read, and nobody else notices #heavy", function()
       new()
       local c, d, writer = h:attach(), h:attach(), h:attach()
       for _, watcher in ipairs({ c, d }) do
@@ -239,14 +239,14 @@ describe("a connection", function()
       h:commit()
     end
 
-    it("over 16 MiB is for who has read until now, however much comes at once", function()
+    it("over 16 MiB is for who has read until now, however much comes at once #heavy", function()
       new()
       local c = h:attach()
       tell_at_once(20, { c })
       assert.are.equal(20, #c:receive())
     end)
 
-    it("over 16 MiB is at most 64 MiB more, for all together", function()
+    it("over 16 MiB is at most 64 MiB more, for all together #heavy", function()
       new()
       local watchers = { h:attach(), h:attach(), h:attach(), h:attach() }
       tell_at_once(40, watchers, true)

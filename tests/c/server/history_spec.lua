@@ -52,8 +52,8 @@ local function commit(core, zxid)
 end
 
 describe("a history", function()
-  it("has what was learned, in order, up to its size and what is not committed", function()
-    for seed = 1, 6 do
+  local function holds_learned(first_seed, last_seed)
+    for seed = first_seed, last_seed do
       local random = codec.random(seed)
       local max = random.pick({ 1, 3000, 20000, 100000 })
       local core, all, committed = fresh(max), {}, 0
@@ -82,6 +82,14 @@ describe("a history", function()
       end
       assert.are.equal(0, core:free().bytes)
     end
+  end
+
+  it("has what was learned, in order, up to its size and what is not committed", function()
+    holds_learned(1, 2)
+  end)
+
+  it("has what was learned, in order, up to its size and what is not committed, with more seeds #heavy", function()
+    holds_learned(3, 6)
   end)
 
   it("keeps most of what it may", function()
@@ -139,7 +147,7 @@ describe("a history", function()
     core:free()
   end)
 
-  it("keeps more for who needs it, but not without end", function()
+  it("keeps more for who needs it, but not without end #heavy", function()
     local core = fresh(20000)
     local before = core:memory().bytes
     core:history_keep("0x5")

@@ -55,7 +55,7 @@ describe("with a raised jute.maxbuffer #bulk", function()
     assert.equal("MARSHALLINGERROR", read(c, "/a", "/"))
   end)
 
-  it("a multiRead of one list of children has no limit", function()
+  it("a multiRead of one list of children has no limit #heavy", function()
     local c = new():attach()
     for i = 1, 6 do
       create(c, "/" .. ("n"):rep(900000) .. i, 0)
@@ -80,7 +80,7 @@ describe("with a raised jute.maxbuffer #bulk", function()
     assert.same({ "multiread" }, h:news())
   end)
 
-  it("a watch event behind a large reply does not close the connection", function()
+  it("a watch event behind a large reply does not close the connection #heavy", function()
     new({ frame_size_max = 20 * MIB })
     local c, writer = h:attach(), h:attach()
     create(writer, "/a", 18 * MIB)
@@ -94,7 +94,7 @@ describe("with a raised jute.maxbuffer #bulk", function()
     assert.equal((">i4i4s4"):pack(3, 3, "/a"), c.bytes:sub(-14)) -- NodeDataChanged
   end)
 
-  it("a large reply that was read does not raise the limit on unread events", function()
+  it("a large reply that was read does not raise the limit on unread events #heavy", function()
     new({ frame_size_max = 6 * MIB })
     local c, writer, path = h:attach(), h:attach(), "/" .. ("p"):rep(100000)
     create(writer, "/a", 5 * MIB)
@@ -110,7 +110,7 @@ describe("with a raised jute.maxbuffer #bulk", function()
     assert.equal("at once", c.gone)
   end)
 
-  it("a session lives while its client takes a large reply, and expires when it stops", function()
+  it("a session lives while its client takes a large reply, and expires when it stops #heavy", function()
     local c = new({ frame_size_max = 10 * MIB }):attach({ timeout_ms = 4000 })
     create(c, "/a", 9 * MIB)
     c.stuck = true

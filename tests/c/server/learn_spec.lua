@@ -29,7 +29,7 @@ end
 describe("what is learned", function()
   for _, served in ipairs({ false, true }) do
     it(served and "while clients are served gives the leader's tree"
-      or "before anybody is served gives the leader's tree", function()
+      or "before anybody is served gives the leader's tree #heavy", function()
       for seed = 1, 12 do
         local random = codec.random(seed)
         local world, steps = history.run(seed, 150, seed % 4 * 3)

@@ -115,7 +115,7 @@ describe("a leader with local sessions", function()
     assert.same({ EXPIRED, EXPIRED }, commit())
   end)
 
-  it("remembers the latest 16,384 sessions that have ended, and at most twice as many", function()
+  it("remembers the latest 16,384 sessions that have ended, and at most twice as many #heavy", function()
     local function id(number)
       return ("0x9%014x"):format(number)
     end

@@ -123,7 +123,7 @@ describe("a limit of memory", function()
     end)
   end)
 
-  it("uses what values have freed for values of any other size", function()
+  it("uses what values have freed for values of any other size #heavy", function()
     restart(2 * MIB)
     for i = 1, 3000 do
       other:create("/n" .. i, { data = "" })
@@ -140,7 +140,7 @@ describe("a limit of memory", function()
     assert.is_true(held() < 4 * MIB, held() .. " bytes") -- 1.5 MiB of them are for `rate`
   end)
 
-  it("returns the pages in which only a few values are left, and keeps those values", function()
+  it("returns the pages in which only a few values are left, and keeps those values #heavy", function()
     for i = 1, 20000 do
       other:create("/n" .. i, { data = ("%05d"):format(i):rep(100) })
       h:settle()
@@ -161,7 +161,7 @@ describe("a limit of memory", function()
     end
   end)
 
-  it("lets a delete make room for a node of any size", function()
+  it("lets a delete make room for a node of any size #heavy", function()
     restart(MIB)
     local created = fill_nodes(other, "/n", 100)
     for i = 1, created, 2 do
@@ -195,7 +195,7 @@ describe("a limit of memory", function()
     others_do_not_notice()
   end)
 
-  it("takes as many small nodes again as were deleted", function()
+  it("takes as many small nodes again as were deleted #heavy", function()
     h:free()
     h = host.new({ memory_max = MIB })
     other = h:attach()
@@ -246,7 +246,7 @@ describe("a limit of memory", function()
       assert.is_true(count().memory_bytes < 32 * MIB)
     end
 
-    it("of nodes that take the place of deleted ones", function()
+    it("of nodes that take the place of deleted ones #heavy", function()
       for i = 1, 400 do
         other:code("create", { path = "/n" .. i, data = "", acl = host.OPEN_ACL })
       end
@@ -258,7 +258,7 @@ describe("a limit of memory", function()
       end)
     end)
 
-    it("that take the place of one that others have too", function()
+    it("that take the place of one that others have too #heavy", function()
       for i = 1, 400 do
         assert.are.equal("OK",
           other:code("create", { path = "/n" .. i, data = "", acl = large(0) }))
@@ -285,7 +285,7 @@ describe("a limit of memory", function()
     error("no session had to wait")
   end
 
-  it("opens sessions slowly after a flood of them, so that another client gets one", function()
+  it("opens sessions slowly after a flood of them, so that another client gets one #heavy", function()
     restart(2 * MIB)
     local flooder = flood_with_sessions()
     assert.is_true(count().sessions > 8000)
@@ -301,7 +301,7 @@ describe("a limit of memory", function()
     assert.is_truthy(h:attach())
   end)
 
-  it("lets a client connect and delete after floods of nodes and of sessions", function()
+  it("lets a client connect and delete after floods of nodes and of sessions #heavy", function()
     restart(MIB)
     fill_nodes(other, "/n", 1000)
     flood_with_sessions():close()
@@ -316,7 +316,7 @@ describe("a limit of memory", function()
     assert.are.equal("OK", h:attach():code("delete", { path = "/n1", version = -1 }))
   end)
 
-  it("lets a client restore watches of a sixteenth of it after a flood of nodes", function()
+  it("lets a client restore watches of a sixteenth of it after a flood of nodes #heavy", function()
     fill_nodes(other, "/large", 500000)
     fill_nodes(other, "/small", 1000)
     local c = h:attach()
@@ -326,7 +326,7 @@ describe("a limit of memory", function()
     assert.are.equal(8000, count().watches)
   end)
 
-  it("refuses sessions when the reserve is used up too, and still lets a client resume", function()
+  it("refuses sessions when the reserve is used up too, and still lets a client resume #heavy", function()
     restart(MIB / 2)
     local c = flood_with_sessions()
     while not c.gone do
@@ -361,7 +361,7 @@ describe("a limit of memory", function()
     assert.are.same({ "1 OK" }, c:brief())
   end)
 
-  it("refuses watches by an error, and keeps those that there are", function()
+  it("refuses watches by an error, and keeps those that there are #heavy", function()
     restart(4 * MIB)
     local c, number = h:attach(), 0
     local answer = "OK"
@@ -388,7 +388,7 @@ describe("a limit of memory", function()
     assert.is_true(fill_nodes(other, "/n", 100000) >= 35)
   end)
 
-  it("turns connections away when there are too many of them", function()
+  it("turns connections away when there are too many of them #heavy", function()
     restart(8 * MIB)
     local list, number, status = {}, nil, nil
     repeat
@@ -490,7 +490,7 @@ describe("a limit of memory", function()
       assert.is_true(held() < 32 * MIB, held() .. " bytes")
     end)
 
-    it("delays them, and disconnects no client that reads", function()
+    it("delays them, and disconnects no client that reads #heavy", function()
       h:after(4000)
       assert.are.equal("1", other:ask("get", { path = "/a" }).result.data)
       for _, c in ipairs(list) do
@@ -526,7 +526,7 @@ describe("a limit of memory", function()
     assert.are.same({ "1 QUOTAEXCEEDED" }, writer:brief())
   end)
 
-  it("sends a listing that is larger than the free memory", function()
+  it("sends a listing that is larger than the free memory #heavy", function()
     restart(16 * MIB)
     local children = fill_nodes(other, "/a/" .. ("n"):rep(100000), 0)
     assert.is_true(children > 130)
@@ -573,7 +573,7 @@ describe("a limit of memory", function()
       c:feed(frame)
     end
 
-    it("many of one client", function()
+    it("many of one client #heavy", function()
       local c, before, frame = h:attach(), held(), checks(1500)
       for _ = 1, 40 do
         ask(c, frame)
@@ -583,7 +583,7 @@ describe("a limit of memory", function()
       assert.are.equal(40, #c:receive())
     end)
 
-    it("one of each of many", function()
+    it("one of each of many #heavy", function()
       local list, frame = {}, checks(1500)
       for i = 1, 40 do
         list[i] = h:attach()
@@ -600,7 +600,7 @@ describe("a limit of memory", function()
       end
     end)
 
-    it("one that alone is too much is refused", function()
+    it("one that alone is too much is refused #heavy", function()
       local c, before = h:attach(), held()
       ask(c, checks(20000))
       assert.is_true(held() - before < MIB)

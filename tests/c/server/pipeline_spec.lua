@@ -66,13 +66,13 @@ for _, role in ipairs({ "standalone server", "leader", "follower" }) do
       expect_bounded_order()
     end)
 
-    it("does not let it pass reads of a value that the pipeline itself makes large", function()
+    it("does not let it pass reads of a value that the pipeline itself makes large #heavy", function()
       c:set("/big", LARGE)
       send(40, "multi_read", { operations = { { op = host.op.get, path = "/big" } } })
       expect_bounded_order()
     end)
 
-    it("does not let it pass listings that the pipeline itself makes large", function()
+    it("does not let it pass listings that the pipeline itself makes large #heavy", function()
       for i = 1, 50 do
         c:create("/big/" .. LARGE:sub(1, 10000) .. i)
       end
@@ -80,33 +80,33 @@ for _, role in ipairs({ "standalone server", "leader", "follower" }) do
       expect_bounded_order()
     end)
 
-    it("does not let it pass listings that are large already", function()
+    it("does not let it pass listings that are large already #heavy", function()
       other:create("/big/" .. LARGE)
       all:settle()
       send(40, "get_children")
       expect_bounded_order()
     end)
 
-    it("does not let it pass reads of a value that another session is making large", function()
+    it("does not let it pass reads of a value that another session is making large #heavy", function()
       other:set("/big", LARGE:sub(1, 100000))
       send(200)
       expect_bounded_order()
     end)
 
-    it("does not let it pass reads of that value after a sync", function()
+    it("does not let it pass reads of that value after a sync #heavy", function()
       other:set("/big", LARGE)
       c:send("sync", { path = "/" })
       send(40)
       expect_bounded_order()
     end)
 
-    it("does not let it pass reads of a node that another session is creating", function()
+    it("does not let it pass reads of a node that another session is creating #heavy", function()
       other:create("/new", { data = LARGE:sub(1, 100000) })
       send(200, "get", { path = "/new" })
       expect_bounded_order()
     end)
 
-    it("does not let a close force out large reads after a sync", function()
+    it("does not let a close force out large reads after a sync #heavy", function()
       other:set("/big", LARGE)
       c.stuck = true
       c:send("sync", { path = "/" })
@@ -135,7 +135,7 @@ for _, role in ipairs({ "standalone server", "leader", "follower" }) do
       assert.are.same({ "-2 OK", "1 OK", "2 OK", "-2 OK", "-2 OK", "3 OK", "-2 OK", "4 OK" }, c:brief())
     end)
 
-    it("keeps its order when events fill the output before its reads run", function()
+    it("keeps its order when events fill the output before its reads run #heavy", function()
       local path = "/" .. LARGE
       c:send("add_watch", { path = path, kind = 0 })
       other:create(path)
@@ -291,13 +291,13 @@ describe("a pipeline with syncs at a learner", function()
     assert.are.equal(#LARGE, #expect_replies(1)[c.xid - 1].result.data)
   end
 
-  it("has bounded output if the learner lacks a large value", function()
+  it("has bounded output if the learner lacks a large value #heavy", function()
     other:set("/big", LARGE)
     send(60, "sync get set", "/big")
     expect_bounded_output()
   end)
 
-  it("has bounded output if the value became large after an earlier sync", function()
+  it("has bounded output if the value became large after an earlier sync #heavy", function()
     send(10, "sync get set")
     all:forward(learner)
     while all:answer(learner) do end

@@ -177,13 +177,21 @@ local function run(seed)
 end
 
 describe("random conversations", function()
-  it("are answered in order, and leave nothing behind", function()
+  local function converse(first_seed, last_seed)
     local answered = 0
-    for seed = 1, SEEDS do
+    for seed = first_seed, last_seed do
       local ok, message = pcall(run, seed)
       assert(ok, "seed " .. seed .. ": " .. tostring(message))
       answered = answered + message
     end
-    assert.is_true(answered > SEEDS) -- most connections live to the end
+    assert.is_true(answered > last_seed - first_seed + 1) -- most connections live to the end
+  end
+
+  it("are answered in order, and leave nothing behind", function()
+    converse(1, 3)
+  end)
+
+  it("are answered in order, and leave nothing behind, with more seeds #heavy", function()
+    converse(4, SEEDS)
   end)
 end)

@@ -97,8 +97,8 @@ describe("a log", function()
     end
   end)
 
-  it("replayed onto a fuzzy snapshot mends it", function()
-    for seed = 1, 40 do
+  local function mends_fuzzy(first_seed, last_seed)
+    for seed = first_seed, last_seed do
       local random = codec.random(seed)
       local world, steps = history.run(seed, 150, 4)
       local first = random.below(#steps - 100) + 1
@@ -118,12 +118,20 @@ describe("a log", function()
       core:free()
       world:free()
     end
+  end
+
+  it("replayed onto a fuzzy snapshot mends it", function()
+    mends_fuzzy(1, 3)
+  end)
+
+  it("replayed onto a fuzzy snapshot mends it, with more seeds #heavy", function()
+    mends_fuzzy(4, 40)
   end)
 
   -- Apache reads the digest last, but a transaction that is half applied by then is in the nodes
   -- and not in the digest.
-  it("replayed onto a snapshot that is ahead of its own digest mends that, too", function()
-    for seed = 1, 20 do
+  local function mends_ahead(first_seed, last_seed)
+    for seed = first_seed, last_seed do
       local random = codec.random(seed)
       local world, steps = history.run(seed, 150, 4)
       local first = random.below(#steps - 100) + 1
@@ -143,6 +151,14 @@ describe("a log", function()
       core:free()
       world:free()
     end
+  end
+
+  it("replayed onto a snapshot that is ahead of its own digest mends that, too", function()
+    mends_ahead(1, 2)
+  end)
+
+  it("replayed onto a snapshot that is ahead of its own digest mends that, too, with more seeds #heavy", function()
+    mends_ahead(3, 20)
   end)
 
   for _, path in ipairs({ "", "/", "a", "//a", "/a/", "/a//b" }) do

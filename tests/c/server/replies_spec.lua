@@ -132,7 +132,7 @@ describe("answers to writes", function()
 end)
 
 describe("what each connection hears of a change", function()
-  it("goes to ten thousand of them", function()
+  it("goes to ten thousand of them #heavy", function()
     local h = host.new()
     local writer, watchers = h:attach(), {}
     for i = 1, 10000 do

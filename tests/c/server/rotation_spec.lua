@@ -101,7 +101,7 @@ describe("a burst of reads", function()
     assert.is_true(h.server:has_session(crowd[60].session))
   end)
 
-  it("stops taking requests of clients that do not read, long before each has 4 MiB", function()
+  it("stops taking requests of clients that do not read, long before each has 4 MiB #heavy", function()
     for _, c in ipairs(crowd) do
       c.stuck = true
       burst(c, 30, op.get, { path = "/large" })
@@ -155,7 +155,7 @@ describe("commits with many watchers", function()
     assert.are.equal(101 + 1, h:log())
   end)
 
-  it("slow a writer down while its watchers read too slowly, but not if they do not read at all", function()
+  it("slow a writer down while its watchers read too slowly, but not if they do not read at all #heavy", function()
     new()
     local writer, list = h:attach(), watchers(8)
     local fields = { path = "/" .. ("n"):rep(50000), data = "", version = -1 }
@@ -193,7 +193,7 @@ describe("the watches of a closed connection", function()
     assert.are.equal(0, h.server:count().watches)
   end)
 
-  it("are removed faster than other clients can set new ones", function()
+  it("are removed faster than other clients can set new ones #heavy", function()
     new()
     local c, other, paths = h:attach(), h:attach(), {}
     for i = 1, 5000 do
@@ -211,7 +211,7 @@ end)
 describe("a mass expiry", function()
   local h, new = host.for_each(after_each)
 
-  it("is prepared in batches, and a client's write queues behind only one of them", function()
+  it("is prepared in batches, and a client's write queues behind only one of them #heavy", function()
     new()
     for i = 1, 30 do
       local c = h:attach()

@@ -317,8 +317,8 @@ describe("the table of sessions", function()
     end
   end)
 
-  it("expires nobody early and nobody later than two ticks, whatever happens", function()
-    for seed = 1, 12 do
+  local function expires_in_time(first_seed, last_seed)
+    for seed = first_seed, last_seed do
       local random = codec.random(seed)
       local tick = random.pick({ 1, 7, 100, 2000, 3000 })
       t = new({ tick = tick, max = tick * random.pick({ 1, 5, 20 }) })
@@ -363,6 +363,14 @@ describe("the table of sessions", function()
       t:free()
     end
     t = nil
+  end
+
+  it("expires nobody early and nobody later than two ticks, whatever happens", function()
+    expires_in_time(1, 2)
+  end)
+
+  it("expires nobody early and nobody later than two ticks, whatever happens, with more seeds #heavy", function()
+    expires_in_time(3, 12)
   end)
 
   it("takes in what was reserved, however many, without any memory", function()

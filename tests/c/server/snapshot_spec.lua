@@ -166,7 +166,8 @@ describe("a snapshot", function()
   end)
 
   for seed = 1, 12 do
-    it(("is the tree of its start, whatever changes meanwhile (seed %d)"):format(seed), function()
+    local tag = (seed == 2 or seed == 3) and "" or " #heavy" -- two of the short ones stay
+    it(("is the tree of its start, whatever changes meanwhile (seed %d)"):format(seed) .. tag, function()
       local random = codec.random(seed)
       local tree, expected = new(seed), model.new()
       local growing = growth.new(tree, expected, random)
@@ -228,7 +229,7 @@ describe("a snapshot", function()
   end)
 
   -- A path of every level is in the file, which makes it as long as the square of the depth.
-  describe("of a deep tree", function()
+  describe("of a deep tree #heavy", function()
     local DEPTH, ROOM = 1500, 20000
     local tree, digest
 
@@ -286,7 +287,7 @@ describe("a snapshot", function()
     end)
   end)
 
-  it("passes over new nodes a few thousand at a time, to reach the last old one", function()
+  it("passes over new nodes a few thousand at a time, to reach the last old one #heavy", function()
     local tree = new()
     local function create(path)
       assert.is_true(tree:reserve("create", { path = path, acl = model.open_acl, acl_count = 1,
@@ -355,7 +356,7 @@ describe("a snapshot without memory", function()
     tree:free()
   end)
 
-  it("is given up, and service goes on", function()
+  it("is given up, and service goes on #heavy", function()
     local seen = {}
     for _, request in ipairs({ 1, 2, 3, 4, 5, 7, 10, 15, 25, 40, 100 }) do
       local tree, expected = new(), model.new()
@@ -392,7 +393,7 @@ end)
 
 describe("restoring", function()
   for seed = 1, 4 do
-    it(("gives the same tree and the same file (seed %d)"):format(seed), function()
+    it(("gives the same tree and the same file (seed %d)"):format(seed) .. (seed > 1 and " #heavy" or ""), function()
       local random = codec.random(seed)
       local tree, expected = new(seed, true), model.new()
       expected.ttl_nodes = true

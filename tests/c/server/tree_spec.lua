@@ -91,7 +91,7 @@ end)
 
 describe("random changes", function()
   for seed = 1, 6 do
-    it(("leave what they say they leave (seed %d)"):format(seed), function()
+    it(("leave what they say they leave (seed %d)"):format(seed) .. (seed > 2 and " #heavy" or ""), function()
       local random = codec.random(seed)
       local ttl_nodes = seed % 2 == 0
       local tree, expected = new({ seed = seed, ttl_nodes = ttl_nodes }), model.new()
@@ -154,7 +154,7 @@ describe("a path", function()
     end
   end)
 
-  it("has no name of 16 MiB", function()
+  it("has no name of 16 MiB #heavy", function()
     local memory = tree:memory()
     assert.is_false(tree:reserve("create", plain("/" .. ("n"):rep(2 ^ 24))))
     assert.are.equal(memory.blocks, tree:memory().blocks)
@@ -282,7 +282,7 @@ describe("a node", function()
     assert.are.same({ "/p/c", "/p/c2" }, tree:owned(SESSION))
   end)
 
-  it("that comes and goes leaves nothing behind, and neither does one that never came", function()
+  it("that comes and goes leaves nothing behind, and neither does one that never came #heavy", function()
     local mine = { acl = codec.int(31) .. codec.str("digest") .. codec.str("u:h"), acl_count = 1 }
     local function round()
       for _, owner in ipairs({ false, SESSION, CONTAINER, "0xff00000000000001" }) do

@@ -159,7 +159,7 @@ describe("the server's watches", function()
     assert.are.same({}, t:fire(CHANGED, "/a")) -- "" is above nothing
   end)
 
-  it("are at most a million of one connection", function()
+  it("are at most a million of one connection #heavy", function()
     assert.are.equal(1000000, t:fill(1, "/", 250000, ALL))
     assert.is_false(t:add(1, "/one-more", DATA))
     assert.is_true(t:add(1, "/0x1", DATA)) -- it is there
@@ -267,8 +267,8 @@ describe("the server's watches", function()
     return model
   end
 
-  it("do what a plain set of them would do", function()
-    for seed = 1, 8 do
+  local function compare_with_set(first_seed, last_seed)
+    for seed = first_seed, last_seed do
       local random, model = codec.random(seed), reference()
       local paths = { "/" }
       for i = 1, 30 do
@@ -310,5 +310,14 @@ describe("the server's watches", function()
       end
       assert.are.same({ 0, 0, 0 }, { t:counts() })
     end
+  end
+
+  it("do what a plain set of them would do", function()
+    compare_with_set(2, 2) -- an even seed has recursive watches too
+  end)
+
+  it("do what a plain set of them would do, with more seeds #heavy", function()
+    compare_with_set(1, 1)
+    compare_with_set(3, 8)
   end)
 end)

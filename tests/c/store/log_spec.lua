@@ -213,7 +213,7 @@ describe("a log", function()
     opened:close()
   end)
 
-  it("writes a long batch in pieces, each synced before the next", function()
+  it("writes a long batch in pieces, each synced before the next #heavy", function()
     local disk = files.disk()
     local opened = assert(open(disk))
     write(opened, files.payloads(1, 1), 1)
@@ -331,7 +331,7 @@ describe("the moment for a snapshot", function()
     opened:close()
   end)
 
-  it("comes when history has outgrown what there is to keep", function()
+  it("comes when history has outgrown what there is to keep #heavy", function()
     local MIB = 1024 * 1024
     local disk, zxid = files.disk(), 0
     local function mib_until_due(options)

@@ -163,7 +163,7 @@ describe("a start after damage", function()
     end
   end
 
-  it("never takes a flipped bit for the end, wherever it is, when all was acknowledged", function()
+  it("never takes a flipped bit for the end, wherever it is, when all was acknowledged #heavy", function()
     local payloads = files.payloads(1, 200, 0)
     local bytes = files.log(payloads)
     local disk = files.disk()
@@ -182,7 +182,7 @@ describe("a start after damage", function()
     end
   end)
 
-  it("never takes a flipped bit in Apache's log for the end, not even in the last record",
+  it("never takes a flipped bit in Apache's log for the end, not even in the last record #heavy",
     function()
       local payloads = files.payloads(1, 30, 0)
       local bytes = files.log(payloads, 4096)

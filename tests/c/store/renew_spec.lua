@@ -67,7 +67,7 @@ describe("a leader's tree", function()
     end
   end)
 
-  it("is there as a whole when the power fails, or what there was up to it", function()
+  it("is there as a whole when the power fails, or what there was up to it #heavy", function()
     for _, zxid in ipairs(ZXIDS) do
       local calls = power.fails_in(old(), OPTIONS, function(opened)
         return (opened:renew(zxid, leaders_tree(zxid), 1500))
@@ -99,7 +99,7 @@ describe("a leader's tree", function()
     end
   end)
 
-  it("loses nothing when the power fails while that is made", function()
+  it("loses nothing when the power fails while that is made #heavy", function()
     for _, zxid in ipairs({ 12, 33, 90 }) do
       power.fails_in(old(), OPTIONS, function(opened)
         return (opened:renew(zxid, leaders_tree(zxid), 1500, true))

@@ -116,7 +116,7 @@ describe("a snapshot", function()
     assert.are.equal("0x0", recovered.chain)
   end)
 
-  it("is refused with any bit flipped, plain and compressed, cut anywhere, or longer", function()
+  it("is refused with any bit flipped, plain and compressed, cut anywhere, or longer #heavy", function()
     RICH.nodes[3] = { "/a/c", data = "short" }
     local bytes = files.snapshot(RICH)
     local packed = store.gzip(bytes)
@@ -166,7 +166,7 @@ describe("a snapshot", function()
     end
   end)
 
-  it("that swells without end is refused in bounded memory", function()
+  it("that swells without end is refused in bounded memory #heavy", function()
     local bomb = store.gzip("ZKSN" .. codec.int(2) .. files.i64("0xffffffffffffffff")
       .. codec.int(0) .. codec.int(0) .. codec.int(0) .. codec.int(67108865)
       .. ("\0"):rep(30000000))

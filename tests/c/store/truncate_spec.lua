@@ -88,7 +88,7 @@ describe("a log that is cut", function()
     again:close()
   end)
 
-  it("is at one of both ends or between them when the power fails", function()
+  it("is at one of both ends or between them when the power fails #heavy", function()
     for _, zxid in ipairs({ 3, 17, 22, 33 }) do
       local calls = power.fails_in(several(), OPTIONS, function(opened)
         return (opened:truncate(zxid))
@@ -162,7 +162,7 @@ describe("a log that is cut", function()
     opened:close()
   end)
 
-  it("is cut to the byte where much is behind it", function()
+  it("is cut to the byte where much is behind it #heavy", function()
     local payloads = {}
     for zxid = 1, 12 do
       payloads[zxid] = files.create(zxid, "/big", ("x"):rep(500000))

@@ -138,7 +138,7 @@ describe("a path", function()
   end)
 
   -- Each code point of the plane, by the ranges that a server goes by.
-  it("allows every other code point of the first plane", function()
+  it("allows every other code point of the first plane #heavy", function()
     local function utf8_of(point)
       if point < 0x80 then
         return string.char(point)
