@@ -16,9 +16,15 @@ local function each_request(sequence, visit)
   end
 end
 
+-- The cases only read a sequence, so each is generated once.
+local sequences = setmetatable({}, { __index = function(self, seed)
+  self[seed] = generator.sequence(seed)
+  return self[seed]
+end })
+
 local function over_seeds(visit)
   for seed = 1, SEEDS do
-    local sequence = generator.sequence(seed)
+    local sequence = sequences[seed]
     each_request(sequence, function(request, inside_multi)
       visit(request, inside_multi, sequence)
     end)
@@ -75,7 +81,7 @@ describe("the generator of sequences #once", function()
 
   it("leaves no session behind, and asks at least fifty times", function()
     for seed = 1, SEEDS do
-      local sequence = generator.sequence(seed)
+      local sequence = sequences[seed]
       local open, requests = {}, 0
       for _, step in ipairs(sequence.steps) do
         if step.kind == "connect" and not step.wrong and not step.attach then
@@ -106,7 +112,7 @@ describe("the generator of sequences #once", function()
   it("lets nothing end by itself but what it waits for", function()
     local counts = { sessions = 0, nodes = 0, kept = 0 }
     for seed = 5, SEEDS, 24 do
-      local sequence = generator.sequence(seed)
+      local sequence = sequences[seed]
       assert.are.equal("brief", sequence.setup)
       local volatile, before = {}, nil
       for _, step in ipairs(sequence.steps) do
@@ -136,7 +142,7 @@ describe("the generator of sequences #once", function()
   it("asks every four-letter word", function()
     local asked = {}
     for seed = 1, SEEDS do
-      for _, step in ipairs(generator.sequence(seed).steps) do
+      for _, step in ipairs(sequences[seed].steps) do
         for _, word in ipairs(step.words or {}) do
           asked[word] = true
         end

@@ -18,8 +18,7 @@ local ENDINGS = {
   { "stood still for longer than its session", [[
       c:close()
       c = assert(zk.connect(nil, { session_timeout = 2, timeout = 25 }))
-      local back = zk.now() + 3
-      while zk.now() < back do end
+      require("luv").sleep(3050)
       c:close()]], says = "^zklua: the program blocked the event loop for [3-9]%.%d s[^\n]*; sessions send no "
         .. "heartbeats[^\n]*\n$" },
   { "closes with everything open", [[

@@ -521,8 +521,7 @@ describe("a session", function()
     end)
 
     local function stall()
-      local over = zk.now() + 0.6
-      while zk.now() < over do end
+      require("luv").sleep(610)
     end
 
     -- How often the same was told: a busy machine may have stood still once more, for another time.
