@@ -9,7 +9,7 @@ local function fewest(all)
   return math.min(all.leading, all.following, all.observing)
 end
 
-describe("writes, syncs, reads and pings that are sent together #once", function()
+describe("writes, syncs, reads and pings that are sent together #once #heavy", function()
   it("are answered in their order by leaders, followers and observers, whoever comes and goes", function()
     local all, seed = { leading = 0, following = 0, observing = 0 }, 0
     while seed < SEEDS or seed < SEEDS_MAX and fewest(all) < ANSWERS do

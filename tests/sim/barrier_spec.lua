@@ -50,7 +50,7 @@ describe("a barrier", function()
     assert.is_true(third_in >= 20 and again >= 20)
   end)
 
-  it("lets nobody in because of one that is leaving", function()
+  it("lets nobody in because of one that is leaving #heavy", function()
     for _, seed in ipairs({ 1, 6 }) do -- the names of the nodes have another order
       for i = 0, 60 do
         local _, third_in = replaced_inside(seed, i * 1e-4)
@@ -59,7 +59,7 @@ describe("a barrier", function()
     end
   end)
 
-  it("tells a party whose session ends while it stands still in a look", function()
+  it("tells a party whose session ends while it stands still in a look #heavy", function()
     for i = 0, 40 do
       local world, _, start = new_world()
       local code

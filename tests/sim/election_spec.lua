@@ -13,7 +13,8 @@ describe("a leader whose node is deleted", function()
 
   for _, mode in ipairs({ "dynamic", "static" }) do
     for way, stand in pairs(WAYS) do
-      it(("is followed by a standby each time: %s, %s"):format(mode, way), function()
+      local tag = (mode == "dynamic") == (way == "campaign") and "" or " #heavy"
+      it(("is followed by a standby each time: %s, %s%s"):format(mode, way, tag), function()
         for seed = 1, 5 do
           local world, _, start = new_world({ seed = seed })
           local leaders = {}

@@ -8,7 +8,7 @@ local every = require("sim.ensemble.every")
 
 local SHARE = 40 -- of the states behind one failure, one is gone on from
 
-describe("after a power failure #once", function()
+describe("after a power failure #once #heavy", function()
   local first, left, names = colds.begin(3, 0, 2), {}, {}
 
   -- What one more failure leaves.

@@ -33,7 +33,7 @@ local function closed_while_healing(after)
 end
 
 describe("a member", function()
-  it("stays away when it is closed while its node is made again", function()
+  it("stays away when it is closed while its node is made again #heavy", function()
     for i = 0, 80 do
       local left, watches = closed_while_healing(i * 1e-4)
       assert.is_false(left, ("silent after %g ms"):format(i / 10))

@@ -4,10 +4,10 @@ local trial = require("sim.outage_trial")
 local FIRST, LAST = require("support.seeds")(3, 12)
 
 describe("a function under a lock", function()
-  it(("keeps it through a long outage, with seeds %d to %d"):format(FIRST, LAST), function()
-    for seed = FIRST, LAST do
+  for seed = FIRST, LAST do
+    it(("keeps it through a long outage, with seed %d%s"):format(seed, seed > FIRST + 2 and " #heavy" or ""), function()
       local ok, message = trial(seed)
       assert.is_true(ok, ("%s: tools/sim outage %d"):format(tostring(message), seed))
-    end
-  end)
+    end)
+  end
 end)

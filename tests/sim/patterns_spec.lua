@@ -36,10 +36,15 @@ for _, pattern in ipairs(PATTERNS) do
       for seed = FIRST + 1, LAST do
         check(seed)
       end
-      for _, seed in ipairs(STARTS_AT_ONE and FOUND[pattern] or {}) do
-        check(seed)
-      end
     end)
+
+    if STARTS_AT_ONE and FOUND[pattern] then
+      it("passes the seeds that once found a defect #heavy", function()
+        for _, seed in ipairs(FOUND[pattern]) do
+          check(seed)
+        end
+      end)
+    end
 
     if not STARTS_AT_ONE then
       it("has the same trace when a seed runs again after the others #once", function()

@@ -258,7 +258,7 @@ describe("a simulated process", function()
 end)
 
 describe("a simulated server", function()
-  it("keeps what it has acknowledged through any number of crashes", function()
+  it("keeps what it has acknowledged through any number of crashes #heavy", function()
     for seed = 1, 20 do
       local world, server = new_world(seed)
       local acknowledged = {}

@@ -5,7 +5,7 @@ local trial = require("sim.reconfig_trial")
 local EPOCH = 2 ^ 32
 
 describe("the reconfig trial", function()
-  it("commits changes, and interrupts others", function()
+  it("commits changes, and interrupts others #heavy", function()
     local proposed, committed, recovered, grouped, outages = 0, 0, 0, 0, 0
     for seed = 1, 15 do
       local run = select(3, trial(seed))

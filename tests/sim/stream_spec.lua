@@ -82,7 +82,7 @@ describe("a cache", function()
   end)
 
   -- What it was reading when the connection was lost is answered by the next one.
-  it("is stale after a reconnection until all has been read again", function()
+  it("is stale after a reconnection until all has been read again #heavy", function()
     for i = 0, 60 do
       local world, _, start = new_world()
       local first

@@ -37,7 +37,7 @@ describe("the generator of sequences #once", function()
     assert.are_not.same(generator.sequence(7).steps, generator.sequence(8).steps)
   end)
 
-  it("sends nothing that keeps an Apache server from starting again", function()
+  it("sends nothing that keeps an Apache server from starting again #heavy", function()
     local wrong = {}
     local function expect(fact, sequence, request)
       if not fact then
@@ -71,7 +71,7 @@ describe("the generator of sequences #once", function()
     assert.are.same({}, wrong)
   end)
 
-  it("sends every operation", function()
+  it("sends every operation #heavy", function()
     local seen = {}
     over_seeds(function(request) seen[request.op] = true end)
     for op in pairs(hits.REACHABLE) do
@@ -79,7 +79,7 @@ describe("the generator of sequences #once", function()
     end
   end)
 
-  it("leaves no session behind, and asks at least fifty times", function()
+  it("leaves no session behind, and asks at least fifty times #heavy", function()
     for seed = 1, SEEDS do
       local sequence = sequences[seed]
       local open, requests = {}, 0
@@ -139,7 +139,7 @@ describe("the generator of sequences #once", function()
     assert.is_true(counts.sessions > 10 and counts.nodes > 10 and counts.kept > 0)
   end)
 
-  it("asks every four-letter word", function()
+  it("asks every four-letter word #heavy", function()
     local asked = {}
     for seed = 1, SEEDS do
       for _, step in ipairs(sequences[seed].steps) do

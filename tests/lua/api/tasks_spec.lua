@@ -112,7 +112,7 @@ describe("a program", function()
     assert.is_true(zk.now() - began < 30)
   end)
 
-  program("computes for long and keeps its session", function(servers, zk)
+  program("computes for long and keeps its session #heavy", function(servers, zk)
     local c = assert(zk.connect(servers, { session_timeout = 6 }))
     local id, rounds, answered = c:session().id, 0, c:metrics().frames_in
     while c:metrics().frames_in == answered do -- until a ping was

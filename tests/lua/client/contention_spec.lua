@@ -76,7 +76,7 @@ describe("under contention", function()
   end)
 
   for name, call in pairs(CALLS) do
-    it(name .. " ends at its deadline, and names contention", function()
+    it(name .. " ends at its deadline, and names contention" .. (name == "add" and "" or " #heavy"), function()
       local failures, named = 0, 0
       crowd(16, 0.005, 1, function(zk, c)
         local began = zk.now()
@@ -93,7 +93,7 @@ describe("under contention", function()
   end
 
   for _, name in ipairs({ "add", "update" }) do
-    it(name .. " is right about whether its write was applied", function()
+    it(name .. " is right about whether its write was applied #heavy", function()
       local applied, unknown, not_applied, highest = 0, 0, 0, 0
       crowd(16, 0.005, 2, function(_, c)
         local value, message = CALLS[name](c, { timeout = 0.1 })

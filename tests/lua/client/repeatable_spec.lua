@@ -148,7 +148,7 @@ end)
 describe("with Apache's server,", function()
   local us = company.for_each(before_each, after_each)
 
-  it("the same calls happen once, below a chroot", function()
+  it("the same calls happen once, below a chroot #heavy", function()
     local c, proxy = us:proxied()
     for _, case in ipairs(CALLS) do
       local expected = outcome(c, case[2], function() end)

@@ -82,7 +82,7 @@ describe("a transaction", function()
     assert.same({ stat, stat.ctime }, { results[1].stat, results[2].stat.ctime })
   end)
 
-  it("leaves a part of an enclosing time limit or lease if its read is late", zk.test(function()
+  it("leaves a part of an enclosing time limit or lease if its read is late #heavy", zk.test(function()
     local server = zk.server()
     local function connect(options)
       local c = assert(server:client(options))

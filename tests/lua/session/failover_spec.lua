@@ -145,14 +145,14 @@ describe("a client whose server hangs", function()
       end)
     end
 
-    it("stays with its own server while that answers, for no other may know the session", function()
+    it("stays with its own server while that answers, for no other may know the session #heavy", function()
       local started, own = start_blocked()
       local before = own.accepted
       assert.matches("\nvalid\twritten\n$", holder.output(started))
       assert.is_true(own.accepted >= before + 3) -- the probe, the thread, and the program again
     end)
 
-    it("does not name its session to the hung server, which would take it back when it wakes", function()
+    it("does not name its session to the hung server, which would take it back when it wakes #heavy", function()
       local started, own = start_blocked()
       local hung, handshakes = uv.new_tcp(), {}
       own:stop()

@@ -58,7 +58,7 @@ describe("request_max", function()
     worker:wait()
   end))
 
-  it("applies to every command that writes", served(function(server)
+  it("applies to every command that writes #heavy", served(function(server)
     local c = assert(server:client({ request_max = "8M" }))
     local desk, file = desks.new(nil, c), files.write(folder .. "/big", BIG)
     for _, line in ipairs({ "create -p /a/one @" .. file, "set --create /a/two @" .. file, "cp /a /copy",
@@ -84,7 +84,7 @@ describe("request_max", function()
     assert(c:delete("/b", { recursive = true }))
   end))
 
-  it("raises the limits of replies and of unsent bytes with it", function()
+  it("raises the limits of replies and of unsent bytes with it #heavy", function()
     local c = assert(zk.connect("127.0.0.1:1", { wait = false, request_max = "100M" }))
     assert.equal("NOTCONNECTED", select(3, c:set("/a", ("x"):rep(65 * 2 ^ 20), { timeout = 0.01 })))
     c:close(0)

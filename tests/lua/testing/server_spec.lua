@@ -461,7 +461,7 @@ describe("zk.test", function()
     assert.is_nil(plain.runtime.log_hook)
   end)
 
-  it("leaves nothing of a thousand servers", function()
+  it("leaves nothing of a thousand servers #heavy", function()
     local server = zk.server()
     local function one(i)
       local own = zk.server()
