@@ -17,7 +17,7 @@ local function runs(options)
     if task.spec then
       local words = { task.env.ZKLUA_SPECS_SERVER }
       for i = 4, #task.argv do
-        words[#words + 1] = task.argv[i] ~= task.name and task.argv[i] or nil
+        words[#words + 1] = task.argv[i] ~= task.name and task.argv[i] ~= "--ignore-lua" and task.argv[i] or nil
       end
       words[#words + 1] = task.after[2] and task.after[2].name
       words[#words + 1] = task.env.ZKLUA_SEEDS
@@ -80,6 +80,24 @@ describe("the plan of a run", function()
     local tasks = planned({ all = true }).tasks
     for i, task in ipairs(tasks) do
       assert(i < #tasks / 2 or not (task.name:find("sim/patterns") or task.name:find("/release_")), task.key)
+    end
+  end)
+
+  it("has every file of core without arguments, with one seed and without the costly tags", function()
+    local function paths(options)
+      local found = {}
+      for _, task in ipairs(planned(options).tasks) do
+        found[task.name] = true
+      end
+      return found
+    end
+    assert.same(paths({ jobs = { "core" } }), paths({ plain = true }))
+    assert.same({ core = "zklua --run=default --exclude-tags=extra,slow,heavy 1" }, runs({ plain = true }))
+  end)
+
+  it("leaves the heavy cases out of no job of --all", function()
+    for _, task in ipairs(planned({ all = true, patterns = { "_spec" } }).tasks) do
+      assert.not_matches("heavy", table.concat(task.argv, " "):match("%-%-exclude%-tags=%S*") or "")
     end
   end)
 

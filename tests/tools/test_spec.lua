@@ -10,8 +10,9 @@ local FAILS = 'it("fails", function() assert.equal("expected", "actual") end)\n'
 local JOBS = [[
   local seed = ...
   return {
-    { name = "core", about = "the default", without = "extra" },
-    { name = "quick", about = "a part", without = "extra,slow", optional = true, quick = true, part_of = "core" },
+    { name = "core", about = "the default", without = "extra", plain = { part_of = "core", without = "extra,heavy" } },
+    { name = "quick", about = "a part", without = "extra,slow", optional = true, quick = true, part_of = "core",
+      except = { { "a", os.getenv("NOT_QUICK") or "" } } },
     { name = "system", about = "another" },
     { name = "again", about = "a repeat", repeats = true, env = { ZKLUA_SEEDS = "7-8" } },
     { name = "search", about = "new seeds", optional = true, checks = { fuzz = "echo tried " .. seed .. "; false" } },
@@ -104,7 +105,7 @@ describe("tools/test", function()
 
     it("reports their failures first, continues, and runs each of their files once", function()
       define_stages("sleep 1; false")
-      local order = "^FAILED  first: text exited.*\nFAILED  second: built exited.*\nok      %s: "
+      local order = "^note: git [^\n]*\nFAILED  first: text exited.*\nFAILED  second: built exited.*\nok      %s: "
       assert.matches(order:format("quick"), ends(tree:run("tools/test --quick"), 1, "4 passed, 2 failed, 0 skipped"))
       assert.matches(order:format("clean"), ends(tree:run("tools/test --all"), 1, "74 passed, 2 failed, 0 skipped"))
       ends(tree:run("tools/test"), 0, "4 passed, 0 failed, 0 skipped")
@@ -177,6 +178,47 @@ describe("tools/test", function()
     tree:write("a/long_spec.lua", FAILS:gsub("fails", "fails #slow"))
     ends(tree:run("tools/test --quick"), 0, "2 passed, 0 failed, 0 skipped")
     ends(tree:run("tools/test"), 1, "2 passed, 1 failed, 0 skipped")
+  end)
+
+  it("leaves the heavy cases out only if no job and no file is selected", function()
+    tree:write("a/long_spec.lua", FAILS:gsub("fails", "fails #heavy"))
+    ends(tree:run("tools/test"), 0, "2 passed, 0 failed, 0 skipped")
+    ends(tree:run("tools/test --build build/release"), 0, "2 passed, 0 failed, 0 skipped")
+    ends(tree:run("tools/test --job core"), 1, "2 passed, 1 failed, 0 skipped")
+    ends(tree:run("tools/test a/long"), 1, "1 passed, 1 failed, 0 skipped")
+  end)
+
+  it("leaves the listed files out of --quick, and fails if one of them does not exist", function()
+    tree:write("a/long_spec.lua", FAILS)
+    ends(tree:run("tools/test --quick", { NOT_QUICK = "long" }), 0, "2 passed, 0 failed, 0 skipped")
+    ends(tree:run("tools/test", { NOT_QUICK = "long" }), 1, "2 passed, 1 failed, 0 skipped")
+    assert.matches("quick leaves out a/gone, which is no spec file of core",
+      ends(tree:run("tools/test --quick", { NOT_QUICK = "long gone" }), 1, "2 passed, 1 failed, 0 skipped"))
+  end)
+
+  it("adds to --quick every case of the specs that have changed since the last commit", function()
+    local function git(words)
+      ends(tree:run(("git -C %s -c user.name=test -c user.email=test@example.org %s"):format(tree.path, words)), 0, nil)
+    end
+    local function quick(code, last)
+      return ends(tree:run("tools/test --quick", { NOT_QUICK = "long" }), code, last)
+    end
+    tree:write("a/long_spec.lua", PASSES:rep(10))
+    git("init -q")
+    assert.matches("git cannot list the changed spec files", quick(0, "2 passed, 0 failed, 0 skipped"))
+    git("add .")
+    git("commit -qm first")
+    quick(0, "2 passed, 0 failed, 0 skipped")
+    tree:write("a/long_spec.lua", PASSES:rep(20))
+    tree:write("a/new ö_spec.lua", PASSES:rep(100))
+    tree:write("b/two_spec.lua", PASSES:rep(1000))
+    tree:write("a/one_spec.lua", PASSES .. FAILS:gsub("fails", "fails #slow"))
+    git("add b")
+    quick(1, "1122 passed, 1 failed, 0 skipped")
+    git("add .")
+    git("commit -qm second")
+    ends(tree:run("tools/test --failed"), 1, "2 passed, 1 failed, 0 skipped")
+    quick(0, "102 passed, 0 failed, 0 skipped")
   end)
 
   it("runs the extra cases of a core file in the system job", function()

@@ -19,7 +19,7 @@ local catalog = {}
 ---@field env table<string, string>|nil
 ---@field checks table<string, string>|nil  shell commands by name; each counts as one test
 ---@field fills boolean|nil    its checks have no timeouts, so they may run beside a nested run, as further builds do
----@field part_of string|nil   it runs the files of this job; one in which it finds no case is no error
+---@field part_of string|nil   it runs the files of this job
 ---@field except string[][]|nil  rows of a folder and those of its files that the job leaves out
 ---@field plain table|nil      fields that replace the others if the command line selects no job and no file
 ---@field replaces string|nil  its check runs tools/test for this job elsewhere, so --all leaves that job out
@@ -33,6 +33,7 @@ local catalog = {}
 ---@field except table<string, boolean>  the jobs that leave it out, by name
 ---@field needs string   package groups; in the core job's files, only the cases tagged #extra need them
 ---@field extra boolean  it has cases tagged #extra
+---@field costly boolean it has cases tagged #slow or #heavy
 ---@field slow boolean   it starts early
 ---@field size integer
 
@@ -146,6 +147,7 @@ function catalog.load(root, seed)
     local row, text = by_key[key] or {}, file:read("a")
     specs[i] = { path = path, jobs = {}, except = {}, needs = row[4] or "", size = #text,
       extra = text:find("#extra") ~= nil, slow = text:find("#slow") ~= nil }
+    specs[i].costly = specs[i].slow or text:find("#heavy") ~= nil
     spec_by_key[own_key] = specs[i]
     for name in (row[3] or ""):gmatch("%S+") do
       specs[i].jobs[name] = true

@@ -112,7 +112,7 @@ local function spec_task(job, spec, seeds)
   local without_extra = ("," .. (job.without or "") .. ","):find(",extra,", 1, true)
   local needs = (job.needs or "") .. " " .. (without_extra and "" or spec.needs)
   local task = { name = spec.path, spec = spec, env = {}, limit = job.limit or SPEC_LIMIT,
-    may_be_empty = job.part_of ~= nil, only_extra = spec.jobs.core and spec.extra and job.name == "system",
+    may_be_empty = job.part_of and spec.costly, only_extra = spec.jobs.core and spec.extra and job.name == "system",
     argv = { "lua5.4", "tests/support/run_busted.lua", "--output=tests/support/report.lua",
       "--run=" .. (job.profile or "default"), spec.path } }
   task.argv[#task.argv + 1] = not job.profile and "--ignore-lua" or nil -- it need not start again on another Lua
