@@ -1,4 +1,4 @@
-# ctest runs the core job of tools/test on this build, and installs nothing.
+# ctest runs plain tools/test on this build, and installs nothing.
 enable_testing()
 get_property(is_multi_config GLOBAL PROPERTY GENERATOR_IS_MULTI_CONFIG)
 if(is_multi_config)

@@ -172,7 +172,7 @@ local FILES = {
   { "cli/verbs", "past", "core system apache sanitize", "utilities" },
   { "cli/verbs", "dump_files", "core system sanitize", "utilities" },
   { "docs", "*", "core" },
-  { "docs", "docs_messages manual_size readme_text", "source core" },
+  { "docs", "docs_messages guides manual_size readme_text", "source core" },
   { "docs", "version whitelist", "consistency core" },
   { "docs", "docs_verbs", "docs" },
   { "docs", "readme", "docs", "apache" },

@@ -1,0 +1,43 @@
+-- The guides for contributors stay short, and their links work.
+local files = require("support.file")
+local mentions = dofile("tools/mentions.lua")
+
+local GUIDES = { "CONTRIBUTING.md", "bench/README.md", "lua/README.md", "packaging/README.md", "src/README.md",
+  "tests/README.md", "tests/interop/membership/README.md", "tests/sim/README.md" }
+
+local function words(text)
+  return select(2, text:gsub("[^ \t\n]+", ""))
+end
+
+local function at_most(limit, count, what)
+  assert(count <= limit, ("%s: %d words, and the limit is %d"):format(what, count, limit))
+end
+
+describe("the guides for contributors #once", function()
+  it("have at most 16,000 words, and CONTRIBUTING.md at most 1,500", function()
+    local sum = 0
+    for _, page in ipairs(GUIDES) do
+      sum = sum + words(files.read(page))
+    end
+    at_most(1500, words(files.read("CONTRIBUTING.md")), "CONTRIBUTING.md")
+    at_most(16000, sum, table.concat(GUIDES, ", "))
+  end)
+
+  it("have no table cell of more than 40 words", function()
+    for _, page in ipairs(GUIDES) do
+      for row in files.read(page):gmatch("\n(|[^\n]*)") do
+        for cell in row:gmatch("[^|]+") do
+          at_most(40, words(cell), page .. ":" .. cell)
+        end
+      end
+    end
+  end)
+
+  it("link only to files and headings that exist", function()
+    local problems = {}
+    for _, page in ipairs(GUIDES) do
+      mentions.check_links(page, files.read(page), problems)
+    end
+    assert.equal("", table.concat(problems, "\n"))
+  end)
+end)
