@@ -26,6 +26,22 @@ describe("preflight #once", function()
     return assert(found[name_of(setting)], output).outcome
   end
 
+  -- Checks settings with different names in one run of preflight. Returns those without the expected outcome.
+  local function unexpected(expected, settings, others)
+    local found, rest = installation:check(others .. " " .. table.concat(settings, " ")), {}
+    for _, setting in ipairs(settings) do
+      rest[#rest + 1] = (found[name_of(setting)] or {}).outcome ~= expected and setting or nil
+    end
+    return rest
+  end
+
+  -- One setting can change the verdict of another, so an unexpected outcome is checked again alone.
+  local function expect_together_or_alone(expected, settings, others)
+    for _, setting in ipairs(unexpected(expected, settings, others)) do
+      assert.equal(expected, outcome(setting, others), setting)
+    end
+  end
+
   setup(function()
     package.path = "./tools/?.lua;" .. package.path
     installation, rows = preflight.new(), require("reference.server_source").keys()
@@ -86,10 +102,35 @@ describe("preflight #once", function()
     end
   end)
 
+  it("says applied for every such setting, checked in one batch", function()
+    local settings = {}
+    for setting in verdicts.APPLIED:gmatch("%S+") do
+      settings[#settings + 1] = setting
+    end
+    expect_together_or_alone("applied", settings, "")
+  end)
+
+  -- An ignored setting has no effect, so it cannot change the verdict of another.
   it("says ignored for tuning, and for what Apache ZooKeeper does not read", function()
     local unread = " zookeeper.forceSync=no zookeeper.leaderServes=no -DforceSync=no java.net.preferIPv4Stack=true"
+    local settings = {}
     for setting in (verdicts.IGNORED .. unread):gmatch("%S+") do
-      assert.equal("ignored", outcome(setting:find("=") and setting or setting .. "=1", verdicts.VOTER), setting)
+      settings[#settings + 1] = setting:find("=") and setting or setting .. "=1"
+    end
+    assert.same({}, unexpected("ignored", settings, verdicts.VOTER))
+  end)
+
+  it("says differs for the first case of each key, checked in batches", function()
+    local seen, groups = {}, {}
+    for _, case in ipairs(verdicts.DIFFERS) do
+      if not seen[key_of(case[1])] and not case.lacks then
+        local others = case.with or ""
+        seen[key_of(case[1])], groups[others] = true, groups[others] or {}
+        table.insert(groups[others], case[1])
+      end
+    end
+    for others, settings in pairs(groups) do
+      expect_together_or_alone("differs", settings, others)
     end
   end)
 
