@@ -11,7 +11,7 @@ local unpack = table.unpack or unpack
 local ZKLUA = program.zklua()
 
 describe("zklua server", function()
-  local dir
+  local dir, template
 
   local function run(...)
     return program.run({ ZKLUA, "server", ... })
@@ -21,9 +21,14 @@ describe("zklua server", function()
     return zkserver.serve({ ZKLUA, "server", "--data", dir .. name, "--listen", "127.0.0.1:0" })
   end
 
-  -- Nodes /n1 to /n200, on a server that is then stopped.
-  before_each(function()
-    dir = assert(uv.fs_mkdtemp((os.getenv("TMPDIR") or "/tmp") .. "/zklua-directory-XXXXXX"))
+  local function new_directory()
+    return assert(uv.fs_mkdtemp((os.getenv("TMPDIR") or "/tmp") .. "/zklua-directory-XXXXXX"))
+  end
+
+  -- Nodes /n1 to /n200, on a server that is then stopped. Each case gets a copy of its data.
+  setup(function()
+    template = new_directory()
+    dir = template
     local zk = require("zklua")
     local server = serve("/data")
     local c = assert(zk.connect(server.connect_string))
@@ -32,6 +37,15 @@ describe("zklua server", function()
     end
     c:close()
     assert.equal(0, server:stop().code)
+  end)
+
+  teardown(function()
+    os.execute("rm -rf '" .. template .. "'")
+  end)
+
+  before_each(function()
+    dir = new_directory()
+    assert.equal(0, program.run({ "cp", "-a", template .. "/data", dir }).code)
   end)
 
   after_each(function()
