@@ -15,7 +15,7 @@ local zkserver = require("support.zkserver")
 
 local ASKED = tonumber(os.getenv("ZKLUA_KILL_CYCLES"))
 local CYCLES = ASKED or 12
-local WRITES = 10 * CYCLES -- that have to be answered, so that there is something to lose
+local WRITES_PER_CYCLE = 10 -- that have to be answered, so that there is something to lose
 local CYCLES_PER_DIRECTORY = 100
 local WINDOW = 1000 -- requests without an answer: what one batch may hold
 local MOST_MS = 250 -- from the first answer to the kill
@@ -319,17 +319,27 @@ describe("zklua server under kill -9 #once", function()
       counts.checked, counts.unanswered, counts.starts, counts.starts_killed, counts.in_snapshot))
   end
 
-  it(("loses nothing that was acknowledged in %d cycles"):format(CYCLES), function()
-    local began = uv.hrtime()
+  local function survives(cycles)
+    local began, writes = uv.hrtime(), WRITES_PER_CYCLE * cycles
     math.randomseed((require("support.seeds")(1)))
     -- A busy machine answers less in a cycle, and gets more of them.
-    while counts.cycles < CYCLES or counts.answered <= WRITES and counts.cycles < 4 * CYCLES do
-      run_directory(math.min(CYCLES_PER_DIRECTORY, math.max(CYCLES - counts.cycles, 1)))
+    while counts.cycles < cycles or counts.answered <= writes and counts.cycles < 4 * CYCLES do
+      run_directory(math.min(CYCLES_PER_DIRECTORY, math.max(cycles - counts.cycles, 1)))
       if ASKED then
         tell(began)
       end
     end
-    assert.is_true(counts.answered > WRITES, "the load was none: " .. counts.answered)
+    assert.is_true(counts.answered > writes, "the load was none: " .. counts.answered)
     assert.is_true(counts.checked > counts.answered, "few checks: " .. counts.checked)
+  end
+
+  if not ASKED then
+    it("loses nothing that was acknowledged in a sample of 2 cycles", function()
+      survives(2)
+    end)
+  end
+
+  it(("loses nothing that was acknowledged in %d cycles"):format(CYCLES), function()
+    survives(CYCLES)
   end)
 end)
