@@ -79,14 +79,14 @@ describe("a follower of a diverged leader #once", function()
     end)
   end
 
-  it("remembers the mismatch after a restart, and serves only after a snapshot", function()
+  it("remembers the mismatch after a restart, and serves only after a snapshot #heavy", function()
     record_mismatch()
     servers:start(1, VOTERS)
     assert_repaired()
     assert.is_nil(servers.running[1].stderr:find("DIFF up to zxid", 1, true))
   end)
 
-  it("leads with digests disabled, and keeps its data when they are enabled again", function()
+  it("leads with digests disabled, and keeps its data when they are enabled again #heavy", function()
     record_mismatch()
     servers:stop(2)
     local three = { 1, 2, 3 }
@@ -103,7 +103,7 @@ describe("a follower of a diverged leader #once", function()
   end)
 
   for name, more in pairs({ ["the only voter"] = "standaloneEnabled=false", standalone = "" }) do
-    it("serves its own data as " .. name, function()
+    it("serves its own data as " .. name .. " #heavy", function()
       record_mismatch()
       servers:stop(2)
       for _ = 1, 2 do
@@ -114,7 +114,7 @@ describe("a follower of a diverged leader #once", function()
     end)
   end
 
-  it("restarts after the mismatches that it has seen, and after no others", function()
+  it("restarts after the mismatches that it has seen, and after no others #heavy", function()
     record_mismatch()
     local backup = servers.directory .. "/backup"
     assert.are.equal(0, offline("server", "--check", data).code)

@@ -401,7 +401,7 @@ describe("no election is caused by", function()
   end)
 end)
 
-describe("after an early failover, a session of 10 s whose client is at the old leader", function()
+describe("after an early failover, a session of 10 s whose client is at the old leader #heavy", function()
   --- Seconds from the partition until server 2 has seen the session expire.
   local function lifetime(g, meanwhile)
     local began = g.now
@@ -485,7 +485,7 @@ describe("after an early failover, a session of 10 s whose client is at the old 
   end)
 end)
 
-describe("four of five servers elect a leader", function()
+describe("four of five servers elect a leader #heavy", function()
   for _, gone in ipairs({ false, 3 }) do
     it("although the best candidate reaches only one of them" .. (gone and ", and one is down" or ""), function()
       local g = group.new(FIVE)

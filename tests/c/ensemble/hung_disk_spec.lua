@@ -8,7 +8,7 @@ local uv = require("luv")
 local CREATE = 1
 local ALL = { 1, 2, 3 }
 
-describe("an ensemble with a hung disk #once", function()
+describe("an ensemble with a hung disk #once #heavy", function()
   local servers, disks
 
   -- `held`: the fsync of this file hangs at member 3 from the start.

@@ -52,7 +52,7 @@ describe("the followers replace a leader #once", function()
     end)
   end
 
-  it("that has received SIGTERM, while it still waits for its disk", function()
+  it("that has received SIGTERM, while it still waits for its disk #heavy", function()
     local disk = slow_disk(members.directory)
     local admin_port = apache.unused_ports(1)[1]
     start({ env = disk.env, more = "admin.enableServer=true\nadmin.serverAddress=127.0.0.1\nadmin.serverPort="

@@ -54,7 +54,7 @@ describe("the identity of an ensemble #once", function()
     return value
   end
 
-  it("keeps a disk of another ensemble out, also beside an empty member and after restarts", function()
+  it("keeps a disk of another ensemble out, also beside an empty member and after restarts #heavy", function()
     local theirs = start_all()
     for _, id in ipairs(VOTERS) do
       servers:stop(id)
@@ -91,7 +91,7 @@ describe("the identity of an ensemble #once", function()
     assert.are.equal(ours, stored(3, "established"))
   end)
 
-  it("ends read-only mode on a disk of another ensemble, also after a restart", function()
+  it("ends read-only mode on a disk of another ensemble, also after a restart #heavy", function()
     local read_only = { more = "readonlymode.enabled=true" }
     start_all()
     assert.are.equal(0, servers:run(3, "create", "/a", "data").code)

@@ -43,7 +43,7 @@ describe("a learner", function()
     assert.same({ accepted_epoch = 1, current_epoch = 1, zxid = leader:last_committed() }, h:held())
   end)
 
-  both("accepts a transaction above its own jute.maxbuffer", function(observer)
+  both("accepts a transaction above its own jute.maxbuffer #heavy", function(observer)
     local leader = new_leader()
     local h = host.new({ leader = leader, observer = observer })
     h:settle()
@@ -282,7 +282,7 @@ describe("a learner", function()
   end
 
   for way, make in pairs(ways) do
-    both("bears the loss of its leader at every byte of a " .. way, function(observer)
+    both("bears the loss of its leader at every byte of a " .. way .. " #heavy", function(observer)
       local disk, leader = make()
       leader:propose("set", "/a", "last")
       for cut = 1, math.huge do

@@ -6,7 +6,7 @@ local EXISTS, PING, STEP = 3, 11, 0.05
 local FOLLOWER, OTHER, LEADER, OBSERVER = 1, 2, 3, 4
 
 for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVER }) do
-  describe("a client of the " .. role, function()
+  describe("a client of the " .. role .. (id == FOLLOWER and "" or " #heavy"), function()
     local all
     before_each(function()
       all = group.new({ 1, 2, 3, 4 }, { observers = { [OBSERVER] = true } })
@@ -48,7 +48,8 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
     end
 
     for _, timeout in ipairs({ 4, 10 }) do
-      it(("that reads through a partition has a third of its %d s left to move"):format(timeout), function()
+      local tag = timeout == 4 and "" or " #heavy"
+      it(("that reads through a partition has a third of its %d s left to move" .. tag):format(timeout), function()
         local client = connect(timeout)
         run(client, 2 * timeout, true)
         isolate()
@@ -56,7 +57,7 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
         expect_closed_in_time(client, timeout / 6 + STEP, true)
       end)
 
-      it(("that starts to read after a partition is disconnected within its %d s"):format(timeout), function()
+      it(("that starts to read after a partition is disconnected within its %d s" .. tag):format(timeout), function()
         local client = connect(timeout)
         run(client, timeout / 2)
         isolate()
@@ -69,7 +70,7 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
       assert.near(9.5, run(client, 10), 2 * STEP)
     end)
 
-    it("stays connected although it pings late, after one read", function()
+    it("stays connected although it pings late, after one read #heavy", function()
       local client = connect(10)
       for _ = 1, 3 do
         run(client, 0.5)
@@ -81,7 +82,8 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
       assert.same({ 6 }, { #client.replies, client.ended })
     end)
 
-    it("that resumed with a longer timeout may be idle for that, but a partition ends it by the shorter", function()
+    it("that resumed with a longer timeout may be idle for that, but a partition ends it by the shorter #heavy",
+    function()
       local client = connect(40, connect(4))
       run(client, 20)
       assert.is_nil(client.ended)
@@ -89,13 +91,13 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
       expect_closed_in_time(client, 3)
     end)
 
-    it("with a long timeout is sent away once its member finds no leader", function()
+    it("with a long timeout is sent away once its member finds no leader #heavy", function()
       local client = connect(40)
       isolate()
       expect_closed_in_time(client, id == LEADER and 5.1 or 13.1, true)
     end)
 
-    describe("that comes to the partitioned member", function()
+    describe("that comes to the partitioned member #heavy", function()
       for kind, resumes in pairs({ ["a new session"] = false, ["its session"] = true }) do
         it("for " .. kind .. " is refused at once if a confirmation is overdue for its timeout", function()
           local earlier, busy = resumes and connect(4), connect(40)
@@ -188,7 +190,7 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
         assert.same({ 1, 0 }, { before, all.hosts[LEADER].server:info().sessions })
       end
 
-      describe("that receives nothing from the leader", function()
+      describe("that receives nothing from the leader #heavy", function()
         local client
         before_each(function()
           client = connect(4)
@@ -239,7 +241,7 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
         expect_expiry(8)
       end)
 
-      describe("whose link lags", function()
+      describe("whose link lags #heavy", function()
         --- Returns a client that was disconnected, just after a confirmation that took `lag`.
         local function fall_behind(timeout, lag)
           local client = connect(timeout)
@@ -320,7 +322,7 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
           end)
       end
 
-      it("gets a session from slow disks although it arrived at the end of a short partition", function()
+      it("gets a session from slow disks although it arrived at the end of a short partition #heavy", function()
         local busy = connect(40)
         isolate()
         busy:ask(PING, "")
@@ -335,7 +337,7 @@ for role, id in pairs({ follower = FOLLOWER, leader = LEADER, observer = OBSERVE
         assert.same({ true }, { client.session ~= nil, client.ended })
       end)
 
-      it("with the shortest timeout stays connected while a hung leader is replaced", function()
+      it("with the shortest timeout stays connected while a hung leader is replaced #heavy", function()
         local client = connect(4)
         run(client, 1, true)
         all.hosts[LEADER] = nil

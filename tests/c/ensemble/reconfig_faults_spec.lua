@@ -24,7 +24,7 @@ end
 
 describe("the reply to a reconfig", function()
   -- Server 5 leads. The reply needs a stored commit at `slow[1]`, and then `survivors` are a quorum.
-  for _, case in ipairs({
+  for i, case in ipairs({
     { what = "removes a follower", leaving = "4", at = 5, slow = { 1, 2, 3 }, survivors = { 1, 2, 3 } },
     { what = "removes the client's server", leaving = "4", at = 4, slow = { 1, 2, 3 }, survivors = { 1, 2, 3 } },
     { what = "keeps the client's server", joining = line(6), at = 4, slow = { 1, 2, 3, 6 },
@@ -35,7 +35,9 @@ describe("the reply to a reconfig", function()
       survivors = { 1, 2 } },
   }) do
     for name, older in pairs({ ["report it"] = {}, ["do not report it"] = { true, true, true, true, false, true } }) do
-      it(("that %s waits until its commit is in every quorum, if followers %s"):format(case.what, name), function()
+      local tag = i > 1 and " #heavy" or ""
+      it(("that %s waits until its commit is in every quorum, if followers %s" .. tag):format(case.what, name),
+      function()
         local g = group.new({ 1, 2, 3, 4, 5 }, { old = older })
         g:start(6, { 1, 2, 3, 4, 5, 6 })
         g:start(7, { 1, 2, 3, 4, 5, 7 })
@@ -144,7 +146,8 @@ describe("after a reconfig that removes the leader", function()
   for _, seconds in ipairs({ 1, 2, 3, 5, 8 }) do
     for _, id in ipairs({ 1, 2 }) do
       for name, slow in pairs({ commit = is_commit, epoch = is_epochs }) do
-        it(("server %d needs %d s for the %s, and writes succeed soon after"):format(id, seconds, name), function()
+        it(("server %d needs %d s for the %s, and writes succeed soon after #heavy"):format(id, seconds, name),
+        function()
           local g = group.new({ 1, 2, 3 })
           local client = g:client(3)
           g.slow[id] = slow

@@ -51,7 +51,7 @@ describe("an ensemble of three voters and an observer", function()
   end
 
   for id, role in pairs({ [1] = "following", [3] = "leading", [4] = "observing" }) do
-    it("writes as fast as before at every member while the " .. role .. " one takes 2 s for an fsync", function()
+    it("writes as fast as before at every member while the " .. role .. " one takes 2 s for an fsync #heavy", function()
       local world, list = start()
       world:run(2)
       local writers, usual = {}, {}
@@ -72,7 +72,7 @@ describe("an ensemble of three voters and an observer", function()
       assert.same({ role, 1 }, { list[id]:status().state, list[id]:status().epoch })
     end)
 
-    it("continues within 2 s without the " .. role .. " member when its disk hangs", function()
+    it("continues within 2 s without the " .. role .. " member when its disk hangs #heavy", function()
       local world, list = start()
       world:run(2)
       local all = {}
@@ -195,7 +195,7 @@ for _, observer in ipairs({ false, true }) do
       assert.equal("settling", h.member:status().state)
     end)
 
-    it("leaves when more than 64 MiB have waited for the failover delay", function()
+    it("leaves when more than 64 MiB have waited for the failover delay #heavy", function()
       h:settle()
       local data = ("x"):rep(1024 * 1024 - 1024)
       for _ = 1, 64 do

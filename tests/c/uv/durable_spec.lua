@@ -112,7 +112,7 @@ describe("a server whose disk hangs", function()
     return sum - most
   end
 
-  it("waits for it once, also when the watermark is due meanwhile", function()
+  it("waits for it once, also when the watermark is due meanwhile #heavy", function()
     local disk = slow_disk(dir)
     server = zkserver.serve({ ZKLUA, "server", "--data", dir .. "/data", "--listen",
       "127.0.0.1:0" }, { env = disk.env })
@@ -156,7 +156,7 @@ describe("a server whose disk hangs", function()
     { file = "snapshot.", job = "saving a snapshot", config = "snapCount=10\n" },
     { file = "zookeeper_audit.log", job = "writing the audit log", config = "audit.enable=true\n" },
   }) do
-    it("keeps writing while " .. case.job .. " hangs, and logs that", function()
+    it("keeps writing while " .. case.job .. " hangs, and logs that #heavy", function()
       local disk, create = serve(case.config)
       disk:hold(case.file)
       assert(zkserver.wait_for(20, function()
@@ -173,7 +173,7 @@ describe("a server whose disk hangs", function()
     end)
   end
 
-  it("logs no slow write of the audit log with fsync.warningthresholdms=0", function()
+  it("logs no slow write of the audit log with fsync.warningthresholdms=0 #heavy", function()
     local disk, create = serve("audit.enable=true\nfsync.warningthresholdms=0\n")
     disk:hold("zookeeper_audit.log")
     create()
@@ -184,7 +184,7 @@ describe("a server whose disk hangs", function()
     assert.not_matches("slow disk", server:stop().stderr)
   end)
 
-  it("accepts clients and reports the last known sizes while a directory listing hangs", function()
+  it("accepts clients and reports the last known sizes while a directory listing hangs #heavy", function()
     local disk, create = serve()
     local function size()
       return tonumber(apache.four_letter(server, "dirs"):match("datadir_size: (%d+)"))
@@ -197,7 +197,7 @@ describe("a server whose disk hangs", function()
     server:logs("pending for %d+ s %(measuring the size of the data directories%)\n")
   end)
 
-  it("keeps serving while the file of its server log hangs, and writes the lines later", function()
+  it("keeps serving while the file of its server log hangs, and writes the lines later #heavy", function()
     local disk, name = slow_disk(dir), write(dir .. "/server.log", "")
     local process = program.start({ "sh", "-c", 'exec "$0" server --data "$1/data" --listen 127.0.0.1:0 2>>"$2"',
       ZKLUA, dir, name }, { env = disk.env })

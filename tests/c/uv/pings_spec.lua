@@ -41,7 +41,7 @@ describe("a server whose disk hangs", function()
   end
 
   for _, count in ipairs({ 1, 3000 }) do -- globalOutstandingLimit is 1000
-    it(("answers early pings behind %d writes"):format(count), function()
+    it(("answers early pings behind %d writes #heavy"):format(count), function()
       write_while_it_hangs(count)
       ping()
       ping()
@@ -78,7 +78,7 @@ describe("a server whose disk hangs", function()
     assert.equal(0, holder:finish().code)
   end)
 
-  it("executes the requests that it has read ahead from a client that has left", function()
+  it("executes the requests that it has read ahead from a client that has left #heavy", function()
     local reader = talk.open(server.port)
     finally(function() reader:close() end)
     reader:handshake()

@@ -98,7 +98,7 @@ describe("a server's", function()
       assert.is_true(holds(serve(), "/waits"))
     end)
 
-    it("disconnects its clients if that takes long, and logs why it has not exited", function()
+    it("disconnects its clients if that takes long, and logs why it has not exited #heavy", function()
       server.process:kill("sigterm")
       server:logs("waiting for the disk before exiting; [^\n]*send a second signal to exit immediately")
       assert.equal("", (link:drain()))
@@ -181,7 +181,7 @@ describe("a server's", function()
     end)
   end)
 
-  describe("start without permission", function()
+  describe("start without permission #heavy", function()
     local it = capabilities.guard("ordinary_user")
 
     -- A directory of another user's, root's where specs run as root, or one that was closed.

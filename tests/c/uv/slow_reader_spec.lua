@@ -8,7 +8,7 @@ local zkserver = require("support.zkserver")
 local CREATE, EXISTS, GET, EPHEMERAL = 1, 3, 4, 1
 local TIMEOUT_MS = 4000
 
-describe("a slow reader", function()
+describe("a slow reader #heavy", function()
   it("keeps its session while its socket drains, and no longer", function()
     local server = zkserver.serve({ program.zklua(), "server", "--memory", "--listen", "127.0.0.1:0" })
     local other = talk.open(server.port)

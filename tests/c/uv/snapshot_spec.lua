@@ -81,7 +81,8 @@ describe("the HTTP command snapshot", function()
     { "snapshot.compression.method=gz\ndigest.enabled=false", ".gz" },
   }) do
     local settings, suffix = case[1], case[2]
-    it("sends a new snapshot that a server starts from, with: " .. settings:gsub("\n", " "), function()
+    local tag = settings == "" and "" or " #heavy"
+    it("sends a new snapshot that a server starts from, with: " .. settings:gsub("\n", " ") .. tag, function()
       f.start(settings)
       assert(f.client:create("/kept", ("x"):rep(700000)))
       local response = f.http:get(PATH, SUPER)
@@ -99,7 +100,7 @@ describe("the HTTP command snapshot", function()
       assert.is_nil(f.stop().stderr:find("under the name", 1, true))
     end)
 
-    it("gives the right name of a renamed backup, with: " .. settings:gsub("\n", " "), function()
+    it("gives the right name of a renamed backup, with: " .. settings:gsub("\n", " ") .. " #heavy", function()
       f.start(settings)
       assert(f.client:create("/kept"))
       local body = f.http:get(PATH, SUPER).body
@@ -189,7 +190,7 @@ describe("the HTTP command snapshot", function()
     end
   end)
 
-  it("waits for a slow disk beyond admin.idleTimeout, while writes continue", function()
+  it("waits for a slow disk beyond admin.idleTimeout, while writes continue #heavy", function()
     local disk = slow_disk(f.dir)
     f.start("admin.idleTimeout=1000", { env = disk.env })
     assert(f.client:create("/before"))
@@ -212,7 +213,7 @@ describe("the HTTP command snapshot", function()
     assert.same({ length, true, false }, { #body, body:find("/before") ~= nil, body:find("/during") ~= nil })
   end)
 
-  it("does not reuse a snapshot that began earlier, and keeps the file if a snapshot was due", function()
+  it("does not reuse a snapshot that began earlier, and keeps the file if a snapshot was due #heavy", function()
     local disk = slow_disk(f.dir)
     f.start("snapCount=4", { env = disk.env })
     disk:hold("*snapshot.")
@@ -231,7 +232,7 @@ describe("the HTTP command snapshot", function()
     assert.is_true(body == files.read(("%s/data/version-2/snapshot.%x"):format(f.dir, zxid)))
   end)
 
-  describe("with stalled readers #bulk", function()
+  describe("with stalled readers #bulk #heavy", function()
     it("allows four downloads, which survive a flood of connections", function()
       f.start("admin.idleTimeout=600000")
       fill()

@@ -152,7 +152,7 @@ describe("the HTTP of a server", function()
     strict:stop()
   end)
 
-  it("has room for one more, however many are silent", function()
+  it("has room for one more, however many are silent #heavy", function()
     local all = {}
     for i = 1, 100 do
       all[i] = talk.open(http.port)
@@ -165,7 +165,7 @@ describe("the HTTP of a server", function()
   end)
 
   -- Under ThreadSanitizer, collecting these megabytes in Lua strings takes longer than the time limit.
-  it("keeps long answers that nobody reads for few, who came last #bulk", function()
+  it("keeps long answers that nobody reads for few, who came last #bulk #heavy", function()
     local holder = program.start({ ZKLUA, "-s", server.connect_string, "-e", [[
       local c = assert(zk.connect())
       for i = 1, 440 do assert(c:create("/" .. ("n"):rep(10000) .. i, "", { ephemeral = true })) end
@@ -191,7 +191,7 @@ describe("the HTTP of a server", function()
     holder:finish()
   end)
 
-  it("tells of a server at work, which goes on", function()
+  it("tells of a server at work, which goes on #heavy", function()
     local writer = program.start({ ZKLUA, "-s", server.connect_string, "-e", [[
       local c = assert(zk.connect())
       c:set("/load", "x", { create = true })

@@ -85,7 +85,7 @@ describe("the rules for disks", function()
   end)
 end)
 
-describe("a bad disk #once", function()
+describe("a bad disk #once #heavy", function()
   local members, servers
 
   local function new_disk(name)

@@ -29,7 +29,7 @@ describe("a hostile text", function()
     assert.equal("h:" .. BLANKS, ensembles.parse("server.1=h:1:2;h:" .. BLANKS)[1].bound)
   end)
 
-  it("can be a node's name", function()
+  it("can be a node's name #heavy", function()
     local screen = screens.new(function() return 80, 24 end)
     local thing = { path = "/" .. BLANKS, kind = "queue", holders = {}, waiting = {}, unread = 0 }
     assert.matches("none in progress", lines.texts({ thing }, screen)[1])
@@ -60,7 +60,7 @@ describe("a hostile text", function()
     end
   end)
 
-  it("can be data behind what is damaged in a log, and look like the beginnings of long entries", function()
+  it("can be data behind what is damaged in a log, and look like the beginnings of long entries #heavy", function()
     local dir = assert(uv.fs_mkdtemp("/tmp/zklua-hostile-XXXXXX"))
     assert(uv.fs_mkdir(dir .. "/version-2", 448))
     local log = assert(io.open(dir .. "/version-2/log.1", "wb"))

@@ -96,7 +96,7 @@ describe("preflight #once", function()
     end
   end)
 
-  it("says applied for the same meaning", function()
+  it("says applied for the same meaning #heavy", function()
     for setting in (verdicts.APPLIED .. " superUser=a superUser.1=a"):gmatch("%S+") do
       assert.equal("applied", outcome(setting), setting)
     end
@@ -135,7 +135,7 @@ describe("preflight #once", function()
   end)
 
   for _, case in ipairs(verdicts.DIFFERS) do
-    it(("says differs for %s %s"):format(case[1], case.with or ""), function()
+    it(("says differs for %s %s #heavy"):format(case[1], case.with or ""), function()
       local env, passes = nil, { applied = true, ignored = true }
       if case.lacks then -- the loader finds this file first, and rejects it
         files.write(installation.dir .. "/" .. case.lacks, "")
@@ -151,7 +151,7 @@ describe("preflight #once", function()
     end)
   end
 
-  it("does not pass a number that it replaces, unless the effect is the same", function()
+  it("does not pass a number that it replaces, unless the effect is the same #heavy", function()
     local count = 0
     for _, row in ipairs(rows) do
       for side, step in pairs(row.low and { low = -1, high = 1 } or {}) do

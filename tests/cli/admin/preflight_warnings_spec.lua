@@ -55,7 +55,7 @@ describe("preflight #once warns", function()
     assert.is_nil(warning("jmx", ""))
   end)
 
-  it("of Java agents, without their options", function()
+  it("of Java agents, without their options #heavy", function()
     assert.is_nil(warning("java-agent", "-Xmx1g"))
     for _, option in ipairs({ "-javaagent", "-agentlib", "-agentpath" }) do
       assert.matches(option, warning("java-agent", option .. ":exporter=hunter2").what, 1, true)
@@ -64,7 +64,7 @@ describe("preflight #once warns", function()
     assert.truthy(warning("java-agent", ""))
   end)
 
-  it("of JMX and agents in zkEnv.sh and in Kafka's variable", function()
+  it("of JMX and agents in zkEnv.sh and in Kafka's variable #heavy", function()
     local bin = installation.dir .. "/bin"
     assert(uv.fs_mkdir(bin, tonumber("700", 8)))
     files.write(bin .. "/zkEnv.sh", '# JMXPORT=9010 -javaagent:a.jar\nJMXPORT=""\n')
@@ -74,7 +74,7 @@ describe("preflight #once warns", function()
     assert.truthy(warning("java-agent", "", { KAFKA_OPTS = "-javaagent:a.jar=hunter2" }))
   end)
 
-  it("of JMX and agents that only the running JVM has", function()
+  it("of JMX and agents that only the running JVM has #heavy", function()
     installation:check("")
     local jvm = installation:start_jvm("-Dcom.sun.management.jmxremote", "-javaagent:exporter.jar=hunter2")
     finally(function() jvm:kill("sigkill") end)

@@ -14,7 +14,7 @@ for _, case in ipairs({
   { "without `conf`", more = "4lw.commands.whitelist=srvr" },
   { "on Apache ZooKeeper #extra", apache = java.REFERENCE },
 }) do
-  describe("a replaced member #once " .. case[1], function()
+  describe("a replaced member #once " .. case[1] .. " #heavy", function()
     local members, old
 
     local function run(named, ...)

@@ -49,7 +49,7 @@ describe("the flags of a running JVM #once", function()
     os.execute("rm -r '" .. dir .. "'")
   end)
 
-  for _, case in ipairs({
+  for i, case in ipairs({
     { "count by the last of a name", flags = { WRONG, RIGHT } },
     { "end at the main class", flags = { RIGHT }, arguments = { WRONG } },
     { "are found in a process that is named after the main class", title = MAIN, flags = { RIGHT } },
@@ -69,7 +69,7 @@ describe("the flags of a running JVM #once", function()
     { "may be unknown in a file", flags = { "@unknown" } },
     { "may follow an empty class path", flags = { "-cp", "", RIGHT } },
   }) do
-    it(case[1], function()
+    it(case[1] .. (i > 1 and " #heavy" or ""), function()
       start(case)
       assert.matches("the maximum packet size is set to 2000000 bytes", doctor(), 1, true)
       assert.matches("runs with the JVM flags that were checked", preflight(), 1, true)

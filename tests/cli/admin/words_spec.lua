@@ -55,7 +55,7 @@ for name, start in pairs({ ["Apache ZooKeeper"] = apache.shared, ["zklua server"
 end
 
 for name, servers in pairs({ ["Apache ZooKeeper"] = apache, ["zklua server"] = zkserver }) do
-  describe("the recommended whitelist on " .. name .. " #once", function()
+  describe("the recommended whitelist on " .. name .. " #once #heavy", function()
     it("gives status, top and doctor all that they ask for", function()
       local key, value = words.WHITELIST:match("^(.-)=(.*)$")
       local server = servers.start({ config = { [key] = value } })
@@ -89,7 +89,7 @@ describe("a four-letter word", function()
     server:stop()
   end)
 
-  it("that is not allowed is told to the superuser all the same, by each server that he has named", function()
+  it("that is not allowed is told to the superuser all the same, by each server that he has named #heavy", function()
     local server = zkserver.start({ config = { ["4lw.commands.whitelist"] = "srvr",
       ["DigestAuthenticationProvider.superDigest"] = "super:xQJmxLMiHGwaqBvst5y6rkB6HQs=" } }) -- super:admin
     local names = { "127.0.0.1:" .. server.port, "localhost:" .. server.port } -- two, as of an ensemble

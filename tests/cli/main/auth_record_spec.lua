@@ -143,13 +143,13 @@ describe("the record of authentication #once", function()
     assert.not_matches("no longer", starts("server conf/zoo.cfg"))
   end)
 
-  it("logs a longer list of schemes", function()
+  it("logs a longer list of schemes #heavy", function()
     starts("server " .. ENFORCE .. " conf/zoo.cfg")
     assert.matches("now accepts digest,ip; an earlier start accepted only digest",
       starts("server " .. ENFORCE .. ",ip conf/zoo.cfg"), 1, true)
   end)
 
-  it("checks before `restart` stops the server, and logs a drop in the server's log", function()
+  it("checks before `restart` stops the server, and logs a drop in the server's log #heavy", function()
     assert.equal(0, run("bin/zkServer.sh start", { JVMFLAGS = ENFORCE }).code)
     refused("bin/zkServer.sh restart")
     assert.equal(0, run("bin/zkServer.sh status").code)
@@ -180,7 +180,7 @@ describe("the record of authentication #once", function()
     assert.is_nil(record())
   end)
 
-  it("ends a demand from a zoo.cfg only in a start that reads the same file", function()
+  it("ends a demand from a zoo.cfg only in a start that reads the same file #heavy", function()
     configure(ENFORCE_LINES .. "dataDir=data\n")
     configure("", "other.cfg")
     starts("server conf/zoo.cfg")
@@ -197,7 +197,7 @@ describe("the record of authentication #once", function()
     assert.matches("no longer requires", starts("server v1/zoo.cfg"))
   end)
 
-  describe("from a linked zoo.cfg", function()
+  describe("from a linked zoo.cfg #heavy", function()
     local UPDATE = "ln -sfn ..v2 conf/..data; rm -r conf/..v1"
 
     -- conf is a Kubernetes volume, whose second version lacks the demand.
@@ -323,7 +323,7 @@ describe("the record of authentication #once", function()
     end)
   end)
 
-  it("is enforced with every ZKLUA_API, as are unread and misplaced demands", function()
+  it("is enforced with every ZKLUA_API, as are unread and misplaced demands #heavy", function()
     starts("server " .. ENFORCE .. " conf/zoo.cfg")
     configure("", "new.cfg", "new")
     configure("unknown=5,digestUsersFile=users\n", "stray.cfg", "new")
@@ -334,7 +334,7 @@ describe("the record of authentication #once", function()
     end
   end)
 
-  it("starts a moved directory with a moved zoo.cfg that has the demand", function()
+  it("starts a moved directory with a moved zoo.cfg that has the demand #heavy", function()
     configure(ENFORCE_LINES)
     starts("server conf/zoo.cfg")
     stop()
@@ -344,7 +344,7 @@ describe("the record of authentication #once", function()
     assert.matches(root .. "/new.cfg", record("moved"), 1, true)
   end)
 
-  it("keeps a demand from a piped zoo.cfg", function()
+  it("keeps a demand from a piped zoo.cfg #heavy", function()
     configure(ENFORCE_LINES, "piped.cfg")
     running = program.start({ "bash", "-c", 'exec "$0" server <(cat piped.cfg)', program.zklua() }, { cwd = root })
     running:says(" info  serving at ", "stderr")
@@ -368,7 +368,7 @@ describe("the record of authentication #once", function()
     refused("server conf/zoo.cfg")
   end)
 
-  it("does not take an off setting that was there all along for a drop", function()
+  it("does not take an off setting that was there all along for a drop #heavy", function()
     configure("enforce.auth.enabled=false\n")
     starts("server -Dzookeeper.digestUsersFile=users conf/zoo.cfg")
     assert.matches("on purpose, remove " .. root .. "/data/zklua.auth", refused("server conf/zoo.cfg"), 1, true)
@@ -379,7 +379,7 @@ describe("the record of authentication #once", function()
     assert.matches("no longer requires", starts("server conf/zoo.cfg"))
   end)
 
-  it("advises --open only for a standalone server's directory that has its logs", function()
+  it("advises --open only for a standalone server's directory that has its logs #heavy", function()
     local other = ports.reserve(2)
     for data, lines in pairs({
       split = "dataLogDir=logs\n",
@@ -395,7 +395,7 @@ describe("the record of authentication #once", function()
     end
   end)
 
-  it("refuses a demand inside another value, or in a variable that is not applied", function()
+  it("refuses a demand inside another value, or in a variable that is not applied #heavy", function()
     for _, line in ipairs({ "snapCount=5,digestUsersFile=users", "audit.enable=true;digestUsersFile=users",
       "maxClientCnxns=60sessionRequireClientSASLAuth=true", "unknown=1 enforce.auth.enabled=true" }) do
       configure(line .. "\n")
@@ -413,7 +413,7 @@ describe("the record of authentication #once", function()
     starts("server conf/zoo.cfg", { ZOO_CFG_EXTRA = "digestUsersFile=users" })
   end)
 
-  it("refuses a path that has swallowed a password setting", function()
+  it("refuses a path that has swallowed a password setting #heavy", function()
     configure("dataLogDir=logs ssl.keyStore.password=example\n")
     refused("server conf/zoo.cfg", { ZKLUA_API = "0.4" })
     assert.is_nil((uv.fs_stat(root .. "/logs ssl.keyStore.password=example")))
@@ -426,7 +426,7 @@ describe("the record of authentication #once", function()
     refused("bin/zkServer.sh start-foreground")
   end)
 
-  it("only warns of unread flags for a directory that was served and has no record", function()
+  it("only warns of unread flags for a directory that was served and has no record #heavy", function()
     starts("server conf/zoo.cfg")
     assert.is_nil(record())
     assert.matches("warning: JAVA_OPTS sets", starts("server conf/zoo.cfg", { JAVA_OPTS = ENFORCE }))
@@ -442,7 +442,7 @@ describe("the record of authentication #once", function()
     assert.equal(VERSION_1, record())
   end)
 
-  it("gains a demand from a start that fails after it has taken the directory, and loses none", function()
+  it("gains a demand from a start that fails after it has taken the directory, and loses none #heavy", function()
     configure("audit.enable=true\naudit.file=conf\n")
     assert.equal(1, run("server " .. ENFORCE .. " conf/zoo.cfg").code)
     assert.equal(VERSION_1, record())
@@ -460,7 +460,7 @@ describe("the record of authentication #once", function()
     assert.equal(VERSION_1, record())
   end)
 
-  it("stops every start if it is corrupt or from a later release", function()
+  it("stops every start if it is corrupt or from a later release #heavy", function()
     starts("server " .. ENFORCE .. " conf/zoo.cfg")
     local cases = {
       ["zklua.auth 2\nenforce.auth.enabled digest flags\ncrc32 b7dcf62c\n"] = "a later release wrote it",

@@ -53,7 +53,7 @@ describe("the cause in the server's log #once", function()
   end)
 
   for _, kind in ipairs({ "standalone server", "member" }) do
-    it("is the limit on open files wherever that stops a " .. kind, function()
+    it("is the limit on open files wherever that stops a " .. kind .. " #heavy", function()
       local ports = apache.unused_ports(2)
       assert(uv.fs_chmod(file.write(dir .. "/users", "digest:app:password1\n"), 384))
       configure(("dataLogDir=%s/logs\naudit.enable=true\ndigestUsersFile=users\n"):format(dir) .. (kind == "member"
@@ -132,7 +132,7 @@ describe("the cause in the server's log #once", function()
     assert.not_matches("salvage", result.stderr)
   end)
 
-  it("is the share of memoryLimitInMb for one session too many", function()
+  it("is the share of memoryLimitInMb for one session too many #heavy", function()
     running = zkserver.serve({ ZKLUA, "server", configure("memoryLimitInMb=1\nmaxClientCnxns=0\ntickTime=60000") })
     -- The log drops lines about clients above a rate, so this continues until the line is there.
     assert(apache.wait_for(60, function()
@@ -146,7 +146,7 @@ describe("the cause in the server's log #once", function()
     assert.not_matches("out of memory", running:stop().stderr)
   end)
 
-  it("is no lack of memory for a node name above 16 MiB, which is refused", function()
+  it("is no lack of memory for a node name above 16 MiB, which is refused #heavy", function()
     running = zkserver.serve({ ZKLUA, "server", configure("jute.maxbuffer=20000000") })
     local link = talk.open(running.port)
     link:handshake()
@@ -155,7 +155,7 @@ describe("the cause in the server's log #once", function()
     link:close()
   end)
 
-  it("is not the disk when a leader was paused during an fsync", function()
+  it("is not the disk when a leader was paused during an fsync #heavy", function()
     local disk = slow_disk(dir)
     members = Processes.new("standaloneEnabled=false\nsyncLimit=6\nfsync.warningthresholdms=3000") -- both 3 s
     local leader = members:start(1, { 1 }, { env = disk.env })
@@ -177,7 +177,7 @@ describe("the cause in the server's log #once", function()
     assert.not_matches("disk", members:stop(1).stderr)
   end)
 
-  it("is the disk when an fsync hangs through one pause after another", function()
+  it("is the disk when an fsync hangs through one pause after another #heavy", function()
     local disk = slow_disk(dir)
     -- One member, because another could end its role first: a leader does not discount a follower's pauses.
     members = Processes.new("standaloneEnabled=false\nsyncLimit=6")

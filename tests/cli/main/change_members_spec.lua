@@ -22,7 +22,7 @@ local WRITER = [[
     zk.sleep(0.05)
   end]]
 
-describe("changing the members one server at a time #once", function()
+describe("changing the members one server at a time #once #heavy", function()
   local members, writers
 
   before_each(function()

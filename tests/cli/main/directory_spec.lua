@@ -213,7 +213,7 @@ describe("zklua server", function()
       { name = "there is no room", limit = 1, message = "File too large" },
     }) do
       for _, out in ipairs({ "/out", "/out/", "/a/b/c", "/there" }) do
-        it("leaves nothing behind when " .. case.name .. ": " .. out, function()
+        it("leaves nothing behind when " .. case.name .. ": " .. out .. " #heavy", function()
           assert(uv.fs_mkdir(dir .. "/there", 448))
           if case.before then
             assert(os.execute((case.before:gsub("%$0", dir))))
@@ -254,7 +254,7 @@ describe("zklua server", function()
       assert.truthy(result.stdout:find("zxid 0xca, 204 nodes", 1, true), result.stdout)
     end)
 
-    describe("of what is whole and cannot be true", function()
+    describe("of what is whole and cannot be true #heavy", function()
       -- All of it read by a client of a server on the copy.
       local function content_of_copy()
         local zk = require("zklua")

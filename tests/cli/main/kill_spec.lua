@@ -339,7 +339,7 @@ describe("zklua server under kill -9 #once", function()
     end)
   end
 
-  it(("loses nothing that was acknowledged in %d cycles"):format(CYCLES), function()
+  it(("loses nothing that was acknowledged in %d cycles #heavy"):format(CYCLES), function()
     survives(CYCLES)
   end)
 end)

@@ -86,7 +86,7 @@ describe("a member of an ensemble #once", function()
     assert.matches("\ninitLimit=10\nsyncLimit=5\n", apache.four_letter({ port = ports[1] }, "conf"), 1, true)
   end)
 
-  it("names a port that another server has", function()
+  it("names a port that another server has #heavy", function()
     start(configure(1, 3)):says("LOOKING", "stderr")
     write(dir .. "/1/zoo.cfg", (io.open(configure(2, 3)):read("*a"):gsub(ports[12], ports[11])
       :gsub("server.1=[^\n]*\n", "server.1=127.0.0.1:1:2\n")))
@@ -110,7 +110,7 @@ describe("a member of an ensemble #once", function()
       end
     end)
 
-    it("waits with electionPortBindRetry=0, answers ruok meanwhile, and then joins", function()
+    it("waits with electionPortBindRetry=0, answers ruok meanwhile, and then joins #heavy", function()
       local one = start(configure(1, 2, "electionPortBindRetry=0\n4lw.commands.whitelist=ruok"))
       one:says("waiting for this member's own address, 127.0.0.1:%d+: address already in use", "stderr")
       one:says("starting as server 1", "stderr") -- after the three attempts that are the default
@@ -128,7 +128,7 @@ describe("a member of an ensemble #once", function()
     end)
   end)
 
-  it("says who does not answer, and why it waits", function()
+  it("says who does not answer, and why it waits #heavy", function()
     start(configure(1, 3)):says("no leader yet: 1 of 3 servers reachable; 127.0.0.1:%d+: connection refused; "
       .. "127.0.0.1:%d+: connection refused\n", "stderr")
   end)
@@ -165,7 +165,7 @@ describe("a member of an ensemble #once", function()
     two:says("server 3: it has a different member list", "stderr")
   end)
 
-  it("asks whether a disk is another ensemble's", function()
+  it("asks whether a disk is another ensemble's #heavy", function()
     local _, two = pair()
     local config = configure(3, 3)
     os.execute("mkdir -p " .. dir .. "/3/version-2")
@@ -186,7 +186,7 @@ describe("a member of an ensemble #once", function()
     assert.matches("ensemble's data\n$", three.stderr) -- and that stays the last line
   end)
 
-  it("is told to look into the leader's log, as long as that turns it away", function()
+  it("is told to look into the leader's log, as long as that turns it away #heavy", function()
     local _, two = pair()
     local config, data = configure(3, 3), dir .. "/3"
     os.execute(("cp -r '%s/1/version-2' '%s'"):format(dir, data))
@@ -209,7 +209,7 @@ describe("a member of an ensemble #once", function()
     end))
   end)
 
-  it("names the disk that has no room for what the leader has", function()
+  it("names the disk that has no room for what the leader has #heavy", function()
     local _, two = pair()
     local made = program.run({ ZKLUA, "-s", "127.0.0.1:" .. ports[2], "-e",
       "assert(zk.connect():create('/large', ('x'):rep(1000000)))" })

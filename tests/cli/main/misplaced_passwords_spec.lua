@@ -137,7 +137,7 @@ describe("a misplaced password #once", function()
     end)
   end
 
-  it("is not printed if it continues the value of any key", function()
+  it("is not printed if it continues the value of any key #heavy", function()
     local lines = {}
     for key in files.read("tests/cli/main/apache_keys.txt"):gsub("#[^\n]*", ""):gmatch("%S+") do
       lines[#lines + 1] = ("%s=1\\\n%s=%s"):format(key, KEY, PASSWORDS[1])
@@ -153,7 +153,7 @@ describe("a misplaced password #once", function()
     assert.matches("a passwordPath names no existing file", log)
   end)
 
-  it("is not printed from a dynamic file, a JAAS file or a password file", function()
+  it("is not printed from a dynamic file, a JAAS file or a password file #heavy", function()
     for _, template in ipairs({ KEY .. "@", KEY .. "=\n@", "@", "version=@" }) do
       local dynamic = write("dynamic", fill(template, PASSWORDS[1]))
       assert_hidden(template, served(nil, ZKLUA, "server", configure("dynamicConfigFile=" .. dynamic)))
@@ -198,7 +198,7 @@ describe("a misplaced password #once", function()
     end
   end)
 
-  it("is not printed by the commands that inspect a zoo.cfg", function()
+  it("is not printed by the commands that inspect a zoo.cfg #heavy", function()
     start(nil, ZKLUA, "server", configure()) -- creates the data
     stop()
     for _, template in ipairs({ "jute.maxbuffer=@", "dataDir=/none ssl.keystore.password=@", "dataDir=digest:app:@",
@@ -223,7 +223,7 @@ describe("a misplaced password #once", function()
     end
   end)
 
-  it("is hidden with an explanation, and with the keys around it", function()
+  it("is hidden with an explanation, and with the keys around it #heavy", function()
     for line, expected in pairs({
       ["tickTime=@"] = "not '***' (*** hides text that may be a password)",
       ["tickTime=2000,sslQuorum=true;server.2=@"] = "*** hides text that may be a password, and the keys sslQuorum, "

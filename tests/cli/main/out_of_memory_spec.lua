@@ -14,7 +14,7 @@ describe("with little memory, zklua #once", function()
       .. " while true do All = { All, Most:sub(1, 200) } end'",
     "- </dev/zero", "</dev/zero", "--request-max 1G set /a @/dev/zero",
   }) do
-    it("prints one line for " .. line, function()
+    it("prints one line for " .. line .. " #heavy", function()
       assert.same({ 1, "zklua: not enough memory\n" }, run(line))
     end)
   end
@@ -28,7 +28,7 @@ describe("with little memory, zklua #once", function()
     ["standard error"] = '{ "sh", "-c", "echo $$ >PID; exec yes >&2" }, { limit = math.huge, stderr = "capture" }',
     ["the result"] = '{ "sh", "-c", "echo $$ >PID; exec head -c 60000000 /dev/zero" }',
   }) do
-    it("fails zk.run, stops its child and releases the lock if there is no room for " .. name, function()
+    it("fails zk.run, stops its child and releases the lock if there is no room for " .. name .. " #heavy", function()
       local pid_file = os.tmpname()
       finally(function() os.remove(pid_file) end)
       local result = run(([[-e 'local lock = zk.connect():lock("/l")
@@ -39,7 +39,7 @@ describe("with little memory, zklua #once", function()
     end)
   end
 
-  it("refuses an endless file by its limit", function()
+  it("refuses an endless file by its limit #heavy", function()
     assert.same({ 2, "zklua: /dev/zero is larger than the limit of 16777216 bytes\n" }, run("reconfig -f /dev/zero"))
     assert.same({ 1, "zklua: /dev/zero, line 1: the record is longer than the limit of 419430400 bytes; "
       .. "a larger --request-max raises it; nothing was written\n" }, run("load /dev/zero /a"))

@@ -53,7 +53,7 @@ describe("zklua server --ensemble #once", function()
     assert.is_truthy(uv.fs_stat(dir .. "/play\\tag/1/version-2")) -- a zoo.cfg reads \t as a tab
   end)
 
-  it("tells step by step how the third of five comes to lead, and the way of a write", function()
+  it("tells step by step how the third of five comes to lead, and the way of a write #heavy", function()
     start(5, "--step", "--explain")
     process:says("server 5  FOLLOWING server 3\n")
     process:kill("sigint")
@@ -92,7 +92,7 @@ describe("zklua server --ensemble #once", function()
     assert.matches("server " .. leader .. "  SNAP up to zxid 0x100000000 for %d", text)
   end)
 
-  it("with --step starts nobody before its turn, and so nobody twice", function()
+  it("with --step starts nobody before its turn, and so nobody twice #heavy", function()
     start(2, "--step")
     process:says("server 1  LOOKING")
     uv.write(process.input, "2\n")
@@ -110,7 +110,7 @@ describe("zklua server --ensemble #once", function()
     return result.stderr
   end
 
-  it("leaves an ensemble alone that runs in the same directory", function()
+  it("leaves an ensemble alone that runs in the same directory #heavy", function()
     start(3)
     process:says("server %d is the leader")
     local config = read(dir .. "/play\\tag/1/zoo.cfg")
@@ -142,7 +142,8 @@ describe("zklua server --ensemble #once", function()
     process:says("^server 1 is the leader; clients connect to 127%.0%.0%.1:" .. port .. "\n")
   end)
 
-  it("calls its servers by their numbers, in the list of processes and in what they say of each other", function()
+  it("calls its servers by their numbers, in the list of processes and in what they say of each other #heavy",
+  function()
     start(3)
     process:says("server %d is the leader")
     local names = {}

@@ -376,7 +376,7 @@ while True:
       assert.equal(0, result.code, result.stderr)
     end)
 
-    it("under load, and has kept what it acknowledged", function()
+    it("under load, and has kept what it acknowledged #heavy", function()
       local server = serve({ "--data", dir .. "/data", "--listen", ANYWHERE })
       local link = open(server.port)
       link:handshake()
@@ -397,7 +397,7 @@ while True:
       stop(server)
     end)
 
-    it("while it takes snapshots all the time, and the directory is sound", function()
+    it("while it takes snapshots all the time, and the directory is sound #heavy", function()
       local server = serve_config("snapCount=2\n")
       local link = open(server.port)
       link:handshake()
@@ -596,7 +596,7 @@ while True:
       stop(server)
     end)
 
-    it("a stall of its own: sessions are given the time", function()
+    it("a stall of its own: sessions are given the time #heavy", function()
       local server = serve_config("tickTime=200\n")
       local link = open(server.port)
       assert.equal(3000, link:handshake({ timeout = 3000 }).timeout)
@@ -644,7 +644,7 @@ while True:
       assert.equal(0, (select(2, link:reply())))
     end)
 
-    it("a queue that its producer keeps filling up to memoryLimitInMb", function()
+    it("a queue that its producer keeps filling up to memoryLimitInMb #heavy", function()
       local zk, server = require("zklua"), serve_config("memoryLimitInMb=1\n")
       local producer, consumer = assert(zk.connect("127.0.0.1:" .. server.port)),
         assert(zk.connect("127.0.0.1:" .. server.port, { log = function() end }))
@@ -678,7 +678,7 @@ while True:
       assert.same({ 3, 1, 1 }, { done, #assert(queue:failed()), (queue:size({ state = "delayed" })) })
     end)
 
-    it("more requests half sent than memoryLimitInMb lets in", function()
+    it("more requests half sent than memoryLimitInMb lets in #heavy", function()
       local server = serve_config("memoryLimitInMb=16\nmaxClientCnxns=0\n")
       for _ = 1, 20 do
         local link = open(server.port)
@@ -711,7 +711,7 @@ while True:
       goes_on(server)
     end)
 
-    it("more requests in work than globalOutstandingLimit, and answers all in the end", function()
+    it("more requests in work than globalOutstandingLimit, and answers all in the end #heavy", function()
       local server = serve_config("globalOutstandingLimit=3\n")
       local many = {}
       for i = 1, 4 do
@@ -729,7 +729,7 @@ while True:
       end
     end)
 
-    it("a client that does not read", function()
+    it("a client that does not read #heavy", function()
       local server = serve_config("minSessionTimeout=500\ntickTime=250\n")
       create(server, "/large", ("x"):rep(1000000)):close()
       local before_kib = rss_kib(server)
@@ -750,7 +750,7 @@ while True:
       stop(server)
     end)
 
-    it("a client that reads slowly: it gets all, in order", function()
+    it("a client that reads slowly: it gets all, in order #heavy", function()
       local server = serve({ "--memory", "--listen", ANYWHERE })
       create(server, "/large", ("x"):rep(500000)):close()
       local slow = open(server.port)
@@ -786,7 +786,7 @@ while True:
       end)
     end
 
-    it("a log that nobody reads", function()
+    it("a log that nobody reads #heavy", function()
       local process = program.start({ "sh", "-c", [[
         mkfifo "$1/pipe" && exec 2<>"$1/pipe" && exec "$2" server --memory --listen "unix:$1/s"
       ]], "sh", dir, ZKLUA })

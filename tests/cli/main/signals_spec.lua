@@ -47,8 +47,8 @@ local ENDLESS = {
 }
 
 describe("a signal", function()
-  for _, case in ipairs(ENDLESS) do
-    it("ends " .. case.name, function()
+  for i, case in ipairs(ENDLESS) do
+    it("ends " .. case.name .. (i > 3 and " #heavy" or ""), function()
       local child = start(case.script)
       child:says("ready")
       child:kill("sigint")
@@ -58,7 +58,7 @@ describe("a signal", function()
     end)
   end
 
-  it("names whoever stays all the same, whom a second one ends", function()
+  it("names whoever stays all the same, whom a second one ends #heavy", function()
     local child = start([[
       zk.group(function(group)
         group:spawn(function() print("ready") coroutine.yield() end) -- nobody resumes it
@@ -73,7 +73,7 @@ describe("a signal", function()
       .. "send a second signal to exit immediately\n", result.stderr)
   end)
 
-  it("leaves a spawned holder its whole grace period to step down", function()
+  it("leaves a spawned holder its whole grace period to step down #heavy", function()
     local child = start([[
       local lock = assert(zk.connect("memory:")):lock("/x", { grace = 20 })
       zk.spawn(lock.with, lock, function(held)
@@ -111,7 +111,7 @@ describe("a signal", function()
     end)
   end
 
-  it("lets a computation clean up", function()
+  it("lets a computation clean up #heavy", function()
     local child = start([[
       print("ready")
       local ok, message = pcall(function() while true do end end)

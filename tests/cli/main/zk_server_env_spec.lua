@@ -123,7 +123,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.equal(0, script({}, "status", "conf/zoo.cfg").code)
   end)
 
-  it("reads an environment file with a byte-order mark and CRLF, and names UTF-16", function()
+  it("reads an environment file with a byte-order mark and CRLF, and names UTF-16 #heavy", function()
     write("conf/java.env", '\239\187\191JVMFLAGS="-Da=1 \\\r\n -Db=2"\r\n\r\nJAVA_TOOL_OPTIONS=-Dunexported\r\n')
     assert.equal("-Da=1 -Db=2 /bin/../conf/zoo.cfg", (command({}, "print-cmd")))
     write("conf/java.env", "# comment\rJVMFLAGS=-Da=1\r")
@@ -132,7 +132,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.matches("java.env is UTF-16", refused({}, "start"), 1, true)
   end)
 
-  it("names the file and line of a shell error, but not its text", function()
+  it("names the file and line of a shell error, but not its text #heavy", function()
     for text, message in pairs({
       ['A=1\nJVMFLAGS="-Dp=hunter2\n'] = "java.env:2: syntax error",
       ["A=1\nJVMFLAGS=-Xmx1g -Dp=hunter2\n"] = "java.env:2: an assignment fails",
@@ -149,7 +149,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.matches("warning: .*java.env:2: a command failed", messages)
   end)
 
-  it("uses /bin/sh where there is no bash, and refuses what that cannot run", function()
+  it("uses /bin/sh where there is no bash, and refuses what that cannot run #heavy", function()
     local env = { PATH = root .. "/bin" }
     write("conf/java.env", "JVMFLAGS=-Da=1\n")
     assert.equal("-Da=1 /bin/../conf/zoo.cfg", (command(env, "print-cmd")))
@@ -184,7 +184,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     end)
   end
 
-  it("follows the files that zkEnv.sh names by absolute paths", function()
+  it("follows the files that zkEnv.sh names by absolute paths #heavy", function()
     local inner = write("other/in ner.sh", "JVMFLAGS=" .. DEMAND)
     local options = write("other/options", "# options\n" .. DEMAND)
     local outer = write("other/outer.sh", (". %s/bin/zkEnv.sh\nsource '%s'\n"):format(root, inner))
@@ -198,7 +198,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.matches("options sets %-Dzookeeper.session", refused({ JAVA_OPTS = "@" .. options }, "start"))
   end)
 
-  it("follows the files that are named with the variables of Apache's script", function()
+  it("follows the files that are named with the variables of Apache's script #heavy", function()
     write("other/sasl.sh", "JVMFLAGS=" .. DEMAND)
     for _, text in ipairs({ '. "$ZOOCFGDIR/../other/sasl.sh"', '. "${ZOOBINDIR}"/../other/sasl.sh',
       "source $ZOOBIN/../other/sasl.sh", 'JVMFLAGS="@${ZOOKEEPER_PREFIX}/other/sasl.sh"' }) do
@@ -218,7 +218,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     end
   end)
 
-  it("follows a file whose content becomes flags", function()
+  it("follows a file whose content becomes flags #heavy", function()
     write("other/flags", DEMAND)
     for _, text in ipairs({ 'JVMFLAGS="$JVMFLAGS $(cat %s/other/flags)"', "SERVER_JVMFLAGS=`cat %s/other/flags`",
       'export JAVA_OPTS="$(< "%s/other/flags")"', 'JVMFLAGS=$(cat "$ZOOCFGDIR/../other/flags")' }) do
@@ -235,7 +235,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     end
   end)
 
-  it("says what it cannot search, and is silent about the usual sources", function()
+  it("says what it cannot search, and is silent about the usual sources #heavy", function()
     for i = 1, 5 do
       write("other/" .. i, (". %s/other/%d\n"):format(root, i + 1))
     end
@@ -262,7 +262,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.not_matches("zkEnv", preflight({}, "conf").stdout)
   end)
 
-  it("searches an edited zkServer.sh for demands only", function()
+  it("searches an edited zkServer.sh for demands only #heavy", function()
     local stock = '#!/bin/bash\n. "$ZOOBINDIR"/zkEnv.sh\nA=-Dzookeeper.datadir.autocreate=false\n'
     assert(os.remove(root .. "/bin/zkServer.sh"))
     write("bin/zkServer.sh", stock)
@@ -272,7 +272,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert(os.remove(root .. "/bin/zkServer.sh") and uv.fs_symlink(program.zklua(), root .. "/bin/zkServer.sh"))
   end)
 
-  it("refuses each unread flag that would be recorded, if the server has what it protects", function()
+  it("refuses each unread flag that would be recorded, if the server has what it protects #heavy", function()
     write("bin/zkEnv.sh", "JVMFLAGS=-Dzookeeper.digestUsersFile=users")
     assert.matches("sets -Dzookeeper.digestUsersFile", refused({}, "start"), 1, true)
     write("bin/zkEnv.sh", "JVMFLAGS=-Dzookeeper.ssl.trustStore.location=ca")
@@ -283,7 +283,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.matches("warning: %S*zkEnv.sh sets %-Dzookeeper.ssl.trustStore", running.stderr)
   end)
 
-  it("reaches a running server although its java.env has grown above 16 MiB", function()
+  it("reaches a running server although its java.env has grown above 16 MiB #heavy", function()
     write("conf/zookeeper-env.sh", "ZOOPIDFILE=" .. root .. "/pid")
     assert.equal(0, script({}, "start").code)
     write("conf/java.env", ("#"):rep(16 * 1024 * 1024 + 1))
@@ -294,7 +294,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.matches("warning: %S*java.env is ignored: it is larger than 16 MiB", result.stderr)
   end)
 
-  it("names Debian's environment file once, although zkEnv.sh links to it", function()
+  it("names Debian's environment file once, although zkEnv.sh links to it #heavy", function()
     assert(uv.fs_symlink(write("conf/environment", "JAVA_OPTS=-Djute.maxbuffer=9999\n"), root .. "/bin/zkEnv.sh"))
     serve({})
     assert.equal(1, select(2, running.stderr:gsub(" sets %-D", "")))
@@ -306,7 +306,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.not_matches("zkEnv", running.stderr)
   end)
 
-  it("gives environment files the same variables in preflight", function()
+  it("gives environment files the same variables in preflight #heavy", function()
     local report = 'echo "$1 $ZOOBIN $ZOOBINDIR $ZOOKEEPER_PREFIX $(cd "$ZOOCFGDIR"; pwd -P)" >' .. root .. "/seen"
     local function check(directory)
       write(directory .. "/java.env", report)
@@ -329,7 +329,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     check("conf")
   end)
 
-  it("takes environment files of up to 16 MiB", function()
+  it("takes environment files of up to 16 MiB #heavy", function()
     local function padded(name, text, size)
       return write(name, "#" .. ("x"):rep(size - #text - 2) .. "\n" .. text)
     end
@@ -351,7 +351,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.matches("/dev/stdin is larger than 16 MiB", endless.stdout, 1, true)
   end)
 
-  it("limits the variables and the errors of environment files", function()
+  it("limits the variables and the errors of environment files #heavy", function()
     local LIMITS = "set more than 1048576 bytes of variables, or write 65536 bytes of errors"
     local function accepts(text)
       write("conf/java.env", text)
@@ -365,7 +365,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.is_false(accepts("echo " .. ("x"):rep(64 * 1024) .. " >&2"))
   end)
 
-  it("limits the number of JVM options and the size of their file", function()
+  it("limits the number of JVM options and the size of their file #heavy", function()
     command({ JVMFLAGS = ("-Xmx1g "):rep(1024) }, "print-cmd")
     assert.matches("too many JVM options: the limit is 1024", refused({ JVMFLAGS = ("-Xmx1g "):rep(1025) }, "start"))
     local flags = { JVMFLAGS = "@" .. write("options", (" "):rep(1024 * 1024)) }
@@ -374,7 +374,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.matches("options: File too large", refused(flags, "start"))
   end)
 
-  describe("with a named pipe", function()
+  describe("with a named pipe #heavy", function()
     local function make_pipe(name)
       assert.equal(0, program.run({ "mkfifo", "-m", "600", root .. "/" .. name }).code)
     end
@@ -436,7 +436,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     assert.matches("use --config /etc/zookeeper/conf", result.stderr, 1, true)
   end)
 
-  it("puts the pid file and the log where the variables say, and stops a server after a bad edit", function()
+  it("puts the pid file and the log where the variables say, and stops a server after a bad edit #heavy", function()
     write("conf/zookeeper-env.sh", "ZOOPIDFILE=run/zk/pid\nZOO_LOG_DIR=log/zk\nUSER=me\nHOSTNAME=here\n")
     assert.equal("Starting zookeeper ... STARTED\n", script({}, "start").stdout)
     local pid = tonumber(files.read(root .. "/run/zk/pid"))
@@ -463,7 +463,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     end
   end)
 
-  it("waits for the exit of Apache's server, which loses its command line before it closes its ports", function()
+  it("waits for the exit of Apache's server, which loses its command line before it closes its ports #heavy", function()
     local exiting = [[trap 'exec sh -c "sleep 0.3; : >$1"' TERM; echo $$; while :; do sleep 0.05; done]]
     running = program.start({ "/bin/sh", "-c", exiting, "org.apache.zookeeper.server.quorum.QuorumPeerMain",
       root .. "/closed" })
@@ -512,7 +512,7 @@ describe("zkServer.sh in an Apache installation #once", function()
     end
   end)
 
-  it("answers with Apache's bytes while it has no leader, and gives the reason apart", function()
+  it("answers with Apache's bytes while it has no leader, and gives the reason apart #heavy", function()
     local sentence, more = "This ZooKeeper instance is not currently serving requests", ports.reserve(4)
     configure("conf/zoo.cfg", ("4lw.commands.whitelist=*\nserver.1=127.0.0.1:%d:%d\nserver.2=127.0.0.1:%d:%d\n")
       :format(more[1], more[2], more[3], more[4]))

@@ -91,7 +91,7 @@ describe("zkServer.sh #once", function()
     end
   end)
 
-  it("tells a server that hangs from one that is not there, and ends it", function()
+  it("tells a server that hangs from one that is not there, and ends it #heavy", function()
     local config = folder .. "/zoo.cfg"
     assert.equal(0, run("start", config).code)
     local pid = io.open(folder .. "/data/zookeeper_server.pid"):read("*n")
@@ -103,7 +103,7 @@ describe("zkServer.sh #once", function()
     assert.equal("Stopping zookeeper ... STOPPED\n", run("stop", config).stdout)
   end)
 
-  it("stops a server that is still starting", function()
+  it("stops a server that is still starting #heavy", function()
     local config, taken, own = folder .. "/zoo.cfg", uv.new_tcp(), ports.reserve(4)
     finally(function() taken:close() uv.run("nowait") end)
     assert(taken:bind("127.0.0.1", own[2]) and taken:listen(1, function() end)) -- so the member waits for its port
@@ -120,7 +120,7 @@ describe("zkServer.sh #once", function()
     assert.is_nil(uv.fs_stat(folder .. "/data/zookeeper_server.pid"))
   end)
 
-  it("does not let its log grow for ever", function()
+  it("does not let its log grow for ever #heavy", function()
     local config, log = folder .. "/zoo.cfg", folder .. "/data/zookeeper.log"
     assert.equal(0, run("start", config).code)
     run("stop", config)
