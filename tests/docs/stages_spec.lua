@@ -49,8 +49,13 @@ describe("the staged job", function()
     return is_killed
   end
 
+  it("survives a kill of each worker at one of its requests", function()
+    assert.is_true(survives(1, 14))
+    assert.is_true(survives(2, 15))
+  end)
+
   for victim = 1, 2 do
-    it(("survives a kill of worker %d at each of its requests"):format(victim), function()
+    it(("survives a kill of worker %d at each of its requests #heavy"):format(victim), function()
       local count = 1
       while survives(victim, count) do
         count = count + 1

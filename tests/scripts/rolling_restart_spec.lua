@@ -82,7 +82,8 @@ describe("a rolling restart #once", function()
     { "it hangs until its session expires", UNFINISHED, host = "sigstop", session = "4000" },
   }
   for _, failure in ipairs(FAILURES) do
-    it("stops at a host if " .. failure[1] .. ", and continues after the repair", function()
+    local tag = failure == FAILURES[1] and "" or " #heavy"
+    it("stops at a host if " .. failure[1] .. ", and continues after the repair" .. tag, function()
       assert.equal(0, start(1):finish().code)
       local failing = start(2, 'trap "exit 3" USR1; echo ready; while :; do sleep 0.1; done', failure)
       local pid = tonumber(failing:says("running (%d+)\nready"))

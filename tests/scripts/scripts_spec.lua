@@ -73,7 +73,7 @@ describe("a script", function()
     end)
   end
 
-  it("lock.lua lets one in at a time, and the next when one is stopped", function()
+  it("lock.lua lets one in at a time, and the next when one is stopped #heavy", function()
     local first = start("lock", "60", "1")
     first:says("lock acquired")
     local second = start("lock", "60", "1")

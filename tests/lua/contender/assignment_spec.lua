@@ -85,7 +85,8 @@ describe("an assignment", function()
     { "a partition", { place = fewest, uniform = true } },
     { "a custom policy", { place = by_number, kind_of = kind_of } },
   }) do
-    it("makes the same moves as a computation from scratch, for " .. case[1], function()
+    local tag = case[1] == "tasks" and "" or " #heavy"
+    it("makes the same moves as a computation from scratch, for " .. case[1] .. tag, function()
       local moved = 0
       for seed = 1, 10 do
         local random, assignment, items = generator(seed * 7919), assignments.new(case[2]), {}

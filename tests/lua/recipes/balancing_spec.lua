@@ -83,7 +83,7 @@ describe("a weighted pick", function()
     assert.same({ 1, 1, 2, 1, 3, 1, 1, 1, 1, 2, 1, 3, 1, 1 }, ports(services, 14, WEIGHTED))
   end))
 
-  it("gives each of many instances its exact share, evenly spread", with_services(function(services)
+  it("gives each of many instances its exact share, evenly spread #heavy", with_services(function(services)
     local weights, total = {}, 0
     for port = 1, 250 do
       weights[port] = port == 77 and 1000 or port % 7 + 1
@@ -175,7 +175,7 @@ describe("a pick by hash", function()
     end
   end))
 
-  it("follows the weights", with_services(function(services)
+  it("follows the weights #heavy", with_services(function(services)
     register_all(services, { 1, 1, 8 })
     local counts = tally(owners(services, 20000))
     assert.near(2000, counts[1], 200)
@@ -183,7 +183,7 @@ describe("a pick by hash", function()
     assert.near(16000, counts[3], 300)
   end))
 
-  it("moves only the keys of an instance that joins, fails or leaves", with_services(function(services, c)
+  it("moves only the keys of an instance that joins, fails or leaves #heavy", with_services(function(services, c)
     local members = register_all(services, repeated(100, 20))
     local before = owners(services, 10000)
     local new = register(services, 21, 101) -- no common divisor
@@ -257,7 +257,7 @@ describe("a pick with metadata", function()
     assert.same({ 2, 2 }, tally(ports(services, 4, { metadata = { zone = "a" } })))
   end))
 
-  it("keeps a limited number of filters", with_services(function(services)
+  it("keeps a limited number of filters #heavy", with_services(function(services)
     register_all(services, PAYLOADS)
     local function memory_after(from, to)
       for i = from, to do
@@ -272,7 +272,7 @@ describe("a pick with metadata", function()
     assert.equal(2, services:pick("shop").port)
   end))
 
-  it("keeps a filter's turn during a flood of filters that match nothing", with_services(function(services)
+  it("keeps a filter's turn during a flood of filters that match nothing #heavy", with_services(function(services)
     register_all(services, repeated({ zone = "a" }, 10))
     for turn = 1, 5 do
       assert.equal(turn, services:pick("shop", { metadata = { zone = "a" } }).port)
@@ -283,7 +283,7 @@ describe("a pick with metadata", function()
     end
   end))
 
-  it("keeps the shares with more filters than it remembers", with_services(function(services)
+  it("keeps the shares with more filters than it remembers #heavy", with_services(function(services)
     for port, weight in ipairs({ 1, 1, 2 }) do
       local payload = { weight = weight }
       for i = 1, 900 do
@@ -307,7 +307,7 @@ describe("a pick with metadata", function()
   end))
 end)
 
-describe("the cost of a pick #once", function()
+describe("the cost of a pick #once #heavy", function()
   it("in Lua instructions is at most twice as high with 1,000 instances as with 10", with_services(function(_, c)
     local function cost(size, by)
       local services, count = c:discovery("/" .. size), 0

@@ -82,7 +82,7 @@ describe("a barrier", function()
       return c:create("/b/" .. ("f"):rep(32) .. "__party__", "", { ephemeral = true, parents = true })
     end,
   }) do
-    it("neither counts nor waits for " .. name, function()
+    it("neither counts nor waits for " .. name .. " #heavy", function()
       assert(add(us:client()))
       for _ = 1, 2 do
         local _, _, code = patience.until_message(0.3, "only 1 of 5 parties", function(wait)

@@ -54,7 +54,8 @@ local CASES = {
 }
 
 for _, has_containers in ipairs({ true, false }) do
-  describe("the option container, on a server " .. (has_containers and "with" or "without") .. " containers", function()
+  local kind = has_containers and "with containers" or "without containers #heavy"
+  describe("the option container, on a server " .. kind, function()
     local backend, server, observer
 
     local function connect()

@@ -50,7 +50,7 @@ describe("a crowd of contenders", function()
 
   for name, recipe in pairs(RECIPES) do
     for _, sessions in ipairs(name == "lock" and { 1, 3 } or { 2 }) do
-      it(("keeps a %s busy although most waits time out, on %d sessions"):format(name, sessions), function()
+      it(("keeps a %s busy although most waits time out, on %d sessions #heavy"):format(name, sessions), function()
         -- Returns the turns in the third second, the refusals, and the longest wait for a turn.
         local function rush(count)
           local from, turns, refused, slowest = world.time + 2, 0, 0, 0
@@ -80,7 +80,7 @@ describe("a crowd of contenders", function()
     end
   end
 
-  it("keeps the order of arrival between sessions", function()
+  it("keeps the order of arrival between sessions #heavy", function()
     local order = {}
     for session = 0, 1 do
       crowd(50, 0.02, function(zk, c, i)
@@ -99,7 +99,7 @@ describe("a crowd of contenders", function()
     assert.is_true(listings() < 210, listings()) -- one to join, and one for the turn
   end)
 
-  it("shares its listings, and is refused in time with the holder's name", function()
+  it("shares its listings, and is refused in time with the holder's name #heavy", function()
     local messages, slowest = {}, 0
     crowd(1, 0, function(_, c) assert(c:lock("/l", { id = "ann" }):acquire()) end)
     run(0.1)
@@ -184,7 +184,7 @@ describe("a crowd of contenders", function()
     assert.equal("BUSY", code)
   end)
 
-  it("names the holder to each of many simultaneous tries", function()
+  it("names the holder to each of many simultaneous tries #heavy", function()
     local names = {}
     crowd(1, 0, function(_, c) assert(c:lock("/l", { id = "ann" }):acquire()) end)
     run(0.1)
@@ -193,7 +193,7 @@ describe("a crowd of contenders", function()
     assert.same({ ann = true }, names)
   end)
 
-  it("admits a burst of readers with fewer listings", function()
+  it("admits a burst of readers with fewer listings #heavy", function()
     local inside = 0
     crowd(1, 0, function(_, c) assert(c:ensure("/l")) end)
     run(0.1)
@@ -221,7 +221,7 @@ describe("a crowd of contenders", function()
     assert.is_true(inside[37])
   end)
 
-  it("gives FOREIGN to each of them", function()
+  it("gives FOREIGN to each of them #heavy", function()
     local codes = {}
     crowd(1, 0, function(_, c) assert(c:lock("/l", { dialect = "kazoo" }):acquire()) end)
     run(0.1)

@@ -29,7 +29,7 @@ for name in EXHAUSTED:gmatch("%S+") do
 end
 
 for title, start in pairs({ ["zklua server"] = zkserver.start, ["Apache ZooKeeper #once"] = apache.start }) do
-  describe("exhausted counters on " .. title, function()
+  describe("exhausted counters on " .. title .. " #heavy", function()
     local server
 
     setup(function()

@@ -109,7 +109,7 @@ describe("semaphores in two dialects on one path", function()
     end))
 
     -- The first makes `a` requests, the second `b`, the first all its others, and then the second.
-    it("never both hold, wherever one overtakes the other: " .. first, zk.test(function()
+    it("never both hold, wherever one overtakes the other: " .. first .. " #heavy", zk.test(function()
       local winners = {}
       for a = 0, 16 do
         for b = 0, 16 do

@@ -46,7 +46,7 @@ describe("a barrier of many parties", function()
     end)
   end)
 
-  it("does not count the many nodes of an earlier round", function()
+  it("does not count the many nodes of an earlier round #heavy", function()
     simulate(function(zk, c)
       for i = 1, 110 do
         assert(c:create("/b/old-" .. i, "", { parents = true }))

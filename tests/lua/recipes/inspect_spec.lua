@@ -258,14 +258,14 @@ describe("inspect", function()
     assert.is_true(cost <= 12, cost)
   end)
 
-  test("reads little where much is", function()
+  test("reads little where much is #heavy", function()
     fill("/x", "qn-", 50, ("x"):rep(200000))
     assert(other:queue("/x"):take())
     local thing = assert(c:inspect("/x"))[1]
     assert.same({ { "bob" }, 9, 40 }, { ids(thing.holders), #thing.waiting, thing.unread })
   end)
 
-  test("does not ask for the names of too many children", function()
+  test("does not ask for the names of too many children #heavy", function()
     fill("/x", "qn-", 100000)
     assert.equal("queue", assert(c:inspect("/x"))[1].kind)
     put("/x/one-more")

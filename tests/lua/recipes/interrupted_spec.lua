@@ -71,7 +71,8 @@ describe("an interrupted recipe", function()
 
   for name, call in pairs(CALLS) do
     for code, interruption in pairs(INTERRUPTIONS) do
-      it(("passes on %s at each step, and can be called again: %s"):format(code, name), function()
+      local tag = name == "lock" and "" or " #heavy"
+      it(("passes on %s at each step, and can be called again: %s"):format(code, name) .. tag, function()
         local seconds, results = DELAY / 2, nil
         repeat
           play(function(c, zk, scene)

@@ -178,7 +178,7 @@ describe("a journal", function()
     for i, number in ipairs(numbers) do assert.equal(i - 1, number) end
   end))
 
-  it("keeps entries for its time, and a tenth longer at most", function()
+  it("keeps entries for its time, and a tenth longer at most #heavy", function()
     local world, _, start = world_of()
     local process = start("writer", function(own)
       local c = assert(own.connect())

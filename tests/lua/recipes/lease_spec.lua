@@ -64,7 +64,9 @@ describe("the lease of a hold", function()
 
   for name, recipe in pairs(RECIPES) do
     for _, grace in ipairs({ 0, 5, 20 }) do
-      it(("stops a partitioned function of %s before its successor, with a grace of %d"):format(name, grace), function()
+      local tag = grace == 5 and "" or " #heavy"
+      local title = ("stops a partitioned function of %s before its successor, with a grace of %d"):format(name, grace)
+      it(title .. tag, function()
         local runs = contend(recipe, grace > 0 and grace or nil, grace)
         scene:partition()
         assert.same({ "LOST", true, false }, { runs[1].code, runs[1].lost, runs[1].valid })
@@ -73,7 +75,8 @@ describe("the lease of a hold", function()
       end)
     end
 
-    it(("releases the node of %s after the function, if the session survives"):format(name), function()
+    local tag = name == "lock" and "" or " #heavy"
+    it(("releases the node of %s after the function, if the session survives"):format(name) .. tag, function()
       local runs = contend(recipe, nil, 20)
       local sessions = scene.holder:sessions()
       scene:outage()
@@ -83,14 +86,14 @@ describe("the lease of a hold", function()
       assert.near(runs[1].to + 1, runs[2].from, 1)
     end)
 
-    it(("leaves a function of %s running with grace = false"):format(name), function()
+    it(("leaves a function of %s running with grace = false"):format(name) .. tag, function()
       local runs = contend(recipe, false, 0)
       scene:outage()
       scene:run(30)
       assert.same({ { from = runs[1].from } }, runs)
     end)
 
-    it(("reaches a leader in time that runs %s"):format(name), function()
+    it(("reaches a leader in time that runs %s"):format(name) .. tag, function()
       local left
       scene:start("holder", function(c, zk)
         c:election("/e", { grace = 10 }):campaign(function(term)
@@ -317,7 +320,8 @@ describe("the lease of a hold", function()
     for name, job in pairs(JOBS) do
       for how, ending in pairs(ENDINGS) do
         for _, place in ipairs({ "alone", "under a lock" }) do
-          it(("in %s %s, if the function %s"):format(name, place, how), function()
+          local tag = how == "raises" and place == "alone" and "" or " #heavy"
+          it(("in %s %s, if the function %s"):format(name, place, how) .. tag, function()
             local calls = 0
             scene:start("holder", function(c)
               local function run()
@@ -437,7 +441,7 @@ describe("the lease of a hold", function()
     end)
   end)
 
-  describe("of a blocked program", function()
+  describe("of a blocked program #heavy", function()
     local WAITS = {
       sleep = function(_, zk) return zk.sleep(1) end,
       event = function(_, zk) return zk.event():wait(1) ~= nil end,
@@ -571,7 +575,7 @@ describe("the lease of a hold", function()
     end
   end)
 
-  describe("and an error in the function", function()
+  describe("and an error in the function #heavy", function()
     for _, name in ipairs({ "election", "partition" }) do
       for how, options in pairs({ default = {}, repeatable = { repeatable = true }, fast = { fail_fast = true } }) do
         it(("does not end %s if an outage caused it, with %s requests"):format(name, how), function()

@@ -68,7 +68,8 @@ describe("a place in line", function()
   -- dialect whose names are not unique another node of our own session looks like the one.
   for _, what in ipairs({ "lose_reply", "lose_request" }) do
     for name, ours in pairs({ curator = "curator", ["somebody's own"] = { prefix = "sub" } }) do
-      it(("is one node when the create meets %s, in the dialect %s"):format(what, name), function()
+      local tag = what == "lose_reply" and "" or " #heavy"
+      it(("is one node when the create meets %s, in the dialect %s"):format(what, name) .. tag, function()
         local c, proxy = us:proxied()
         local ahead = assert(line_of(c, ours):join(soon()))
         proxy[what](proxy, "create")
@@ -98,7 +99,7 @@ describe("a place in line", function()
     end
   end
 
-  it("is found again when replies are lost one after the other", function()
+  it("is found again when replies are lost one after the other #heavy", function()
     local c, proxy = us:proxied()
     proxy:lose_reply("create")
     proxy:lose_reply("sync")
@@ -109,7 +110,7 @@ describe("a place in line", function()
     assert.same({ place.node.name }, us:children("/line"))
   end)
 
-  it("is not the node that an older session has left", function()
+  it("is not the node that an older session has left #heavy", function()
     local c, proxy = us:proxied({ session_timeout = 2, timeout = 25 })
     local old = c:session().id
     proxy:lose_reply("create")

@@ -316,7 +316,7 @@ describe("a lock", function()
     end)
   end
 
-  it("never lets two in, whatever breaks", function()
+  it("never lets two in, whatever breaks #heavy", function()
     assert(us.observer:create("/inside", "0"))
     local inside, turns, most = 0, 0, 0
     local clients, proxies = {}, {}

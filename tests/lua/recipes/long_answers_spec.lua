@@ -3,7 +3,7 @@ local zk = require("zklua")
 
 local COUNT, DATA = 45, ("x"):rep(100000)
 
-describe("more than one answer can have", function()
+describe("more than one answer can have #heavy", function()
   for name, work in pairs({
     ["entries of a journal"] = function(c)
       local log, count = c:journal("/log"), 0

@@ -121,7 +121,7 @@ describe("once", function()
   end
 
   for _, tries in ipairs({ 20, 23 }) do
-    it(("stays exhausted after %d tries, and after a forced run has failed too"):format(tries), function()
+    it(("stays exhausted after %d tries, and after a forced run has failed too #heavy"):format(tries), function()
       local c = us:client()
       local once = c:once("/job", { tries = tries })
       for _ = 1, tries do

@@ -84,7 +84,7 @@ describe("the members of a partition", function()
       .. 'items, and some may have no owner: see "Change the list of items" in the manual'):format(name, symptoms)
   end
 
-  it("name the items and members of both symptoms, once a minute, until the lists are equal", function()
+  it("name the items and members of both symptoms, once a minute, until the lists are equal #heavy", function()
     member("ann", { "a", "b", "c", "d" })
     member("bob", { "a", "b", "c", "x" })
     local expected = { warning("ann", "bob has not taken d, bob holds unlisted x") }
@@ -97,7 +97,8 @@ describe("the members of a partition", function()
   end)
 
   for _, counts in ipairs({ { 16, 16, 32 }, { 16, 17, 16 }, { 17, 16, 16 }, { 16, 16, 12 }, { 12, 16 }, { 4, 0 } }) do
-    it("warn of lists with the lengths " .. table.concat(counts, ", "), function()
+    local tag = counts[3] == 32 and "" or " #heavy"
+    it("warn of lists with the lengths " .. table.concat(counts, ", ") .. tag, function()
       for i, count in ipairs(counts) do
         member("w" .. i, shards(count))
       end
@@ -105,7 +106,7 @@ describe("the members of a partition", function()
     end)
   end
 
-  it("warn after a session timeout of a member that takes nothing", function()
+  it("warn after a session timeout of a member that takes nothing #heavy", function()
     member("ann", shards(1))
     pass(5)
     member("bob", shards(1))
@@ -115,7 +116,7 @@ describe("the members of a partition", function()
     assert.matches("cid has not taken s1", table.concat(warned()))
   end)
 
-  it("warn of a list that differs from the children, and once of a path that does not exist", function()
+  it("warn of a list that differs from the children, and once of a path that does not exist #heavy", function()
     create("/list", 4)
     member("ann", "/list")
     member("bob", shards(6))
@@ -145,7 +146,7 @@ describe("the members of a partition", function()
     end)
   end)
 
-  it("do not warn of slow releases, also of removed items", function()
+  it("do not warn of slow releases, also of removed items #heavy", function()
     release_time = 40
     create("/list", 8)
     member("ann", "/list")
@@ -183,7 +184,7 @@ describe("the members of a partition", function()
     assert.same({}, warned())
   end)
 
-  it("change their list as the guide says, with an owner for each shard and no warning", function()
+  it("change their list as the guide says, with an owner for each shard and no warning #heavy", function()
     local NAMES = { "ann", "bob", "cid" }
     local function is_healthy(count)
       assert.same({}, warned())

@@ -74,7 +74,7 @@ local function claimed(server)
   return names
 end
 
-describe("a contended queue", function()
+describe("a contended queue #heavy", function()
   local ITEMS = 600
   local alone
 
@@ -167,7 +167,7 @@ describe("handles of a queue", function()
     return count
   end
 
-  it("cost no more with one for each call than with one for all", function()
+  it("cost no more with one for each call than with one for all #heavy", function()
     local shared
     assert.equal(cost(function(c)
       shared = shared or c:queue("/q")

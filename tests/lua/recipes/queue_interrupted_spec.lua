@@ -43,7 +43,7 @@ describe("an interrupted queue consumer", function()
     return ours, proxy
   end
 
-  it("waits for the connection, although it pipelines its requests", function()
+  it("waits for the connection, although it pipelines its requests #heavy", function()
     local queue, proxy = contended()
     local consumer = queue._consumer
     proxy:refuse()
@@ -55,7 +55,7 @@ describe("an interrupted queue consumer", function()
     assert.same({ true, "7" }, { task:wait(25) })
   end)
 
-  it("goes on after another program has written its worker node", function()
+  it("goes on after another program has written its worker node #heavy", function()
     local queue = contended()
     for _, name in ipairs(us:children("/q-claims")) do
       assert(us.observer:set("/q-claims/" .. name, "written"))
@@ -137,7 +137,7 @@ describe("an interrupted queue consumer", function()
     assert.same({ true, "LOST" }, { task:wait(25) })
   end)
 
-  it("reports an item that may be lost within the client's timeout, while no server answers", function()
+  it("reports an item that may be lost within the client's timeout, while no server answers #heavy", function()
     local queue, proxy = warm({ "a" }, { lease = false }, { timeout = 3, session_timeout = 2 })
     proxy:lose_request("multi", 2)
     proxy:refuse()
@@ -174,7 +174,7 @@ end)
 describe("a queue in a host that ends its requests", function()
   local new_world = require("support.world")
 
-  it("releases the item of a request that ends at any time", function()
+  it("releases the item of a request that ends at any time #heavy", function()
     for step = 0, 40 do
       local world, _, start = new_world()
       local process = start("main", function(zk)

@@ -92,7 +92,8 @@ end)
 describe("an item with a delay", function()
   for _, dialect in ipairs({ "apache", "curator", { prefix = "job" } }) do
     local name = type(dialect) == "table" and "a dialect of one's own" or dialect
-    it("comes when it is due, in " .. name .. ", and nobody asks for it before", function()
+    local tag = dialect == "apache" and "" or " #heavy"
+    it("comes when it is due, in " .. name .. ", and nobody asks for it before" .. tag, function()
       local world, _, start = new_world()
       local taken, asked = {}, nil
       start("producer", function(z)

@@ -171,7 +171,7 @@ describe("queue:remove", function()
   end
 end)
 
-describe("queue:remove under faults", function()
+describe("queue:remove under faults #heavy", function()
   local COUNT = 12
 
   -- Each item is either removed or acknowledged with a record below /done, and `remove` says which.

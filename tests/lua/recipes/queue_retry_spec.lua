@@ -129,7 +129,7 @@ describe("a delayed retry", function()
     end)
   end)
 
-  it("needs a few requests for each of 200 items that are delayed at the same moment", function()
+  it("needs a few requests for each of 200 items that are delayed at the same moment #heavy", function()
     program(function(queue, zk, c)
       local list, taken = {}, {}
       for i = 1, 200 do
@@ -204,7 +204,7 @@ describe("a delayed retry", function()
     end)
   end)
 
-  it("limits the counts of items that other clients have removed", function()
+  it("limits the counts of items that other clients have removed #heavy", function()
     program(function(queue, _, c)
       local unrelated = assert(c:queue("/q-tries"):put("not a count", { priority = 1 }))
       for _ = 1, 50 do
@@ -273,7 +273,7 @@ describe("queue:each with failing items", function()
   end)
 
   for name, options in pairs({ pause = { pause = 0 }, backoff = { backoff = 0.01, max_backoff = 0.01 } }) do
-    it("reaches a good item behind 400 failing ones, with " .. name, function()
+    it("reaches a good item behind 400 failing ones, with " .. name .. " #heavy", function()
       program(function(queue)
         local list, runs = { [401] = "good" }, 0
         for i = 1, 400 do
@@ -305,7 +305,7 @@ describe("queue:each with failing items", function()
     end)
   end)
 
-  it("forgets the requeued items that other clients have removed", function()
+  it("forgets the requeued items that other clients have removed #heavy", function()
     program(function(queue, _, c)
       assert(queue:put("first"))
       for _ = 1, 400 do
@@ -317,7 +317,7 @@ describe("queue:each with failing items", function()
     end)
   end)
 
-  it("retries an item although new ones keep coming", function()
+  it("retries an item although new ones keep coming #heavy", function()
     program(function(queue, zk)
       local runs = 0
       zk.spawn(function() -- the worker is idle first, so it follows the queue by watches
@@ -345,7 +345,8 @@ describe("queue:each with failing items", function()
     ["backoff alone"] = { { backoff = 1 }, shared = 2, fatal = 6, dead = 0 },
   }) do
     for _, list in ipairs({ { "fatal", "a", "b", "c" }, { "a", "b", "c", "fatal" } }) do
-      it(("isolates an item that crashes its worker: %s, %s"):format(name, table.concat(list, " ")), function()
+      local tag = name == "tries = 2" and list[1] == "fatal" and "" or " #heavy"
+      it(("isolates an item that crashes its worker: %s, %s"):format(name, table.concat(list, " ")) .. tag, function()
         program(function(queue) assert(queue:put_all(list)) end)
         local runs = {}
         for _ = 1, 7 do
@@ -386,7 +387,7 @@ describe("queue:each with failing items", function()
     end)
   end)
 
-  describe("after a crash", function()
+  describe("after a crash #heavy", function()
     local started, beside
 
     local function put_suspect(queue, c, data)
@@ -696,7 +697,7 @@ describe("an item with an id", function()
     end)
   end)
 
-  it("does not pile up behind a consumer that knows no ids", function()
+  it("does not pile up behind a consumer that knows no ids #heavy", function()
     program(function(queue, _, c)
       local kept = assert(queue:put("a", ID))
       for i = 1, 100 do

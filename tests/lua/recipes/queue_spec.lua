@@ -29,7 +29,7 @@ describe("a queue", function()
       assert.same({}, us:children("/q"))
     end)
 
-    it("shares items out, each to one of many, with " .. mode, function()
+    it("shares items out, each to one of many, with " .. mode .. (lease and "" or " #heavy"), function()
       local count, seen, taken, queues = 60, {}, 0, {}
       for w = 1, 5 do
         queues[w] = us:client():queue("/q", { lease = lease })
@@ -97,7 +97,8 @@ describe("a queue", function()
     -- Each transaction of the first item, cut off before or after it was applied.
     for _, what in ipairs({ "lose_reply", "lose_request" }) do
       for nth, step in ipairs({ "mark", "claim", "delete" }) do
-        it(("takes each item once when its %s meets %s, with %s"):format(step, what, mode), function()
+        local tag = lease and what == "lose_reply" and "" or " #heavy"
+        it(("takes each item once when its %s meets %s, with %s"):format(step, what, mode) .. tag, function()
           local c, proxy = us:proxied()
           local queue = c:queue("/q", { lease = lease })
           assert(queue:put_all({ "a", "b", "c" }))
@@ -295,7 +296,7 @@ describe("a queue", function()
   end)
 
   for _, what in ipairs({ "lose_reply", "lose_request" }) do
-    it("knows that an item is done when that meets " .. what, function()
+    it("knows that an item is done when that meets " .. what .. " #heavy", function()
       local c, proxy = us:proxied()
       local queue = c:queue("/q")
       assert(queue:put("a"))

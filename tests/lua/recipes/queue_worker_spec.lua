@@ -85,7 +85,8 @@ describe("an item with a fault", function()
     local tries = case.lease ~= false and 1 or nil
 
     for tasks, wait in pairs({ [1] = 100, [3] = 0 }) do
-      it(("does not end, spin or delay %d tasks: it %s"):format(tasks, name), function()
+      local tag = tasks == 3 and "" or " #heavy"
+      it(("does not end, spin or delay %d tasks: it %s"):format(tasks, name) .. tag, function()
         program(function(queue, zk, c)
           prepare(queue, zk, c)
           local runs, seconds = work(queue, zk, { tries = tries, wait = wait, tasks = tasks }, case.code)
@@ -135,7 +136,7 @@ describe("an item with a fault", function()
     end, { lease = false })
   end)
 
-  it("is back in the queue at once if it has no lease and is too large, so that it blocks nothing", function()
+  it("is back in the queue at once if it has no lease and is too large, so that it blocks nothing #heavy", function()
     program(function(queue, zk)
       for _ = 1, 105 do
         assert(queue:put("bad!" .. ("x"):rep(19900)))
@@ -146,7 +147,7 @@ describe("an item with a fault", function()
   end)
 
   for _, lease in ipairs({ true, false }) do
-    it("stays in the queue if it is too large to dead-letter, lease = " .. tostring(lease), function()
+    it("stays in the queue if it is too large to dead-letter, lease = " .. tostring(lease) .. " #heavy", function()
       program(function(queue, zk, c)
         assert(queue:put("bad!" .. ("x"):rep(19900)) and queue:put("good"))
         assert.same({ ["bad!"] = 1, good = 1 }, (work(queue, zk, { tries = lease and 1 or nil, wait = 100 })))
@@ -176,7 +177,7 @@ describe("an item with a fault", function()
     end, nil, { reply_max = 4000 })
   end)
 
-  it("costs a few requests, among 300 of its kind, and still fails a plain take", function()
+  it("costs a few requests, among 300 of its kind, and still fails a plain take #heavy", function()
     program(function(queue, zk, c)
       assert(c:ensure("/q"))
       for _ = 1, 300 do
@@ -190,7 +191,7 @@ describe("an item with a fault", function()
     end)
   end)
 
-  it("stops a worker from taking more when 100 wait for their acknowledgement", function()
+  it("stops a worker from taking more when 100 wait for their acknowledgement #heavy", function()
     program(function(queue, zk, c)
       for _ = 1, 110 do
         add_child(zk, c, assert(queue:put("odd")))

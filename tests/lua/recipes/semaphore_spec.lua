@@ -79,7 +79,8 @@ describe("a semaphore", function()
       ["waits of 0 s"] = function(semaphore, count) return semaphore:acquire({ count = count, wait = 0 }) end,
       ["waits of 2 ms"] = function(semaphore, count) return semaphore:acquire({ count = count, wait = 0.002 }) end,
     }) do
-      it(("gives every free permit to simultaneous %s: %s"):format(name, dialect), served(function(server, c)
+      local tag = name == "tries" and "" or " #heavy"
+      it(("gives every free permit to simultaneous %s: %s"):format(name, dialect) .. tag, served(function(server, c)
         assert(c:create("/s", "7"))
         for _, case in ipairs({
           { clients = 4, permits = 10, count = 1, won = 4 }, { clients = 20, permits = 5, count = 1, won = 5 },
@@ -110,7 +111,7 @@ describe("a semaphore", function()
         end
       end))
 
-    it("gives up behind a contender that does not move: " .. dialect, served(function(_, c, other)
+    it("gives up behind a contender that does not move: " .. dialect .. " #heavy", served(function(_, c, other)
       local stuck = assert(other:create(nodes.waiting .. "/" .. nodes.contender, "",
         { ephemeral = true, sequential = true, parents = true }))
       local semaphore = c:semaphore("/s", options(3))

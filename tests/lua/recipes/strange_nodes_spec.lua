@@ -35,7 +35,7 @@ describe("nodes of others", function()
     end)))
   end)
 
-  spec("say with very many blanks why a task has failed", function(c, other)
+  spec("say with very many blanks why a task has failed #heavy", function(c, other)
     assert.equal("done", (work_on(c, other, function(czxid)
       return ("running 1 %s me\n%s\n"):format(czxid, (" "):rep(900000))
     end)))
@@ -62,7 +62,7 @@ describe("nodes of others", function()
     end))
   end)
 
-  spec("have long names below which there are others", function(c, other)
+  spec("have long names below which there are others #heavy", function(c, other)
     assert(other:create("/group/" .. ("x"):rep(500000) .. "/child", "", { parents = true }))
     assert.equal(3, #(function()
       local cache = c:cache("/group")
@@ -71,13 +71,13 @@ describe("nodes of others", function()
     end)())
   end)
 
-  spec("are URLs without an end", function(c, other)
+  spec("are URLs without an end #heavy", function(c, other)
     assert(other:create("/dubbo/mail/providers/dubbo%3A%2F%2Fhost%3A1%2Fmail%3F" .. ("x"):rep(900000), "",
       { parents = true }))
     assert.equal("host", assert(c:discovery("/dubbo", { dialect = "dubbo" }):instances("mail"))[1].address)
   end)
 
-  spec("have names that are nearly those of a layout, again and again", function(c, other)
+  spec("have names that are nearly those of a layout, again and again #heavy", function(c, other)
     assert(other:create("/place/|" .. ("|qn-"):rep(200000), "", { parents = true }))
     assert.same({}, assert(c:inspect("/place")))
   end)
@@ -150,7 +150,7 @@ describe("nodes of others", function()
       assert(transaction:commit())
     end,
   }) do
-    spec("are settings " .. title, function(c, other)
+    spec("are settings " .. title .. " #heavy", function(c, other)
       local settings = c:settings(SETTINGS)
       for i = 0, 50 do
         assert.equal(i, settings:publish("mine"))
@@ -171,7 +171,7 @@ describe("nodes of others", function()
     return "\0\1\0\1" .. ("\1\0\0\0\1x"):rep(count) .. "\2"
   end
 
-  spec("are more items in one than a request can part", function(c, other)
+  spec("are more items in one than a request can part #heavy", function(c, other)
     local queue = c:queue("/queue", { dialect = "curator" })
     assert(other:create("/queue/queue-", packed(100000), { sequential = true, parents = true }))
     assert(queue:put("mine"))
@@ -180,7 +180,8 @@ describe("nodes of others", function()
   end)
 
   for _, lease in ipairs({ true, false }) do
-    spec("are an item too large to be put aside, " .. (lease and "with leases" or "without"), function(c, other)
+    local title = "are an item too large to be put aside, " .. (lease and "with leases" or "without") .. " #heavy"
+    spec(title, function(c, other)
       local size, seen = 2 ^ 20, {}
       while not other:create("/queue/qn-", ("x"):rep(size), { sequential = true, parents = true }) do
         size = size - 10
@@ -206,7 +207,7 @@ describe("nodes of others", function()
     end
   end
 
-  spec("are long, and stand where others wait, work, read or have run", function(c, other)
+  spec("are long, and stand where others wait, work, read or have run #heavy", function(c, other)
     fill(other, "/once/runs/run-", "ok me\n")
     assert.is_true((assert(c:once("/once", { every = 0 }, function() end))))
     assert(other:create("/barrier/ready", "", { parents = true }))
@@ -216,7 +217,7 @@ describe("nodes of others", function()
     assert.equal(-1, assert(c:journal("/journal"):readers())["1"])
   end)
 
-  spec("are so many names of tasks that they do not fit into one answer", function(c, other)
+  spec("are so many names of tasks that they do not fit into one answer #heavy", function(c, other)
     assert(other:ensure("/tasks/Status"))
     for i = 1, 9 do
       assert(other:create("/tasks/Status/" .. ("x"):rep(500000) .. i, "done 1 0x1 me\n\n"))
@@ -278,7 +279,7 @@ describe("nodes of others", function()
     end
   end)
 
-  it("are services that come and go all the time, and leave nothing with who looks at them", zk.test(function()
+  it("are services that come and go all the time, and leave nothing with who looks at them #heavy", zk.test(function()
     local c, other = assert(zk.connect("memory:")), assert(zk.connect("memory:")) -- one that keeps no log
     local present, news = nil, zk.event()
     assert(other:ensure("/services"))

@@ -66,7 +66,8 @@ end
 
 describe("a task among idle workers", function()
   for _, size in ipairs({ 10, 100 }) do
-    it(("costs at most 30 requests with %d workers"):format(size), function()
+    local tag = size == 10 and "" or " #heavy"
+    it(("costs at most 30 requests with %d workers"):format(size) .. tag, function()
       simulate(size, function(zk, fleet)
         local function one()
           run_short(fleet)
@@ -79,7 +80,7 @@ describe("a task among idle workers", function()
     end)
   end
 
-  it("causes no reads later, when the caches are checked against the server", function()
+  it("causes no reads later, when the caches are checked against the server #heavy", function()
     simulate(20, function(zk, fleet)
       run_short(fleet)
       local count = cost(fleet, function()
@@ -92,7 +93,7 @@ describe("a task among idle workers", function()
 end)
 
 describe("an idle worker", function()
-  it("takes a task as soon as the workers before it are busy, also after many tasks", function()
+  it("takes a task as soon as the workers before it are busy, also after many tasks #heavy", function()
     simulate(5, function(zk, fleet)
       for _ = 1, 120 do
         run_short(fleet)

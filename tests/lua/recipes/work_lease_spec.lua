@@ -106,7 +106,7 @@ describe("the work lease in an ensemble", function()
   before_each(function() begin() end)
 
   describe("costs", function()
-    it("an idle session, a waiter and a plain acquire no write", function()
+    it("an idle session, a waiter and a plain acquire no write #heavy", function()
       start(function(c, zk)
         must(c:lock("/x"):acquire())
         zk.sleep(1000)
@@ -131,7 +131,7 @@ describe("the work lease in an ensemble", function()
       assert.equal(20, proofs(program))
     end)
 
-    it("an uncontended short hold no request and no time, however long the session was idle", function()
+    it("an uncontended short hold no request and no time, however long the session was idle #heavy", function()
       local function hold_briefly(lease_renewal, idle)
         return start(function(c, zk, program)
           zk.sleep(idle)
@@ -159,7 +159,7 @@ describe("the work lease in an ensemble", function()
         held:release()
       end,
     }) do
-      it("a waiter with a stale lease one proof before its work starts: " .. name, function()
+      it("a waiter with a stale lease one proof before its work starts: " .. name .. " #heavy", function()
         for wait = 40, 49 do
           local path = "/" .. wait
           start(function(c, zk)
@@ -208,7 +208,7 @@ describe("the work lease in an ensemble", function()
     end)
   end)
 
-  describe("holds steadily", function()
+  describe("holds steadily #heavy", function()
     for _, case in ipairs({ { tick = 2, timeout = 4 }, { tick = 0.5, timeout = 1 }, { tick = 0.1, timeout = 0.2 } }) do
       it(("in a session of %g s, from each phase of its pings"):format(case.timeout), function()
         local timeout = case.timeout
@@ -352,7 +352,7 @@ describe("the work lease in an ensemble", function()
       return list
     end
 
-    it("gives every grace of a default session its full time, without a warning", function()
+    it("gives every grace of a default session its full time, without a warning #heavy", function()
       local graces = { 1, 3, 5.9, 6, 10, 15, 18, 20 }
       local left = lose_all(30, graces)
       for i, grace in ipairs(graces) do
@@ -370,7 +370,7 @@ describe("the work lease in an ensemble", function()
       assert.near(tonumber(shortenings(programs[3])[1]), left[3], 0.01)
     end)
 
-    it("shortens the longest grace while every fsync takes 2 s, and only then", function()
+    it("shortens the longest grace while every fsync takes 2 s, and only then #heavy", function()
       local slow_until, left = world.time + 75, {}
       for i = 1, 12 do -- before and after the disks become slow
         start(function(c, zk, program)
@@ -426,7 +426,7 @@ describe("the work lease in an ensemble", function()
       assert.equal(9, program.child.signal)
     end)
 
-    it("keeps a command of tasks:work for 20 s", function()
+    it("keeps a command of tasks:work for 20 s #heavy", function()
       for phase = 0, 11 do
         start(function(c, zk, program)
           zk.sleep(phase / 4)
@@ -449,7 +449,8 @@ describe("the work lease in an ensemble", function()
     end)
 
     for _, role in ipairs({ "leader", "follower" }) do
-      it("stops all work at a partitioned " .. role .. " before its successor starts", function()
+      local tag = role == "leader" and "" or " #heavy"
+      it("stops all work at a partitioned " .. role .. " before its successor starts" .. tag, function()
         local leader = cluster:leader()
         local cut = role == "leader" and leader or cluster.members[leader.id % 3 + 1]
         local names, stopped, started = { cut.name }, {}, {}
@@ -488,7 +489,7 @@ describe("the work lease in an ensemble", function()
       return least, most
     end
 
-    it("under a function", function()
+    it("under a function #heavy", function()
       local least, most
       start(function(c, zk)
         must(c:lock("/x"):with(function(held)
@@ -528,7 +529,7 @@ describe("the work lease in an ensemble", function()
   end)
 
   -- The waiter gets the lock with a stale lease, and the disks hang before its proof is committed.
-  describe("while new work waits for a fresh lease", function()
+  describe("while new work waits for a fresh lease #heavy", function()
     local waiter, result, has_run
 
     local function wait_in_line(call, seconds)
