@@ -35,7 +35,7 @@ local JOBS = {
   { name = "core", about = "the C core, library, recipes, commands, server, scripts, and simulations with a few seeds",
     without = "extra", env = CORE_ENV, checks = CORE_CHECKS,
     plain = { part_of = "core", without = "extra,slow,heavy", env = { ZKLUA_SEEDS = "1" } } },
-  { name = "quick", about = "the cheap files of core, without their slow and heavy cases", optional = true, quick = true,
+  { name = "quick", about = "the cheap files of core, without slow and heavy cases", optional = true, quick = true,
     part_of = "core", except = NOT_QUICK, without = "extra,slow,heavy", env = CORE_ENV, checks = CORE_CHECKS },
   { name = "clean", about = "the README's tools/run, and core, in a new minimal Debian 12, as an ordinary user",
     replaces = "core", needs = "chroot", checks = { bookworm = "tools/test_clean bookworm" } },

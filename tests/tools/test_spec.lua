@@ -105,8 +105,9 @@ describe("tools/test", function()
 
     it("reports their failures first, continues, and runs each of their files once", function()
       define_stages("sleep 1; false")
-      local order = "^note: git [^\n]*\nFAILED  first: text exited.*\nFAILED  second: built exited.*\nok      %s: "
-      assert.matches(order:format("quick"), ends(tree:run("tools/test --quick"), 1, "4 passed, 2 failed, 0 skipped"))
+      local order = "^FAILED  first: text exited.*\nFAILED  second: built exited.*\nok      %s: "
+      local quick = ends(tree:run("tools/test --quick"), 1, "4 passed, 2 failed, 0 skipped")
+      assert.matches(order:format("quick"), (quick:gsub("^note: git [^\n]*\n", "")))
       assert.matches(order:format("clean"), ends(tree:run("tools/test --all"), 1, "74 passed, 2 failed, 0 skipped"))
       ends(tree:run("tools/test"), 0, "4 passed, 0 failed, 0 skipped")
     end)
