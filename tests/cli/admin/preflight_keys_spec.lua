@@ -110,14 +110,20 @@ describe("preflight #once", function()
     expect_together_or_alone("applied", settings, "")
   end)
 
-  -- An ignored setting has no effect, so it cannot change the verdict of another.
-  it("says ignored for tuning, and for what Apache ZooKeeper does not read", function()
-    local unread = " zookeeper.forceSync=no zookeeper.leaderServes=no -DforceSync=no java.net.preferIPv4Stack=true"
-    local settings = {}
-    for setting in (verdicts.IGNORED .. unread):gmatch("%S+") do
-      settings[#settings + 1] = setting:find("=") and setting or setting .. "=1"
+  local unread = " zookeeper.forceSync=no zookeeper.leaderServes=no -DforceSync=no java.net.preferIPv4Stack=true"
+  local ignored = {}
+  for setting in (verdicts.IGNORED .. unread):gmatch("%S+") do
+    ignored[#ignored + 1] = setting:find("=") and setting or setting .. "=1"
+  end
+
+  it("says ignored for tuning, and for what Apache ZooKeeper does not read #heavy", function()
+    for _, setting in ipairs(ignored) do
+      assert.equal("ignored", outcome(setting, verdicts.VOTER), setting)
     end
-    assert.same({}, unexpected("ignored", settings, verdicts.VOTER))
+  end)
+
+  it("says ignored for every such setting, checked in one batch", function()
+    assert.same({}, unexpected("ignored", ignored, verdicts.VOTER))
   end)
 
   it("says differs for the first case of each key, checked in batches", function()
