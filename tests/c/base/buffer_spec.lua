@@ -1,5 +1,6 @@
 local base = require("zklua_testing").base
 local codec = require("c.wire.codec")
+local fast = require("c.fast")
 
 local function text(n)
   return (("%07d"):format(n)):rep(3)
@@ -12,13 +13,13 @@ describe("a buffer", function()
       local put, got, size = {}, {}, 0
       for i = 1, 500 do
         local bytes = text(i):rep(random.below(40))
-        assert.is_true(buffer:append(bytes))
+        fast.is_true(buffer:append(bytes))
         put[#put + 1] = bytes
         size = size + #bytes
         local take = random.below(size + 1)
         got[#got + 1] = buffer:consume(take)
         size = size - take
-        assert.are.equal(size, buffer:size())
+        fast.equal(size, buffer:size())
       end
       got[#got + 1] = buffer:consume(size)
       assert.are.equal(table.concat(put), table.concat(got))

@@ -1,5 +1,6 @@
 local base = require("zklua_testing").base
 local codec = require("c.wire.codec")
+local fast = require("c.fast")
 
 local PAGE, HEADER, EMPTY_MAX = 16368, 48, 32
 local BLOCK_MAX = 512
@@ -12,16 +13,16 @@ describe("a pool", function()
       for _ = 1, 5000 do
         local number = random.below(2000) + 1
         if taken[number] then
-          assert.is_true(pool:give_back(number))
+          fast.is_true(pool:give_back(number))
           taken[number] = nil
         else
           local size = random.pick({ 1, 8, 9, 64, random.below(700) + 1, BLOCK_MAX, BLOCK_MAX + 1 })
-          assert.is_true(pool:take(number, size)) -- aligned
+          fast.is_true(pool:take(number, size)) -- aligned
           taken[number] = true
         end
       end
       for number in pairs(taken) do
-        assert.is_true(pool:give_back(number))
+        fast.is_true(pool:give_back(number))
       end
       assert.is_true(pool:total() <= EMPTY_MAX * PAGE)
       assert.are.equal(0, pool:free().bytes)

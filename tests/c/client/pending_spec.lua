@@ -1,3 +1,4 @@
+local fast = require("c.fast")
 local world = require("c.client.world")
 
 local op = world.op
@@ -278,7 +279,7 @@ describe("a waiting request", function()
     end
     w.client:disconnected(link)
     for i, event in ipairs(w:drain()) do
-      assert.are.equal(i <= 3 and event.kind or "CONNECTIONLOSS", event.code or event.kind)
+      fast.equal(i <= 3 and event.kind or "CONNECTIONLOSS", event.code or event.kind)
     end
     assert.are.equal(0, w.client:info().pending)
   end)

@@ -1,5 +1,6 @@
 local codec = require("c.wire.codec")
 local acls = require("zklua_testing").acls
+local fast = require("c.fast")
 
 local concat, unpack = table.concat, table.unpack or unpack
 local READ, WRITE, CREATE, DELETE, ADMIN = 1, 2, 4, 8, 16
@@ -301,7 +302,7 @@ describe("a check", function()
       end
       local number = held:take(list_of(unpack(texts)))
       for who, allowed in pairs(expected) do
-        assert.are.equal(allowed, held:allow(number, asked, who))
+        fast.equal(allowed, held:allow(number, asked, who))
       end
       held:release(number)
     end

@@ -1,5 +1,6 @@
 local codec = require("c.wire.codec")
 local acls = require("zklua_testing").acls
+local fast = require("c.fast")
 
 local unhex, hex = codec.unhex, codec.hex
 
@@ -92,7 +93,7 @@ describe("a network", function()
         local set = math.floor(0x55 / value) % 2 == 1
         bytes[byte] = math.floor(set and 0x55 - value or 0x55 + value)
         local address = string.char((table.unpack or unpack)(bytes))
-        assert.are.equal(bit >= bits, acls.network_has(network, address))
+        fast.equal(bit >= bits, acls.network_has(network, address))
       end
     end
   end)

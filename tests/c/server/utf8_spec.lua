@@ -1,5 +1,6 @@
 local codec = require("c.wire.codec")
 local acls = require("zklua_testing").acls
+local fast = require("c.fast")
 
 local hex, unhex = codec.hex, codec.unhex
 
@@ -40,11 +41,11 @@ describe("text", function()
     for _ = 1, 3000 do
       local bytes = random.bytes()
       local text, valid = acls.repair(bytes)
-      assert.is_true(#text <= 3 * #bytes)
-      assert.are.equal(valid, text == bytes)
+      fast.is_true(#text <= 3 * #bytes)
+      fast.equal(valid, text == bytes)
       local again, valid_now = acls.repair(text)
-      assert.is_true(valid_now)
-      assert.are.equal(text, again)
+      fast.is_true(valid_now)
+      fast.equal(text, again)
     end
   end)
 end)
