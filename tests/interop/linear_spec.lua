@@ -190,7 +190,7 @@ describe("the checker of linearizability", function()
     end)
   end
 
-  it("agrees with a search through every order", function()
+  it("agrees with a search through every order #heavy", function()
     local seed = require("support.seeds")(1)
     math.randomseed(seed)
     local right, wrong = 0, 0

@@ -93,7 +93,7 @@ describe("when connections break", function()
     each_seed("recipes/two_phase_commit", {}, CUTS, function(count) assert.equal(12, count(": commit")) end)
   end)
 
-  it("each ordered job runs once", function()
+  it("each ordered job runs once #heavy", function()
     each_seed("recipes/ordered_jobs", {}, CUTS, function(count) assert.equal(24, count("start")) end)
   end)
 end)

@@ -371,7 +371,7 @@ local CASES = {
     end },
 }
 
-describe("the rules of the core #once", function()
+describe("the rules of the core #once #heavy", function()
   local lists = {}
 
   -- A fresh copy of what happened with a seed.

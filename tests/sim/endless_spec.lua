@@ -56,7 +56,7 @@ describe("a program that never waits", function()
     end)
   end
 
-  it("does not get in the way of one that computes and waits", function()
+  it("does not get in the way of one that computes and waits #heavy", function()
     local process = run([[
       local sum = 0
       for i = 1, 50 do

@@ -15,7 +15,7 @@ local function start(world, name, main, options)
 end
 
 describe("a simulated process", function()
-  it("is one of twelve that run the same script file", function()
+  it("is one of twelve that run the same script file #heavy", function()
     local function play(seed)
       local world = new_world(seed)
       local list = {}

@@ -83,7 +83,7 @@ describe("read-only mode", function()
     end)
   end)
 
-  it("lets no client keep or acquire a lock", function()
+  it("lets no client keep or acquire a lock #heavy", function()
     start(true)
     run(function(zk)
       local c = assert(zk.connect(ALONE, { readonly = true }))

@@ -55,7 +55,7 @@ describe("a cache", function()
     assert.equal(0, theirs)
   end)
 
-  it("has one watch although its session ended before it had read everything", function()
+  it("has one watch although its session ended before it had read everything #heavy", function()
     for i = 0, 60 do
       local world, server, start = new_world()
       local ours, open

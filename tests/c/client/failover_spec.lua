@@ -212,7 +212,7 @@ describe("early failover", function()
       end
     end)
 
-    it("past other servers that are dead or hung", function()
+    it("past other servers that are dead or hung #heavy", function()
       for seed = 1, 20 do
         if seed > 1 then
           w:free()

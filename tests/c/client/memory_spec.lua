@@ -88,7 +88,7 @@ describe("memory", function()
     end
   end)
 
-  it("refused from anywhere on costs no answer and nothing leaks", function()
+  it("refused from anywhere on costs no answer and nothing leaks #heavy", function()
     local total = starve(0, 0)
     for n = 1, total + 5 do
       starve(n, 1e15)

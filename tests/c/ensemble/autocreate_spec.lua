@@ -17,7 +17,7 @@ describe("an empty member with db.autocreate=false #once", function()
     servers:close()
   end)
 
-  it("votes only in a new ensemble, and loses no acknowledged write", function()
+  it("votes only in a new ensemble, and loses no acknowledged write #heavy", function()
     local function marker(id)
       return ("%s/%d/initialize"):format(servers.directory, id)
     end

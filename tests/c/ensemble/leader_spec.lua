@@ -373,7 +373,7 @@ describe("a learner", function()
     assert.same({ "replaced by a new connection from the same server" }, stage:told("lost"))
   end)
 
-  it("gets the tree together with others, but does not wait for ever for one that reads nothing", function()
+  it("gets the tree together with others, but does not wait for ever for one that reads nothing #heavy", function()
     local stage = led.new({ voters = 5, accepted = 1, epoch = 1, log = { zxid(1, 1) }, history = 3000000 })
     stage:join(peer({ id = 1, zxid = zxid(1, 1) }))
     stage:join(peer({ id = 2, zxid = zxid(1, 1) }))

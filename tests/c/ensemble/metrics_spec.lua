@@ -145,7 +145,7 @@ describe("the metrics of an ensemble", function()
     has(server(1), { revalidate_count = 0, connection_revalidate_count = 1 })
   end)
 
-  it("count no election when a reconfig names the next leader, but the pause", function()
+  it("count no election when a reconfig names the next leader, but the pause #heavy", function()
     all:wait(100)
     local before = read_all()
     group.reconfig(all:client(1), nil, "3")

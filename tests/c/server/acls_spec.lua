@@ -268,7 +268,7 @@ describe("a check", function()
     end
   end)
 
-  it("says the same as a plain reference, whatever the list", function()
+  it("says the same as a plain reference, whatever the list #heavy", function()
     local random = codec.random(17)
     local ids = { "world:anyone", BOB, "digest:u:p", "ip:10.0.0.0/8", "ip:10.1.2.3",
       "ip:192.168.0.0/16", "ip:1.1.1.1", "sasl:bob" }

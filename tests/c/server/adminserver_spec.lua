@@ -179,7 +179,7 @@ describe("a command of the AdminServer", function()
     end)
   end
 
-  it("is cut behind a whole value where the list is too long, and waits for its turn", function()
+  it("is cut behind a whole value where the list is too long, and waits for its turn #heavy", function()
     new()
     local c = h:attach()
     local name = ("n"):rep(10000)

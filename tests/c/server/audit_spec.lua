@@ -135,7 +135,7 @@ describe("the audit log", function()
     assert.are.equal(1, #lines_of(h.server))
   end)
 
-  it("counts what nobody takes, and what finds no memory", function()
+  it("counts what nobody takes, and what finds no memory #heavy", function()
     new()
     local long = "/" .. ("l"):rep(4000)
     for _ = 1, 2100 do

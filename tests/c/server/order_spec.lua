@@ -285,7 +285,7 @@ describe("order", function()
       assert.are.equal(0, h.server:count().outstanding)
     end)
 
-    it("is limited in bytes too", function()
+    it("is limited in bytes too #heavy", function()
       new({ outstanding_max = 100000 })
       local c = h:attach()
       c:create("/a")

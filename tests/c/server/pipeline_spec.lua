@@ -59,7 +59,7 @@ for _, role in ipairs({ "standalone server", "leader", "follower" }) do
       expect_order()
     end
 
-    it("does not let a write pass large reads", function()
+    it("does not let a write pass large reads #heavy", function()
       other:set("/big", LARGE)
       all:settle()
       send(40)

@@ -56,7 +56,7 @@ describe("rates", function()
     assert.are.same({ { 2, 0, "/a" } }, told("path"))
   end)
 
-  it("of a million paths are right but for chance, in the same memory", function()
+  it("of a million paths are right but for chance, in the same memory #heavy", function()
     new()
     local c = h:attach()
     local frame = host.request_frame(1, host.op.exists, { path = "/p/0000000" })

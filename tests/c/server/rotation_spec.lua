@@ -45,7 +45,7 @@ describe("a burst of reads", function()
     return counts
   end
 
-  it("is served in rotation, while a bystander is answered at once", function()
+  it("is served in rotation, while a bystander is answered at once #heavy", function()
     for _, c in ipairs(crowd) do
       burst(c, 600, op.get, { path = "/" })
     end

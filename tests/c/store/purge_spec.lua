@@ -78,7 +78,7 @@ describe("purging", function()
     end)
   end
 
-  it("leaves a directory that starts from any of the kept ones, wherever it is cut short",
+  it("leaves a directory that starts from any of the kept ones, wherever it is cut short #heavy",
     function()
       local names = { "snapshot.0", "snapshot.5", "snapshot.c", "snapshot.f", "snapshot.19",
         "log.1", "log.b", "log.15" }

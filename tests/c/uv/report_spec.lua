@@ -35,7 +35,7 @@ describe("a server's words", function()
     return sum
   end
 
-  it("tell sizes of the files of now, apart for snapshots and logs", function()
+  it("tell sizes of the files of now, apart for snapshots and logs #heavy", function()
     local logs = server:four_letter("conf"):match("dataLogDir=([^\n]+)")
     local data = server:four_letter("conf"):match("dataDir=([^\n]+)")
     assert.are_not.equal(data, logs)

@@ -67,7 +67,7 @@ describe("the clients of servers", function()
     assert.same({ 2, 1, 1 }, { one.asked.cons, one.asked.dump, one.asked.wchc }) -- what costs more is asked less
   end)
 
-  it("are not all where a server of ours has cut its list, and that is told", function()
+  it("are not all where a server of ours has cut its list, and that is told #heavy", function()
     local load = loads.new(zk.runtime, endpoints)
     one.answers.srvr = "Zookeeper version: 3.9.5-zklua-0.3.0\nMode: standalone\nNode count: 5\n"
     one.answers.mntr = "zk_version\t3.9.5-zklua-0.3.0\n"

@@ -48,7 +48,7 @@ describe("base64", function()
     assert.equal("foofo", base64.decode(" Zm\r\n9v\tZm8\n=\n"))
   end)
 
-  it("converts a large node without blocking long enough to expire a session", function()
+  it("converts a large node without blocking long enough to expire a session #heavy", function()
     local bytes = {}
     for i = 0, 255 do
       bytes[i + 1] = string.char(i)

@@ -68,7 +68,7 @@ describe("what is held", function()
     assert.same({ 1, nil, true }, { queue.delayed, queue.waiting[1].delayed, queue.waiting[2].delayed })
   end)
 
-  it("is told of every kind, and followed", function()
+  it("is told of every kind, and followed #heavy", function()
     local ann, bob = desk:connect("ann"), desk:connect("bob")
     local held = assert(ann:lock("/locks/x"):acquire())
     assert(bob:group("/web"):join("web-1", "10.0.0.7:80"))

@@ -77,7 +77,7 @@ describe("completion", function()
     end
   end)
 
-  it("finds one of many children, and says where there are too many", function()
+  it("finds one of many children, and says where there are too many #heavy", function()
     local desk = desks.new()
     local client, made = desk.client, 0
     local function grow(count)

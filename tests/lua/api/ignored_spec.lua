@@ -124,7 +124,7 @@ describe("what has no effect", function()
     local class, method = (name or ""):match("^(%a+):(.*)$")
     local count = name and select(2, parameters:gsub("[%w_]+", ""))
     if class and not parameters:find("...", 1, true) then
-      it("is reported after the arguments of " .. name, function()
+      it("is reported after the arguments of " .. name .. " #heavy", function()
         for _, api in ipairs({ "", "0.1" }) do
           for _, make in ipairs(assert(OBJECTS[class], "add the class to OBJECTS")) do
             start(api)

@@ -255,7 +255,7 @@ describe("a failure that passes for success", function()
       end
     end)
 
-    it("is not seen by " .. call .. " in ordinary results", function()
+    it("is not seen by " .. call .. " in ordinary results #heavy", function()
       for name, results in pairs(HEALTHY) do
         assert.same({}, (try(call, results)), name)
       end

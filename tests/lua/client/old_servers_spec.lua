@@ -181,7 +181,7 @@ for _, kind in ipairs(old_server.KINDS) do
       assert.spy(child).was.called_at_most(2)
     end)
 
-    it("keeps a cache and a live value up to date through bursts of changes and lost connections", function()
+    it("keeps a cache and a live value up to date through bursts of changes and lost connections #heavy", function()
       assert(writer:create("/w"))
       local cache, live = c:cache("/w"), assert(c:live("/w/n1"))
       assert(cache:ready())

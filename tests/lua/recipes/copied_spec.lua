@@ -123,7 +123,7 @@ end)
 
 describe("after the server's clock was ahead", function()
   for _, count in ipairs({ 1, 1100 }) do
-    it(("a journal with %d misdated entries is trimmed"):format(count), with_clock(function(own, c, set_clock)
+    it(("a journal with %d misdated entries is trimmed #heavy"):format(count), with_clock(function(own, c, set_clock)
       local log = c:journal("/log", { keep = 100 })
       set_clock(YEAR)
       append(log, count)

@@ -177,7 +177,7 @@ describe("changes of one counter", function()
 end)
 
 describe("sixty clients that add at once", function()
-  it("need few requests each", simulated(function(zk, c, _, _, server)
+  it("need few requests each #heavy", simulated(function(zk, c, _, _, server)
     server.sync_min, server.sync_max = 0.002, 0.002
     local clients, calls, sent = {}, {}, 0
     for i = 1, 60 do
