@@ -18,7 +18,42 @@ local function without_apache_3_8()
     and "Apache ZooKeeper 3.8.0 is not installed" or nil
 end
 
-local NOT_QUICK = {}
+-- The files of core that --quick leaves out, by folder. Even without their tagged cases, they need over half a CPU
+-- second or wait for long. The main file of a central part stays in --quick although it needs a little more.
+local NOT_QUICK = {
+  { "c/base", "buffer pool" },
+  { "c/client", "failover hostile pending" },
+  { "c/ensemble", "failover identity lease reconfig requests truncation" },
+  { "c/server", "addresses client connection forward forward_random learn memory pipeline prepare read_ahead replay" },
+  { "c/server", "snapshot tree txn" },
+  { "c/store", "crash log recover" },
+  { "c/uv", "audit durable_member serve standby" },
+  { "c/wire", "request" },
+  { "cli/admin", "consistency member_list_session membership preflight_keys preflight_warnings" },
+  { "cli/console", "bash library_help" },
+  { "cli/main", "auth_record directory dynamic_config group_access kill local members misplaced_passwords" },
+  { "cli/main", "path_spelling playground runner server signals suggestions upgrade zk_server zk_server_env zoo_cfg" },
+  { "cli/main", "zoo_cfg_keys" },
+  { "cli/page", "door held live node rules run servers start" },
+  { "cli/runner", "drain" },
+  { "cli/shell", "api_0_4 api_0_6 numbers wildcard" },
+  { "cli/trees", "growth once_jobs" },
+  { "cli/verbs", "doctor doctor_start dump_files elect held history hold hold_container hold_options hold_processes" },
+  { "cli/verbs", "hold_status incomplete kinds line no_effect once past queue register slips watch_output" },
+  { "lua", "ending" },
+  { "lua/api", "api_0_4 ending examples ignored options returned tasks work wrong_use" },
+  { "lua/base", "log" },
+  { "lua/client", "contention old_servers repeatable stream transaction unreadable" },
+  { "lua/recipes", "arrivals container_data crowd each election_observer expiry followers_reuse footprint" },
+  { "lua/recipes", "interrupted kit lease line member once_history partition_lists queue_fleet queue_order" },
+  { "lua/recipes", "queue_producer queue_remove queue_retry queue_reuse queue_worker rejoin sayings tasks_contention" },
+  { "lua/recipes", "work_lease" },
+  { "lua/session", "local memory request_max server_list" },
+  { "lua/task", "bound_child child" },
+  { "lua/users", "mailer" },
+  { "scripts", "locks rolling_restart scripts search sharing tasks textbook watching" },
+  { "sim", "election endless examples init patterns quorums read_only" },
+}
 
 -- A file that needs the package group apache runs against Apache ZooKeeper, and any other against zklua server.
 -- .github/workflows/test.yml lists these names too.

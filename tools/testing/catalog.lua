@@ -12,7 +12,7 @@ local catalog = {}
 ---@field stage integer|nil    1 or 2; the default is 3. A stage starts when the one before it has ended, and leaves out
 ---                            what earlier stages ran with the same command and variables. Stage 1 does not wait for
 ---                            the others' packages
----@field slow boolean|nil     its files start early, like those with #slow cases and those in a job's `except`
+---@field slow boolean|nil     its files start early, like those with #slow cases
 ---@field limit integer|nil    the seconds that one of its spec files may take, if not the usual 20 minutes
 ---@field quick boolean|nil    --quick runs it
 ---@field without string|nil   the tags of the cases that it leaves out, separated by commas
@@ -34,7 +34,7 @@ local catalog = {}
 ---@field needs string   package groups; in the core job's files, only the cases tagged #extra need them
 ---@field extra boolean  it has cases tagged #extra
 ---@field costly boolean it has cases tagged #slow or #heavy
----@field slow boolean   it starts early
+---@field slow boolean   it has cases tagged #slow, or is in a slow job
 ---@field size integer
 
 ---@class testing.Catalog
@@ -109,7 +109,7 @@ local function mark_exceptions(job, by_key, problems)
   for key in pairs(index(job.except or {}, problems)) do
     local spec = by_key[key]
     if spec and spec.jobs[job.part_of] then
-      spec.except[job.name], spec.slow = true, true
+      spec.except[job.name] = true
     else
       problems[#problems + 1] = ("%s leaves out %s, which is no spec file of %s"):format(job.name, key, job.part_of)
     end

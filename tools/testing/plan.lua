@@ -138,13 +138,19 @@ local function identity(job, task)
   return table.concat(words, "\0")
 end
 
+---@param task testing.Task
+---@return boolean
+local function is_long(task)
+  return not task.spec or task.spec.slow or task.job == "core" and next(task.spec.except) ~= nil
+end
+
 --- Within a stage, the core job runs first. After that the longest tasks start first, as far as can be told, so that
 --- few run alone.
 ---@param a testing.Task
 ---@param b testing.Task
 ---@return boolean
 local function starts_before(a, b)
-  local first, second = a.spec or { slow = true, size = math.huge }, b.spec or { slow = true, size = math.huge }
+  local first, second = a.spec or { size = math.huge }, b.spec or { size = math.huge }
   if a.stage ~= b.stage then
     return a.stage < b.stage
   elseif a.stage == 1 and (a.spec == nil) ~= (b.spec == nil) then
@@ -153,8 +159,8 @@ local function starts_before(a, b)
     return a.nested == true
   elseif (a.job == "core") ~= (b.job == "core") then
     return a.job == "core"
-  elseif first.slow ~= second.slow then
-    return first.slow
+  elseif is_long(a) ~= is_long(b) then
+    return is_long(a)
   elseif first.size ~= second.size then
     return first.size > second.size
   end
