@@ -3,6 +3,7 @@ on:
   workflow_call:
     inputs:
       job:
+        description: empty for plain tools/test
         type: string
         required: true
 
@@ -26,7 +27,7 @@ jobs:
         with:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba
-      - run: tools/test --strict --job "$JOB"
+      - run: tools/test --strict ${JOB:+--job "$JOB"}
         env:
           JOB: ${{ inputs.job }}
       - if: failure()

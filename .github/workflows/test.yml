@@ -11,3 +11,7 @@ jobs:
     uses: ./.github/workflows/job.yml
     with:
       job: ${{ matrix.job }}
+  plain: # clean runs these cases too, but not without the heavy ones
+    uses: ./.github/workflows/job.yml
+    with:
+      job: ""

@@ -202,7 +202,7 @@ describe("tools/test", function()
       ends(tree:run(("git -C %s -c user.name=test -c user.email=test@example.org %s"):format(tree.path, words)), 0, nil)
     end
     local function quick(code, last)
-      return ends(tree:run("tools/test --quick", { NOT_QUICK = "long" }), code, last)
+      return ends(tree:run("tools/test --quick", { NOT_QUICK = "long", GIT_DIR = "/none" }), code, last)
     end
     tree:write("a/long_spec.lua", PASSES:rep(10))
     git("init -q")

@@ -111,7 +111,8 @@ local function mark_exceptions(job, by_key, problems)
     if spec and spec.jobs[job.part_of] then
       spec.except[job.name] = true
     else
-      problems[#problems + 1] = ("%s leaves out %s, which is no spec file of %s"):format(job.name, key, job.part_of)
+      problems[#problems + 1] = ("%s leaves out %s, which is no spec file of %s: remove it from that job's list")
+        :format(job.name, key, job.part_of)
     end
   end
 end

@@ -28,8 +28,9 @@ end
 local function changed_files(folder)
   local changed = {}
   uv.os_setenv("folder", folder)
-  -- The first command fails for a source archive that lies in another project's repository.
-  local pipe = assert(io.popen([[exec 2>/dev/null; cd "$folder" && git ls-files --error-unmatch jobs.lua >/dev/null &&
+  -- A git hook sets GIT_DIR. The first git fails for a source archive that lies in another project's repository.
+  local pipe = assert(io.popen([[exec 2>/dev/null; unset CDPATH GIT_DIR; cd "$folder" &&
+    git ls-files --error-unmatch jobs.lua >/dev/null &&
     git diff -z --name-only --relative HEAD && git ls-files -z --others --exclude-standard]]))
   uv.os_unsetenv("folder")
   for path in pipe:read("a"):gmatch("[^\0]+") do
@@ -126,7 +127,7 @@ local function set_up(names)
     installed = names
     return nil
   end
-  if options.patterns[1] and not options.jobs[1] then
+  if (options.patterns[1] or next(changed or {})) and not options.jobs[1] then
     print("note: `tools/test --job core PATTERN` runs the cases that need only the build packages and busted")
   end
   return os.time() >= deadline and "the run reached its time limit" or "tools/setup failed"

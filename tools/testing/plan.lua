@@ -209,7 +209,8 @@ function plan.make(catalog, options, logs, only, changed)
   for _, spec in ipairs(options.quick and catalog.specs or {}) do
     for name in pairs((changed[spec.path] or only) and usual_jobs(spec, catalog.jobs) or {}) do
       local job = catalog.by_name[name]
-      candidates[#candidates + 1] = not job.quick and { job, spec_task(job, spec, options.seeds) } or nil
+      candidates[#candidates + 1] = not job.quick and (name == "core" or not options.build)
+        and { job, spec_task(job, spec, options.seeds) } or nil
     end
   end
   local first_stage = {} -- by identity, of the tasks that leave out no case
@@ -271,7 +272,7 @@ function plan.make(catalog, options, logs, only, changed)
         task.after[2].is_filler = true
       end
       -- For a few files, the archive costs more than it saves.
-      if (" " .. needs .. " "):find(" apache ") and not options.patterns[1] then
+      if (" " .. needs .. " "):find(" apache ") and not options.patterns[1] and not options.quick then
         task.after[#task.after + 1] = step(task.stage, "tools/java_archive")
         task.env.PATH = uv.cwd() .. "/build/java:" .. os.getenv("PATH")
       end
