@@ -1523,9 +1523,9 @@ function Client:unwatch(path, kind, watch) end
 --- (experimental). The session is left to expire if none answers in time, or if the client is already disconnected and
 --- has no requests. Closing a client twice is harmless.
 ---
---- A client that is still open when the Lua state is closed is closed in the same way, without waiting. `os.exit`
---- closes the Lua state only if its second argument is `true`. In `lua5.4` and `luajit`, Ctrl-C makes the main
---- program's wait fail with CANCELLED. A DNS lookup that hangs does not delay the exit.
+--- A client that is still open when the Lua state is closed is closed in the same way, with a wait of at most 0.2 s.
+--- `os.exit` closes the Lua state only if its second argument is `true`. In `lua5.4` and `luajit`, Ctrl-C makes the
+--- main program's wait fail with CANCELLED. A DNS lookup that hangs does not delay the exit.
 ---
 --- ```lua
 --- local client = assert(zk.connect())

@@ -1,6 +1,6 @@
 /* zklua's one addition to the client protocol. A ping whose record is the int32 1 asks the server to
  * answer this ping and all later ones on the connection without regard to the order of requests.
- * Apache ZooKeeper never reads the record of a ping.
+ * Apache ZooKeeper 3.4 to 3.9 never reads the record of a ping (FinalRequestProcessor).
  *
  * Nor does zetcd (readReqOp). Envoy's ZooKeeper filter (DecoderImpl::decode) forwards the record, but
  * counts a decoder error. ClickHouse Keeper (KeeperTCPHandler) would misread it, so the client omits

@@ -3,6 +3,8 @@
 --
 -- * While the other members serve, a read, a recipe call or a connect succeeds within 2 s.
 -- * No lease runs out and no session ends, if a quorum serves for the last 2 s of the lease.
+-- * With slow disks, a large reply, a round trip of 300 ms or paused clients, no client leaves its server, no write
+--   fails, and an idle client sends only its usual pings.
 -- * The rules of failover/wire.lua hold for every connection.
 local clients = require("sim.failover.clients")
 local clusters = require("sim.ensemble.cluster")

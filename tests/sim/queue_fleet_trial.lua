@@ -3,8 +3,8 @@
 -- their worker. A further fault pauses all consumers but the last few in the idle line.
 --
 -- A time limit would hide a lost wake-up. The trial has the checks of queue_trial.lua, except that for overlapping
--- work, and those of queue/jobs.lua and queue/liveness.lua. Its totals show which of the consumer's strategies the
--- seeds have reached.
+-- work, and those of queue/jobs.lua and queue/liveness.lua. No ticket is left at the end. Its totals show which of the
+-- consumer's strategies the seeds have reached.
 local audit = require("sim.queue.audit")
 local histories = require("sim.history")
 local jobs = require("sim.queue.jobs")

@@ -3,7 +3,8 @@
  * A member with a slow disk does not stand in the first second of an election. The disk is slow if a
  * write took longer than failoverDelay in the last minute, or if a snapshot or the watermark has been
  * pending for 3 s. After a member has won twice without serving, it does not stand for initLimit
- * ticks. It still votes, but only for a log that is at least as long as its own. */
+ * ticks, unless the others have no quorum without it. It still votes, but only for a log that is at
+ * least as long as its own. */
 #include "ensemble/election/election.h"
 
 enum {

@@ -2,9 +2,7 @@
  *
  * The core gives a snapshot in slices, one per turn of the loop, so that nobody waits for more than a
  * piece of it. The same way goes the tree that a member of an ensemble has from its leader: it takes
- * the place of all other files (renew), and the log's thread rests meanwhile.
- *
- * A member's tree can be ahead of its log, so a snapshot is completed only when the log has reached it. */
+ * the place of all other files (renew), and the log's thread rests meanwhile. */
 #ifndef ZKLUA_UV_TIDIER_H
 #define ZKLUA_UV_TIDIER_H
 

@@ -52,9 +52,7 @@ examples:
   tools/lock_faults --work apache --tick 2000   # about 7 minutes; set ZKLUA_LEASE_RENEWAL=sync to see it fail
   tools/lock_faults 2 --work apache --only reset --zklua PATH  # release 0.6 has two holders
 
-Run it after a change to sessions, pings or elections. Run it with --work after a change to the lease, or to how
-functions and commands are stopped. The test suite runs only a few faults (locks_spec.lua). If a result is
-`inconclusive`, repeat that fault with fewer --ensembles or a longer --tick.
+If a result is `inconclusive`, repeat that fault with fewer --ensembles or a longer --tick.
 It needs `tools/build`, `tools/setup apache`, permission to create user namespaces, and a kernel that supports
 `ss --kill`. tests/interop/membership/README.md explains the methods, the bound and its exceptions.
 """

@@ -40,7 +40,7 @@ examples:
   tools/membership 60 --faults 0          # measure the time without service; add `--apache all` to compare
   tools/membership 5 --sabotage rollback  # see the checks fail
 
-Run it after a change to src/ensemble; `tools/test --all` runs only the unit tests of its checks and disk faults.
+`tools/test --all` runs only the unit tests of its checks and disk faults.
 `tools/sim reconfig 1 1000` tests the same in simulation.
 It needs `tools/build`, Python 3, `ip`, Linux 5.19, and permission to create user namespaces. --apache needs
 `tools/setup apache`. tests/interop/membership/README.md explains the method and the checks.

@@ -4,7 +4,8 @@
 --- * No two items have the same id at a time.
 --- * A refused duplicate adds nothing, and names an item that had the id during the call.
 --- * A delayed retry replaces its item once, and is not claimed before the delay ends.
---- * `each` runs an item at most `tries` times, and does not dead-letter it before its last attempt.
+--- * `each` runs an item at most `tries` times, apart from runs whose lease lapsed and whose count was taken back. It
+---   does not dead-letter an item before its last attempt.
 --- * An item runs alone after two crashes, or after one before its last attempt.
 --- * No count or id is left at the end.
 ---
