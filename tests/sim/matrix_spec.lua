@@ -16,6 +16,7 @@ local POINTS_MIN = {
   share_inherits = 13, journal_append = 2, journal_each = 18,
 }
 local KINDS_MIN = 13 -- of faults
+local KIND_CELLS_MIN = { timed_out = 220, user_error = 40, other = 480 } -- in all scenarios together
 local CELLS_MIN = 10 -- for each point, on average; not every fault applies to every point
 
 local CHAINS = 100 -- cells at least
@@ -60,17 +61,22 @@ describe("the matrix of waits #slow #once", function()
   end
 
   it("knows all of its scenarios", function()
-    local missing, applies, kinds = {}, {}, 0
+    local missing, applies, kinds, has_after = {}, {}, 0, false
     for name in pairs(POINTS_MIN) do
       missing[name] = true
     end
     for _, name in ipairs(matrix.scenarios()) do
       missing[name] = nil
-      matrix.run(name, function(_, kind) -- lists the cells, and runs none
-        kinds, applies[kind] = kinds + (applies[kind] and 0 or 1), true
+      matrix.run(name, function(point, kind) -- lists the cells, and runs none
+        kinds, applies[kind] = kinds + (applies[kind] and 0 or 1), (applies[kind] or 0) + 1
+        has_after = has_after or point.phase == "after"
       end)
     end
     assert.same({}, missing)
+    assert(has_after, "no wait point follows the end of a program")
+    for kind, cells in pairs(applies) do
+      assert(cells >= (KIND_CELLS_MIN[kind] or KIND_CELLS_MIN.other), ("only %d cells for %s"):format(cells, kind))
+    end
     assert(kinds >= KINDS_MIN, ("only %d kinds of fault apply"):format(kinds))
   end)
 end)
