@@ -52,7 +52,7 @@ local NOT_QUICK = {
   { "lua/task", "bound_child child" },
   { "lua/users", "mailer" },
   { "scripts", "locks rolling_restart scripts search sharing tasks textbook watching" },
-  { "sim", "election endless examples init patterns quorums read_only" },
+  { "sim", "election endless epochs examples init patterns quorums read_only" },
 }
 
 -- A file that needs the package group apache runs against Apache ZooKeeper, and any other against zklua server.

@@ -9,8 +9,12 @@ local function fewest(all)
   return math.min(all.leading, all.following, all.observing)
 end
 
-describe("writes, syncs, reads and pings that are sent together #once #heavy", function()
-  it("are answered in their order by leaders, followers and observers, whoever comes and goes", function()
+describe("writes, syncs, reads and pings that are sent together #once", function()
+  it("are answered in their order in a short run", function()
+    assert.is_not_nil(next((askers.run(1, 5000))))
+  end)
+
+  it("are answered in their order by leaders, followers and observers, whoever comes and goes #heavy", function()
     local all, seed = { leading = 0, following = 0, observing = 0 }, 0
     while seed < SEEDS or seed < SEEDS_MAX and fewest(all) < ANSWERS do
       seed = seed + 1

@@ -8,7 +8,7 @@ local every = require("sim.ensemble.every")
 
 local SHARE = 40 -- of the states behind one failure, one is gone on from
 
-describe("after a power failure #once #heavy", function()
+describe("after a power failure #once", function()
   local first, left, names = colds.begin(3, 0, 2), {}, {}
 
   -- What one more failure leaves.
@@ -38,7 +38,7 @@ describe("after a power failure #once #heavy", function()
     judge(left)
   end)
 
-  it("so it has after another one", function()
+  it("so it has after another one #heavy", function()
     for i = SHARE / 2, #left, SHARE do
       local more = go_on(left[i])
       assert.is_true(#more > 10)

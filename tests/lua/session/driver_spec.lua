@@ -2,7 +2,7 @@
 local new_world = require("support.world")
 
 describe("the driver of a session", function()
-  it("does not wait for more answers where these are large #heavy", function()
+  it("does not wait for more answers where these are large", function()
     local world, _, start = new_world()
     local seconds
     local process = start("reader", function(zk)
