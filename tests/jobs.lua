@@ -36,7 +36,7 @@ local NOT_QUICK = {
   { "cli/main", "zoo_cfg_keys" },
   { "cli/page", "door held live node rules run servers start" },
   { "cli/runner", "drain" },
-  { "cli/shell", "api_0_4 api_0_6 numbers wildcard" },
+  { "cli/shell", "api_0_4 api_0_6 wildcard" },
   { "cli/trees", "growth once_jobs" },
   { "cli/verbs", "doctor doctor_start dump_files elect held history hold hold_container hold_options hold_processes" },
   { "cli/verbs", "hold_status incomplete kinds line no_effect once past queue register slips watch_output" },
