@@ -1,27 +1,9 @@
 --- Assertions for hot loops. A call of luassert costs far more than the comparison, so these
 --- compare first and call it only to report a difference.
+local deepcompare = require("luassert.util").deepcompare
 local luassert = require("luassert")
 
 local fast = {}
-
-local function is_same(a, b)
-  if a == b then
-    return true
-  elseif type(a) ~= "table" or type(b) ~= "table" then
-    return false
-  end
-  for key, value in pairs(a) do
-    if not is_same(value, b[key]) then
-      return false
-    end
-  end
-  for key in pairs(b) do
-    if a[key] == nil then
-      return false
-    end
-  end
-  return true
-end
 
 -- The tail calls make a failure name the line of the spec.
 
@@ -31,9 +13,8 @@ function fast.equal(expected, actual, note)
   end
 end
 
---- For tables without cycles.
 function fast.same(expected, actual, note)
-  if not is_same(expected, actual) then
+  if not deepcompare(expected, actual, true) then
     return luassert.are.same(expected, actual, note)
   end
 end
