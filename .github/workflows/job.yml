@@ -33,7 +33,7 @@ jobs:
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs-${{ inputs.job }}
+          name: logs-${{ inputs.job || 'plain' }}
           path: |
             build/test
             build/clean/*/home/tester/*/zklua/build/test
