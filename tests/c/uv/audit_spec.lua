@@ -126,7 +126,10 @@ describe("the files of the audit log", function()
     assert(os.remove(dir .. "/audit"))
     assert(c:create("/c", ""))
     waits_for("znode=/c\t")
-    assert.is_truthy(read("audit"):find("^[^\n]+operation=auditLinesLost\tcount=[123]\tresult=failure\n"))
+    -- The start, /a and /b are each written or counted. A batch in flight can reach the new file before the count.
+    local before = read("audit"):match("^(.*\n)[^\n]*znode=/c\t")
+    local lost = assert(before:match("operation=auditLinesLost\tcount=([123])\tresult=failure\n"), before)
+    assert.equal(3, lost + select(2, before:gsub("operation=create", "")), before)
   end)
 
   it("keep nobody waiting when their disk hangs", function()
