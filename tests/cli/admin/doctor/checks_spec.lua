@@ -681,6 +681,10 @@ describe("a finding that depends on a setting, version or role", function()
     { "purge", "the logs fill another disk", "^now: .*will be full", function(one)
       one.config, one.disks[2] = {}, { kind = "ext4", point = "/logs", free = 30e6 }
     end },
+    { "purge", "zklua has no zkCleanup.sh", "restart the server, or run Apache ZooKeeper's zkCleanup", nil, 40 },
+    { "space", "zklua has no zkCleanup.sh", "with autopurge or Apache ZooKeeper's zkCleanup", function(one)
+      one.disks[1].free = 1e6
+    end, 40 },
     { "space", "dataLogDir needs no room for a snapshot", "^$", function(one)
       one.data.snapshots[3].size, one.disks[2] = 5e9, { kind = "ext4", point = "/logs", free = 1e9 }
     end },

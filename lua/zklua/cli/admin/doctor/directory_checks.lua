@@ -117,7 +117,7 @@ return {
           local is_full = disk.free < snapshot + limits.ROOM / 10
           tell(is_full and "now" or "soon", ("only %s free on %s%s"):format(when.size(disk.free), disk.point,
             is_full and ": the server stops when it cannot write" or ""), #directory.data.snapshots > 3
-            and "delete old snapshots and transaction logs: zkCleanup.sh -n 3"
+            and "delete old snapshots and transaction logs, with autopurge or Apache ZooKeeper's zkCleanup.sh -n 3"
             or "free up disk space, or move the data directory")
         end
       end
@@ -139,7 +139,8 @@ return {
           and ("%s snapshots since %s"):format(
           when.count(number), os.date("%Y-%m-%d", math.floor(since))) or "autopurge is off",
           left < 365 * DAY and "; at this rate, the disk will be full in " .. durations.write(left) or ""),
-        "set autopurge.purgeInterval=1 in zoo.cfg" .. (number > 3 and "; to purge now, run zkCleanup.sh -n 3" or ""))
+        "set autopurge.purgeInterval=1 in zoo.cfg" .. (number > 3
+          and " and restart the server, or run Apache ZooKeeper's zkCleanup.sh -n 3" or ""))
     end,
   },
   {
