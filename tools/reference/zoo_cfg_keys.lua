@@ -82,7 +82,8 @@ M.APPLIED = {
     { "db.autocreate", "With `false`, an empty ensemble member votes only if `dataDir` has a file `initialize`." },
     { "snapCount", "Take a snapshot after a random number of transactions between half of this and this." },
     { "snapSizeLimitInKb", "The same for the size of those transactions, in KiB; 0 or less means no limit. With "
-      .. "autopurge, [snapshots can come earlier](../operating/storage.md#how-the-server-purges-old-files), unless "
+      .. "autopurge, [snapshots can come earlier]"
+      .. "(../operating/storage.md#retention-of-snapshots-and-transaction-logs), unless "
       .. "this is 0."
       .. " They then come when the log has grown by four times the size of the data, and by at least 3 MiB." },
     { "preAllocSize", "Step in KiB by which a transaction log is preallocated; 0 or less disables this." },
