@@ -57,7 +57,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} took part in {{ printf \"%.0f\" $value }} leader elections in 30 minutes."
-          description: Common causes are slow disks, network congestion and long JVM garbage collection pauses.
+          description: >-
+            Common causes are slow disks, network congestion and long JVM garbage collection pauses.
+            If healthy zklua members pause, raise failoverDelay.
       - alert: ZooKeeperManyFiles
         expr: open_file_descriptor_count{job="zookeeper"} / max_file_descriptor_count > 0.8
         for: 5m
