@@ -205,7 +205,8 @@ static int refuse_committed(const struct zkl_store *store, int64_t zxid,
         if (discarded->count++ == 0) discarded->first = entries.last;
         discarded->last = entries.last;
         if (first_ms == 0) first_ms = entries.time_ms;
-        if (entries.time_ms - first_ms > ZKL_UNDECIDED_MS_MAX) break;
+        uint64_t span_ms = (uint64_t)entries.time_ms - (uint64_t)first_ms; /* can exceed 2^63 */
+        if (entries.time_ms > first_ms && span_ms > ZKL_UNDECIDED_MS_MAX) break;
     }
     zkl_entries_close(&entries);
     zkl_listing_free(&logs);

@@ -11,16 +11,21 @@ enum {
     MINUTE_MS = 60000
 };
 
+/* The node's time comes from a leader or a file and can be any number, so it is only compared. */
+static bool is_older(const struct zkl_server *server, const struct zkl_node *node, int64_t age_ms)
+{
+    return node->mtime_ms < server->clock.wall_ms - age_ms;
+}
+
 static bool is_due(const struct zkl_server *server, const struct zkl_node *node)
 {
     if (zkl_node_children_count(node) > 0) return false;
     int64_t owner = node->extra->owner;
-    int64_t age_ms = server->clock.wall_ms - node->mtime_ms;
     if (owner == ZKL_OWNER_CONTAINER) {
         int32_t unused_ms = server->options.container_unused_ms;
-        return node->extra->cversion > 0 || (unused_ms != 0 && age_ms > unused_ms);
+        return node->extra->cversion > 0 || (unused_ms != 0 && is_older(server, node, unused_ms));
     }
-    return age_ms > (int64_t)((uint64_t)owner & ~ZKL_OWNER_TTL_BITS);
+    return is_older(server, node, (int64_t)((uint64_t)owner & ~ZKL_OWNER_TTL_BITS));
 }
 
 /* What other transactions touch is left to the next round: they may have changed all. false:

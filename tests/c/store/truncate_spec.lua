@@ -152,6 +152,16 @@ describe("a log that is cut", function()
     opened:close()
   end)
 
+  it("compares times that are over 2^63 ms apart", function()
+    for first, expected in pairs({ ["0xb000000000000000"] = ENOENT, ["0x5000000000000000"] = 0 }) do
+      local log = files.log({ files.payload({ zxid = 1 }), files.payload({ zxid = 2, time = first }),
+        files.payload({ zxid = 3, time = expected == 0 and "0xb000000000000000" or "0x5000000000000000" }) })
+      local opened = assert(files.open(files.disk({ ["snapshot.0"] = snapshot(0), ["log.1"] = log }), OPTIONS))
+      assert.are.equal(expected, (opened:truncate(1)))
+      opened:close()
+    end
+  end)
+
   it("passes over a snapshot of Apache's that may hold more", function()
     local disk = several()
     disk:write(DIRECTORY, "snapshot.11", files.snapshot({ zxid = 21, digest = "0x77" }))
