@@ -57,6 +57,9 @@ local function attend(trial, member)
   function member.on_event(_, kind, state, _, number, detail)
     chronicle:event(member, kind, state, number, detail)
     faults.spring(trial, member, kind)
+    if kind == "lost" and detail:find("lags behind the transactions", 1, true) then
+      trial.resync_until = trial.world.time + SYNC_LIMIT * TICK
+    end
   end
   function member.tap()
     return promises.tap(member, function(...)
@@ -100,12 +103,21 @@ local function demand_order(trial, absent, next)
   for _, member in ipairs(trial.server.members) do
     time = math.max(time, member.still_until + 2 * INIT_LIMIT * TICK)
   end
-  world:at(time, function()
+  local function demand()
     local wrong = disorder(trial, absent)
     if wrong then
       trial.chronicle:complain("after 3 initLimits %s", wrong)
     end
     next()
+  end
+  -- Some leaders retain only a few hundred bytes, so one batch of commits can make a healthy member need a snapshot.
+  -- The check then waits for that, once.
+  world:at(time, function()
+    if disorder(trial, absent) and (trial.resync_until or 0) > time then
+      world:at(trial.resync_until, demand)
+    else
+      demand()
+    end
   end)
 end
 
