@@ -54,11 +54,11 @@ local function attend(trial, member)
   function member.on_turn()
     chronicle:look(member)
   end
-  function member.on_event(_, kind, state, _, number, detail)
+  function member.on_event(_, kind, state, peer, number, detail)
     chronicle:event(member, kind, state, number, detail)
     faults.spring(trial, member, kind)
     if kind == "lost" and detail:find("lags behind the transactions", 1, true) then
-      trial.resync_until = trial.world.time + SYNC_LIMIT * TICK
+      trial.resync_until[peer] = trial.world.time + SYNC_LIMIT * TICK
     end
   end
   function member.tap()
@@ -80,15 +80,17 @@ local function attend(trial, member)
   member.on_start()
 end
 
--- Who does not follow the one that leads; nil: all is as it should be. `absent` does not count.
-local function disorder(trial, absent)
+-- Who does not follow the one that leads; nil: all is as it should be. `absent` does not count, and
+-- with `now`, neither does a member that may still be fetching a snapshot then.
+local function disorder(trial, absent, now)
   local leader = trial.server:leader()
   if not leader then
     return "nobody leads"
   end
   for _, member in ipairs(trial.server.members) do
     local status = member:status()
-    if member ~= absent and (not trial.chronicle.serving[member] or status.leader ~= leader.id) then
+    local is_excused = member == absent or now and (trial.resync_until[member.id] or 0) > now
+    if not is_excused and (not trial.chronicle.serving[member] or status.leader ~= leader.id) then
       return ("%s is %s (%s) behind %d, and %s leads: %s"):format(member.name, status.state,
         status.phase, status.leader, leader.name, member.member:why())
     end
@@ -113,8 +115,8 @@ local function demand_order(trial, absent, next)
   -- Some leaders retain only a few hundred bytes, so one batch of commits can make a healthy member need a snapshot.
   -- The check then waits for that, once.
   world:at(time, function()
-    if disorder(trial, absent) and (trial.resync_until or 0) > time then
-      world:at(trial.resync_until, demand)
+    if disorder(trial, absent) and not disorder(trial, absent, time) then
+      world:at(time + SYNC_LIMIT * TICK, demand)
     else
       demand()
     end
@@ -191,7 +193,7 @@ function M.attend(trial, history)
   trial.network.pieces = trial.world:random("ensemble")
   trial.endpoints = cluster:endpoints()
   trial.servers = table.concat(trial.endpoints, ",")
-  trial.history, trial.sent, trial.believers, trial.undos = history, {}, 0, {}
+  trial.history, trial.sent, trial.believers, trial.undos, trial.resync_until = history, {}, 0, {}, {}
   trial.chronicle = chronicles.new(history, function(session)
     ask_believers(trial, session)
   end)
