@@ -139,8 +139,8 @@ return {
           and ("%s snapshots since %s"):format(
           when.count(number), os.date("%Y-%m-%d", math.floor(since))) or "autopurge is off",
           left < 365 * DAY and "; at this rate, the disk will be full in " .. durations.write(left) or ""),
-        "set autopurge.purgeInterval=1 in zoo.cfg" .. (number > 3
-          and " and restart the server, or run Apache ZooKeeper's zkCleanup.sh -n 3" or ""))
+        "set autopurge.purgeInterval=1 in zoo.cfg and restart the server"
+          .. (number > 3 and ", or run Apache ZooKeeper's zkCleanup.sh -n 3" or ""))
     end,
   },
   {
