@@ -174,7 +174,7 @@ function Held.new(client, node, of, options)
     _scopes = 0, -- functions that run under it
     _scoped = false, _released = false, _is_shared = false, -- see reentry.lua
     _times = false,
-    _wake = false, _first_read = false, -- of node_watch.lua
+    _wake = false, -- of node_watch.lua; a 17th field would double the table
   }, options and options.meta or meta)
   held._off = node.session:on_end(function()
     held:_lose_because(SESSION_ENDED)
