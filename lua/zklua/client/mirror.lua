@@ -230,7 +230,8 @@ end
 -- still refresh. So in a series of reads that alternate, a read refreshes if the one before it did not, and the gap
 -- before it is longer than the previous gap. Between equal gaps, the reads of the series' first field do.
 -- A `stat` straight after the pair, as in `live.stat and live.stat.version`, belongs to it. If a blocking call splits a
--- pair, `pin` keeps its revision for the burst of reads that follows, even if one of them refreshes.
+-- pair, `pin` keeps its revision for the burst of reads that follows, even if one of them refreshes. A later split
+-- replaces the pin, unless preemption caused it: a busy loop would get one field from each pin.
 local function refresh_between_pairs(state, key)
   local runtime, now, last = state.runtime, core.now(), state.last_field
   local gap = math.max(now - state.read_at, GAP_MIN)
@@ -244,9 +245,9 @@ local function refresh_between_pairs(state, key)
   end
   if state.has_refreshed then
     state.refresh()
-  elseif gap >= BURST and runtime.api ~= "0.7" then
+  elseif gap >= BURST and runtime.api ~= "0.7" and not (state.pin and state.pin.preempted_for() > gap - BURST / 2) then
     state.pin = { exists = state.exists, data = state.data, stat = state.stat, revision = state.revision,
-      ends = now + BURST }
+      ends = now + BURST, preempted_for = state.refresher.time_preemption() }
   end
   state.read_at, state.wait_count = core.now(), runtime.wait_count -- the daemons of a refresh count too
   state.gap, state.data_at = gap, key == "data" and state.read_at or state.data_at

@@ -6,6 +6,7 @@
 ---
 --- A daemon must therefore not call the program's functions. Use `scheduler.background` for one that does.
 local core = require "zklua.core"
+local uv = require("zklua.scheduler.uv_load").luv
 
 local now = core.now
 
@@ -22,6 +23,7 @@ local QUEUED_MAX = 10000 -- tasks and callbacks that wait for the loop; with as 
 ---@field iterables table<any, true>  a `for` over one of these keys defers refreshes
 ---@field refresh fun(may_begin_loop: boolean|nil)  for each read; true if its result will be one of `iterables`
 ---@field add_user fun(): fun()  the timer runs until each user has called the result
+---@field time_preemption fun(): fun(): number  starts a stopwatch for the time that the process is preempted
 
 local M = {}
 
@@ -70,6 +72,16 @@ local function is_iterating(iterables)
   return false
 end
 
+-- The result returns for how many seconds the process has been preempted since this call; 0 if it has also blocked.
+---@return fun(): number
+local function time_preemption()
+  local before, idle = uv.getrusage(), now() - os.clock()
+  return function()
+    local after = uv.getrusage()
+    return after.nvcsw == before.nvcsw and after.nivcsw > before.nivcsw and now() - os.clock() - idle or 0
+  end
+end
+
 ---@param scheduler zklua.Scheduler
 ---@param waits table  see waiting.lua
 ---@param run_daemons fun(): boolean  returns whether it has read all input
@@ -78,7 +90,7 @@ end
 function M.new(scheduler, waits, run_daemons, warn)
   -- The limit is a little longer than ABSENCE, so that a read refreshes before it would find the data stale.
   local self = { limit = ABSENCE + REFRESH_INTERVAL, polled_at = now(), is_refreshing = false,
-    iterables = setmetatable({}, { __mode = "k" }) }
+    iterables = setmetatable({}, { __mode = "k" }), time_preemption = time_preemption }
   local users, is_checking, has_warned = 0, false, false
   -- When the next refresh is due. During an iteration `retry_at` is later, so that few reads search the stack. A read
   -- that begins the next loop does not wait for it, or loops that follow each other closely would never see a change.

@@ -227,15 +227,22 @@ local function read_burst(live, cache, letters)
   return version
 end
 
+-- Computes until it has used `cpu` seconds of CPU time, or `wall` seconds have passed.
+local function compute(cpu, wall)
+  local cpu_ends, ends = os.clock() + cpu, zk.now() + wall
+  repeat until os.clock() > cpu_ends or zk.now() > ends
+end
+
 -- Polls for one change with each series of reads. `stray` is the field that is read alone before that.
-local function poll_bursts(series, stray)
+local function poll_bursts(series, stray, work)
+  work = work or function() block(0.25) end
   local live, _, cache = open_live()
   for version, letters in ipairs(series) do
     assert(zk.pause() and live[stray])
     command("set ROOT/a " .. version)
     local deadline = zk.now() + 40
     repeat
-      block(0.25)
+      work()
       assert(zk.now() < deadline, "the change was not seen with " .. letters)
     until read_burst(live, cache, letters) == version
   end
@@ -247,6 +254,10 @@ end
 
 function cases.burst_after_stray()
   poll_bursts({ "dss", "dsds", "des", "dcsr", ("ds"):rep(100), "d" .. ("e"):rep(600) .. "s" }, "stat")
+end
+
+function cases.burst_after_work()
+  poll_bursts({ "dsds" }, "stat", function() compute(0.08, math.huge) end)
 end
 
 -- Reads `stat` and blocks, until the burst after the block begins with the old data and then takes a change in.
@@ -643,6 +654,23 @@ function cases.restart()
   say("stale")
   assert(io.read())
   change_and_read(cache, "new")
+end
+
+-- Busy processes share the CPU, so the kernel preempts each pair for as long as a blocking call.
+function cases.pair_preempted()
+  local live = open_live()
+  block(1.2)
+  say("ready")
+  assert(io.read())
+  for version = 1, 4 do
+    command("set ROOT/a " .. version)
+    local deadline, blocks = zk.now() + 40, uv.getrusage().nvcsw
+    repeat
+      assert(zk.now() < deadline and live.exists, "the change was not seen")
+      local is_one_revision, seen = pcall(read_pair, live, "data", function() compute(0.015, 0.06) end)
+      assert(is_one_revision or uv.getrusage().nvcsw > blocks, seen) -- or it did block, as in a page fault
+    until seen == version
+  end
 end
 
 function cases.controller()

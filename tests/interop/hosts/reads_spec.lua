@@ -22,6 +22,7 @@ local CASES = {
   { "pair_after_wait", PLAIN, "begins a new pair after a wait" },
   { "burst", PLAIN, "sees one revision in all reads after a blocking call, in any order" },
   { "burst_after_stray", PLAIN, "sees one revision in such reads if the first completes a pair" },
+  { "burst_after_work", PLAIN, "sees one revision in such reads after a computation" },
   { "slow_refresh", PLAIN, "sees one revision in such reads if one of them is slow" },
   { "hidden", PLAIN, "gets a change that such reads have hidden from wait and get" },
   { "pair_of_two_values", PLAIN, "keeps the pairs of two live values through one blocking call" },
@@ -113,6 +114,24 @@ describe("a program that only reads", function()
     process.input:write("\n")
     process:says("resume")
     own:resume()
+    assert_passes(process)
+  end)
+
+  it("sees pairs of one revision in a loop that is preempted in each", function()
+    local process, busy = start("pair_preempted", "zklua", server), {}
+    finally(function()
+      for _, other in ipairs({ process, (table.unpack or unpack)(busy) }) do
+        other:kill("sigkill")
+      end
+    end)
+    process:says("ready")
+    local pid = tostring(process.pid)
+    local cpu = assert(program.run({ "taskset", "-pc", pid }).stdout:match(": (%d+)"))
+    assert.equal(0, program.run({ "taskset", "-pc", cpu, pid }).code)
+    for i = 1, 4 do
+      busy[i] = program.start({ "taskset", "-c", cpu, "sh", "-c", "while kill -0 " .. pid .. "; do :; done" })
+    end
+    process.input:write("\n")
     assert_passes(process)
   end)
 
