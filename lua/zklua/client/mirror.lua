@@ -40,10 +40,11 @@ function M.state(runtime, path, what)
     last_field = false, -- the one that was read last; see refresh_between_pairs
     first_field = false, -- of the present series of reads that alternate
     read_at = 0, -- of the last read in that series
-    data_at = 0, -- of the last read of `data`
     has_refreshed = false, -- that read did
     gap = 0, -- seconds between that read and the one before it
     wait_count = 0, -- of the runtime, at that read
+    data_at = 0, -- of the last read of `data`
+    is_data_second = false, -- it came straight after `stat`
     revision = 0,
     waiters = {},
     handles = {}, -- event of a waiter -> the handle that it waits in
@@ -229,16 +230,18 @@ end
 -- Refreshes for a read of `data` or `stat`, unless it completes a pair with the read before it. A polling loop must
 -- still refresh. So in a series of reads that alternate, a read refreshes if the one before it did not, and the gap
 -- before it is longer than the previous gap. Between equal gaps, the reads of the series' first field do.
--- A `stat` straight after the pair, as in `live.stat and live.stat.version`, belongs to it. If a blocking call splits a
--- pair, `pin` keeps its revision for the burst of reads that follows, even if one of them refreshes. A later split
--- replaces the pin, unless preemption caused it: a busy loop would get one field from each pin.
+-- A `stat` straight after the pair, as in `live.stat and live.stat.version`, belongs to it. So does one after other
+-- fields, unless `data` has just completed a pair. If a blocking call splits a pair, `pin` keeps its revision for the
+-- burst of reads that follows, even if one of them refreshes. A later split replaces the pin, unless preemption has
+-- caused it: a busy loop would get one field from each pin.
 local function refresh_between_pairs(state, key)
   local runtime, now, last = state.runtime, core.now(), state.last_field
   local gap = math.max(now - state.read_at, GAP_MIN)
   local has_waited = state.wait_count ~= runtime.wait_count
   if not has_waited and last == PARTNERS[key] then
     state.has_refreshed = not state.has_refreshed and (gap > state.gap or gap == state.gap and key == state.first_field)
-  elseif not has_waited and key == "stat" and gap == GAP_MIN and now < state.data_at + BURST then
+  elseif not has_waited and key == "stat" and gap == GAP_MIN and now < state.data_at + BURST
+    and (last == "stat" or not state.is_data_second) then
     state.has_refreshed = state.has_refreshed and last == "stat"
   else
     state.first_field, state.has_refreshed = key, true
@@ -250,7 +253,10 @@ local function refresh_between_pairs(state, key)
       ends = now + BURST, preempted_for = state.refresher.time_preemption() }
   end
   state.read_at, state.wait_count = core.now(), runtime.wait_count -- the daemons of a refresh count too
-  state.gap, state.data_at = gap, key == "data" and state.read_at or state.data_at
+  state.gap = gap
+  if key == "data" then
+    state.data_at, state.is_data_second = state.read_at, last == "stat" and gap == GAP_MIN
+  end
 end
 
 --- What the user holds: `methods`, and of the state what `shown` names, which is read only: a field

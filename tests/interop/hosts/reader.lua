@@ -184,6 +184,23 @@ function cases.pair_after_three()
   poll_pairs(function(live, second, first) assert(live[second] and live[first] and live[second]) end, nothing, pause)
 end
 
+-- Each round reads `exists`, `stat` and `data` twice, and the second pair is held up.
+function cases.pair_after_exists()
+  local live = open_live()
+  for version = 1, 3 do
+    command("set ROOT/a " .. version)
+    local deadline = zk.now() + 40
+    repeat
+      long_pause()
+      assert(zk.now() < deadline and live.exists, "the change was not seen")
+      local began = zk.now()
+      read_pair(live, "stat", nothing)
+      local hold_up = zk.now() - began < 1e-4 and pause or nothing -- or the first pair was preempted
+      assert(live.exists)
+    until read_pair(live, "stat", hold_up) == version
+  end
+end
+
 function cases.pair_after_pair()
   local live = open_live()
   read_pair(live, "data", nothing)

@@ -17,6 +17,7 @@ local CASES = {
   { "pair_after_stray", PLAIN, "sees such pairs after a single read of one field" },
   { "pair_after_stray_and_block", PLAIN, "sees such pairs with a little work inside, long after a single read" },
   { "pair_after_three", PLAIN, "sees such pairs after an odd number of reads" },
+  { "pair_after_exists", PLAIN, "sees such pairs of stat and data with a read of exists between them" },
   { "pair_after_pair", PLAIN, "sees such a pair with a blocking call, directly after a pair without one" },
   { "pair_across_rounds", PLAIN, "sees changes if it blocks only between data and stat" },
   { "pair_after_wait", PLAIN, "begins a new pair after a wait" },
