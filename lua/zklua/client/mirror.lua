@@ -230,8 +230,8 @@ end
 -- Refreshes for a read of `data` or `stat`, unless it completes a pair with the read before it. A polling loop must
 -- still refresh. So in a series of reads that alternate, a read refreshes if the one before it did not, and the gap
 -- before it is longer than the previous gap. Between equal gaps, the reads of the series' first field do.
--- A `stat` straight after the pair, as in `live.stat and live.stat.version`, belongs to it. So does one after other
--- fields, unless `data` has just completed a pair. If a blocking call splits a pair, `pin` keeps its revision for the
+-- A `stat` straight after the pair, as in `live.stat and live.stat.version`, belongs to it. Other fields may be read in
+-- between, unless `data` came straight after `stat`. If a blocking call splits a pair, `pin` keeps its revision for the
 -- burst of reads that follows, even if one of them refreshes. A later split replaces the pin, unless preemption has
 -- caused it: a busy loop would get one field from each pin.
 local function refresh_between_pairs(state, key)
@@ -241,7 +241,7 @@ local function refresh_between_pairs(state, key)
   if not has_waited and last == PARTNERS[key] then
     state.has_refreshed = not state.has_refreshed and (gap > state.gap or gap == state.gap and key == state.first_field)
   elseif not has_waited and key == "stat" and gap == GAP_MIN and now < state.data_at + BURST
-    and (last == "stat" or not state.is_data_second) then
+    and (last == "stat" or not state.is_data_second) and runtime.api ~= "0.7" then
     state.has_refreshed = state.has_refreshed and last == "stat"
   else
     state.first_field, state.has_refreshed = key, true
@@ -250,7 +250,10 @@ local function refresh_between_pairs(state, key)
     state.refresh()
   elseif gap >= BURST and runtime.api ~= "0.7" and not (state.pin and state.pin.preempted_for() > gap - BURST / 2) then
     state.pin = { exists = state.exists, data = state.data, stat = state.stat, revision = state.revision,
-      ends = now + BURST, preempted_for = state.refresher.time_preemption() }
+      ends = now + BURST }
+  end
+  if state.pin and core.now() - state.read_at > BURST / 10 then -- so the timer covers little but the next gap
+    state.pin.preempted_for = state.refresher.start_preemption_timer()
   end
   state.read_at, state.wait_count = core.now(), runtime.wait_count -- the daemons of a refresh count too
   state.gap = gap

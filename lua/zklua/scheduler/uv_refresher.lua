@@ -23,7 +23,7 @@ local QUEUED_MAX = 10000 -- tasks and callbacks that wait for the loop; with as 
 ---@field iterables table<any, true>  a `for` over one of these keys defers refreshes
 ---@field refresh fun(may_begin_loop: boolean|nil)  for each read; true if its result will be one of `iterables`
 ---@field add_user fun(): fun()  the timer runs until each user has called the result
----@field time_preemption fun(): fun(): number  starts a stopwatch for the time that the process is preempted
+---@field start_preemption_timer fun(): fun(): number
 
 local M = {}
 
@@ -72,9 +72,9 @@ local function is_iterating(iterables)
   return false
 end
 
--- The result returns for how many seconds the process has been preempted since this call; 0 if it has also blocked.
+-- The result returns for how many seconds the process has been preempted since this call; 0 if a thread has blocked.
 ---@return fun(): number
-local function time_preemption()
+local function start_preemption_timer()
   local before, idle = uv.getrusage(), now() - os.clock()
   return function()
     local after = uv.getrusage()
@@ -90,7 +90,7 @@ end
 function M.new(scheduler, waits, run_daemons, warn)
   -- The limit is a little longer than ABSENCE, so that a read refreshes before it would find the data stale.
   local self = { limit = ABSENCE + REFRESH_INTERVAL, polled_at = now(), is_refreshing = false,
-    iterables = setmetatable({}, { __mode = "k" }), time_preemption = time_preemption }
+    iterables = setmetatable({}, { __mode = "k" }), start_preemption_timer = start_preemption_timer }
   local users, is_checking, has_warned = 0, false, false
   -- When the next refresh is due. During an iteration `retry_at` is later, so that few reads search the stack. A read
   -- that begins the next loop does not wait for it, or loops that follow each other closely would never see a change.

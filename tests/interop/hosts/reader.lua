@@ -251,9 +251,9 @@ local function compute(cpu, wall)
 end
 
 -- Polls for one change with each series of reads. `stray` is the field that is read alone before that.
-local function poll_bursts(series, stray, work)
+local function poll_bursts(series, stray, work, open_it)
   work = work or function() block(0.25) end
-  local live, _, cache = open_live()
+  local live, _, cache = (open_it or open_live)()
   for version, letters in ipairs(series) do
     assert(zk.pause() and live[stray])
     command("set ROOT/a " .. version)
@@ -273,8 +273,12 @@ function cases.burst_after_stray()
   poll_bursts({ "dss", "dsds", "des", "dcsr", ("ds"):rep(100), "d" .. ("e"):rep(600) .. "s" }, "stat")
 end
 
+local function long_work()
+  compute(0.08, math.huge)
+end
+
 function cases.burst_after_work()
-  poll_bursts({ "dsds" }, "stat", function() compute(0.08, math.huge) end)
+  poll_bursts({ "dsds" }, "stat", long_work)
 end
 
 -- Reads `stat` and blocks, until the burst after the block begins with the old data and then takes a change in.
@@ -356,6 +360,18 @@ end
 -- With ZKLUA_API=0.7.
 function cases.pair_without_pause()
   split_pairs(1, true)
+end
+
+-- With ZKLUA_API=0.7.
+function cases.stat_first_without_pause()
+  local live = open_live()
+  for version = 1, 2 do
+    command("set ROOT/a " .. version)
+    local deadline = zk.now() + 40
+    repeat
+      assert(zk.now() < deadline and live.exists, "the change was not seen")
+    until read_pair(live, "stat", function() block(0.01) end) == version
+  end
 end
 
 function cases.get()
@@ -673,21 +689,43 @@ function cases.restart()
   change_and_read(cache, "new")
 end
 
--- Busy processes share the CPU, so the kernel preempts each pair for as long as a blocking call.
-function cases.pair_preempted()
-  local live = open_live()
-  block(1.2)
+-- Returns when busy processes share this one's CPU.
+local function open_live_on_busy_cpu()
+  local live, c, cache = open_live()
   say("ready")
   assert(io.read())
+  return live, c, cache
+end
+
+-- The kernel preempts each pair for as long as a blocking call.
+function cases.pair_preempted()
+  local live = open_live_on_busy_cpu()
+  block(1.2)
   for version = 1, 4 do
     command("set ROOT/a " .. version)
-    local deadline, blocks = zk.now() + 40, uv.getrusage().nvcsw
+    local deadline = zk.now() + 40
     repeat
       assert(zk.now() < deadline and live.exists, "the change was not seen")
+      local blocks = uv.getrusage().nvcsw
       local is_one_revision, seen = pcall(read_pair, live, "data", function() compute(0.015, 0.06) end)
       assert(is_one_revision or uv.getrusage().nvcsw > blocks, seen) -- or it did block, as in a page fault
     until seen == version
   end
+end
+
+-- It preempts the refresh in each burst that has a pin.
+function cases.burst_preempted()
+  poll_bursts({ "dsds" }, "stat", long_work, function()
+    local live, c, cache = open_live_on_busy_cpu()
+    local state, refresh = live._state, live._state.refresh
+    function state.refresh()
+      refresh()
+      if state.pin and zk.now() < state.pin.ends then
+        compute(0.04, 0.15)
+      end
+    end
+    return live, c, cache
+  end)
 end
 
 function cases.controller()

@@ -28,6 +28,7 @@ local CASES = {
   { "hidden", PLAIN, "gets a change that such reads have hidden from wait and get" },
   { "pair_of_two_values", PLAIN, "keeps the pairs of two live values through one blocking call" },
   { "pair_without_pause", PLAIN, "keeps a pair that begins right after the last one, with ZKLUA_API=0.7", "0.7" },
+  { "stat_first_without_pause", PLAIN, "keeps such a pair if stat is first, with ZKLUA_API=0.7", "0.7" },
   { "get", PLAIN, "gets the data and the stat of one revision from get" },
   { "settings", PLAIN, "sees settings through a live value, and through each when it pauses" },
   { "pick", PLAIN, "no longer picks an instance that was removed" },
@@ -118,8 +119,8 @@ describe("a program that only reads", function()
     assert_passes(process)
   end)
 
-  it("sees pairs of one revision in a loop that is preempted in each", function()
-    local process, busy = start("pair_preempted", "zklua", server), {}
+  local function assert_passes_on_busy_cpu(case)
+    local process, busy = start(case, "zklua", server), {}
     finally(function()
       for _, other in ipairs({ process, (table.unpack or unpack)(busy) }) do
         other:kill("sigkill")
@@ -134,6 +135,14 @@ describe("a program that only reads", function()
     end
     process.input:write("\n")
     assert_passes(process)
+  end
+
+  it("sees pairs of one revision in a loop that is preempted in each", function()
+    assert_passes_on_busy_cpu("pair_preempted")
+  end)
+
+  it("sees one revision after a computation, if the reads before it were preempted", function()
+    assert_passes_on_busy_cpu("burst_preempted")
   end)
 
   for _, case in ipairs(CASES) do
