@@ -252,7 +252,7 @@ local function refresh_between_pairs(state, key)
     state.pin = { exists = state.exists, data = state.data, stat = state.stat, revision = state.revision,
       ends = now + BURST }
   end
-  if state.pin and core.now() - state.read_at > BURST / 10 then -- so the timer covers little but the next gap
+  if state.pin and core.now() - state.read_at > BURST / 10 then -- restart after a delay, to time only the next gap
     state.pin.preempted_for = state.refresher.start_preemption_timer()
   end
   state.read_at, state.wait_count = core.now(), runtime.wait_count -- the daemons of a refresh count too

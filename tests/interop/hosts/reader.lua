@@ -705,8 +705,8 @@ function cases.pair_preempted()
     command("set ROOT/a " .. version)
     local deadline = zk.now() + 40
     repeat
-      assert(zk.now() < deadline and live.exists, "the change was not seen")
       local blocks = uv.getrusage().nvcsw
+      assert(zk.now() < deadline and live.exists, "the change was not seen")
       local is_one_revision, seen = pcall(read_pair, live, "data", function() compute(0.015, 0.06) end)
       assert(is_one_revision or uv.getrusage().nvcsw > blocks, seen) -- or it did block, as in a page fault
     until seen == version
