@@ -16,6 +16,10 @@ int use_tls(void *L) {
     use();
     return 0;
 }
+int leak(void *L) {
+    for (int i = 0; i < 10; i++) kept[0] = malloc(100);
+    return 0;
+}
 ]]
 
 describe("the interpreter for LeakSanitizer #once", function()
@@ -40,5 +44,11 @@ describe("the interpreter for LeakSanitizer #once", function()
   it("passes a library with thread-local data at any address", function()
     local result = call("use_tls")
     assert.same({ 0, "" }, { result.code, result.stderr })
+  end)
+
+  it("reports a leak", function()
+    local result = call("leak")
+    assert.matches("LeakSanitizer: detected memory leaks", result.stderr)
+    assert.not_equal(0, result.code)
   end)
 end)
