@@ -83,4 +83,12 @@ return {
     pages = { "developing/write-your-own-recipe", "reference/api-0.5" },
     recipes = { "barrier_parties", "once_starts" },
   },
+  {
+    version = "1.0", commit = "5d0fcf08", commands = "docs/reference/commands.md", c_example = "scripts/c/lock.c",
+    ensemble_files = true, auth_record = true, docs_spec = "tests/docs/docs_spec.lua",
+    -- Only the pages that use what 1.0 added. It has no new script or stored record.
+    specs = {},
+    pages = { "developing/queues", "reference/api-0.6" },
+    recipes = { "nodes" },
+  },
 }
