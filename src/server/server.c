@@ -199,6 +199,13 @@ bool zkl_server_has_session(const struct zkl_server *server, int64_t session_id)
     return zkl_sessions_find(&server->sessions, session_id) != NULL;
 }
 
+int64_t zkl_server_next_session(const struct zkl_server *server, int64_t session_id)
+{
+    struct zkl_server_session *last = zkl_sessions_find(&server->sessions, session_id);
+    struct zkl_map_node *next = zkl_map_each(&server->sessions.map, last ? &last->entry : NULL);
+    return next != NULL ? ZKL_LIST_ELEMENT(next, struct zkl_server_session, entry)->id : 0;
+}
+
 int64_t zkl_server_owner(const struct zkl_server *server, struct zkl_slice path)
 {
     const struct zkl_node *node = zkl_tree_find(&server->tree, path);

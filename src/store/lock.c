@@ -10,7 +10,7 @@
 
 #define LOCK_NAME "zklua.lock"
 #define SECRET_SIZE 20
-#define OWNER_SIZE_MAX 256
+#define OWNER_SIZE_MAX ZKL_LOCK_RECORDS_AT
 
 /* "host pid" of the holder, as far as it is known. */
 static void read_owner(const struct zkl_files *files, const char *directory,
@@ -28,6 +28,13 @@ static void read_owner(const struct zkl_files *files, const char *directory,
     }
     owner[size] = 0;
     if (size == 0) snprintf(owner, OWNER_SIZE_MAX, "another process");
+}
+
+void zkl_lock_drop_records(const struct zkl_files *files, const struct zkl_lock *lock)
+{
+    if (files->size(files->context, lock->file) <= ZKL_LOCK_RECORDS_AT) return;
+    files->truncate(files->context, lock->file, ZKL_LOCK_RECORDS_AT);
+    files->sync(files->context, lock->file);
 }
 
 /* The directory first: whoever removes the file lets nobody in. The file then keeps out servers of
@@ -62,8 +69,10 @@ static int take(const struct zkl_files *files, const char *directory, const char
                           lock->directory >= 0 ? "/" LOCK_NAME : "");
     }
     if (looks) return 0;
+    bool keeps_records = strchr(owner, '\n') != NULL;
+    if (!keeps_records) zkl_lock_drop_records(files, lock);
     /* Only a note: a full disk is no reason not to serve. */
-    if (zkl_file_write(files, lock->file, owner, strlen(owner), 0) == 0) {
+    if (zkl_file_write(files, lock->file, owner, strlen(owner), 0) == 0 && !keeps_records) {
         files->truncate(files->context, lock->file, (int64_t)strlen(owner));
     }
     return 0;

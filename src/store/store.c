@@ -113,6 +113,9 @@ static int recover(struct zkl_store *store, const struct zkl_store_options *opti
     if (status != 0) return status;
     report->fresh = recovery.fresh;
     hold_place(store);
+    if (!recovery.marked || recovery.mark.log != recovery.last_log) {
+        zkl_lock_drop_records(store->place.files, &store->locks.data);
+    }
     status = open_mark(store, &recovery, report);
     if (status == 0) status = keep_epochs(store, report);
     if (status == 0) zkl_store_go_on(store, &recovery);
@@ -191,6 +194,11 @@ struct zkl_store *zkl_store_open_sink(const struct zkl_store_options *options,
     if (status == 0) return store;
     free_store(store);
     return NULL;
+}
+
+int zkl_store_lock_file(const struct zkl_store *store)
+{
+    return store->locks.data.file;
 }
 
 void zkl_store_close(struct zkl_store *store)

@@ -76,6 +76,10 @@ struct zkl_store_report {
  * nothing was changed but a torn tail that nobody was told of. Warnings go to `report` too. */
 struct zkl_store *zkl_store_open(const struct zkl_store_options *options,
                                  struct zkl_server *server, struct zkl_store_report *report);
+/* Returns the open lock file, in which the caller may store records from ZKL_LOCK_RECORDS_AT on. The next
+ * open keeps them only if its `owner` ends with a newline, and Apache ZooKeeper has logged nothing since. */
+#define ZKL_LOCK_RECORDS_AT 256
+int zkl_store_lock_file(const struct zkl_store *store);
 /* (disk) Whether the log can grow a little, if need be without the past. 0, or -errno. */
 int zkl_store_room(struct zkl_store *store, struct zkl_store_report *report);
 /* (disk) Syncs, writes the watermark, lets go of the lock. */

@@ -416,6 +416,11 @@ static bool start(struct zkl_host *host)
         zkl_auditor_note(host->auditor, zkl_host_clock(), "serverStart", works ? "success" : "failure");
     }
     if (!works) return false;
+    if (host->owners != NULL) {
+        zkl_owners_restore(host->owners, zkl_store_lock_file(host->store));
+        zkl_listeners_pause(host->listeners); /* until zkl_owners_finish_restore succeeds */
+        host->accept_at_ms = 0;
+    }
     host->status_socket = zkl_status_socket_open(host);
     if (host->bind_retry == NULL) tell_ready(host);
     return true;

@@ -348,6 +348,8 @@ bool zkl_server_delays(const struct zkl_server *server, int64_t session_id);
 void zkl_server_spare_sessions(struct zkl_server *server, int64_t until_ms);
 /* Whether there is such a session: not ended, as far as that is durable. */
 bool zkl_server_has_session(const struct zkl_server *server, int64_t session_id);
+/* Iterates over the session ids in no particular order: pass 0 first, and stop at 0. */
+int64_t zkl_server_next_session(const struct zkl_server *server, int64_t session_id);
 /* What kind of node is at `path`, which clients are not told: its owner as on disk (a session, the
  * mark of a container, that of a TTL with the milliseconds), 0 for a persistent one or none. */
 int64_t zkl_server_owner(const struct zkl_server *server, struct zkl_slice path);

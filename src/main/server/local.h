@@ -30,7 +30,7 @@
  * them, and a peer must have this user's id by SO_PEERCRED. Sessions belong to the process that
  * attached them last: when that ends, in whatever way, they end at once, as by an expiry, and what
  * they held is free. A process of another pid namespace is not seen (pid 0): its sessions expire
- * as they do over TCP.
+ * as they do over TCP. The next server learns the owners from uv/clients/owner_file.h.
  *
  * It ends when it has had neither a session nor a connection for ZKL_LOCAL_IDLE_MS. */
 #ifndef ZKLUA_MAIN_LOCAL_H

@@ -121,7 +121,7 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
 {
     /* Who started none has to be told why there is one, and that nobody need stop it. */
     static const char of_local[] = ", the local: server, which exits seconds after its last "
-                                   "client";
+                                   "client\n"; /* for the newline, see zkl_store_lock_file */
     const struct zkl_zoo_cfg *cfg = &plan->cfg;
     char owner[ZKL_OWNER_TEXT_MAX + sizeof of_local];
     zkl_plan_owner(owner);

@@ -52,14 +52,15 @@ static void on_closed(uv_handle_t *handle)
     }
 }
 
-/* Its session belongs to the process behind this connection from now on. */
-static void note_session(struct connection *connection)
+/* Its session belongs to the process behind this connection from now on. Returns whether the
+ * client may be answered. */
+static bool note_session(struct connection *connection)
 {
     struct zkl_owners *owners = connection->host->owners;
     int64_t id = zkl_connection_session(connection->core);
-    if (owners == NULL || id == 0 || id == connection->session_id) return;
+    if (owners == NULL || id == 0 || id == connection->session_id) return true;
     connection->session_id = id;
-    zkl_owners_attached(owners, connection->owner, id);
+    return zkl_owners_attached(owners, connection->owner, id);
 }
 
 static void leave_core(struct connection *connection, struct zkl_clock clock)
@@ -374,9 +375,8 @@ static void discard_unsent(struct connection *connection)
 /* Does what the core wants of this connection now. */
 static void carry_out(struct connection *connection)
 {
-    note_session(connection);
     enum zkl_ending ending = zkl_connection_ending(connection->core);
-    if (ending == ZKL_CLOSE_AT_ONCE) {
+    if (!note_session(connection) || ending == ZKL_CLOSE_AT_ONCE) {
         discard_unsent(connection);
         zkl_host_cut(connection);
         return;

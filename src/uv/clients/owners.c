@@ -22,6 +22,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/memory.h"
+#include "uv/clients/owner_file.h"
 #include "uv/common/log.h"
 
 struct zkl_process {
@@ -32,6 +33,7 @@ struct zkl_process {
     struct zkl_owners *all;
     int pidfd;                   /* open as long as the loop has `end`: it goes by the number */
     pid_t pid;
+    uint64_t start_time;         /* 0: unknown */
     struct zkl_map_node by_pid;  /* while it lives */
     struct zkl_list sessions;    /* of struct owned */
     struct zkl_list ended;       /* in owners->ended: to be settled */
@@ -44,6 +46,7 @@ struct owned {
     struct zkl_map_node by_id;
     struct zkl_list link;
     int64_t session_id;
+    size_t slot; /* of its record in the file */
     struct zkl_process *owner;
 };
 
@@ -58,6 +61,10 @@ struct zkl_owners {
     size_t watched;        /* with a pidfd */
     size_t closing;        /* handles that the loop has not closed yet */
     bool closed;
+    struct zkl_owner_file file;
+    size_t slot_count;
+    int64_t last_expired; /* a session id */
+    bool is_restored;
 };
 
 /* --- processes --------------------------------------------------------------------------- */
@@ -122,7 +129,7 @@ static void on_end(uv_poll_t *poll, int status, int events)
 static bool lives(const struct zkl_process *owner)
 {
     struct pollfd end = { .fd = owner->pidfd, .events = POLLIN };
-    return poll(&end, 1, 0) == 0;
+    return poll(&end, 1, 0) <= 0; /* an error is no proof of an exit */
 }
 
 static struct zkl_process *find_living(struct zkl_owners *owners, pid_t pid)
@@ -165,16 +172,18 @@ static struct zkl_process *unwatched(pid_t pid, const char *why)
     return NULL;
 }
 
+/* With pid 0, the owner stands for a process that is known to have exited. */
 static struct zkl_process *make(struct zkl_owners *owners, pid_t pid)
 {
     if (owners->watched >= owners->most) return unwatched(pid, "too many processes");
-    int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
-    if (pidfd < 0 && errno != ESRCH) return unwatched(pid, strerror(errno));
+    int pidfd = pid != 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
+    if (pid != 0 && pidfd < 0 && errno != ESRCH) return unwatched(pid, strerror(errno));
     struct zkl_process *owner = zkl_allocate(&owners->allocator, sizeof *owner);
     int status = UV_ENOMEM;
     if (owner != NULL) {
         *owner = (struct zkl_process) { .all = owners, .pid = pid, .pidfd = -1 };
         owner->has_ended = pidfd < 0;
+        owner->start_time = zkl_owner_start_time(pid);
         zkl_list_init(&owner->sessions);
         zkl_list_init(&owner->ended);
         status = owner->has_ended ? 0 : watch(owner, pidfd);
@@ -229,22 +238,37 @@ static void forget(struct zkl_owners *owners, struct owned *owned)
     zkl_release(&owners->allocator, owned, sizeof *owned);
 }
 
+static void save(struct zkl_owners *owners, size_t slot, int64_t id,
+                 const struct zkl_process *owner)
+{
+    struct zkl_owner_record record = { .session_id = id };
+    if (owner != NULL) {
+        record.pid = owner->pid;
+        record.start_time = owner->start_time;
+    }
+    zkl_owner_file_write(&owners->file, slot, record);
+}
+
+/* Removes closed sessions from the table and from the file. */
 static void sweep(struct zkl_owners *owners)
 {
-    struct zkl_server_counts counts;
-    zkl_server_count(owners->server, &counts);
-    if (owners->by_id.count < 2 * counts.sessions + ZKL_OWNED_SLACK) return;
+    owners->slot_count = 0;
     struct zkl_map_node *next, *node = zkl_map_each(&owners->by_id, NULL);
     for (; node != NULL; node = next) {
         struct owned *owned = ZKL_LIST_ELEMENT(node, struct owned, by_id);
         next = zkl_map_each(&owners->by_id, node);
-        if (!zkl_server_has_session(owners->server, owned->session_id)) forget(owners, owned);
+        if (zkl_server_has_session(owners->server, owned->session_id)) {
+            owned->slot = owners->slot_count++;
+            save(owners, owned->slot, owned->session_id, owned->owner);
+        } else {
+            forget(owners, owned);
+        }
     }
+    zkl_owner_file_finish(&owners->file, owners->slot_count);
 }
 
 static struct owned *remember(struct zkl_owners *owners, int64_t session_id)
 {
-    sweep(owners);
     if (!zkl_map_reserve(&owners->by_id)) return NULL;
     struct owned *owned = zkl_allocate(&owners->allocator, sizeof *owned);
     if (owned == NULL) return NULL;
@@ -254,7 +278,8 @@ static struct owned *remember(struct zkl_owners *owners, int64_t session_id)
     return owned;
 }
 
-void zkl_owners_attached(struct zkl_owners *owners, struct zkl_process *owner, int64_t session_id)
+static void assign(struct zkl_owners *owners, struct zkl_process *owner, int64_t session_id,
+                   size_t slot)
 {
     struct owned *owned = find_session(owners, session_id);
     if (owner == NULL) {
@@ -267,10 +292,24 @@ void zkl_owners_attached(struct zkl_owners *owners, struct zkl_process *owner, i
     zkl_list_remove(&owned->link);
     zkl_list_push(&owner->sessions, &owned->link);
     owned->owner = owner;
+    owned->slot = slot;
     if (before != NULL) drop_unneeded(before);
     if (owner->has_ended && zkl_list_empty(&owner->ended)) {
         zkl_list_push(&owners->ended, &owner->ended);
     }
+}
+
+bool zkl_owners_attached(struct zkl_owners *owners, struct zkl_process *owner, int64_t session_id)
+{
+    struct zkl_server_counts counts;
+    zkl_server_count(owners->server, &counts);
+    if (owners->slot_count >= 2 * counts.sessions + ZKL_OWNED_SLACK) sweep(owners);
+    /* Overwriting the record leaves no earlier owner that a truncated file could bring back. */
+    const struct owned *owned = find_session(owners, session_id);
+    size_t slot = owned != NULL ? owned->slot : owners->slot_count++;
+    if (owned == NULL || owned->owner != owner) save(owners, slot, session_id, owner);
+    assign(owners, owner, session_id, slot);
+    return zkl_owner_file_make_safe(&owners->file);
 }
 
 static void end_sessions(struct zkl_owners *owners, struct zkl_process *owner,
@@ -283,8 +322,13 @@ static void end_sessions(struct zkl_owners *owners, struct zkl_process *owner,
         int64_t id = owned->session_id;
         forget(owners, owned);
         count += zkl_server_expire(owners->server, id, clock) ? 1 : 0;
+        owners->last_expired = id;
     }
-    if (count > 0) {
+    if (count > 0 && owner->pid == 0) {
+        zkl_log(ZKL_LOG_CHATTER,
+                "closed %zu session%s whose process exited before this server started", count,
+                count == 1 ? "" : "s");
+    } else if (count > 0) {
         zkl_log(ZKL_LOG_CHATTER, "process %ld exited: closed its %zu session%s", (long)owner->pid,
                 count, count == 1 ? "" : "s");
     }
@@ -320,6 +364,57 @@ void zkl_owners_settle(struct zkl_owners *owners, struct zkl_clock clock)
 bool zkl_owners_have_delayed(const struct zkl_owners *owners)
 {
     return !zkl_list_empty(&owners->ended);
+}
+
+/* --- after a restart --------------------------------------------------------------------- */
+
+/* Without a start time, whichever process has the id is monitored: the owner cannot outlive it. */
+static void restore_record(struct zkl_owners *owners, const struct zkl_owner_record *record,
+                           struct zkl_process *exited)
+{
+    uint64_t start_time = record->start_time != 0 ? zkl_owner_start_time((pid_t)record->pid) : 0;
+    if (owners->file.has_rebooted || (start_time != 0 && start_time != record->start_time)) {
+        assign(owners, exited, record->session_id, 0);
+        return;
+    }
+    struct zkl_process *owner = zkl_owners_enter(owners, (pid_t)record->pid);
+    assign(owners, owner, record->session_id, 0);
+    if (owner == NULL) return;
+    if (!lives(owner)) note_end(owner); /* a zombie */
+    zkl_owner_leave(owner);
+}
+
+void zkl_owners_restore(struct zkl_owners *owners, int lock_file)
+{
+    struct zkl_owner_file *file = &owners->file;
+    zkl_owner_file_open(file, lock_file);
+    struct zkl_process *exited = make(owners, 0);
+    if (exited == NULL) return;
+    exited->connection_count++;
+    struct zkl_owner_record record;
+    for (size_t slot = 0; zkl_owner_file_read(file, slot, &record); slot++) {
+        if (zkl_server_has_session(owners->server, record.session_id))
+            restore_record(owners, &record, exited);
+    }
+    uint64_t foreign_id = 0;
+    for (int64_t id = 0; (id = zkl_server_next_session(owners->server, id)) != 0;) {
+        if ((uint64_t)id > file->header.foreign_id) {
+            if (file->has_rebooted) assign(owners, exited, id, 0);
+        } else if ((uint64_t)id > foreign_id) {
+            foreign_id = (uint64_t)id;
+        }
+    }
+    file->header.foreign_id = foreign_id;
+    zkl_owner_leave(exited);
+}
+
+bool zkl_owners_finish_restore(struct zkl_owners *owners)
+{
+    if (!owners->is_restored && !zkl_server_has_session(owners->server, owners->last_expired)) {
+        sweep(owners);
+        owners->is_restored = true;
+    }
+    return owners->is_restored;
 }
 
 /* --- all of them ------------------------------------------------------------------------- */

@@ -24,6 +24,12 @@ struct zkl_process;
 /* NULL: out of memory. */
 struct zkl_owners *zkl_owners_new(uv_loop_t *loop, struct zkl_server *server,
                                   const struct zkl_allocator *allocator, size_t most);
+/* Loads the owners that the last server recorded (owner_file.h). zkl_owners_settle then closes the
+ * sessions of those that have exited. */
+void zkl_owners_restore(struct zkl_owners *owners, int lock_file);
+/* Call after zkl_owners_settle, and accept no client until it returns true: those sessions are then
+ * durably closed, and the file is rewritten. */
+bool zkl_owners_finish_restore(struct zkl_owners *owners);
 /* Once no connection has one any more. The loop closes its handles, and then frees it all. */
 void zkl_owners_close(struct zkl_owners *owners);
 /* Descriptors that it has open. */
@@ -35,8 +41,9 @@ struct zkl_process *zkl_owners_enter(struct zkl_owners *owners, pid_t pid);
 /* One less. */
 void zkl_owner_leave(struct zkl_process *owner);
 
-/* The session belongs to `owner` from now on; NULL: to no process that is watched. */
-void zkl_owners_attached(struct zkl_owners *owners, struct zkl_process *owner, int64_t session_id);
+/* The session belongs to `owner` from now on; NULL: to no process that is watched. Returns false
+ * if the next server could take another process for the owner: then do not answer the client. */
+bool zkl_owners_attached(struct zkl_owners *owners, struct zkl_process *owner, int64_t session_id);
 /* Polling is over, and so what they had sent has counted: the end of the sessions whose processes
  * have ended. */
 void zkl_owners_settle(struct zkl_owners *owners, struct zkl_clock clock);

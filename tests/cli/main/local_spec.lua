@@ -836,6 +836,150 @@ print(s.recv(1000).decode(), flush=True)
   end)
 
   -- Three at a time, because each takes its 5 seconds.
+  describe("after a restart", function()
+    local HEADER_AT, RECORDS_AT, RECORD_SIZE = 256, 296, 32 -- see src/uv/clients/owner_file.h
+    local started, holder, session, file
+
+    before_each(function()
+      started, holder, file = serving(), worker(), dir .. "/version-2/zklua.lock"
+      session = holder:attach(dir .. "/sock")
+      holder:create("/e")
+    end)
+
+    local function kill_both()
+      stop(started, "sigkill")
+      stop(holder.process, "sigkill")
+    end
+
+    -- Starts a server, in new namespaces if there is a shell command to prepare them.
+    local function restart(setup)
+      started = setup and start({ "unshare", "--map-root-user", "--mount", "--uts", "sh", "-ec",
+        setup .. ' "$@"', "sh", ZKLUA, "server", "--local", dir }) or helper()
+      started:says("^%+")
+    end
+
+    local function is_held()
+      local link = open()
+      link:handshake()
+      return exists(link, "/e"), link
+    end
+
+    local function new_boot(id)
+      write(top .. "/boot", id or "second")
+      return ("mount --bind %s/boot /proc/sys/kernel/random/boot_id; "):format(top)
+    end
+
+    local function run_another_server()
+      local other = start({ ZKLUA, "server", "--data", dir, "--listen", "unix:" .. top .. "/other" })
+      other:says("serving at", "stderr")
+      other:kill("sigkill")
+      other:finish()
+    end
+
+    it("closes a dead process's session before it answers a resumed one", function()
+      local own = open():handshake()
+      kill_both()
+      restart()
+      local link = open()
+      link:handshake(own)
+      assert.is_false(exists(link, "/e"))
+    end)
+
+    it("keeps a stopped process's session until that exits", function()
+      holder.process:kill("sigstop")
+      for _, signal in ipairs({ "sigterm", "sigkill" }) do
+        stop(started, signal)
+        restart()
+        assert.is_true((is_held()))
+      end
+      local _, link = is_held()
+      assert.is_true(exists(link, "/e", true))
+      holder.process:kill("sigkill")
+      assert.same({ DELETED, "/e" }, { event(link) })
+    end)
+
+    it("keeps a session that a living process has taken over", function()
+      worker():attach(dir .. "/sock", session)
+      assert.equal(RECORDS_AT + RECORD_SIZE, #read(file))
+      kill_both()
+      restart()
+      assert.is_true((is_held()))
+    end)
+
+    it("keeps a session whose new owner could not be recorded", function()
+      assert.equal(0, program.run({ "prlimit", "--pid", tostring(started.pid), "--fsize=" .. RECORDS_AT }).code)
+      assert.equal(session, worker():attach(dir .. "/sock", session))
+      kill_both()
+      restart()
+      assert.is_true((is_held()))
+    end)
+
+    local function corrupt(offset)
+      local text = read(file)
+      write(file, text:sub(1, offset) .. string.char((text:byte(offset + 1) + 1) % 256) .. text:sub(offset + 2))
+    end
+
+    for _, case in ipairs({
+      { "another server has run", run_another_server },
+      { "the last log may be Apache ZooKeeper's", function() assert(os.remove(dir .. "/version-2/zklua.mark")) end },
+      { "the file is missing", function() assert(os.remove(file)) end },
+      { "the boot id is corrupt", function() corrupt(HEADER_AT + 16) end },
+      { "the start time is corrupt", function() corrupt(RECORDS_AT + 24) end },
+      { "the directory is a copy", function()
+        assert.equal(0, program.run({ "cp", "-a", dir, top .. "/copy" }).code)
+        dir = top .. "/copy"
+      end },
+    }) do
+      it("waits for the timeout if " .. case[1], function()
+        kill_both()
+        case[2]()
+        restart()
+        assert.is_true((is_held()))
+      end)
+    end
+
+    describe("in other namespaces #extra", function()
+      local it = capabilities.guard("user_mount")
+
+      it("closes the session after a power cut that lost its record", function()
+        kill_both()
+        write(file, read(file):sub(1, RECORDS_AT))
+        restart(new_boot() .. "exec")
+        assert.is_false((is_held()))
+      end)
+
+      it("keeps another server's session through reboots", function()
+        kill_both()
+        run_another_server()
+        for _, id in ipairs({ "second", "third" }) do
+          restart(new_boot(id) .. "exec")
+          assert.is_true((is_held()))
+          stop(started, "sigkill")
+        end
+      end)
+
+      it("closes the session if the process id was reused", function()
+        stop(started, "sigkill")
+        restart(("mount --bind /proc/%d/stat /proc/%d/stat; exec"):format(uv.os_getpid(), holder.process.pid))
+        assert.is_false((is_held()))
+      end)
+
+      for _, case in ipairs({
+        { "on another host", function() return new_boot() .. "hostname other-host; exec" end },
+        { "without a boot id", function() return new_boot("") .. "exec" end },
+        { "that /proc hides", function() return ("mount -t tmpfs none /proc/%d; exec"):format(holder.process.pid) end },
+        { "in another PID namespace", function() return "exec unshare --pid --kill-child --mount-proc" end },
+        { "in another time namespace", function() return "exec unshare --time --boottime 1000 --kill-child" end },
+      }) do
+        it("keeps the session of a living process " .. case[1], function()
+          stop(started, "sigkill")
+          restart(case[2]())
+          assert.is_true((is_held()))
+        end)
+      end
+    end)
+  end)
+
   it("ends by itself after 5 seconds without session and connection, unless somebody comes in the "
     .. "very moment #slow", function()
     local file = top .. "/late_unlink"
