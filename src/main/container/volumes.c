@@ -15,6 +15,7 @@
 #include "main/server/directory.h"
 #include "main/server/errors.h"
 #include "store/file.h"
+#include "uv/disk/mount_table.h"
 
 enum { PATH_SIZE = PATH_MAX + 32, VOLUME_ID_SIZE = 64 };
 
@@ -60,19 +61,14 @@ static bool has_volume_id(const char *source)
 
 static bool is_anonymous(const char *directory)
 {
-    char *line = NULL, source[1024], point[1024];
-    size_t capacity = 0;
+    struct zkl_mount_table mount;
     bool anonymous = false;
-    FILE *mounts = fopen("/proc/self/mountinfo", "re");
-    if (mounts == NULL) return false;
-    while (getline(&line, &capacity, mounts) > 0) {
-        if (sscanf(line, "%*s %*s %*s %1023s %1023s", source, point) == 2 &&
-            strncmp(directory, point, strlen(point)) == 0 && share_a_mount(directory, point)) {
-            anonymous = has_volume_id(source); /* a later mount hides an earlier one */
-        }
+    if (!zkl_mount_table_open(&mount)) return false;
+    while (zkl_mount_table_next(&mount)) {
+        if (zkl_path_below(directory, mount.point) && share_a_mount(directory, mount.point))
+            anonymous = has_volume_id(mount.root); /* a later mount hides an earlier one */
     }
-    free(line);
-    fclose(mounts);
+    zkl_mount_table_close(&mount);
     return anonymous;
 }
 

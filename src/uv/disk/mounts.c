@@ -8,9 +8,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "uv/disk/mount_table.h"
 #include "uv/host.h"
+
+enum { BTRFS_SUBVOLUME_INODE = 256 };
 
 /* The whole name of a path of which some may not be there. */
 static bool find_name(const char *path, char whole[PATH_MAX])
@@ -30,20 +34,46 @@ static bool find_name(const char *path, char whole[PATH_MAX])
     return snprintf(whole + used, PATH_MAX - used, "/%s", rest) < (int)(PATH_MAX - used);
 }
 
-static bool lies_below(const char *path, const char *point)
+/* Whether a mount shows the directory that would be there without it. For ReadWritePaths and
+ * StateDirectory, systemd binds even an empty mount point onto itself. */
+static bool is_bound_onto_itself(const struct zkl_mount_table *mount)
 {
-    size_t size = strlen(point);
-    return size > 1 && strncmp(path, point, size) == 0 && (path[size] == '/' || path[size] == '\0');
+    struct zkl_mount_table above;
+    bool found = false;
+    if (!zkl_mount_table_open(&above)) return false;
+    while (!found && zkl_mount_table_next(&above)) {
+        const char *point = zkl_path_below(mount->point, above.point);
+        const char *root = zkl_path_below(mount->root, above.root);
+        found = point != NULL && root != NULL && point[0] != '\0' && strcmp(point, root) == 0 &&
+                strcmp(mount->device, above.device) == 0;
+    }
+    zkl_mount_table_close(&above);
+    return found;
 }
 
-static bool is_mounted(const char *point)
+/* Whether the fstab entry asks for such a mount: it binds a directory, or mounts a nested
+ * subvolume, at its own path. */
+static bool is_own_source(const struct mntent *entry)
 {
-    FILE *table = setmntent("/proc/self/mounts", "re");
-    const struct mntent *mount;
-    if (table == NULL) return true; /* nobody knows */
-    do mount = getmntent(table); while (mount != NULL && strcmp(mount->mnt_dir, point) != 0);
-    endmntent(table);
-    return mount != NULL;
+    struct stat point, source;
+    if (stat(entry->mnt_dir, &point) != 0) return false;
+    if (strstr(entry->mnt_opts, "subvol") != NULL) return point.st_ino == BTRFS_SUBVOLUME_INODE;
+    return stat(entry->mnt_fsname, &source) == 0 && source.st_dev == point.st_dev &&
+           source.st_ino == point.st_ino;
+}
+
+static bool is_mounted(const struct mntent *entry, const char *point)
+{
+    struct zkl_mount_table mount;
+    bool found = false;
+    if (!zkl_mount_table_open(&mount)) return true; /* nobody knows */
+    while (!found && zkl_mount_table_next(&mount)) {
+        const char *rest = zkl_path_below(mount.point, point);
+        found = rest != NULL && rest[0] == '\0' &&
+                (!is_bound_onto_itself(&mount) || is_own_source(entry));
+    }
+    zkl_mount_table_close(&mount);
+    return found;
 }
 
 bool zkl_host_lacks_disk(const char *directory, char point[PATH_MAX])
@@ -56,8 +86,11 @@ bool zkl_host_lacks_disk(const char *directory, char point[PATH_MAX])
     bool lacks = false;
     if (table == NULL) return false;
     while (!lacks && (mount = getmntent(table)) != NULL) {
-        snprintf(point, PATH_MAX, "%s", mount->mnt_dir); /* getmntent has one buffer for all */
-        lacks = lies_below(whole, point) && !is_mounted(point);
+        snprintf(point, PATH_MAX, "%s", mount->mnt_dir);
+        if (point[0] != '/' || point[1] == '\0') continue; /* swap, or the root */
+        /* Resolve no unrelated entry: its file server may hang. */
+        if (!zkl_path_below(whole, point) && !zkl_path_below(directory, point)) continue;
+        lacks = find_name(point, name) && zkl_path_below(whole, name) && !is_mounted(mount, name);
     }
     endmntent(table);
     return lacks;

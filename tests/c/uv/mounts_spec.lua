@@ -56,4 +56,47 @@ describe("a server on a disk of /etc/fstab", function()
         or case.data == "/disk2" or case.command:find("tmpfs") ~= nil)
     end)
   end
+
+  local function bound(name) -- as systemd does for ReadWritePaths
+    return ("mount --rbind '%s' '%s'"):format(name, name)
+  end
+
+  -- `entry` replaces that of the disk. `@` is the test's directory.
+  for _, case in ipairs({
+    { "refuses a mount point that is bound onto itself", bound("disk") },
+    { "refuses it if its parent is bound too", bound("@") .. " && cd @ && " .. bound("disk") },
+    { "refuses it below a tmpfs, as with DynamicUser", entry = "/dev/none @/disk/state ext4 defaults",
+      data = "disk/state", "mkdir disk/state old && mount --bind disk/state old && mount -t tmpfs none disk"
+        .. " && mkdir disk/state && mount --bind old disk/state" },
+    { "refuses it with a space in its name", "mkdir 'a b' && " .. bound("a b"), data = "a b",
+      entry = "/dev/none @/a\\040b ext4 defaults" },
+    { "refuses it in place of a bind mount", "mkdir other && " .. bound("disk"), entry = "@/other @/disk none bind" },
+    { "refuses it in place of a subvolume", bound("disk"), entry = "/dev/none @/disk btrfs subvol=zk" },
+    { "refuses a disk with a final slash", ":", entry = "/dev/none @/disk/ ext4 defaults", data = "disk/a" },
+    { "refuses a disk that is named by a link", "ln -s disk link", entry = "/dev/none @/link ext4 defaults",
+      data = "link" },
+    { "serves on a disk with a final slash", "mount -t tmpfs none disk", entry = "/dev/none @/disk/ ext4 defaults" },
+    { "serves on a disk that is named by a link", "ln -s disk link && mount -t tmpfs none disk",
+      entry = "/dev/none @/link ext4 defaults", data = "link" },
+    { "serves on a disk with a space in its name", "mkdir 'a b' && mount -t tmpfs none 'a b'", data = "a b",
+      entry = "/dev/none @/a\\040b ext4 defaults" },
+    { "serves on a disk that is bound onto itself", "mount -t tmpfs none disk && " .. bound("disk") },
+    { "serves on a disk that is mounted later", bound("disk") .. " && mount -t tmpfs none disk" },
+    { "serves on a bind mount from the same file system", "mkdir other && mount --bind other disk" },
+    { "serves on a volume that has the same path in another file system",
+      "mkdir other && mount -t tmpfs none other && mkdir -p other@/disk && mount --bind other@/disk disk" },
+    { "serves on a directory that fstab binds onto itself", bound("disk"), entry = "@/disk @/disk none bind,noexec" },
+    { "serves on the root file system", ":", entry = "/dev/none / ext4 defaults" },
+  }) do
+    it(case[1], function()
+      capabilities.need(pending, "mount_namespace")
+      if case.entry then
+        write(dir .. "/fstab", case.entry:gsub("@", dir) .. " 0 0\n")
+      end
+      local result = run(case[2]:gsub("@", dir), "--data", dir .. "/" .. (case.data or "disk"))
+      local serves = case[1]:find("^serves")
+      assert.equal(serves and 0 or 1, result.code, result.stderr)
+      assert.matches(serves and "which is new" or "is not mounted", result.stderr)
+    end)
+  end
 end)
