@@ -14,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/remedies.h"
 #include "store/identity.h"
 #include "store/lists.h"
 #include "uv/admin/snapshot_command.h"
@@ -130,10 +131,11 @@ static bool complain_of_directory(const struct zkl_host *host, const char *why)
 static bool may_make_files(const struct zkl_host *host, const char *directory)
 {
     char name[PATH_MAX];
-    char why[PATH_MAX + 128];
+    char why[PATH_MAX + 256];
     snprintf(name, sizeof name, "%s/version-2", directory);
     if (access(name, W_OK | X_OK) == 0 || errno == ENOENT) return true;
-    snprintf(why, sizeof why, "%s: %s", name, strerror(errno));
+    const char *remedy = errno == EROFS ? "; " ZKL_EROFS_REMEDY : "";
+    snprintf(why, sizeof why, "%s: %s%s", name, strerror(errno), remedy);
     return complain_of_directory(host, why);
 }
 
@@ -146,7 +148,7 @@ static bool may_begin(const struct zkl_host *host)
     for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
         if (directories[i] == NULL || !zkl_host_lacks_disk(directories[i], point)) continue;
         snprintf(why, sizeof why,
-                 "%s does not exist, and the disk that /etc/fstab lists for %s "
+                 "%s has no data, and the disk that /etc/fstab lists for %s "
                  "is not mounted; mount it, or create %s/version-2 to start "
                  "without that disk%s",
                  directories[i], point, directories[i],
