@@ -122,6 +122,8 @@ M.READ = {
     { "WAYLAND_DISPLAY", "same effect as `DISPLAY`" },
     { "SSH_CONNECTION", "if set, `zklua page` prints how to forward its port over SSH" },
     { "NOTIFY_SOCKET", "set by systemd: the socket to which `zklua server` reports readiness" },
+    { "CREDENTIALS_DIRECTORY", "set by systemd: if it has the file `password`, `zklua server --open` logs a warning" },
+    { "SYSTEMD_EXEC_PID", "set by systemd: another service's temporary server does not warn of `PrivateTmp`" },
   } },
 }
 

@@ -20,6 +20,7 @@
 #include "main/server/auth_demands.h"
 #include "main/server/errors.h"
 #include "main/server/recovery_role.h"
+#include "main/server/unit_warnings.h"
 #include "tls/digest.h"
 #include "uv/common/log.h"
 
@@ -265,6 +266,7 @@ static void on_ready(void *user)
     zkl_auth_demands_settle(start->plan, warnings);
     if (local->on_ready != NULL) local->on_ready(local->user);
     if (warnings[0] != '\0') zkl_log_report(ZKL_LOG_WARNING, "", warnings);
+    zkl_unit_warnings_log(start->plan);
 }
 
 static int serve(const struct zkl_serve_options *planned, void *start)

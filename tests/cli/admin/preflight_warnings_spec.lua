@@ -45,6 +45,17 @@ describe("preflight #once warns", function()
     end)
   end
 
+  it("of data in a temporary directory, also through a link", function()
+    local tmp = assert(uv.fs_mkdtemp("/tmp/zklua-preflight.XXXXXX"))
+    finally(function() os.execute("rm -rf " .. tmp) end)
+    assert(uv.fs_symlink(installation.dir .. "/data", tmp .. "/data"))
+    assert.matches("is in /tmp, .* erases all nodes", warning("temporary-directory", "dataDir=" .. tmp .. "/data").what)
+    for settings, warns in pairs({ ["dataDir=/tmpdata/tmp/zk"] = false, ["dataDir=/proc/self/root" .. tmp] = true,
+      ["dataDir=/tmpdata dataLogDir=/var/tmp/zklua-missing"] = true }) do
+      assert.equal(warns, installation:check(settings)["temporary-directory"] ~= nil, settings)
+    end
+  end)
+
   it("of JMX in flags, variables and environment files", function()
     assert.is_nil(warning("jmx", "-Xmx1g"))
     assert.truthy(warning("jmx", "-Dcom.sun.management.jmxremote.password.file=hunter2"))

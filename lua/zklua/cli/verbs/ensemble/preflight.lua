@@ -142,8 +142,9 @@ The checks `data`, `snapshot`, `digests`, `charset` and `permissions` load the d
 directory is unsafe. `ttl`, `large-nodes` and `acl-schemes` check that the settings allow the stored
 nodes, and `sessions` that a standalone server's sessions survive. `ipv6` finds ports that would
 open or close on IPv6. `file-mode`, `jmx`, `java-agent`, `jvm-metrics`, `admin` and `http-backup`
-warn that backups or monitoring may stop working. With -s, `health`, `quorum`, `version` and
-`running-settings` check the servers; the last needs the four-letter command `conf`.
+warn that backups or monitoring may stop working, and `temporary-directory` that the data is in /tmp
+or /var/tmp. With -s, `health`, `quorum`, `version` and `running-settings` check the servers; the
+last needs the four-letter command `conf`.
 
 The exit status is 0 if the switch is safe, and 1 if a finding is `differs`, `unsafe` or `refused`.
 With --json the last object has the keys `safe` and `counts`.]],

@@ -241,12 +241,31 @@ local function check_files(report, survey, config)
   end
 end
 
+--- A symbolic link counts at both ends: a private /tmp lacks the link too.
+---@param report zklua.preflight.Report
+---@param directory string
+local function check_place(report, directory)
+  for _, path in ipairs({ directory, (uv.fs_realpath(directory)) }) do
+    local tmp = (path .. "/"):match("^(/tmp)/") or (path .. "/"):match("^(/var/tmp)/")
+    if tmp then
+      return report:add("warning", "temporary-directory", ("%s is in %s, which the system may clean; with PrivateTmp, "
+        .. "as in zklua-server.service, the server starts empty, and each restart erases all nodes")
+        :format(directory, tmp),
+        "after stopping Apache ZooKeeper, move the directory below /var/lib, and change zoo.cfg")
+    end
+  end
+end
+
 --- Returns nil, message, CODE only if the wait was interrupted.
 ---@param sh zklua.Shell
 ---@param report zklua.preflight.Report
 ---@param config zklua.preflight.Config
 ---@return true|nil, string|nil, string|nil
 function M.check(sh, report, config)
+  check_place(report, config.data)
+  if config.log ~= config.data then
+    check_place(report, config.log)
+  end
   local exists = files.exists(config.data .. "/version-2") or files.exists(config.log .. "/version-2")
   local survey, message, code
   if exists then
