@@ -1,0 +1,169 @@
+-- The unit, the guide's overrides and the package's scripts, with the mounts and variables that systemd would set up.
+-- The optional job `systemd` tests them on a booted system.
+local capabilities = require("support.capabilities")
+local files = require("support.file")
+local program = require("support.program")
+local roots = require("support.root")
+
+local UNIT, GUIDE = files.read("packaging/zklua-server.service"), files.read("docs/operating/server.md")
+local PRIVATE_TMP = [[
+  for tmp in /tmp /var/tmp; do
+    mkdir -p $tmp/systemd-private-$$/tmp && mount --bind $tmp/systemd-private-$$/tmp $tmp
+  done
+]]
+
+local function override(title)
+  return (assert(GUIDE:match("```ini(\n.-)```", (assert(GUIDE:find(title, 1, true))))))
+end
+
+describe("the service's unit and overrides #once", function()
+  it("use only specifiers of systemd 247", function()
+    assert.is_nil((UNIT .. GUIDE):match("%%[^Stn]"))
+  end)
+
+  it("wait for the disk and have no private /tmp with a zoo.cfg", function()
+    local lines = override("To use a `zoo.cfg`")
+    assert.matches("[Unit]\nRequiresMountsFor=" .. lines:match("\nReadWritePaths=(%S+)") .. "\n", lines, 1, true)
+    assert.matches("\nPrivateTmp=no\n", lines, 1, true)
+  end)
+
+  it("disable Apache's service, and wait for its stop", function()
+    assert.matches("\nsystemctl disable --now zookeeper\n", GUIDE, 1, true)
+    assert.matches("\nAfter=[^\n]* zookeeper%.service", UNIT)
+  end)
+end)
+
+describe("as a service #once,", function()
+  local it = capabilities.guard("mount_namespace", "chroot")
+  local root, server
+
+  -- Starts a script with its own /tmp, /var, /etc and /run, and this machine's programs.
+  local function start(script)
+    return program.start({ "unshare", "--mount", "sh", "-euc", [[
+      mount --bind "$0" "$0" && cd "$0"
+      for name in bin dev lib lib64 proc usr; do
+        [ ! -d /$name ] || { mkdir -p $name && mount --rbind /$name $name; }
+      done
+      mount --bind sbin usr/sbin
+      exec env -i PATH=/usr/sbin:/usr/bin:/bin unshare --root=. sh -ec "$1"]], root.path, script })
+  end
+
+  local function sh(script)
+    local result = start(script):finish()
+    assert.equal(0, result.code, result.stderr)
+    return result.stdout .. result.stderr
+  end
+
+  -- Returns the start of a client's command line.
+  local function serve(script)
+    server = start("echo $$ >/pid\n" .. script)
+    return "zklua -s 127.0.0.1:" .. server:says("serving at %S+:(%d+)", "stderr")
+  end
+
+  local function with_cfg(settings)
+    files.write(root.path .. "/zoo.cfg", settings:gsub(" ", "\n")
+      .. "\nclientPort=0\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n")
+    return "exec zklua server /zoo.cfg"
+  end
+
+  before_each(function()
+    root, server = roots.new(), nil
+    assert.equal(0, program.run({ "sh", "-euc", [[
+      mkdir "$0/sbin" && cp "$1" packaging/postinst packaging/prerm "$0/sbin" && cd "$0"
+      mkdir -p var/tmp var/lib/zklua-server run/systemd/system etc/needrestart/conf.d
+      printf '#!/bin/sh\nif [ $1 = show ]; then cat /pid; else echo "called: $*"; fi\n' >sbin/systemctl
+      chmod +x sbin/*]], root.path, program.zklua() }).code)
+  end)
+
+  after_each(function()
+    if server then
+      server:kill("sigkill")
+      server:finish()
+    end
+    root:remove()
+  end)
+
+  describe("the server", function()
+    local CREDENTIAL = [[
+      export CREDENTIALS_DIRECTORY=/run/credentials/zklua-server.service
+      umask 077; mkdir -p $CREDENTIALS_DIRECTORY; echo digest:jobs:secret >$CREDENTIALS_DIRECTORY/]]
+    local START = "\nexec zklua server --listen 127.0.0.1:0 "
+
+    it("requires the password of the guide's override", function()
+      local options = override("To serve other hosts"):match('ZKLUA_OPTIONS=(.-)"')
+        :gsub("%%(.)", { t = "/run", n = "zklua-server.service" })
+      local client = serve(CREDENTIAL .. "password" .. START .. "--memory " .. options)
+      assert.matches("authentication", sh("! " .. client .. " create /a"))
+      sh(client .. " --auth digest:jobs:secret create /a")
+      assert.not_matches("credential 'password'", server.stderr)
+    end)
+
+    for _, case in ipairs({
+      { "warns of --open beside the credential", CREDENTIAL .. "password" .. START .. "--memory --open", "'password'" },
+      { "accepts --open beside another credential", CREDENTIAL .. "zk1.key" .. START .. "--memory --open" },
+      { "warns of a private /tmp", PRIVATE_TMP .. "export SYSTEMD_EXEC_PID=$$" .. START .. "--data /tmp/zk", "/tmp/zk" },
+      { "warns of a link into it", PRIVATE_TMP .. "ln -s tmp /link" .. START .. "--data /link/zk", "/link/zk" },
+      { "warns of a dataLogDir in a private /var/tmp, also under a wrapper", PRIVATE_TMP .. "export SYSTEMD_EXEC_PID=1\n",
+        "/var/tmp/log", cfg = "dataDir=/data dataLogDir=/var/tmp/log" },
+      { "accepts data outside a private /tmp", PRIVATE_TMP .. START .. "--data /tmpdata" },
+      { "accepts a directory that is bound into it",
+        PRIVATE_TMP .. "mkdir /tmp/zk; mount --bind /var/lib /tmp/zk" .. START .. "--data /tmp/zk" },
+      { "accepts the shared /tmp", "export SYSTEMD_EXEC_PID=$$" .. START .. "--data /tmp/zk" },
+      { "accepts being another service's temporary server",
+        PRIVATE_TMP .. "export SYSTEMD_EXEC_PID=1" .. START .. "--data /tmp/zk" },
+    }) do
+      it(case[1], function()
+        serve(case[2] .. (case.cfg and with_cfg(case.cfg) or ""))
+        assert.equal(case[3], server.stderr:match("(%S+) is in the service's private")
+          or server.stderr:match("loads the credential (%S+),"))
+      end)
+    end
+
+    for _, settings in ipairs({ "dataDir=/tmp/zk", "dataDir=/data dataLogDir=/tmp/zk" }) do
+      it("names ReadWritePaths for a new or used read-only directory: " .. settings, function()
+        local read_only = "mount --bind -o ro /tmp /tmp; ! (" .. with_cfg(settings) .. ")"
+        assert.matches("Read%-only file system.*ReadWritePaths", sh(read_only))
+        serve(with_cfg(settings))
+        server:kill("sigterm")
+        server:finish()
+        assert.matches("Read%-only file system.*ReadWritePaths", sh(read_only))
+      end)
+    end
+  end)
+
+  describe("the package", function()
+    it("restarts and stops the server, unless policy-rc.d forbids that", function()
+      serve(PRIVATE_TMP .. with_cfg("dataDir=/data"))
+      local scripts = "postinst configure 1.0.0; prerm remove"
+      assert.matches("called: try%-restart zklua%-server.*called: stop zklua%-server", sh(scripts))
+      sh([[printf '#!/bin/sh\nexit 101\n' >/sbin/policy-rc.d; chmod +x /sbin/policy-rc.d]])
+      assert.equal("called: daemon-reload\ncalled: disable zklua-server\n", start(scripts):finish().stdout)
+    end)
+
+    it("restarts a server in the shared /tmp", function()
+      serve(with_cfg("dataDir=/tmp/zk"))
+      assert.matches("called: try-restart", sh("postinst configure 1.0.0"), 1, true)
+    end)
+
+    for _, settings in ipairs({ "dataDir=/tmp/zookeeper", "dataDir=/data dataLogDir=/var/tmp/log",
+      "dataDir=/tmp/zk dataLogDir=/var/tmp/zk" }) do
+      it("does not restart a server in a private /tmp, and prints steps that keep its nodes: " .. settings, function()
+        sh(serve(PRIVATE_TMP .. with_cfg(settings)) .. " create /a kept")
+        local printed = sh("postinst configure 1.0.0")
+        assert.not_matches("called: %S*restart", printed)
+        local needrestart = [[perl -e 'do $_ for </etc/needrestart/conf.d/*.conf>;
+          print "skipped" if grep { "zklua-server.service" =~ $_ } keys %{$nrconf{override_rc}}']]
+        assert.equal("skipped", sh(needrestart))
+        local moved = settings
+        for from, to in printed:gmatch("(/%S+) with (/[%w/-]+)") do
+          moved = moved:gsub("=" .. from, "=" .. to)
+        end
+        assert.matches("called: restart", sh(printed:match("\n    ([^\n]+)")))
+        server:finish()
+        assert.equal("", sh(needrestart))
+        assert.equal("kept\n", sh(serve(PRIVATE_TMP .. with_cfg(moved)) .. " get /a"))
+        assert.matches("called: try-restart", sh("postinst configure 1.0.0"), 1, true)
+      end)
+    end
+  end)
+end)
