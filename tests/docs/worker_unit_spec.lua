@@ -42,6 +42,16 @@ describe("the queue guide's systemd unit #once", function()
     assert.equal(2, queue:size())
   end)
 
+  it("stops before a server on its host", function()
+    assert.matches(" zklua-server.service zookeeper.service", unit.After, 1, true)
+  end)
+
+  it("has the KillMode that the help of each command with a child names", function()
+    for _, command in ipairs({ "lock", "elect", "queue", "register" }) do
+      assert.matches("KillMode=" .. unit.KillMode, program.run({ program.zklua(), "help", command }).stdout)
+    end
+  end)
+
   it("is restarted if ZooKeeper is down at boot", function()
     local result = start("127.0.0.1:" .. ports.reserve(1)[1], "-timeout 500", "cat"):finish()
     assert.equal(69, result.code, result.stderr)

@@ -60,7 +60,8 @@ Start this on every host. The leader runs COMMAND, and the others stand by. If t
 loses ZooKeeper, or `elections --appoint` names another, its COMMAND is terminated and a standby
 takes over. The old leader becomes a candidate again.
 
-If COMMAND exits on its own, zklua exits too. To rejoin, use systemd's Restart=always.
+If COMMAND exits on its own, zklua exits too. To rejoin, use systemd's Restart=always. Set
+KillMode=mixed too, or a stop sends COMMAND two SIGTERMs: systemd's, and the one that zklua passes on.
 
 COMMAND is supervised as with `lock` (see `help lock`).
 

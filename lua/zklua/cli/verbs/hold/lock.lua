@@ -24,7 +24,7 @@ resource can reject a stale holder. ZKLUA_TOKEN is the same number in hexadecima
 COMMAND inherits the caller's open files, terminal and signals. If ZooKeeper stops responding,
 COMMAND and all processes that it started get SIGTERM and then SIGKILL, before any other client can
 acquire the lock. zklua does not wait for background processes that COMMAND leaves running when it
-exits.
+exits. Under systemd, set KillMode=mixed, or a stop sends COMMAND two SIGTERMs.
 
 The next holder can start before COMMAND is killed if the holder's node is deleted (`locks --break`,
 `deleteall`, `expire`), or if the whole host is paused. So it can in a network partition of an Apache
