@@ -45,7 +45,12 @@ if(ZKLUA_EXECUTABLE)
   install(FILES packaging/zklua.bash DESTINATION share/bash-completion/completions RENAME zklua
     COMPONENT zklua OPTIONAL)
   install(DIRECTORY scripts DESTINATION share/zklua COMPONENT zklua
-    FILES_MATCHING PATTERN "*.lua" PATTERN "*.conf" PATTERN scripts/c EXCLUDE)
+    FILES_MATCHING PATTERN "*.lua" PATTERN "*.conf" PATTERN "*.md" PATTERN scripts/c EXCLUDE)
+  # The layout of the source tree, so that links and the help's paths work. `zklua help` looks for this directory.
+  file(CREATE_LINK ../../zklua/scripts ${PROJECT_BINARY_DIR}/links/scripts SYMBOLIC)
+  install(FILES README.md CHANGELOG.md SECURITY.md ${PROJECT_BINARY_DIR}/links/scripts DESTINATION share/doc/zklua
+    COMPONENT zklua)
+  install(DIRECTORY docs DESTINATION share/doc/zklua COMPONENT zklua PATTERN zklua.1 EXCLUDE PATTERN "*.keys" EXCLUDE)
   install(FILES packaging/zklua-server.service DESTINATION lib/systemd/system COMPONENT zklua)
 endif()
 

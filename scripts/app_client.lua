@@ -1,6 +1,6 @@
 -- Service discovery, client side: keeps an up-to-date list of the servers that app_server.lua registers.
 --
--- Run `tools/run scripts/app_client.lua`; app_server.lua describes what to try. The client prints the list
+-- Run `zklua scripts/app_client.lua`; app_server.lua describes what to try. The client prints the list
 -- whenever it changes. Stop the ZooKeeper server for a while: the list may be stale until the server is back.
 local zk = require "zklua"
 

@@ -1,7 +1,7 @@
 -- Service discovery, server side: registers its address in an ephemeral node for as long as it runs.
 --
--- Run `tools/run scripts/app_client.lua` in one terminal. In other terminals, run
--- `tools/run scripts/app_server.lua 10.0.0.1:80`, each with a different address. Stop a server with Ctrl-C:
+-- Run `zklua scripts/app_client.lua` in one terminal. In other terminals, run
+-- `zklua scripts/app_server.lua 10.0.0.1:80`, each with a different address. Stop a server with Ctrl-C:
 -- it leaves the list immediately. Pause one with `kill -STOP`: it leaves the list when its session expires,
 -- and registers again after `kill -CONT`.
 local zk = require "zklua"

@@ -1,9 +1,9 @@
 -- Manual failover: chooses the next leader from the candidates of election.lua.
 --
--- Run `tools/run scripts/election.lua NAME` in three terminals, as ann, bob and cid. Ann is the leader.
--- `tools/run scripts/appoint.lua cid` makes ann step down and cid the leader, although bob was next in the
+-- Run `zklua scripts/election.lua NAME` in three terminals, as ann, bob and cid. Ann is the leader.
+-- `zklua scripts/appoint.lua cid` makes ann step down and cid the leader, although bob was next in the
 -- queue. Without a name, the script lists the candidates. If ZooKeeper is unreachable, it reports its
--- configured fallback leader, ann: try `ZKLUA_SERVER=localhost:1 tools/run scripts/appoint.lua`.
+-- configured fallback leader, ann: try `ZKLUA_SERVER=localhost:1 zklua scripts/appoint.lua`.
 local zk = require "zklua"
 
 local name = arg and arg[1]

@@ -1,8 +1,8 @@
 -- A double barrier: all parties start together, and none leaves until all have finished.
 --
--- Run `tools/run scripts/barrier.lua` in three terminals. The first two wait. When the third arrives, all
+-- Run `zklua scripts/barrier.lua` in three terminals. The first two wait. When the third arrives, all
 -- start at the same time, work for a while and exit at the same time. Kill a waiting process: it is no
--- longer counted. To change the number of parties, pass it: `tools/run scripts/barrier.lua 2`.
+-- longer counted. To change the number of parties, pass it: `zklua scripts/barrier.lua 2`.
 local zk = require "zklua"
 
 local parties = tonumber(arg and arg[1]) or 3

@@ -1,9 +1,9 @@
 -- ZooKeeper's data model: a tree of small nodes that all clients share.
 --
--- Run `tools/run scripts/basics.lua` in two terminals. Each prints the other's changes to /demo/basics as
+-- Run `zklua scripts/basics.lua` in two terminals. Each prints the other's changes to /demo/basics as
 -- they happen. Change a node yourself from a third terminal:
---   tools/run -e 'local c = zk.connect(); c:set("/demo/basics/colour", "blue", { create = true })'
--- To watch for longer, pass a number of seconds: `tools/run scripts/basics.lua 60`.
+--   zklua -e 'local c = zk.connect(); c:set("/demo/basics/colour", "blue", { create = true })'
+-- To watch for longer, pass a number of seconds: `zklua scripts/basics.lua 60`.
 local zk = require "zklua"
 
 local seconds = tonumber(arg and arg[1]) or 3

@@ -1,6 +1,6 @@
 -- Compute once, share the result: one process computes a value while the others wait for it.
 --
--- Run `tools/run scripts/compute_once.lua 1000000` in three terminals: one process counts the primes below a
+-- Run `zklua scripts/compute_once.lua 1000000` in three terminals: one process counts the primes below a
 -- million. Kill it before it finishes: another takes over. The result is stored, so later runs return it
 -- immediately. Each limit has its own result.
 local zk = require "zklua"

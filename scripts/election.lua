@@ -1,9 +1,9 @@
 -- Leader election: one of the running processes is the leader, and the next takes over when it exits.
 --
--- Run `tools/run scripts/election.lua NAME` in three terminals, each with a different name. Each process
+-- Run `zklua scripts/election.lua NAME` in three terminals, each with a different name. Each process
 -- prints the current leader. Stop the leader with Ctrl-C: the next candidate takes over immediately. Pause
 -- it with `kill -STOP`: the next takes over when the session expires, and after `kill -CONT` the old leader
--- reports that it lost leadership. `tools/run scripts/election.lua NAME static` runs a static election, in
+-- reports that it lost leadership. `zklua scripts/election.lua NAME static` runs a static election, in
 -- which the first process to create a node is the leader.
 local zk = require "zklua"
 

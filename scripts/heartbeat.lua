@@ -1,8 +1,8 @@
 -- Failure detection: reports which workers are alive, gone or hung, without connecting to them.
 --
--- `tools/run scripts/heartbeat.lua` is the monitor. In other terminals, start workers with
--- `tools/run scripts/heartbeat.lua ann`, then bob, and so on. Press Ctrl-C in one and Ctrl-Z in another:
--- ZooKeeper detects both. `tools/run scripts/heartbeat.lua eve 3` works for 3 seconds and then hangs. Its
+-- `zklua scripts/heartbeat.lua` is the monitor. In other terminals, start workers with
+-- `zklua scripts/heartbeat.lua ann`, then bob, and so on. Press Ctrl-C in one and Ctrl-Z in another:
+-- ZooKeeper detects both. `zklua scripts/heartbeat.lua eve 3` works for 3 seconds and then hangs. Its
 -- session stays alive, so only the heartbeat counter in its node's data reveals the hang.
 local zk = require "zklua"
 

@@ -1,7 +1,7 @@
 -- A shared log: many writers, one order, three days of retention, and readers that resume where they stopped.
 --
--- Run `tools/run scripts/journal.lua write` in two terminals: each appends a line every second. In a third,
--- `tools/run scripts/journal.lua read ann` prints the existing entries and then follows new ones. Stop ann,
+-- Run `zklua scripts/journal.lua write` in two terminals: each appends a line every second. In a third,
+-- `zklua scripts/journal.lua read ann` prints the existing entries and then follows new ones. Stop ann,
 -- wait, and restart it: no entry is missed. A new reader, such as bob, starts at the oldest entry.
 local zk = require "zklua"
 

@@ -1,9 +1,9 @@
 -- A distributed lock: only one of the running processes holds it at a time.
 --
--- Run `tools/run scripts/lock.lua` in two or three terminals. They acquire the lock first come, first served.
+-- Run `zklua scripts/lock.lua` in two or three terminals. They acquire the lock first come, first served.
 -- Stop the holder with Ctrl-C or `kill -9`: the next process acquires the lock immediately. With a server
 -- on another machine, the session of a killed holder has to expire first.
--- `tools/run scripts/lock.lua 5 1` acquires the lock once and holds it for 5 seconds.
+-- `zklua scripts/lock.lua 5 1` acquires the lock once and holds it for 5 seconds.
 local zk = require "zklua"
 
 local stay = tonumber(arg and arg[1]) or 3

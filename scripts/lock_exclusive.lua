@@ -1,6 +1,6 @@
 -- An unfair lock: the first process to create a node holds the lock.
 --
--- Run `tools/run scripts/lock_exclusive.lua` in three terminals. One holds the lock, and the others wait for
+-- Run `zklua scripts/lock_exclusive.lua` in three terminals. One holds the lock, and the others wait for
 -- its node to be deleted; `zklua get /distribute_lock` shows the holder. Stop the holder with Ctrl-C or
 -- `kill -9`: the fastest waiter gets the lock, not the one that has waited longest. This is fine for a few
 -- clients. lock.lua is fair, and wakes one waiter instead of all.

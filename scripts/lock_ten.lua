@@ -1,6 +1,6 @@
 -- Ten clients in one process, each with its own session, contend for one lock.
 --
--- Run `tools/run scripts/lock_ten.lua`, and again in another terminal while it is running: all twenty clients
+-- Run `zklua scripts/lock_ten.lua`, and again in another terminal while it is running: all twenty clients
 -- share one wait queue, which `zklua ls /locks` shows. The nodes are named like `/locks/sub0000000007`, as in
 -- the common Java tutorials, so this script and those programs exclude each other.
 local zk = require "zklua"

@@ -1,9 +1,9 @@
 -- Cluster monitoring: shows the status of the machines of several clusters, and which of them are gone.
 --
--- `tools/run scripts/monitor.lua` is the display. `tools/run scripts/monitor.lua report web-1` acts as a
+-- `zklua scripts/monitor.lua` is the display. `zklua scripts/monitor.lua report web-1` acts as a
 -- machine; run each in its own terminal. Kill one: it is shown as IS GONE until it restarts or you remove it
 -- with `zklua deleteall /demo/machines/web-1`. Each cluster has its own ZooKeeper; list several to see them
--- together: `tools/run scripts/monitor.lua zk1:2181 zk2:2181`. To try a second cluster locally, start
+-- together: `zklua scripts/monitor.lua zk1:2181 zk2:2181`. To try a second cluster locally, start
 -- machines with `ZKLUA_SERVER=local:/tmp/west`, and pass `local:` and `local:/tmp/west` to the display.
 local zk = require "zklua"
 

@@ -1,8 +1,8 @@
 -- A naming service: unique order IDs, and addresses that are registered and looked up by name.
 --
--- `tools/run scripts/names.lua` generates IDs. Run it in several terminals at once: no ID appears twice.
--- `tools/run scripts/names.lua printer 10.0.0.9:631` registers that address as `printer`; a second attempt
--- to register the name fails. `tools/run scripts/names.lua printer` looks it up.
+-- `zklua scripts/names.lua` generates IDs. Run it in several terminals at once: no ID appears twice.
+-- `zklua scripts/names.lua printer 10.0.0.9:631` registers that address as `printer`; a second attempt
+-- to register the name fails. `zklua scripts/names.lua printer` looks it up.
 local zk = require "zklua"
 
 local name, address = arg and arg[1], arg and arg[2]

@@ -1,6 +1,6 @@
 -- Consumer offsets: stores the read position of a message queue where every consumer can see it.
 --
--- The messages are the lines of a file, as in a broker's log. `tools/run scripts/offsets.lua` reads its own
+-- The messages are the lines of a file, as in a broker's log. `zklua scripts/offsets.lua` reads its own
 -- source, two lines per second. Run it in two or three terminals: only one consumer reads. Kill it: another
 -- resumes at the same line. `zklua get /demo/offsets` shows the current offset, and
 -- `zklua set /demo/offsets 0` makes the consumers start again from the beginning.

@@ -1,7 +1,7 @@
 -- Live progress bars: workers publish their progress, and any number of viewers watch it.
 --
--- `tools/run scripts/progress.lua` shows the bars; run it in as many terminals as you like. In others, start
--- workers with different names: `tools/run scripts/progress.lua ann 20` works for 20 seconds. Stop a worker
+-- `zklua scripts/progress.lua` shows the bars; run it in as many terminals as you like. In others, start
+-- workers with different names: `zklua scripts/progress.lua ann 20` works for 20 seconds. Stop a worker
 -- with Ctrl-C or `kill -9`: its bar keeps its last value.
 local zk = require "zklua"
 

@@ -1,6 +1,6 @@
 -- A work queue: any number of producers and consumers, with each item processed by one consumer.
 --
--- Run `tools/run scripts/queue.lua take` in two terminals, then `tools/run scripts/queue.lua put 10` in a
+-- Run `zklua scripts/queue.lua take` in two terminals, then `zklua scripts/queue.lua put 10` in a
 -- third. The consumers share the items. Kill a consumer while it processes an item: another consumer gets
 -- that item. Without arguments, the script puts three items and then takes them.
 local zk = require "zklua"

@@ -2,7 +2,7 @@
 --
 -- Run this for ports 7001 and 7002, then stop the primary's sidecar or its Redis:
 --   redis-server --port 7001 --dbfilename 7001.rdb --replicaof 127.0.0.1 7001 &
---   tools/run scripts/redis_sidecar.lua 127.0.0.1:7001
+--   zklua scripts/redis_sidecar.lua 127.0.0.1:7001
 -- Always start Redis like that: as a replica of itself, it is read-only until its sidecar promotes it.
 -- A killed or paused sidecar cannot demote its Redis, which then stays writable beside the next primary:
 -- have the service manager stop Redis when the sidecar exits. Nor can it demote a hung Redis in time.

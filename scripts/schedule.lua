@@ -1,7 +1,7 @@
 -- Remote scheduling: an order entered in one terminal takes effect immediately in a worker.
 --
--- `tools/run scripts/schedule.lua ann` starts a worker. In another terminal or on another machine,
--- `tools/run scripts/schedule.lua ann "2 send letters"` tells it to do that every 2 seconds, and reports
+-- `zklua scripts/schedule.lua ann` starts a worker. In another terminal or on another machine,
+-- `zklua scripts/schedule.lua ann "2 send letters"` tells it to do that every 2 seconds, and reports
 -- when the worker has acknowledged the order. `zklua set /demo/schedule/ann "0.5 call home"` also gives an
 -- order, and "stop" cancels it. Kill the worker and restart it: it resumes its last order.
 local zk = require "zklua"

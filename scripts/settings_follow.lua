@@ -1,9 +1,9 @@
 -- Shared configuration, reader side: always uses the latest settings from settings_publish.lua.
 --
--- Run `tools/run scripts/settings_follow.lua` in a few terminals, and in another one
--- `tools/run scripts/settings_publish.lua 5 "a sale begins"`. All readers update immediately. With a file
--- argument, as in `tools/run scripts/settings_follow.lua /tmp/limit`, the reader saves the latest value there
--- and starts with it if ZooKeeper is unreachable: stop it, then try `ZKLUA_SERVER=localhost:1 tools/run ...`.
+-- Run `zklua scripts/settings_follow.lua` in a few terminals, and in another one
+-- `zklua scripts/settings_publish.lua 5 "a sale begins"`. All readers update immediately. With a file
+-- argument, as in `zklua scripts/settings_follow.lua /tmp/limit`, the reader saves the latest value there
+-- and starts with it if ZooKeeper is unreachable: stop it, then try `ZKLUA_SERVER=localhost:1 zklua ...`.
 local zk = require "zklua"
 
 local file = arg and arg[1]

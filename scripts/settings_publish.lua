@@ -1,6 +1,6 @@
 -- Shared configuration, writer side: publishes and rolls back the settings that settings_follow.lua reads.
 --
--- `tools/run scripts/settings_publish.lua 5 "a sale begins"` sets the limit to 5 and records the author and
+-- `zklua scripts/settings_publish.lua 5 "a sale begins"` sets the limit to 5 and records the author and
 -- the reason. Without a value, it prints the history; `back 0` rolls back to version 0. Try `plenty`: it
 -- fails validation and is not published. `zklua set /demo/limit 7` also reaches the readers.
 local zk = require "zklua"

@@ -1,5 +1,5 @@
 -- A guided tour of four recipes: lock, queue, barrier and leader election. Each task has its own session, as
--- if it were a separate process. Run `tools/run scripts/tour.lua`; it exits after a few seconds.
+-- if it were a separate process. Run `zklua scripts/tour.lua`; it exits after a few seconds.
 -- Afterwards run lock.lua, queue.lua, barrier.lua and election.lua, each in several terminals.
 local zk = require "zklua"
 

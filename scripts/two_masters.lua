@@ -1,6 +1,6 @@
 -- Fencing tokens: a master that was paused writes after it has lost leadership, and the write is rejected.
 --
--- Run `tools/run scripts/two_masters.lua ann` in one terminal, and the same with `bob` in another. Ann writes
+-- Run `zklua scripts/two_masters.lua ann` in one terminal, and the same with `bob` in another. Ann writes
 -- to two disks once a second. Press Ctrl-Z there: when ann's session expires, bob becomes the master. Then
 -- type `fg`: ann resumes in the middle of a step and writes, unaware of the change. The unfenced disk now has
 -- ann's stale text instead of bob's. The fenced disk, which checks the token, has rejected the write.

@@ -1,6 +1,6 @@
 -- A Dubbo service consumer: calls the providers in turn and skips those that do not respond.
 --
--- Start some providers (see provider.lua), then run `tools/run scripts/dubbo/consumer.lua ann`.
+-- Start some providers (see provider.lua), then run `zklua scripts/dubbo/consumer.lua ann`.
 local zk = require "zklua"
 local http = dofile(arg[0]:gsub("[^/]*$", "../http.lua", 1))
 

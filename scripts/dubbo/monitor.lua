@@ -1,7 +1,7 @@
 -- A Dubbo monitor: shows all services with their providers and consumers.
 --
--- Run `tools/run scripts/dubbo/monitor.lua` alongside a few instances of provider.lua and consumer.lua.
--- To monitor existing services, point it at their ZooKeeper: `ZKLUA_SERVER=zk1:2181 tools/run ...`.
+-- Run `zklua scripts/dubbo/monitor.lua` alongside a few instances of provider.lua and consumer.lua.
+-- To monitor existing services, point it at their ZooKeeper: `ZKLUA_SERVER=zk1:2181 zklua ...`.
 local zk = require "zklua"
 
 local c = assert(zk.connect({ session_timeout = 4 }))

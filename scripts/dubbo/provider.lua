@@ -1,6 +1,6 @@
 -- A service provider that registers in Dubbo's format. consumer.lua calls it; monitor.lua shows both.
 --
--- Run `tools/run scripts/dubbo/provider.lua 127.0.0.1:7021`, and another on port 7022.
+-- Run `zklua scripts/dubbo/provider.lua 127.0.0.1:7021`, and another on port 7022.
 -- `zklua ls /dubbo/demo.Clock/providers` lists them: the node names are URLs, which Dubbo's own consumers
 -- also read. Kill a provider: the consumers drop it immediately. Pause one with Ctrl-Z: the consumers
 -- notice that it does not respond and skip it.

@@ -1,6 +1,6 @@
 -- Jobs in order for each key: one job of a key runs at a time, and different keys run in parallel.
 --
--- Run `tools/run scripts/recipes/ordered_jobs.lua work` in two terminals, and `... put KEY DATA` in a third.
+-- Run `zklua scripts/recipes/ordered_jobs.lua work` in two terminals, and `... put KEY DATA` in a third.
 -- Without arguments, the script puts six jobs, and works until none is free for 2 seconds.
 -- A job that fails or is interrupted runs again before the next of its key, so jobs must be idempotent.
 -- Each idle worker lists all jobs at each change, which suits a backlog of up to a few thousand.

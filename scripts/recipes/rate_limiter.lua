@@ -1,6 +1,6 @@
 -- A rate limiter for a fleet: each request reserves the next free time slot, and waits for it.
 --
--- Run `tools/run scripts/recipes/rate_limiter.lua` in three terminals: together they print 2 lines a second.
+-- Run `zklua scripts/recipes/rate_limiter.lua` in three terminals: together they print 2 lines a second.
 -- `... rate_limiter.lua 10 100` makes 100 requests, at 10 a second. Give all processes the same rate.
 -- In any T seconds, at most RATE * (T + SLACK) + 1 requests start. Slots are times on the server's clock, so
 -- the hosts' clocks need not agree; but if that clock jumps forward, the slots that it skips are used twice.

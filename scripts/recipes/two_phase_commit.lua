@@ -1,6 +1,6 @@
 -- Two-phase commit: all participants commit, or all abort, even if they crash and restart.
 --
--- Run `tools/run scripts/recipes/two_phase_commit.lua order-1 bank` in one terminal, and the same for `stock`
+-- Run `zklua scripts/recipes/two_phase_commit.lua order-1 bank` in one terminal, and the same for `stock`
 -- and `shipping` in others. Add `no` to refuse. Without a participant, one process plays all three.
 -- There is no coordinator to wait for: any participant may store the decision, and the first one counts.
 -- After a crash, run the participant again. Delete a transaction's nodes only when all have finished it.

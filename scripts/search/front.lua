@@ -1,7 +1,7 @@
 -- The front end of a search cluster: sends queries to the current master and follows a failover.
 --
 -- Start some nodes and masters (see node.lua and master.lua), then run
--- `tools/run scripts/search/front.lua lock queue session`, which searches for each word in turn. Kill the
+-- `zklua scripts/search/front.lua lock queue session`, which searches for each word in turn. Kill the
 -- master, or pause it with Ctrl-Z: after a moment, the standby answers the queries.
 local zk = require "zklua"
 local http = dofile(arg[0]:gsub("[^/]*$", "../http.lua", 1))

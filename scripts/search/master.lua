@@ -1,8 +1,8 @@
 -- The master of a search cluster: queries all available nodes and merges their results.
 --
 -- Start some nodes (see node.lua) and two masters. The second master is the standby:
---   tools/run scripts/search/master.lua 127.0.0.1:7011
---   tools/run scripts/search/master.lua 127.0.0.1:7012
+--   zklua scripts/search/master.lua 127.0.0.1:7011
+--   zklua scripts/search/master.lua 127.0.0.1:7012
 -- `zklua get /search/master` prints the address of the active master. Query it with front.lua or a browser:
 -- http://127.0.0.1:7011/lock. Kill the active master: the standby takes over.
 local zk = require "zklua"

@@ -1,8 +1,8 @@
 -- A node of a search cluster: answers queries from an index of its own files.
 --
 -- Start two nodes in two terminals, then a master and a front end (see master.lua and front.lua):
---   tools/run scripts/search/node.lua 127.0.0.1:7001 docs/operating/*.md
---   tools/run scripts/search/node.lua 127.0.0.1:7002 docs/developing/*.md
+--   zklua scripts/search/node.lua 127.0.0.1:7001 docs/operating/*.md
+--   zklua scripts/search/node.lua 127.0.0.1:7002 docs/developing/*.md
 -- `zklua set /search/documents new` makes all nodes reindex their files. They do so one at a time, so the
 -- others keep serving. `zklua watch -R /search` shows their state changes.
 local zk = require "zklua"

@@ -1,6 +1,6 @@
 -- Submits a task to the workers of worker.lua and waits for the result.
 --
--- `tools/run scripts/tasks/submit.lua count 20` makes a worker count to 20; `words "to be or not"` counts
+-- `zklua scripts/tasks/submit.lua count 20` makes a worker count to 20; `words "to be or not"` counts
 -- words with an external command. Append `&` to submit several tasks at once. Creating a node also submits
 -- a task: `zklua create /demo/crew/Tasks/count 5`. Deleting a task's node cancels the task.
 local zk = require "zklua"

@@ -1,6 +1,6 @@
 -- A live view of the distributed tasks: the waiting tasks, the worker of each running task, and the results.
 --
--- Run `tools/run scripts/tasks/view.lua` alongside worker.lua and submit.lua.
+-- Run `zklua scripts/tasks/view.lua` alongside worker.lua and submit.lua.
 local zk = require "zklua"
 
 local LAST = 20 -- lines

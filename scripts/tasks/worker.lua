@@ -1,6 +1,6 @@
 -- A worker for distributed tasks: takes its share of the tasks, and takes over those of failed workers.
 --
--- Start three workers: `tools/run scripts/tasks/worker.lua ann`, then bob and cid. Submit tasks with
+-- Start three workers: `zklua scripts/tasks/worker.lua ann`, then bob and cid. Submit tasks with
 -- submit.lua, and watch them with view.lua. Kill a worker in the middle of a task: another resumes at the
 -- same number. Restart the worker: after a second, some tasks are rebalanced to it.
 local zk = require "zklua"

@@ -1,6 +1,6 @@
 -- The textbook barrier: each party creates a node, and the last to arrive creates "ready".
 --
--- Run `tools/run scripts/textbook/barrier.lua` in three terminals: none passes until the third has arrived.
+-- Run `zklua scripts/textbook/barrier.lua` in three terminals: none passes until the third has arrived.
 -- A barrier stays open, so name a new one for each try: `... barrier.lua second 2 10` waits for 2 parties,
 -- for at most 10 seconds.
 -- Left out, and handled by c:barrier: reuse for many rounds, leaving together (a double barrier), and

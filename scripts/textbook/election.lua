@@ -1,6 +1,6 @@
 -- The textbook master election: the candidate with the lowest sequence number is the master.
 --
--- Run `tools/run scripts/textbook/election.lua` in three terminals. Kill the master, or pause it with Ctrl-Z
+-- Run `zklua scripts/textbook/election.lua` in three terminals. Kill the master, or pause it with Ctrl-Z
 -- for 10 seconds: the next candidate takes over. A master resigns after 30 seconds, or `... election.lua 5`.
 -- Left out, and handled by c:election: following the current master from outside, priorities, and
 -- appointing a successor.

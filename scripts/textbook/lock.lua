@@ -1,6 +1,6 @@
 -- The textbook lock: create a sequential node, and wait until no node is before it.
 --
--- Run `tools/run scripts/textbook/lock.lua` in three terminals, and kill the holder. Each process adds 1 to a
+-- Run `zklua scripts/textbook/lock.lua` in three terminals, and kill the holder. Each process adds 1 to a
 -- shared counter five times. `... lock.lua 10 1` holds the lock once, for 10 seconds.
 -- Left out, and handled by c:lock: a time limit, reentrancy, rejoining after session expiry, kazoo's node
 -- names, and long wait queues (this version sorts all names at each hand-off).

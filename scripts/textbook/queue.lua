@@ -1,6 +1,6 @@
 -- The textbook FIFO queue: put creates a sequential node, and take deletes the lowest one.
 --
--- Run `tools/run scripts/textbook/queue.lua take` in two terminals, and `... queue.lua put 10` in a third.
+-- Run `zklua scripts/textbook/queue.lua take` in two terminals, and `... queue.lua put 10` in a third.
 -- Without arguments, the script puts three items and then takes items until none comes for 2 seconds.
 -- Left out, and handled by c:queue: leases (here an item is lost if its consumer dies or its session expires
 -- while it takes the item), priorities, delays, dead letters, and a large backlog.

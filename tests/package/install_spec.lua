@@ -54,6 +54,22 @@ describe("an installed zklua #once", function()
     assert.matches("^c:lock%(path", program.run({ alone, "help", "c:lock" }, { cwd = "/", env = BARE }).stdout)
   end)
 
+  it("has the manual, the changelog and the examples where its help says", function()
+    local function named_by(executable)
+      return program.run({ executable, "help" }, { cwd = "/", env = BARE }).stdout:match("examples are in ([^\n]+)")
+    end
+    local doc = named_by(prefix .. "/bin/zklua")
+    assert.equal(require("luv").fs_realpath(prefix .. "/share/doc/zklua"), doc)
+    assert.equal(require("luv").cwd(), named_by(program.zklua()))
+    local pages = program.run({ "find", "README.md", "CHANGELOG.md", "docs", "scripts", "-regex",
+      [[.*\.\(md\|lua\|yml\|svg\|webp\)]] }).stdout
+    assert.matches("docs/operating/membership.md", pages, 1, true)
+    for page in pages:gmatch("[^\n]+") do
+      assert(files.read(page) == files.read(doc .. "/" .. page), page)
+    end
+    assert.equal("", program.run({ "grep", "-rl", "tools/run", doc .. "/scripts/" }).stdout)
+  end)
+
   -- The names of the modules installed for a Lua version that `wanted` accepts.
   local function modules(version, wanted)
     local found = program.run({ "find", ".", "-name", "*.lua" }, { cwd = prefix .. "/share/lua/" .. version })

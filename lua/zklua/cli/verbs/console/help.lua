@@ -1,7 +1,19 @@
 local codes = require "zklua.cli.shell.codes"
 local columns = require "zklua.cli.display.columns"
 local completion = require "zklua.cli.shell.completion"
+local uv = require "luv"
 local verbs = require "zklua.cli.shell.verb"
+
+--- Returns the directory that has README.md and docs: that of an installation, or the source tree above a build.
+---@return string|nil
+local function documentation()
+  local bin = (uv.exepath() or ""):match("^.*/") or "/"
+  for _, place in ipairs({ "../share/doc/zklua", "..", "../.." }) do
+    if uv.fs_stat(bin .. place .. "/docs/reference/commands.md") then
+      return (uv.fs_realpath(bin .. place))
+    end
+  end
+end
 
 -- Every verb with what it does, group by group.
 local function overview(sh)
@@ -14,7 +26,9 @@ local function overview(sh)
     parts[#parts + 1] = group.title .. "\n" .. columns.table(rows, sh.screen.tty and sh.screen:size() or nil)
   end
   parts[#parts + 1] = "Use `help COMMAND` for details of a command, and `help NONODE` to explain an error code."
-    .. (sh.zkcli and "" or "\nUse `help zk`, `help c` or `help c:lock` for the Lua library.")
+    .. (sh.zkcli and "" or "\nUse `help zk`, `help c` or `help c:lock` for the Lua library."
+      .. "\nThe manual (docs/README.md), the changelog and the examples are in "
+      .. (documentation() or "share/doc/zklua of the tarball"))
     .. (sh.interactive and not sh.zkcli and "\nAny other input is evaluated as Lua: `zk` is the library and `c` is "
       .. "the client.\nA line that starts with = is always Lua." or "")
   return table.concat(parts, "\n\n")
