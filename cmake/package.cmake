@@ -2,7 +2,8 @@
 include(cmake/platform.cmake)
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
-set(CPACK_PRE_BUILD_SCRIPTS ${PROJECT_SOURCE_DIR}/cmake/package_libc.cmake)
+set(CPACK_PRE_BUILD_SCRIPTS
+  ${PROJECT_SOURCE_DIR}/cmake/package_libc.cmake ${PROJECT_SOURCE_DIR}/cmake/package_debian.cmake)
 
 # The rockspec is the one place for the project's address and maintainer.
 set(ZKLUA_MAINTAINER "" CACHE STRING "Maintainer field of the Debian packages (default: the rockspec's)")

@@ -162,7 +162,7 @@ describe("the release #once", function()
       end)
 
       it("has the same files in the tarball as in the four packages", function()
-        local list = [[sed -n "s,^[^/]*/\(usr/\)\?,,; s,^lib/$3/,lib/,; /[^/]$/p" | sort]]
+        local list = [[sed -n "s,^[^/]*/\(usr/\)\?,,; s,^lib/$3/,lib/,; s,\.1\.gz$,.1,; /lintian/d; /[^/]$/p" | sort]]
         assert.equal(sh('tar -tzf "$1" | ' .. list, tarball(architecture), "", TRIPLETS[architecture]),
           sh('for file in "$1"/*_"$2".deb; do dpkg-deb --fsys-tarfile "$file" | tar -t; done | ' .. list,
             folder, architecture, TRIPLETS[architecture]))
