@@ -170,6 +170,13 @@ describe("the release #once", function()
           sh('dpkg-deb -f "$1" Architecture Depends', deb("libzklua-dev", architecture)))
       end)
 
+      if ARTIFACTS then
+        it("has packages without an error from lintian", function()
+          assert.not_matches("%f[%w]E: ",
+            sh('lintian --allow-root --fail-on error "$1"/*_"$2".deb', folder, architecture))
+        end)
+      end
+
       it("has packages that depend on the glibc that their files need, and need no other library", function()
         for name, others in pairs({ zklua = "", ["lua-zklua"] = ", lua-luv", libzklua0 = "" }) do
           local elf = sh([[dpkg-deb -x "$2" "$1"
