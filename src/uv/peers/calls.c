@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/moment.h"
@@ -15,7 +16,8 @@
 
 enum {
     HOST_MAX = 255,
-    OTHER_MS = 1000,      /* for an address that does not answer, if the name has others */
+    OTHER_MS = 1000,      /* for an address that does not answer, before others are tried */
+    CONNECTS_MAX = 8,     /* pending at once for one dial */
     HANDSHAKE_MS = 10000, /* of who has called */
     NEWCOMERS_MAX = 64    /* in a handshake; for one more somebody gives way */
 };
@@ -25,7 +27,6 @@ enum {
 static void call_securely(struct zkl_line *line)
 {
     const struct zkl_members_options *options = &line->all->options;
-    line->other_ms = ZKL_NEVER;
     line->secure = zkl_secure_call(options->handshakes, line,
                                    options->tls->checks_names ? line->host : NULL);
     if (line->secure == NULL) zkl_line_fail(line, "cannot be called");
@@ -55,11 +56,31 @@ static void try_other(struct zkl_line *line, const char *why)
     }
 }
 
+/* Gives the dial to a line that has connected, and closes the other lines of that dial. */
+static void take_dial(struct zkl_line *line)
+{
+    struct zkl_list *next, *lines = &line->all->list;
+    for (struct zkl_list *link = lines->next; link != lines; link = next) {
+        struct zkl_line *other = ZKL_LIST_ELEMENT(link, struct zkl_line, link);
+        next = link->next;
+        if (other == line || other->connecting != line->connecting) continue;
+        if (other->dial != 0) line->dial = other->dial;
+        zkl_line_close(other);
+    }
+    if (line->lookup != NULL) zkl_lookup_abandon(line->lookup);
+    line->lookup = NULL;
+    line->connecting = 0;
+    line->other_ms = ZKL_NEVER;
+}
+
 static void on_connected(uv_connect_t *request, int status)
 {
     struct zkl_line *line = request->data;
     if (uv_is_closing((uv_handle_t *)&line->socket)) return;
-    if (status == 0 && line->all->options.tls != NULL && line->all->options.tls->calls) {
+    if (status == 0) take_dial(line);
+    if (line->dial == 0) { /* a spare that has failed, or whose dial has */
+        zkl_line_close(line);
+    } else if (status == 0 && line->all->options.tls != NULL && line->all->options.tls->calls) {
         call_securely(line);
     } else if (status == 0) {
         zkl_line_begin(line);
@@ -69,11 +90,9 @@ static void on_connected(uv_connect_t *request, int status)
     }
 }
 
-static void try_next(struct zkl_line *line)
+static void connect_to(struct zkl_line *line, const struct addrinfo *address)
 {
-    const struct addrinfo *address = line->next;
-    line->next = address->ai_next;
-    line->other_ms = line->next != NULL ? zkl_host_clock().now_ms + OTHER_MS : ZKL_NEVER;
+    memcpy(&line->target, address->ai_addr, address->ai_addrlen);
     if (uv_tcp_init(line->all->loop, &line->socket) != 0) {
         zkl_line_fail(line, "cannot be called");
         return;
@@ -83,6 +102,15 @@ static void try_next(struct zkl_line *line)
     if (uv_tcp_connect(&line->connect, &line->socket, address->ai_addr, on_connected) != 0) {
         try_other(line, "cannot be reached"); /* at once: this machine has no way there */
     }
+}
+
+static void try_next(struct zkl_line *line)
+{
+    const struct addrinfo *address = line->next;
+    line->next = address->ai_next;
+    line->other_ms = zkl_host_clock().now_ms + OTHER_MS;
+    line->all->options.wake(line->all->options.user); /* the loop's timer may already be set */
+    connect_to(line, address);
 }
 
 static void on_looked_up(void *user, struct addrinfo *addresses)
@@ -109,6 +137,42 @@ static struct zkl_line *new_line(struct zkl_lines *all)
     return line;
 }
 
+static void add_spare(const struct zkl_line *line, const struct addrinfo *address)
+{
+    const struct zkl_list *lines = &line->all->list;
+    int count = 0;
+    for (const struct zkl_list *link = lines->next; link != lines; link = link->next) {
+        const struct zkl_line *other = ZKL_LIST_ELEMENT(link, const struct zkl_line, link);
+        if (other->connecting != line->dial) continue;
+        if (memcmp(&other->target, address->ai_addr, address->ai_addrlen) == 0) return;
+        count++;
+    }
+    struct zkl_line *spare = count < CONNECTS_MAX ? new_line(line->all) : NULL;
+    if (spare == NULL) return;
+    spare->connecting = line->dial;
+    spare->id = line->id;
+    spare->port = line->port;
+    spare->give_up_ms = line->give_up_ms;
+    memcpy(spare->host, line->host, sizeof spare->host);
+    connect_to(spare, address);
+}
+
+static void on_looked_up_again(void *user, struct addrinfo *addresses)
+{
+    struct zkl_line *line = user;
+    line->lookup = NULL;
+    for (const struct addrinfo *at = addresses; at != NULL; at = at->ai_next) add_spare(line, at);
+    if (addresses != NULL) freeaddrinfo(addresses);
+}
+
+static void look_up_again(struct zkl_line *line)
+{
+    line->other_ms = zkl_host_clock().now_ms + OTHER_MS;
+    if (line->lookup != NULL) return;
+    line->lookup = zkl_lookup_begin(line->all->loop, line->name, line->service, on_looked_up_again,
+                                    line);
+}
+
 /* Others tell us their addresses, and Apache's do so in numbers, for which there are no certificates. */
 static void write_host(const struct zkl_lines *all, const struct zkl_dial *dial,
                        char host[HOST_MAX + 1])
@@ -123,20 +187,20 @@ static void write_host(const struct zkl_lines *all, const struct zkl_dial *dial,
 
 void zkl_lines_call(struct zkl_lines *all, const struct zkl_dial *dial)
 {
-    char host[HOST_MAX + 1], port[8];
     struct zkl_line *line = new_line(all);
     if (line == NULL) {
         zkl_member_failed(all->options.member, dial->number, "cannot be called", zkl_host_clock());
         return;
     }
-    line->dial = dial->number;
+    line->dial = line->connecting = dial->number;
     line->id = dial->id;
     line->port = dial->port;
     line->give_up_ms = dial->give_up_ms;
-    snprintf(host, sizeof host, "%.*s", (int)dial->host.size, (const char *)dial->host.base);
+    snprintf(line->name, sizeof line->name, "%.*s", (int)dial->host.size,
+             (const char *)dial->host.base);
     write_host(all, dial, line->host);
-    snprintf(port, sizeof port, "%u", dial->port_number);
-    line->lookup = zkl_lookup_begin(all->loop, host, port, on_looked_up, line);
+    snprintf(line->service, sizeof line->service, "%u", dial->port_number);
+    line->lookup = zkl_lookup_begin(all->loop, line->name, line->service, on_looked_up, line);
     if (line->lookup == NULL) zkl_line_fail(line, "cannot be called");
 }
 
@@ -153,6 +217,8 @@ void zkl_lines_expire(struct zkl_lines *all)
             zkl_line_fail(line, "does not answer");
         } else if (now_ms >= line->other_ms && line->login != NULL) {
             zkl_line_admit(line);
+        } else if (now_ms >= line->other_ms && line->next == NULL) {
+            look_up_again(line);
         } else if (now_ms >= line->other_ms) {
             try_other(line, "does not answer");
         }

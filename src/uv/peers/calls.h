@@ -1,5 +1,9 @@
 /* Opens connections between members: resolves and dials a name, or accepts a connection.
- * members.c says when; line_input.c and line_output.c carry the bytes afterwards. */
+ * members.c says when; line_input.c and line_output.c carry the bytes afterwards.
+ *
+ * An address that does not answer may be stale or only slow. So the connect to a name's last address
+ * stays open, while the name is resolved again every second and "spare" lines connect to its other
+ * addresses. The first line to connect gets the dial. A spare's failure is not reported. */
 #ifndef ZKLUA_UV_CALLS_H
 #define ZKLUA_UV_CALLS_H
 

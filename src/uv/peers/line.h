@@ -33,12 +33,15 @@ struct zkl_line {
     struct zkl_address_check *address_check; /* NULL: none is in progress */
     enum zkl_port port;
     uint8_t origin;              /* a hash of its address */
-    uint64_t dial;               /* its number; 0: accepted, or it was told how that went */
+    uint64_t dial;               /* its number; 0: accepted, a spare, or already reported */
     int64_t id;                  /* the server dialed; ZKL_NO_SERVER: an accepted line */
     char host[256];              /* of that member's line */
+    char name[256], service[8];  /* the host and port to resolve */
+    uint64_t connecting;         /* the dial that its pending TCP connect is for, or 0 */
+    struct sockaddr_storage target; /* of that connect */
     int64_t give_up_ms;
-    /* When another address of the name is tried; with `login`, when the peer is admitted without
-     * authentication. ZKL_NEVER: neither. */
+    /* When another address of the name is tried or looked up; with `login`, when the peer is
+     * admitted without authentication. ZKL_NEVER: neither. */
     int64_t other_ms;
     bool has_socket, reading;
     bool heard;                /* something, where there is no TLS */
