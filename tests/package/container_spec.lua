@@ -416,6 +416,12 @@ describe("the container #once", function()
       return { env = env, mounts = { ["/data"] = host:volume("compose" .. id) } }
     end
 
+    it("lets each service of compose.yml build an image with its own name", function()
+      local shared = files.read("docs/container/compose.yml"):match("\nx%-server:.-\n\n")
+      assert.matches("\n  build:", shared)
+      assert.not_matches("\n  image:", shared)
+    end)
+
     it("runs compose.yml, and keeps a reconfig when the containers are replaced", function()
       local function options_of(id)
         local options = compose_options(id)
