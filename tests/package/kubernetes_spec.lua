@@ -62,6 +62,18 @@ describe("the StatefulSet #once", function()
     assert.equal("Parallel", field("podManagementPolicy"))
   end)
 
+  it("outwaits a DNS cache of 30 s between the pods of a rolling update", function()
+    assert.is_true(tonumber(field("minReadySeconds")) > 30)
+  end)
+
+  it("sends clients to the headless service, and keeps the service zk", function()
+    local address = field("serviceName") .. ":2181"
+    assert.matches("Clients connect to " .. address, manifest, 1, true)
+    assert.matches(address, files.read("docs/operating/containers.md"), 1, true)
+    assert.matches("port: 2181", manifest:match("clusterIP: None.-\n%-%-%-"), 1, true)
+    assert.matches("kind: Service\nmetadata:\n  name: zk\nspec:\n  selector:", manifest, 1, true)
+  end)
+
   it("waits for late names, and takes back pods with new addresses", function()
     local pods = {}
     for ordinal = 0, 2 do
