@@ -147,17 +147,16 @@ describe("a follower that dials its leader #once", function()
   end)
 
   it("waits for a slow resolver #slow", function()
-    local fds = ("/proc/%d/fd/"):format(start("").pid)
-    resolve(("delay %d 127.0.0.1"):format(SLOW_MS))
+    local follower = start(("delay %d 127.0.0.1"):format(SLOW_MS))
+    local fds = ("/proc/%d/fd/"):format(follower.pid)
     wait_until(function()
+      local lookups = 0
       for fd in uv.fs_scandir_next, uv.fs_scandir(fds) do
-        if (uv.fs_readlink(fds .. fd) or ""):find("leader%.test$") then
-          return true
-        end
+        lookups = lookups + ((uv.fs_readlink(fds .. fd) or ""):find("leader%.test$") and 1 or 0)
       end
-      return members.running[1].stderr:find("serving at")
+      return lookups == 2 or follower.stderr:find("serving at") -- one for each port
     end)
-    resolve("") -- only the lookup in progress can succeed
+    resolve("") -- only a lookup in progress can succeed
     assert_joins()
   end)
 
