@@ -12,7 +12,7 @@ QuorumServer { org.apache.zookeeper.server.auth.DigestLoginModule required user_
 QuorumLearner { org.apache.zookeeper.server.auth.DigestLoginModule required username="member" password="secret"; };
 ]]
 
-describe("a follower that dials its leader #once", function()
+describe("a follower that dials its leader #once #extra", function()
   local made, library, secure, members, port, handles
 
   setup(function()
