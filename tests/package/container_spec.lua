@@ -416,10 +416,11 @@ describe("the container #once", function()
       return { env = env, mounts = { ["/data"] = host:volume("compose" .. id) } }
     end
 
-    it("lets each service of compose.yml build an image with its own name", function()
-      local shared = files.read("docs/container/compose.yml"):match("\nx%-server:.-\n\n")
-      assert.matches("\n  build:", shared)
-      assert.not_matches("\n  image:", shared)
+    it("builds the image of compose.yml in one service, and never pulls it", function()
+      local text = files.read("docs/container/compose.yml")
+      assert.matches("\n  image: zklua\n  pull_policy: never\n", text:match("\nx%-server:.-\n\n"))
+      assert.matches("\nservices:.*\n    build:", text)
+      assert.equal(1, select(2, text:gsub("\n *build:", "")))
     end)
 
     it("runs compose.yml, and keeps a reconfig when the containers are replaced", function()
