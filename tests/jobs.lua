@@ -163,6 +163,7 @@ local FILES = {
   { "c/uv", "metrics mounts secure", "system sanitize threads", "utilities" },
   { "c/uv", "https line member_addresses", "system threads", "utilities" },
   { "c/uv", "durable_member", "core apache sanitize threads" },
+  { "c/uv", "calls", "system threads", "sasl utilities" },
   { "c/uv", "logins", "system sanitize threads", "sasl utilities" },
   { "c/wire", "*", "core sanitize" },
   { "cli/admin", "*", "core" },
