@@ -69,7 +69,7 @@ describe("tools/setup #once", function()
   it("lists its groups", function()
     assert.equal(
       "busted utilities sasl apache luajit hosts nginx browser clickhouse prometheus redis spin clang package chroot "
-        .. "lua55 zig static lint release ",
+        .. "lua55 zig static lint release vm ",
       (setup_with({}, "--list").stdout:gsub("\n", " ")))
   end)
 
