@@ -1,0 +1,44 @@
+--- The units, overrides and commands of the manual, as its reader would copy them.
+local files = require("support.file")
+
+local manual = {}
+
+-- Returns the first code block in `language` between `lead_in` and the next heading.
+local function block(page, lead_in, language)
+  local start = assert(page:find(lead_in, 1, true), "the manual does not contain: " .. lead_in)
+  return page:sub(start, (page:find("\n##", start))):match("\n```" .. language .. "[^\n]*\n(.-)```")
+end
+
+--- Returns the texts that release 1.0 has too, by file name.
+---@param tree string  a source tree
+function manual.setups(tree)
+  local server = files.read(tree .. "/docs/operating/server.md")
+  local enable = assert(block(server, "## systemd", "sh"))
+  local log_settings = {}
+  for name in (server:match("## systemd.-`dataLogDir`([^#]-)```ini") or ""):gmatch("`(%u%a+)`") do
+    log_settings[#log_settings + 1] = name
+  end
+  return {
+    log_settings = table.concat(log_settings, "|"), -- the settings that must list a dataLogDir
+    ["enable.sh"] = enable,
+    ["password.conf"] = assert(block(server, "**To serve other hosts", "ini")),
+    ["tls.conf"] = assert(block(server, "**To add TLS", "ini")),
+    ["zoo_cfg.conf"] = assert(block(server, "**To use a `zoo.cfg`", "ini")),
+    ["take_over.conf"] = assert(block(server, "**To take over Debian's", "ini")),
+    ["take_over.sh"] = block(server, "**To take over Debian's", "sh") or enable, -- 1.0 has no further commands
+    ["outbox.service"] = assert(block(files.read(tree .. "/docs/developing/queues.md"), "## A worker as a", "ini")),
+    ["lock.sh"] = assert(files.read(tree .. "/docs/developing/cron-jobs.md"):match("`(zklua lock %-n .-)`")),
+  }
+end
+
+--- Returns the working tree's commands for a machine that was set up with release 1.0, by file name.
+function manual.upgrade_steps()
+  local checks = files.read("CHANGELOG.md"):match("### Upgrade from 1%.0\n(.-)\n##"):gmatch("Check:%s+`(.-)`")
+  local texts = { ["rescue.txt"] = assert(files.read("docs/operating/server.md"):match("### Move data out(.-)\n##")) }
+  for _, name in ipairs({ "tmp", "password", "disk" }) do
+    texts["check_" .. name .. ".sh"] = assert(checks(), "CHANGELOG.md has no check for: " .. name)
+  end
+  return texts
+end
+
+return manual

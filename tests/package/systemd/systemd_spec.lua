@@ -1,0 +1,263 @@
+-- The Debian package and the manual's units, on a booted systemd. The scripts run in the guest: guest/steps.bash has
+-- their functions, and manual.lua their files. All cases are in one file, so that only one guest runs at a time.
+local Guest = require("package.systemd.guest")
+
+if not os.getenv("ZKLUA_SPECS_VM") then -- `busted tests/package` must not download and boot Debian
+  pending("only tools/test --job systemd boots a guest")
+  return
+end
+
+local guest
+
+local function boots(suite, systemd)
+  lazy_setup(function()
+    guest = Guest.new()
+    guest:boot(suite)
+    assert.matches("^systemd " .. systemd, guest:run("systemctl --version"))
+  end)
+  lazy_teardown(function() guest:remove() end)
+end
+
+local function case(name, script)
+  it(name, function() guest:run(script) end)
+end
+
+local function credential_cases()
+  case("the password override admits only clients with the password", [[
+    begin new
+    override new/password.conf
+    systemctl restart zklua-server
+    needs_password guest:2181
+    not logged 'warn.*--open'
+    not affected password]])
+
+  case("the TLS override admits only clients with the password", [[
+    begin new
+    override new/{password,tls}.conf
+    systemctl restart zklua-server
+    ZKLUA_TLS_CA=/etc/zklua/ca.pem needs_password tls:zk1:2281]])
+end
+
+describe("on Debian 12,", function()
+  boots("bookworm", 252)
+
+  case("the plain unit keeps its nodes in a restart, and no check of the changelog reports it", [[
+    begin new
+    . new/enable.sh
+    add_node kept
+    systemctl restart zklua-server
+    has_node kept
+    for check in tmp password disk; do not affected $check; done]])
+
+  credential_cases()
+
+  case("the unit setting in the help of elect gives its command one SIGTERM", [[
+    begin new
+    systemctl start zklua-server
+    setting=$(zklua help elect | grep -om1 'KillMode=[a-z]*') || setting=KillMode=control-group # the default
+    systemd-run -u leader -p "$setting" zklua -s $ZKLUA_SERVER elect /leader -- count-sigterms
+    eventually test -e /run/sigterms
+    systemctl stop leader
+    equal 1 "$(</run/sigterms)"]])
+
+  case("a timer's lock on local: is free after systemctl stop", [[
+    begin new
+    hang_timer
+    systemctl stop fetchmail.service
+    timer_runs]])
+
+  describe("after a reboot,", function()
+    lazy_setup(function()
+      guest:run([[
+        begin new
+        . new/enable.sh
+        add_node kept
+        zklua queue put /outbox letter
+        systemctl enable --now outbox
+        eventually test -e /var/mail/started
+        systemd-run --remain-after-exit -p After=outbox.service -p 'ExecStop=/bin/touch /run/finish' true
+        hang_timer]])
+      guest:vm("reboot")
+    end)
+
+    case("a timer's lock on local: is free", "timer_runs")
+    case("the plain unit has its nodes", "has_node kept")
+    case("the worker has finished and acknowledged its item", [[
+      equal letter "$(</var/mail/sent)"
+      left=$(zklua ls /outbox)
+      equal '' "$left"
+      eventually systemctl is-active outbox]])
+  end)
+
+  describe("after a power cut,", function()
+    lazy_setup(function()
+      guest:run([[
+        begin new
+        . new/enable.sh
+        systemctl enable fetchmail.timer
+        sync
+        hang_timer
+        add_node kept
+        echo control >/root/unsynced]])
+      guest:vm("cut")
+      guest:vm("up")
+      guest:run("not test -s /root/unsynced")
+    end)
+
+    case("a timer's lock on local: is free", "timer_runs")
+    case("the plain unit has its nodes", "has_node kept")
+  end)
+
+  describe("with a zoo.cfg,", function()
+    before_each(function() guest:run("begin new; zoo_cfg dataDir=/var/lib/zookeeper") end)
+
+    case("the service does not start without its disk", [[
+      data_disk LABEL=missing 'ext4 x-systemd.device-timeout=2'
+      override new/zoo_cfg.conf
+      does_not_start
+      not test -e /var/lib/zookeeper/version-2
+      not affected disk]])
+
+    case("the server refuses a missing disk under 1.0's override, which the changelog's check reports", [[
+      data_disk LABEL=missing 'ext4 x-systemd.device-timeout=2'
+      override old/zoo_cfg.conf
+      affected disk
+      does_not_start
+      logged 'is not mounted']])
+
+    -- Each disk is empty, because the server does not check the mount of a directory that has data.
+    for _, version in ipairs({ { "new", "the guide's" }, { "old", "1.0's" } }) do
+      case(("a late disk gets the first write under %s override"):format(version[2]), "version=" .. version[1] .. [[
+
+        mount /dev/vdb /mnt; rm -rf /mnt/*; data_directory /mnt; umount /mnt
+        udevadm trigger --settle -c remove /dev/vdb
+        data_disk /dev/vdb 'ext4 defaults'
+        override $version/zoo_cfg.conf
+        systemctl start --no-block var-lib-zookeeper.mount zklua-server
+        sleep 4
+        not mountpoint /var/lib/zookeeper
+        not systemctl is-active zklua-server
+        udevadm trigger -c add /dev/vdb
+        add_node kept
+        systemctl restart zklua-server
+        has_node kept
+        equal /dev/vdb "$(findmnt -no SOURCE -T /var/lib/zookeeper/version-2)"]])
+    end
+
+    case("the service starts on a bind mount from the root file system", [[
+      data_directory /srv/data
+      data_disk /srv/data 'none bind'
+      override new/zoo_cfg.conf
+      systemctl start var-lib-zookeeper.mount
+      systemctl start zklua-server
+      add_node kept
+      ls /srv/data/version-2/log.*]])
+
+    case("a separate dataLogDir works when it is added to the settings that the guide names", [[
+      data_directory /srv/log
+      zoo_cfg dataDir=/var/lib/zookeeper dataLogDir=/srv/log
+      override <(sed -E "s,^($(<new/log_settings))=,&/srv/log ," new/zoo_cfg.conf)
+      systemctl start zklua-server
+      add_node kept
+      systemctl restart zklua-server
+      has_node kept
+      ls /srv/log/version-2/log.*]])
+
+    case("the service refuses Debian's dataDir in /tmp", [[
+      data_directory /tmp/zookeeper{,/version-2}
+      override new/{zoo_cfg,take_over}.conf
+      does_not_start
+      logged /tmp/zookeeper]])
+  end)
+
+  describe("after the take-over of zookeeperd,", function()
+    lazy_setup(function()
+      guest:run([[
+        begin new
+        grep -x dataDir=/tmp/zookeeper /etc/zookeeper/conf/zoo.cfg
+        dpkg -i /root/zookeeperd_*.deb
+        eventually zklua ls /
+        add_node apache
+        override new/{zoo_cfg,take_over}.conf
+        bash new/take_over.sh || true # the cases judge its effects
+        eventually systemctl is-active zklua-server]])
+    end)
+
+    case("zklua has Apache's nodes", "has_node apache; equal 0 $(property NRestarts); not affected tmp")
+    case("a restart keeps the nodes", "add_node restart; systemctl restart zklua-server; has_node restart")
+
+    it("a reboot keeps the nodes", function()
+      guest:run("add_node reboot")
+      guest:vm("reboot")
+      guest:run("has_node reboot; has_node apache; systemctl is-active zklua-server")
+    end)
+
+    case("a reinstall of zookeeperd leaves zklua running", [[
+      dpkg -i /root/zookeeperd_*.deb
+      not systemctl is-active zookeeper
+      systemctl is-active zklua-server]])
+  end)
+
+  case("a server with data in its private /tmp warns, and the guide's commands rescue the nodes", [[
+    begin new
+    override old/{zoo_cfg,take_over}.conf
+    systemctl start zklua-server
+    add_node kept
+    logged 'warn.*PrivateTmp'
+    rescue upgrade/rescue.txt
+    has_node kept
+    not affected tmp]])
+
+  describe("the upgrade from 1.0", function()
+    case("does not restart a server with data in its private /tmp, and prints commands that rescue the nodes", [[
+      begin old
+      override old/{zoo_cfg,take_over}.conf
+      systemctl start zklua-server
+      affected tmp
+      add_node rescued
+      pid=$(property MainPID)
+      install_package new >/run/printed 2>&1
+      has_node rescued
+      equal $pid "$(property MainPID)"
+      rescue /run/printed
+      test "/proc/$(property MainPID)/exe" -ef /usr/bin/zklua
+      systemctl restart zklua-server
+      has_node rescued
+      not affected tmp]])
+
+    case("restarts an ordinary server, even one that is not enabled", [[
+      begin old
+      systemctl start zklua-server
+      add_node kept
+      install_package new
+      test "/proc/$(property MainPID)/exe" -ef /usr/bin/zklua
+      has_node kept]])
+
+    case("does not restart a server against policy-rc.d", [[
+      begin old
+      . old/enable.sh
+      pid=$(property MainPID)
+      printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d
+      chmod +x /usr/sbin/policy-rc.d
+      install_package new
+      equal $pid "$(property MainPID)"]])
+  end)
+end)
+
+describe("on Debian 11,", function()
+  if Guest.is_unavailable("bullseye") then
+    pending("systemd 247 is not available: it comes from Debian 11")
+    return
+  end
+  boots("bullseye", 247)
+
+  credential_cases()
+
+  case("1.0's password override leaves the server open, which its log and the changelog's check report", [[
+    begin new
+    override old/password.conf
+    systemctl restart zklua-server
+    add_node anybody
+    affected password
+    logged 'warn.*--open']])
+end)
