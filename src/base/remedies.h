@@ -5,7 +5,5 @@
 #define ZKL_EMFILE_REMEDY "raise the limit on open files (ulimit -n)"
 #define ZKL_ENFILE_REMEDY "raise the system's limit on open files (fs.file-max)"
 #define ZKL_EFBIG_REMEDY "raise the limit on the size of files (ulimit -f)"
-#define ZKL_EROFS_REMEDY                                                                           \
-    "check the disk; under systemd, use a directory outside /tmp, and list it in ReadWritePaths"
 
 #endif

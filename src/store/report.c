@@ -79,10 +79,9 @@ const char *zkl_write_remedy(int status)
         return "check the directory's permissions and file system";
     case EFBIG:
         return ZKL_EFBIG_REMEDY;
-    case EROFS:
-        return ZKL_EROFS_REMEDY;
     case ENOSPC:
     case EDQUOT:
+    case EROFS:
     case EIO:
         return "free space or replace the disk";
     default:
@@ -97,7 +96,7 @@ int zkl_failed(struct zkl_store_report *report, int status, const char *format, 
     put_first(report, status, format, arguments);
     va_end(arguments);
     const char *remedy = zkl_write_remedy(status);
-    bool is_limit = status == -EMFILE || status == -ENFILE || status == -EFBIG || status == -EROFS;
+    bool is_limit = status == -EMFILE || status == -ENFILE || status == -EFBIG;
     if (is_limit && strstr(report->text, remedy) == NULL)
         zkl_extend_headline(report, "; %s", remedy);
     return status;

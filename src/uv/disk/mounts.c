@@ -57,18 +57,19 @@ static bool is_own_source(const struct mntent *entry)
 {
     struct stat point, source;
     if (stat(entry->mnt_dir, &point) != 0) return false;
-    if (strstr(entry->mnt_opts, "subvol") != NULL) return point.st_ino == BTRFS_SUBVOLUME_INODE;
+    if (hasmntopt(entry, "subvol") != NULL || hasmntopt(entry, "subvolid") != NULL)
+        return point.st_ino == BTRFS_SUBVOLUME_INODE;
     return stat(entry->mnt_fsname, &source) == 0 && source.st_dev == point.st_dev &&
            source.st_ino == point.st_ino;
 }
 
-static bool is_mounted(const struct mntent *entry, const char *point)
+static bool is_mounted(const struct mntent *entry)
 {
     struct zkl_mount_table mount;
     bool found = false;
     if (!zkl_mount_table_open(&mount)) return true; /* nobody knows */
     while (!found && zkl_mount_table_next(&mount)) {
-        const char *rest = zkl_path_below(mount.point, point);
+        const char *rest = zkl_path_below(mount.point, entry->mnt_dir);
         found = rest != NULL && rest[0] == '\0' &&
                 (!is_bound_onto_itself(&mount) || is_own_source(entry));
     }
@@ -88,9 +89,7 @@ bool zkl_host_lacks_disk(const char *directory, char point[PATH_MAX])
     while (!lacks && (mount = getmntent(table)) != NULL) {
         snprintf(point, PATH_MAX, "%s", mount->mnt_dir);
         if (point[0] != '/' || point[1] == '\0') continue; /* swap, or the root */
-        /* Resolve no unrelated entry: its file server may hang. */
-        if (!zkl_path_below(whole, point) && !zkl_path_below(directory, point)) continue;
-        lacks = find_name(point, name) && zkl_path_below(whole, name) && !is_mounted(mount, name);
+        lacks = zkl_path_below(whole, point) != NULL && !is_mounted(mount);
     }
     endmntent(table);
     return lacks;
