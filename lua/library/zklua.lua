@@ -330,10 +330,17 @@ zk.coroutine = coroutine ---@type coroutinelib
 --- 5. `local:`.
 ---
 --- On `local:`, a session belongs to the process that opened or last resumed it, so a forked child does not keep it
---- alive. It expires by its timeout if the server cannot monitor that process: it is in another container, or no
---- file descriptor is free. A restarted server also waits for the timeout if another kind of server or an older release
---- ran in between, the directory was copied, the host name or machine id changed, `/proc` is unreadable, or, on a
---- network file system, after a reboot. Empty containers and expired TTL nodes are deleted only while the server runs.
+--- alive. Behind a relay such as socat, that process is the relay. The session expires by its timeout if the server
+--- cannot monitor the process: it is in another container, or no file descriptor is free.
+---
+--- A restarted server starts the timeout again if it cannot tell whether the process has exited:
+---
+--- * Another kind of server or an older release ran in between, or the directory was copied.
+--- * `/proc` is restricted, as with systemd's `ProcSubset`.
+--- * The server is in another PID or time namespace, as in a new container or with `PrivatePIDs`.
+--- * After a reboot, the host name or machine id differs, or the file system may be shared, as with NFS or FUSE.
+---
+--- Empty containers and expired TTL nodes are deleted only while the server runs.
 --- On `memory:`, a client that is paused for longer than its session timeout still gives the session up.
 ---
 --- The chroot node need not exist. Recipes and `c:ensure("/")` create it; other writes fail with NONODE until then. A

@@ -253,7 +253,8 @@ void zkl_host_pump(uv_check_t *check)
     }
     if (!host->stopping) {
         if (zkl_host_has_server(host)) next = zkl_earlier(next, zkl_server_deadline(host->server));
-        next = zkl_earlier(next, zkl_host_accept_again(host, now_ms));
+        if (host->owners == NULL || zkl_owners_finish_restore(host->owners))
+            next = zkl_earlier(next, zkl_host_accept_again(host, now_ms));
         next = zkl_earlier(next, idle_deadline(host, now_ms));
         if (host->active_list != NULL)
             next = zkl_earlier(next, zkl_active_list_deadline(host->active_list));

@@ -93,6 +93,8 @@ local PROBES = {
   user_network = { "cannot create a network in a user namespace",
     shell("unshare --map-root-user --net sh -ec 'ip link set lo up; ip rule add blackhole;"
       .. " echo 1 >/proc/sys/net/ipv4/ip_forward'") },
+  user_process = { "cannot create PID and time namespaces in a user namespace",
+    shell("unshare --map-root-user --pid --time --fork --mount-proc true") },
   xattr = { "cannot set an extended attribute", shell([[python3 -c 'import os; os.setxattr(".", "user.a", b"")']]) },
 }
 

@@ -117,7 +117,6 @@ static void let_wait(struct zkl_host *host, int failure)
 
 int64_t zkl_host_accept_again(struct zkl_host *host, int64_t now_ms)
 {
-    if (host->owners != NULL && !zkl_owners_finish_restore(host->owners)) return ZKL_NEVER;
     if (now_ms >= host->accept_at_ms) {
         host->accept_at_ms = ZKL_NEVER;
         zkl_listeners_resume(host->listeners);

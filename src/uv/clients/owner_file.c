@@ -14,7 +14,9 @@
 #include "store/store.h"
 #include "uv/common/log.h"
 
-enum { TEXT_SIZE = 8192, START_TIME_FIELD = 22 };
+enum { TEXT_SIZE = 8192, START_TIME_FIELD = 22, PROC_TYPE = 0x9fa0 };
+
+#define BOOT_ID "/proc/sys/kernel/random/boot_id"
 
 static uint64_t mix(uint64_t hash, const void *bytes, size_t size)
 {
@@ -80,25 +82,37 @@ static off_t offset_of(size_t slot)
                    slot * sizeof(struct zkl_owner_record));
 }
 
+static bool is_trusted(const struct zkl_owner_header *last, const struct zkl_owner_header *own,
+                       bool is_local)
+{
+    if (last->checksum != checksum(last, sizeof *last)) return false;
+    if (last->boot == own->boot) return is_local || last->machine == own->machine;
+    /* Containers with boot ids of their own can run side by side. */
+    if ((last->is_emulated || own->is_emulated) && last->namespaces != own->namespaces)
+        return false;
+    return is_local && last->machine == own->machine;
+}
+
 void zkl_owner_file_open(struct zkl_owner_file *file, int descriptor)
 {
     *file = (struct zkl_owner_file) { .descriptor = descriptor, .header.foreign_id = UINT64_MAX };
     struct zkl_owner_header *own = &file->header, last;
     char text[TEXT_SIZE], host[256] = "";
     struct stat about;
-    struct statfs disk;
-    size_t size = read_text("/proc/sys/kernel/random/boot_id", text);
+    struct statfs disk, proc;
+    size_t size = read_text(BOOT_ID, text);
     if (size == 0 || fstat(descriptor, &about) != 0 || fstatfs(descriptor, &disk) != 0) return;
     if (gethostname(host, sizeof host - 1) != 0) return;
-    own->boot = mix(0, text, size);
+    uint64_t place = mix(about.st_ino, &disk.f_type, sizeof disk.f_type);
+    own->boot = mix(place, text, size);
+    own->is_emulated = statfs(BOOT_ID, &proc) != 0 || proc.f_type != PROC_TYPE;
     own->namespaces = hash_namespaces();
-    own->machine = mix(mix(about.st_ino, &disk.f_type, sizeof disk.f_type), host, strlen(host));
+    own->machine = mix(place, host, strlen(host));
     own->machine = mix(own->machine, text, read_text("/etc/machine-id", text));
     file->needs_sync = pread(descriptor, &last, sizeof last, ZKL_LOCK_RECORDS_AT) != sizeof last ||
-                       last.checksum != checksum(&last, sizeof last) ||
-                       last.machine != own->machine ||
-                       (last.boot != own->boot && !is_local_disk((uint32_t)disk.f_type));
+                       !is_trusted(&last, own, is_local_disk((uint32_t)disk.f_type));
     if (file->needs_sync) return;
+    file->needs_sync = last.machine != own->machine; /* the host was renamed */
     own->foreign_id = last.foreign_id;
     file->has_rebooted = last.boot != own->boot;
     file->has_same_pids = !file->has_rebooted && own->namespaces != 0 &&

@@ -21,9 +21,10 @@
 struct zkl_owner_header {
     uint64_t checksum;
     uint64_t machine;    /* hash of the machine id, host name, file system type and inode */
-    uint64_t boot;       /* hash of the boot id; 0: unknown */
+    uint64_t boot;       /* hash of the boot id, file system type and inode; 0: unknown */
     uint64_t namespaces; /* hash of the PID and time namespaces; 0: unknown */
     uint64_t foreign_id; /* sessions up to this id may have a client on another host */
+    uint64_t is_emulated; /* the boot id is a file that a container manager has mounted */
 };
 
 struct zkl_owner_record {

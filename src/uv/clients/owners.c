@@ -373,7 +373,7 @@ static void restore_record(struct zkl_owners *owners, const struct zkl_owner_rec
                            struct zkl_process *exited)
 {
     uint64_t start_time = record->start_time != 0 ? zkl_owner_start_time((pid_t)record->pid) : 0;
-    if (owners->file.has_rebooted || (start_time != 0 && start_time != record->start_time)) {
+    if (start_time != 0 ? start_time != record->start_time : owners->file.has_rebooted) {
         assign(owners, exited, record->session_id, 0);
         return;
     }
@@ -396,10 +396,13 @@ void zkl_owners_restore(struct zkl_owners *owners, int lock_file)
         if (zkl_server_has_session(owners->server, record.session_id))
             restore_record(owners, &record, exited);
     }
+    /* A power cut loses records. New ids exceed those of all surviving sessions, so each session
+     * above foreign_id was opened on this machine, and a reboot has ended its process. */
     uint64_t foreign_id = 0;
     for (int64_t id = 0; (id = zkl_server_next_session(owners->server, id)) != 0;) {
         if ((uint64_t)id > file->header.foreign_id) {
-            if (file->has_rebooted) assign(owners, exited, id, 0);
+            if (file->has_rebooted && find_session(owners, id) == NULL)
+                assign(owners, exited, id, 0);
         } else if ((uint64_t)id > foreign_id) {
             foreign_id = (uint64_t)id;
         }
@@ -410,11 +413,18 @@ void zkl_owners_restore(struct zkl_owners *owners, int lock_file)
 
 bool zkl_owners_finish_restore(struct zkl_owners *owners)
 {
-    if (!owners->is_restored && !zkl_server_has_session(owners->server, owners->last_expired)) {
-        sweep(owners);
-        owners->is_restored = true;
+    if (owners->is_restored) return true;
+    /* Closes commit in order, so the last one stands for all. */
+    if (zkl_server_has_session(owners->server, owners->last_expired)) return false;
+    sweep(owners);
+    struct zkl_server_counts counts;
+    zkl_server_count(owners->server, &counts);
+    if (counts.sessions > owners->slot_count) {
+        zkl_log(ZKL_LOG_INFO, "there are sessions without a known process; unless resumed, they "
+                              "expire once this server has run for their whole timeout");
     }
-    return owners->is_restored;
+    owners->is_restored = true;
+    return true;
 }
 
 /* --- all of them ------------------------------------------------------------------------- */

@@ -835,9 +835,8 @@ print(s.recv(1000).decode(), flush=True)
     end)
   end)
 
-  -- Three at a time, because each takes its 5 seconds.
   describe("after a restart", function()
-    local HEADER_AT, RECORDS_AT, RECORD_SIZE = 256, 296, 32 -- see src/uv/clients/owner_file.h
+    local HEADER_AT, RECORDS_AT, RECORD_SIZE = 256, 304, 32 -- see src/uv/clients/owner_file.h
     local started, holder, session, file
 
     before_each(function()
@@ -922,6 +921,16 @@ print(s.recv(1000).decode(), flush=True)
     for _, case in ipairs({
       { "another server has run", run_another_server },
       { "the last log may be Apache ZooKeeper's", function() assert(os.remove(dir .. "/version-2/zklua.mark")) end },
+      { "a log has begun after the watermark's, as under Apache ZooKeeper", function()
+        local mark = dir .. "/version-2/zklua.mark"
+        local old_mark, records = read(mark), read(file)
+        write(file, "")
+        restart()
+        is_held()
+        stop(started, "sigkill")
+        write(mark, old_mark)
+        write(file, records)
+      end },
       { "the file is missing", function() assert(os.remove(file)) end },
       { "the boot id is corrupt", function() corrupt(HEADER_AT + 16) end },
       { "the start time is corrupt", function() corrupt(RECORDS_AT + 24) end },
@@ -935,11 +944,40 @@ print(s.recv(1000).decode(), flush=True)
         case[2]()
         restart()
         assert.is_true((is_held()))
+        stop(started, "sigterm")
+        assert.matches("sessions without a known process", read(dir .. "/local.log"))
       end)
     end
 
     describe("in other namespaces #extra", function()
-      local it = capabilities.guard("user_mount")
+      local it = capabilities.guard("user_mount", "user_process")
+
+      it("closes the session after the host was renamed", function()
+        kill_both()
+        restart("hostname other-host; exec")
+        assert.is_false((is_held()))
+      end)
+
+      for name, setup in pairs({
+        ["host name"] = "hostname other-host; exec",
+        ["machine id"] = "mount -t tmpfs none /etc; echo other >/etc/machine-id; exec",
+      }) do
+        it("takes another boot id and " .. name .. " for another host", function()
+          kill_both()
+          restart(new_boot() .. setup)
+          assert.is_true((is_held()))
+        end)
+      end
+
+      it("takes another boot id for another host on a file system that may be shared", function()
+        local result = program.run({ "unshare", "--map-root-user", "--mount", "--pid", "--kill-child", "--mount-proc",
+          "sh", "-c", [[
+          mkdir "$1"; mount -t ramfs none "$1"; export ZKLUA_SERVER=local:$1/data LOCK=$1/data/local.lock
+          "$0" -e 'local c = zk.connect({ session_timeout = 600 })
+            assert(c:create("/e", "kept", { ephemeral = true })); os.execute("kill -9 $(cut -d\\  -f2 $LOCK) $PPID")'
+          ]] .. new_boot() .. '"$0" get /e', ZKLUA, top .. "/shared" })
+        assert.equal("kept\n", result.stdout, result.stderr)
+      end)
 
       it("closes the session after a power cut that lost its record", function()
         kill_both()
@@ -965,7 +1003,10 @@ print(s.recv(1000).decode(), flush=True)
       end)
 
       for _, case in ipairs({
-        { "on another host", function() return new_boot() .. "hostname other-host; exec" end },
+        { "under an emulated boot id", function() return new_boot() .. "exec" end },
+        { "outside a container with its own boot id", function()
+          return ([[exec unshare --pid --kill-child --mount-proc sh -ec '%s exec "$@"' sh]]):format(new_boot())
+        end },
         { "without a boot id", function() return new_boot("") .. "exec" end },
         { "that /proc hides", function() return ("mount -t tmpfs none /proc/%d; exec"):format(holder.process.pid) end },
         { "in another PID namespace", function() return "exec unshare --pid --kill-child --mount-proc" end },
@@ -980,6 +1021,7 @@ print(s.recv(1000).decode(), flush=True)
     end)
   end)
 
+  -- Three at a time, because each takes its 5 seconds.
   it("ends by itself after 5 seconds without session and connection, unless somebody comes in the "
     .. "very moment #slow", function()
     local file = top .. "/late_unlink"

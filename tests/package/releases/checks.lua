@@ -255,6 +255,28 @@ local function define_tests(release)
     end)
   end
 
+  if release.version == "1.0" then
+    it("it opens a `local:` directory with recorded owners, which are not trusted afterwards", function()
+      local place = local_place.new()
+      busted.finally(function() place:remove() end)
+      local function kill_server()
+        place:signal("sigkill")
+        assert(apache.wait_for(60, function() return not place:alive() end))
+      end
+      local holder = place:start([[local c = assert(zk.connect({ session_timeout = 600 }))
+        print((assert(c:create("/e", "kept", { ephemeral = true })))); io.stdout:flush()
+        require("luv").sleep(600000)]])
+      processes[#processes + 1] = holder
+      holder:says("/e")
+      kill_server()
+      holder:kill("sigkill")
+      for _, executable in ipairs({ old, program.zklua() }) do
+        assert.equal("kept\n", run({ executable, "-s", place.servers, "get", "/e" }))
+        kill_server()
+      end
+    end)
+  end
+
   for _, case in ipairs(command_lines) do
     if case.releases:find(release.version, 1, true) then
       it("its command lines give the same results: " .. case.name, function()
