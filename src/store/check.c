@@ -158,7 +158,7 @@ int zkl_open_to_read(struct zkl_place *place, struct zkl_locks *locks,
     memset(report, 0, sizeof *report);
     int status = zkl_place_init(place, options, report);
     if (status == 0) status = zkl_halves_check(place, report);
-    if (status == 0) status = zkl_lock_take(locks, place, NULL, report);
+    if (status == 0) status = zkl_lock_take(locks, place, NULL, true, report);
     if (status != 0) return status;
     status = zkl_place_check_apart(place, report);
     if (status == 0) status = require_data(place, report);

@@ -388,11 +388,11 @@ struct zkl_locks {
     struct zkl_lock data, log;
 };
 #define ZKL_LOCKS_NONE { { -1, -1 }, { -1, -1 } }
-/* Durably removes what zkl_store_lock_file's caller has stored. */
+/* Durably removes what zkl_store_records_file's caller has stored. */
 void zkl_lock_drop_records(const struct zkl_files *files, const struct zkl_lock *lock);
 /* `owner` NULL: looks only, beside others that do, and writes nothing. */
 int zkl_lock_take(struct zkl_locks *locks, const struct zkl_place *place, const char *owner,
-                  struct zkl_store_report *report);
+                  bool keeps_records, struct zkl_store_report *report);
 void zkl_lock_release(struct zkl_locks *locks, const struct zkl_place *place);
 
 /* --- halves.c ------------------------------------------------------------------------- */

@@ -40,7 +40,7 @@ void zkl_lock_drop_records(const struct zkl_files *files, const struct zkl_lock 
 /* The directory first: whoever removes the file lets nobody in. The file then keeps out servers of
  * other machines, which on a network's file system see no lock of a directory. */
 static int take(const struct zkl_files *files, const char *directory, const char *owner,
-                struct zkl_lock *lock, struct zkl_store_report *report)
+                bool keeps_records, struct zkl_lock *lock, struct zkl_store_report *report)
 {
     bool looks = owner == NULL;
     lock->directory = files->lock(files->context, directory, NULL, looks);
@@ -69,7 +69,6 @@ static int take(const struct zkl_files *files, const char *directory, const char
                           lock->directory >= 0 ? "/" LOCK_NAME : "");
     }
     if (looks) return 0;
-    bool keeps_records = strchr(owner, '\n') != NULL;
     if (!keeps_records) zkl_lock_drop_records(files, lock);
     /* Only a note: a full disk is no reason not to serve. */
     if (zkl_file_write(files, lock->file, owner, strlen(owner), 0) == 0 && !keeps_records) {
@@ -79,12 +78,12 @@ static int take(const struct zkl_files *files, const char *directory, const char
 }
 
 int zkl_lock_take(struct zkl_locks *locks, const struct zkl_place *place, const char *owner,
-                  struct zkl_store_report *report)
+                  bool keeps_records, struct zkl_store_report *report)
 {
     *locks = (struct zkl_locks) ZKL_LOCKS_NONE;
-    int status = take(place->files, place->data, owner, &locks->data, report);
+    int status = take(place->files, place->data, owner, keeps_records, &locks->data, report);
     if (status == 0 && place->apart) {
-        status = take(place->files, place->log, owner, &locks->log, report);
+        status = take(place->files, place->log, owner, false, &locks->log, report);
         if (status == -EWOULDBLOCK) {
             zkl_warn(report, "if dataLogDir is another name for dataDir, remove it from zoo.cfg");
         }
@@ -152,7 +151,7 @@ int zkl_store_secret(const struct zkl_store_options *options, const struct zkl_c
     if (status == 0) status = zkl_place_make(&place, options, report);
     if (status != 0) return status;
     /* Under the lock, so that two starts at once agree on one. */
-    status = zkl_lock_take(&locks, &place, options->owner, report);
+    status = zkl_lock_take(&locks, &place, options->owner, options->keeps_records, report);
     if (status != 0) return status;
     if (options->on_locked != NULL) options->on_locked(options->user);
     status = read_secret(&place, secret, report);

@@ -113,6 +113,7 @@ static int recover(struct zkl_store *store, const struct zkl_store_options *opti
     if (status != 0) return status;
     report->fresh = recovery.fresh;
     hold_place(store);
+    /* Apache ZooKeeper starts a new log, and updates no watermark. */
     if (!recovery.marked || recovery.mark.log != recovery.last_log) {
         zkl_lock_drop_records(store->place.files, &store->locks.data);
     }
@@ -188,7 +189,8 @@ struct zkl_store *zkl_store_open_sink(const struct zkl_store_options *options,
     if (status == 0) status = zkl_place_make(&store->place, options, report);
     if (status == 0) {
         status = zkl_lock_take(&store->locks, &store->place,
-                               options->owner != NULL ? options->owner : "", report);
+                               options->owner != NULL ? options->owner : "", options->keeps_records,
+                               report);
     }
     if (status == 0) status = recover(store, options, sink, report);
     if (status == 0) return store;
@@ -196,7 +198,7 @@ struct zkl_store *zkl_store_open_sink(const struct zkl_store_options *options,
     return NULL;
 }
 
-int zkl_store_lock_file(const struct zkl_store *store)
+int zkl_store_records_file(const struct zkl_store *store)
 {
     return store->locks.data.file;
 }

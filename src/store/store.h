@@ -54,6 +54,7 @@ struct zkl_store_options {
     enum zkl_store_role role;
     uint64_t seed;                /* spreads the moments of snapshots */
     const char *owner;            /* "host pid", for the lock file */
+    bool keeps_records;           /* see zkl_store_records_file */
     /* salvage: is told, in words, each transaction that can be read and is not in OUT. */
     void (*left_out)(const char *transaction);
     /* zkl_store_secret: is called with the directory locked, before a secret is created. */
@@ -77,9 +78,9 @@ struct zkl_store_report {
 struct zkl_store *zkl_store_open(const struct zkl_store_options *options,
                                  struct zkl_server *server, struct zkl_store_report *report);
 /* Returns the open lock file, in which the caller may store records from ZKL_LOCK_RECORDS_AT on. The next
- * open keeps them only if its `owner` ends with a newline, and Apache ZooKeeper has logged nothing since. */
+ * open keeps them only with `keeps_records`, and if Apache ZooKeeper has logged nothing since. */
 #define ZKL_LOCK_RECORDS_AT 256
-int zkl_store_lock_file(const struct zkl_store *store);
+int zkl_store_records_file(const struct zkl_store *store);
 /* (disk) Whether the log can grow a little, if need be without the past. 0, or -errno. */
 int zkl_store_room(struct zkl_store *store, struct zkl_store_report *report);
 /* (disk) Syncs, writes the watermark, lets go of the lock. */

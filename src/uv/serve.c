@@ -14,7 +14,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/remedies.h"
 #include "store/identity.h"
 #include "store/lists.h"
 #include "uv/admin/snapshot_command.h"
@@ -126,17 +125,26 @@ static bool complain_of_directory(const struct zkl_host *host, const char *why)
     return false;
 }
 
+static bool complain_of_write(const struct zkl_host *host, int status, const char *why)
+{
+    complain_of_directory(host, why);
+    return status == -EROFS &&
+           complain("under systemd, list the directory in ReadWritePaths; if it is in /tmp, move "
+                    "it elsewhere first",
+                    "");
+}
+
 /* A server that could begin, and end with the first write, had better not begin. Where nothing
  * is yet, making it will tell. */
 static bool may_make_files(const struct zkl_host *host, const char *directory)
 {
     char name[PATH_MAX];
-    char why[PATH_MAX + 256];
+    char why[PATH_MAX + 128];
     snprintf(name, sizeof name, "%s/version-2", directory);
     if (access(name, W_OK | X_OK) == 0 || errno == ENOENT) return true;
-    const char *remedy = errno == EROFS ? "; " ZKL_EROFS_REMEDY : "";
-    snprintf(why, sizeof why, "%s: %s%s", name, strerror(errno), remedy);
-    return complain_of_directory(host, why);
+    int status = -errno;
+    snprintf(why, sizeof why, "%s: %s", name, strerror(-status));
+    return complain_of_write(host, status, why);
 }
 
 /* Before anything is made there. */
@@ -299,8 +307,9 @@ static bool make_server(struct zkl_host *host)
     if (!may_begin(host)) return false;
     if (options->store.data_directory == NULL) {
         server.crypto.random(server.crypto.context, server.secret, sizeof server.secret);
-    } else if (zkl_store_secret(&options->store, &server.crypto, server.secret, &report) != 0) {
-        return complain_of_directory(host, report.text);
+    } else {
+        int status = zkl_store_secret(&options->store, &server.crypto, server.secret, &report);
+        if (status != 0) return complain_of_write(host, status, report.text);
     }
     server.config_text = zkl_host_describe_config(host);
     zkl_host_describe_environment(environment, sizeof environment);
@@ -419,7 +428,7 @@ static bool start(struct zkl_host *host)
     }
     if (!works) return false;
     if (host->owners != NULL) {
-        zkl_owners_restore(host->owners, zkl_store_lock_file(host->store));
+        zkl_owners_restore(host->owners, zkl_store_records_file(host->store));
         zkl_listeners_pause(host->listeners); /* until zkl_owners_finish_restore succeeds */
         host->accept_at_ms = 0;
     }

@@ -122,7 +122,7 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
 {
     /* Who started none has to be told why there is one, and that nobody need stop it. */
     static const char of_local[] = ", the local: server, which exits seconds after its last "
-                                   "client\n"; /* for the newline, see zkl_store_lock_file */
+                                   "client\n"; /* more follows this line in the file */
     const struct zkl_zoo_cfg *cfg = &plan->cfg;
     char owner[ZKL_OWNER_TEXT_MAX + sizeof of_local];
     zkl_plan_owner(owner);
@@ -214,6 +214,7 @@ int zkl_plan_run(const struct zkl_plan *plan, zkl_plan_run_fn *run, void *user)
             .role = zkl_recovery_role(cfg),
             .seed = zkl_machine_seed(),
             .owner = owner,
+            .keeps_records = plan->local.own_processes,
         },
         .trim = zkl_machine_trim,
         .group_reads = group_reads,
