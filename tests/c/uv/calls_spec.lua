@@ -104,7 +104,7 @@ describe("a follower that dials its leader #once #extra", function()
     local follower = members:start(1, { 1 }, { env = { LD_PRELOAD = library, TEST_NAMES = made.directory },
       more = (settings or "") .. members:line(2):gsub("127.0.0.1", "leader.test", 1) })
     follower:says("LOOKING", "stderr")
-    members:start(2, { 1, 2 }, { more = settings })
+    members:start(2, { 1, 2 }, { more = settings }):says("LEADING", "stderr")
     follower:says("FOLLOWING", "stderr")
     return follower
   end
@@ -142,8 +142,12 @@ describe("a follower that dials its leader #once #extra", function()
     await_connect(2)
     resolve("127.0.0.3 127.0.0.4")
     uv.sleep(SLOW_MS)
+    assert.is_true(pending(3) <= 1)
+    resolve(("delay %d 127.0.0.3"):format(SLOW_MS)) -- this lookup ends after the connect
     answer(0)
     assert_joins()
+    uv.sleep(SLOW_MS)
+    assert.equal(0, pending())
   end)
 
   it("waits for a slow resolver #slow", function()
