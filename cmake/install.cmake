@@ -48,6 +48,8 @@ if(ZKLUA_EXECUTABLE)
     FILES_MATCHING PATTERN "*.lua" PATTERN "*.conf" PATTERN "*.md" PATTERN scripts/c EXCLUDE)
   # The layout of the source tree, so that links and the help's paths work. `zklua help` looks for this directory.
   file(CREATE_LINK ../../zklua/scripts ${PROJECT_BINARY_DIR}/links/scripts SYMBOLIC)
+  file(CREATE_LINK ../doc/zklua/docs ${PROJECT_BINARY_DIR}/links/docs SYMBOLIC)
+  install(FILES ${PROJECT_BINARY_DIR}/links/docs DESTINATION share/zklua COMPONENT zklua)
   install(FILES README.md CHANGELOG.md SECURITY.md ${PROJECT_BINARY_DIR}/links/scripts DESTINATION share/doc/zklua
     COMPONENT zklua)
   install(DIRECTORY docs DESTINATION share/doc/zklua COMPONENT zklua PATTERN zklua.1 EXCLUDE PATTERN "*.keys" EXCLUDE)

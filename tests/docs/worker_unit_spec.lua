@@ -47,7 +47,7 @@ describe("the queue guide's systemd unit #once", function()
   end)
 
   it("has the KillMode that the help of each command with a child names", function()
-    for _, command in ipairs({ "lock", "elect", "queue", "register" }) do
+    for _, command in ipairs({ "lock", "elect", "member", "queue", "register" }) do
       assert.matches("KillMode=" .. unit.KillMode, program.run({ program.zklua(), "help", command }).stdout)
     end
   end)

@@ -60,7 +60,7 @@ describe("an installed zklua #once", function()
     end
     local doc = named_by(prefix .. "/bin/zklua")
     assert.equal(require("luv").fs_realpath(prefix .. "/share/doc/zklua"), doc)
-    assert.equal(require("luv").cwd(), named_by(program.zklua()))
+    assert.equal(files.read("docs/README.md"), files.read(doc .. "/scripts/../docs/README.md"))
     local pages = program.run({ "find", "README.md", "CHANGELOG.md", "docs", "scripts", "-regex",
       [[.*\.\(md\|lua\|yml\|svg\|webp\)]] }).stdout
     assert.matches("docs/operating/membership.md", pages, 1, true)

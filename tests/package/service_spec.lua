@@ -18,7 +18,7 @@ end
 
 describe("the service's unit and overrides #once", function()
   it("use only specifiers of systemd 247", function()
-    assert.is_nil((UNIT .. GUIDE):match("%%[^Stn]"))
+    assert.is_nil((UNIT .. GUIDE):match("%%%f[%a][^Stn]"))
   end)
 
   it("wait for the disk and have no private /tmp with a zoo.cfg", function()
@@ -72,7 +72,9 @@ describe("as a service #once,", function()
       mkdir "$0/sbin" && cp "$1" packaging/postinst packaging/prerm "$0/sbin" && cd "$0"
       mkdir -p var/tmp var/lib/zklua-server run/systemd/system etc/needrestart/conf.d
       printf '#!/bin/sh\nif [ $1 = show ]; then cat /pid; else echo "called: $*"; fi\n' >sbin/systemctl
-      chmod +x sbin/*]], root.path, program.zklua() }).code)
+      chmod +x sbin/*
+      ln -s /bin/true sbin/sync # it would wait for the writes of all other tests
+      ]], root.path, program.zklua() }).code)
   end)
 
   after_each(function()

@@ -123,7 +123,8 @@ M.READ = {
     { "SSH_CONNECTION", "if set, `zklua page` prints how to forward its port over SSH" },
     { "NOTIFY_SOCKET", "set by systemd: the socket to which `zklua server` reports readiness" },
     { "CREDENTIALS_DIRECTORY", "set by systemd: if it has the file `password`, `zklua server --open` logs a warning" },
-    { "SYSTEMD_EXEC_PID", "set by systemd: another service's temporary server does not warn of `PrivateTmp`" },
+    { "SYSTEMD_EXEC_PID", "set by systemd: if it names another process, `zklua server` warns of a private `/tmp` "
+      .. "only with a zoo.cfg outside it" },
   } },
 }
 

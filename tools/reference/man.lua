@@ -57,6 +57,7 @@ local FILES = {
   { "/etc/zklua.conf", "system-wide configuration, for all users of the host" },
   { "~/.local/state/zklua/data", "data directory of the user's local server; for root, /var/lib/zklua/data" },
   { "~/.local/state/zklua/history", "console input history" },
+  { "/usr/share/doc/zklua", "the manual, the changelog and the examples; `zklua help` prints the actual directory" },
 }
 
 local SEE_ALSO = [[

@@ -37,7 +37,8 @@ ZooKeeper allows. Second, if all three zklua processes (zklua, zk-keeper and zk-
 at once, as by `pkill -9 zk`, the processes that COMMAND started keep running.
 
 On `local:`, a session ends as soon as its process is killed. The next holder therefore also waits
-until all processes of the previous COMMAND have exited, even with -n or -w.
+until all processes of the previous COMMAND have exited, even with -n or -w, unless all three zklua
+processes were killed.
 
 ]] .. hold.status_help("75 if another client holds the lock (with -n or -w; -E sets another status)"),
   status = hold.status,
