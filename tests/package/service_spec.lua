@@ -11,6 +11,7 @@ local PRIVATE_TMP = [[
     mkdir -p $tmp/systemd-private-$$/tmp && mount --bind $tmp/systemd-private-$$/tmp $tmp
   done
 ]]
+local DISCONNECTED_TMP = "mkdir /new; mount -t tmpfs none /new; mkdir /new/tmp; mount --bind /new/tmp /tmp\n"
 
 local function override(title)
   return (assert(GUIDE:match("```ini(\n.-)```", (assert(GUIDE:find(title, 1, true))))))
@@ -105,6 +106,8 @@ describe("as a service #once,", function()
       { "accepts --open beside another credential", CREDENTIAL .. "zk1.key" .. START .. "--memory --open" },
       { "warns of a private /tmp", PRIVATE_TMP .. "export SYSTEMD_EXEC_PID=$$" .. START .. "--data /tmp/zk",
         "/tmp/zk" },
+      { "warns of a private /tmp in memory", DISCONNECTED_TMP .. START .. "--data /tmp/zk", "/tmp/zk" },
+      { "accepts a shared /tmp in memory", "mount -t tmpfs none /tmp" .. START .. "--data /tmp/zk" },
       { "warns of a link into it", PRIVATE_TMP .. "ln -s tmp /link" .. START .. "--data /link/zk", "/link/zk" },
       { "warns of a dataLogDir in a private /var/tmp, also under a wrapper",
         PRIVATE_TMP .. "export SYSTEMD_EXEC_PID=1\n", "/var/tmp/log", cfg = "dataDir=/data dataLogDir=/var/tmp/log" },
@@ -141,6 +144,11 @@ describe("as a service #once,", function()
       assert.matches("called: try%-restart zklua%-server.*called: stop zklua%-server", sh(scripts))
       sh([[printf '#!/bin/sh\nexit 101\n' >/sbin/policy-rc.d; chmod +x /sbin/policy-rc.d]])
       assert.equal("called: daemon-reload\ncalled: disable zklua-server\n", start(scripts):finish().stdout)
+    end)
+
+    it("does not restart a server in a private /tmp in memory", function()
+      serve(DISCONNECTED_TMP .. with_cfg("dataDir=/tmp/zk"))
+      assert.matches("was not restarted", sh("postinst configure 1.0.0"), 1, true)
     end)
 
     it("restarts a server in the shared /tmp", function()

@@ -11,7 +11,8 @@
 #include "uv/common/log.h"
 #include "uv/disk/mount_table.h"
 
-/* For PrivateTmp, systemd mounts subdirectories of a new systemd-private-ID on /tmp and /var/tmp. */
+/* For PrivateTmp, systemd mounts subdirectories of a new systemd-private-ID on /tmp and /var/tmp.
+ * From 257 on, DynamicUser alone gives those of a new tmpfs. */
 static bool is_in_private_tmp(const char *name)
 {
     char path[PATH_MAX];
@@ -22,7 +23,9 @@ static bool is_in_private_tmp(const char *name)
     while (zkl_mount_table_next(&mount)) {
         if (zkl_path_below(path, mount.point) == NULL || strlen(mount.point) < longest) continue;
         longest = strlen(mount.point);
-        is_private = strstr(mount.root, "/systemd-private-") != NULL;
+        is_private = strstr(mount.root, "/systemd-private-") != NULL ||
+                     (mount.is_tmpfs &&
+                      (strcmp(mount.root, "/tmp") == 0 || strcmp(mount.root, "/var-tmp") == 0));
     }
     zkl_mount_table_close(&mount);
     return is_private;

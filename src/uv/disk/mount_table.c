@@ -28,6 +28,7 @@ bool zkl_mount_table_open(struct zkl_mount_table *table)
 bool zkl_mount_table_next(struct zkl_mount_table *table)
 {
     if (getline(&table->line, &table->capacity, table->file) <= 0) return false;
+    table->is_tmpfs = strstr(table->line, " - tmpfs ") != NULL;
     char *rest = table->line;
     next_field(&rest);
     next_field(&rest); /* the ids of the mount and its parent */

@@ -13,6 +13,7 @@ struct zkl_mount_table {
     const char *device; /* "MAJOR:MINOR" */
     const char *root;   /* the directory of the file system that is mounted */
     const char *point;
+    bool is_tmpfs;
 };
 
 /* Returns false if /proc is unreadable. Otherwise the caller must close the table. */
