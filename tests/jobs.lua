@@ -289,7 +289,7 @@ local FILES = {
   { "package", "macos", "package", "zig" },
   { "package/metrics", "*", "package" },
   { "package/releases", "*", "releases" },
-  { "package/systemd", "*", "systemd" },
+  { "package/systemd", "*", "docs systemd" },
   { "scripts", "*", "core" },
   { "scripts", "text", "source core" },
   { "scripts", "scripts", "core apache" },

@@ -1,9 +1,14 @@
 -- The Debian package and the manual's units, on a booted systemd. The scripts run in the guest: guest/steps.bash has
 -- their functions, and manual.lua their files. All cases are in one file, so that only one guest runs at a time.
 local Guest = require("package.systemd.guest")
+local manual = require("package.systemd.manual")
 
-if not os.getenv("ZKLUA_SPECS_VM") then -- `busted tests/package` must not download and boot Debian
-  pending("only tools/test --job systemd boots a guest")
+it("the manual and the changelog have the texts that the job systemd runs", function()
+  assert.matches("ReadWritePaths", manual.setups(".").log_settings)
+  assert.matches("kill %-STOP.*systemctl restart", manual.upgrade_steps()["rescue.txt"])
+end)
+
+if not os.getenv("ZKLUA_SPECS_VM") then -- only the job systemd boots a guest
   return
 end
 
