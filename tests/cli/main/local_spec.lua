@@ -923,7 +923,7 @@ print(s.recv(1000).decode(), flush=True)
       { "the last log may be Apache ZooKeeper's", function() assert(os.remove(dir .. "/version-2/zklua.mark")) end },
       { "a log has begun after the watermark's, as under Apache ZooKeeper", function()
         local store = require("c.store.files")
-        write(dir .. "/version-2/log.3", store.log({ store.create(3, "/apache") }))
+        write(dir .. "/version-2/log.3", store.log({ store.create(3, "/apache", "") }))
       end },
       { "the file is missing", function() assert(os.remove(file)) end },
       { "the boot id is corrupt", function() corrupt(HEADER_AT + 16) end },
