@@ -248,10 +248,11 @@ local function check_place(report, directory)
   for _, path in ipairs({ directory, (uv.fs_realpath(directory)) }) do
     local tmp = (path .. "/"):match("^(/tmp)/") or (path .. "/"):match("^(/var/tmp)/")
     if tmp then
-      return report:add("warning", "temporary-directory", ("%s is in %s, which the system may clean; with PrivateTmp, "
+      report:add("warning", "temporary-directory", ("%s is in %s, which the system may clean; with PrivateTmp, "
         .. "as in zklua-server.service, the server starts empty, and each restart erases all nodes")
         :format(directory, tmp),
         "after stopping Apache ZooKeeper, move the directory below /var/lib, and change zoo.cfg")
+      return
     end
   end
 end
