@@ -68,7 +68,7 @@ rescue() { # FILE
     local target
     target=$(tr -d '`' <"$1" | grep -oP 'replace /tmp with \K[-/\w]+')
     sed -i "s|=/tmp|=$target|" /etc/zookeeper/conf/zoo.cfg
-    bash -ec "$(awk '/kill -STOP/, /systemctl restart/' "$1")"
+    bash -ec "$(awk '/^pid=|kill -STOP/, /systemctl restart/' "$1")"
 }
 
 # Returns when a run of the timer holds its lock and hangs.
