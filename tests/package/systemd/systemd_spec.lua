@@ -139,7 +139,7 @@ describe("on Debian 12,", function()
         data_disk /dev/vdb 'ext4 defaults'
         override $version/zoo_cfg.conf
         systemctl start --no-block var-lib-zookeeper.mount zklua-server
-        sleep 4
+        if [ $version = old ]; then eventually logged 'is not mounted'; else sleep 4; fi
         not mountpoint /var/lib/zookeeper
         not systemctl is-active zklua-server
         udevadm trigger -c add /dev/vdb
@@ -184,6 +184,7 @@ describe("on Debian 12,", function()
         eventually zklua ls /
         add_node apache
         override new/{zoo_cfg,take_over}.conf
+        mv() { ! pgrep java && command mv "$@"; }; export -f mv # across file systems, a running Apache would lose writes
         bash new/take_over.sh || true # the cases judge its effects
         eventually systemctl is-active zklua-server]])
     end)
