@@ -88,8 +88,8 @@ static bool is_trusted(const struct zkl_owner_header *last, const struct zkl_own
     if (last->checksum != checksum(last, sizeof *last)) return false;
     if (last->boot == own->boot) return is_local || last->machine == own->machine;
     /* Containers with boot ids of their own can run side by side. */
-    if ((last->is_emulated || own->is_emulated) && last->namespaces != own->namespaces)
-        return false;
+    bool is_same_container = own->namespaces != 0 && last->namespaces == own->namespaces;
+    if ((last->is_emulated || own->is_emulated) && !is_same_container) return false;
     return is_local && last->machine == own->machine;
 }
 

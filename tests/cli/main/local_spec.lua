@@ -973,6 +973,18 @@ print(s.recv(1000).decode(), flush=True)
         assert.equal("kept\n", result.stdout, result.stderr)
       end)
 
+      it("takes no emulated boot id for a reboot if the namespaces are unknown", function()
+        local hidden = "mount --bind /dev/null /proc/$$/status; exec"
+        stop(started, "sigkill")
+        restart(new_boot() .. hidden)
+        holder = worker()
+        holder:attach(dir .. "/sock")
+        holder:create("/second")
+        kill_both()
+        restart(new_boot("third") .. hidden)
+        assert.is_true(exists(select(2, is_held()), "/second"))
+      end)
+
       it("closes the session after a power cut that lost its record", function()
         kill_both()
         write(file, read(file):sub(1, RECORDS_AT))
