@@ -258,7 +258,6 @@ local function define_tests(release)
   if release.version == "1.0" then
     it("it opens a `local:` directory with recorded owners, which are not trusted afterwards", function()
       local place = local_place.new()
-      busted.finally(function() place:remove() end)
       local function kill_server()
         place:signal("sigkill")
         assert(apache.wait_for(60, function() return not place:alive() end))
@@ -274,6 +273,7 @@ local function define_tests(release)
         assert.equal("kept\n", run({ executable, "-s", place.servers, "get", "/e" }))
         kill_server()
       end
+      place:remove()
     end)
   end
 
