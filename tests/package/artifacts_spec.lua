@@ -147,7 +147,7 @@ describe("the release #once", function()
         local unpacked = new_directory()
         sh('tar -C "$1" --strip-components=1 -xzf "$2"', unpacked, tarball(architecture))
         for name, parts in pairs(THIRD_PARTY) do
-          sh('dpkg-deb -x "$2" "$1"; diff -r "$1/share/doc/$3" "$1/usr/share/doc/$3"',
+          sh('dpkg-deb -x "$2" "$1"; diff -r --no-dereference "$1/share/doc/$3" "$1/usr/share/doc/$3"',
             unpacked, deb(name, architecture), name)
           local doc = unpacked .. "/share/doc/" .. name
           local copyright = files.read(doc .. "/copyright")

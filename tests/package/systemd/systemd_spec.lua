@@ -184,7 +184,7 @@ describe("on Debian 12,", function()
         eventually zklua ls /
         add_node apache
         override new/{zoo_cfg,take_over}.conf
-        mv() { ! pgrep java && command mv "$@"; }; export -f mv # across file systems, a running Apache would lose writes
+        mv() { ! pgrep java && command mv "$@"; }; export -f mv # across file systems, a running Apache loses writes
         bash new/take_over.sh || true # the cases judge its effects
         eventually systemctl is-active zklua-server]])
     end)
