@@ -1,10 +1,10 @@
--- The library keeps to what Lua 5.4 and LuaJIT share; what only one of them has is asked for first.
+-- The library keeps to what Lua 5.4 and LuaJIT share. Add no global here: reading an undefined one fails
+-- in a program with strict globals. lua/zklua/base/compat.lua provides those that only some versions have.
 std = "min"
 read_globals = {
-  "jit", "newproxy", "setfenv", "unpack",
+  _G = { other_fields = false },
   coroutine = { fields = { "close", "isyieldable" } },
   package = { fields = { "searchers", "searchpath" } },
-  table = { fields = { "unpack" } },
 }
 self = false
 -- `ok, message, code = call()` where only the code is asked for, and `local count, last = 0, nil`.
@@ -14,12 +14,14 @@ exclude_files = { "build", "lua/library" } -- the latter declares and defines no
 
 -- What a program finds in its place may be ours.
 files["lua/zklua/cli/runner"] = { globals = { "coroutine", os = { fields = { "exit" } } } }
--- The executable alone has a console, and it is Lua 5.4.
-files["lua/zklua/cli/console"] = { std = "lua54" }
+files["lua/zklua/base/compat.lua"] = { std = "max", read_globals = { _G = { other_fields = true } } }
+-- Not every host defines these.
+files["lua"] = { not_globals = { "arg", "ndk" } }
 files["lua/zklua/scheduler/ngx*.lua"] = { std = "ngx_lua" }
 files["lua/zklua/nginx"] = { std = "ngx_lua" }
 files["scripts/nginx"] = { std = "ngx_lua" }
-files["tests"] = { std = "max+busted" }
+files["scripts/nginx_*.lua"] = { read_globals = { table = { fields = { "unpack" } } } }
+files["tests"] = { std = "max+busted", globals = { "_G" } }
 files["tests/lua/scheduler/ngx_cases.lua"] = { std = "+ngx_lua" }
 files["tests/interop/resty/overload.lua"] = { std = "+ngx_lua" }
 files["tests/interop/resty/exiting.lua"] = { std = "+ngx_lua" }

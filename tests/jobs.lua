@@ -40,7 +40,7 @@ local NOT_QUICK = {
   { "cli/trees", "growth once_jobs" },
   { "cli/verbs", "doctor doctor_start dump_files elect held history hold hold_container hold_options hold_processes" },
   { "cli/verbs", "hold_status incomplete kinds line no_effect once past queue register slips watch_output" },
-  { "lua", "ending" },
+  { "lua", "ending strict" },
   { "lua/api", "api_0_4 ending examples ignored options returned tasks work wrong_use" },
   { "lua/base", "log" },
   { "lua/client", "contention old_servers repeatable stream transaction unreadable" },

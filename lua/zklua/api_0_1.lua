@@ -13,7 +13,7 @@ local reasons = require "zklua.base.reasons"
 local tasks = require "zklua.task.task"
 local wrong = require "zklua.base.wrong"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local M = {}
 

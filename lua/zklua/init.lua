@@ -1,5 +1,7 @@
 --- zklua: coordination through ZooKeeper, in straight-line Lua. The API is in library/zklua.lua.
-if _VERSION == "Lua 5.1" and not jit then -- it shares LuaJIT's module directories
+local compat = require "zklua.base.compat"
+
+if _VERSION == "Lua 5.1" and not compat.jit then -- it shares LuaJIT's module directories
   error("zklua does not support stock Lua 5.1: use Lua 5.4, Lua 5.3 or LuaJIT 2.1", 0)
 elseif package.loaded.ngx then -- libuv's loop would never turn there
   package.loaded["zklua"] = nil -- or the next who asks for it would be told of a loop
@@ -9,6 +11,6 @@ local loaded, problem = pcall(require, "zklua.core")
 if not loaded then
   local other_lua = tostring(problem):find("undefined symbol: lua", 1, true)
   error(other_lua and ("zklua's C module was built for another Lua than %s: install zklua for this Lua, and check "
-    .. "LUA_CPATH (%s)"):format(jit and "LuaJIT" or _VERSION, problem) or problem, 0)
+    .. "LUA_CPATH (%s)"):format(compat.jit and "LuaJIT" or _VERSION, problem) or problem, 0)
 end
 return require("zklua.facade").new(require("zklua.runtime").new())

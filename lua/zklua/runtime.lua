@@ -16,7 +16,7 @@ local tasks = require "zklua.task.task"
 local wrong = require "zklua.base.wrong"
 
 local running, isyieldable = coroutine.running, coroutine.isyieldable or core.isyieldable
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 --- Waits that a task may begin in a row although all are ended from outside; see count_refused.
 local REFUSED_MAX = 1000

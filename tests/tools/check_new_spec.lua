@@ -187,6 +187,15 @@ return M
     assert.matches("cmake/old.lua:1:7: (W211)", result.stdout, 1, true)
   end)
 
+  it("rejects a global that some Lua version or host lacks", function()
+    write("./.luacheckrc", file.read(".luacheckrc"))
+    for _, folder in ipairs({ "lua/zklua/cli/console", "lua/resty", "scripts" }) do
+      write(folder .. "/a.lua", "return jit, newproxy, setfenv, unpack, utf8, warn, ngx, _G.jit\n")
+    end
+    local report = program.run({ "tools/check_new", "--only", "luacheck", root }).stdout
+    assert.equal(3 * 8, select(2, report:gsub("accessing undefined", "")), report)
+  end)
+
   it("runs one part, of which luacheck has every Lua file", function()
     write("lua/long.lua", "--" .. ("x"):rep(119) .. "\n")
     write("lua/unused.lua", "local unused\n")

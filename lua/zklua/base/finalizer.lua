@@ -5,12 +5,14 @@
 --- `Runtime:when_dropped`): the collector comes in the middle of anything, and LuaJIT may never
 --- return from a `pairs` in a finalizer (luajit.lua tells why). One alone has to do more, the
 --- driver's at the end of the Lua state; it calls nothing that has a `pairs`.
+local compat = require "zklua.base.compat"
+
 return function(fn)
   local function collected()
     pcall(fn)
   end
-  if newproxy then
-    local proxy = newproxy(true)
+  if compat.newproxy then
+    local proxy = compat.newproxy(true)
     getmetatable(proxy).__gc = collected
     return proxy
   end

@@ -5,12 +5,14 @@
 --- again, and again. That is so in finalizers, see finalizer.lua; and whenever the collector has
 --- work to do, which it always has after a pause of 100 % or little more: then any loop can be the
 --- last.
+local compat = require "zklua.base.compat"
+
 local PAUSE_LEAST = 110 -- per cent; it was seen up to 101
 
 --- What to tell a program whose collector is set so; nil when all is well.
 ---@return string|nil
 return function()
-  if not jit then
+  if not compat.jit then
     return nil
   end
   local pause = collectgarbage("setpause", 200)

@@ -4,7 +4,7 @@ local check = require "zklua.base.check"
 local closing = require "zklua.base.closing"
 local returned = require "zklua.base.returned"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local function each(stream, fn)
   while true do

@@ -8,7 +8,7 @@ local returned = require "zklua.base.returned"
 local same = require "zklua.client.same"
 local streams = require "zklua.client.stream"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local M = {}
 

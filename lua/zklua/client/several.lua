@@ -17,7 +17,7 @@ local wrong = require "zklua.base.wrong"
 local ask = nodes.ask
 local full_path = nodes.full_path
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local READ_AT_ONCE = 100 -- children; each can have a megabyte
 local CLOSE = 5 -- seconds that the session for creating a chroot may take to close

@@ -163,7 +163,7 @@ local function delete_below(client, path, call, options)
   self.top = { path = path, left = 0, rounds = 0, sweep = self }
   self.full[1] = self.top
   while true do
-    while not self.failure and self.under_way < UNDER_WAY_MAX and step(self) do -- luacheck: ignore
+    while not self.failure and self.under_way < UNDER_WAY_MAX and step(self) do -- luacheck: ignore 542
     end
     if self.pipeline.under_way == 0 then
       break

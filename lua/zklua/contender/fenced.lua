@@ -6,7 +6,7 @@ local errors = require "zklua.base.errors"
 local nodes = require "zklua.client.nodes"
 local paths = require "zklua.base.path"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 local COMMIT = check.kinds({ repeatable = "boolean" })
 
 local Held = {}

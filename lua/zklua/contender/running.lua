@@ -10,7 +10,7 @@ local pack = require "zklua.base.pack"
 local reentry = require "zklua.contender.reentry"
 local wrong = require "zklua.base.wrong"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local M = {}
 

@@ -33,7 +33,7 @@ local seat = require "zklua.contender.seat"
 local tasks = require "zklua.task.task"
 local wrong = require "zklua.base.wrong"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 local OPTIONS = { id = "string", data = "string", mode = "string", dialect = "string|table",
   priority = "version", fallback = "string", container = "boolean", grace = "grace" }
 local MODES = { dynamic = "zklua.recipes.election.candidates", static = "zklua.contender.office" }

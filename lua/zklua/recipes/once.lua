@@ -39,7 +39,7 @@ local running = require "zklua.contender.running"
 local seat = require "zklua.contender.seat"
 local wrong = require "zklua.base.wrong"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 local OPTIONS = { every = "seconds", tries = "count", id = "string", container = "boolean", grace = "grace",
   backoff = "seconds", max_backoff = "seconds", timeout = "seconds", force = "boolean" }
 local TRIES = 3

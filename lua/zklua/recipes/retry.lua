@@ -6,7 +6,7 @@ local reasons = require "zklua.base.reasons"
 local retry = require "zklua.contender.retry"
 local tasks = require "zklua.task.task"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local M = {}
 

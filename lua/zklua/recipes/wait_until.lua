@@ -12,7 +12,7 @@ local retrying = require "zklua.recipes.retry"
 local tasks = require "zklua.task.task"
 local wrong = require "zklua.base.wrong"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local OPTIONS = { fresh = "boolean" }
 

@@ -10,9 +10,7 @@ local net = require "zklua.scheduler.sim_net"
 local waits_of = require "zklua.scheduler.waiting"
 local worlds = require "zklua.scheduler.sim_world"
 
-if jit then
-  jit.off(true, true) -- what jumps between coroutines is slower compiled
-end
+require("zklua.base.compat").jit_off(true, true) -- what jumps between coroutines is slower compiled
 
 local M = {}
 

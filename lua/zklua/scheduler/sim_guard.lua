@@ -22,7 +22,7 @@ local COMPUTES = "%s ran %.0f instructions without yielding, last at %s: virtual
 local POLLS = "%s was resumed %.0f times in less than %g s of virtual time, last at %s: it is busy-polling. Wait for "
   .. "an event, sleep longer in loops, or raise turns_max"
 
-local per_state = jit ~= nil
+local per_state = require("zklua.base.compat").jit ~= nil
 local sethook, gethook, getinfo = debug.sethook, debug.gethook, debug.getinfo
 local running, traceback = coroutine.running, debug.traceback
 

@@ -6,12 +6,11 @@
 --- has to wait; `hold` keeps all that is under way until `release`, as a network does that is parted
 --- for a while. `part` does that to every link between two groups of processes, those to come included,
 --- and `block` to one direction. `slow` gives a process a longer and narrower path to all others.
-if jit then
-  jit.off(true, true) -- see scheduler/sim.lua
-end
-
 local buffered_read = require "zklua.scheduler.buffered_read"
+local compat = require "zklua.base.compat"
 local reasons = require "zklua.base.reasons"
+
+compat.jit_off(true, true) -- see scheduler/sim.lua
 
 local Network = {}
 Network.__index = Network
@@ -299,7 +298,7 @@ function Link:release()
     local held = pipe.held or {}
     pipe.held = nil
     for _, piece in ipairs(held) do
-      deliver(pipe, (table.unpack or unpack)(piece))
+      deliver(pipe, compat.unpack(piece))
     end
   end
 end
@@ -442,7 +441,7 @@ function M.attach(scheduler)
     if not list then
       return nil, "cannot resolve host name", "UNRESOLVED"
     end
-    return { (table.unpack or unpack)(list) }
+    return { compat.unpack(list) }
   end
 
   function scheduler.connect(endpoint, deadline)

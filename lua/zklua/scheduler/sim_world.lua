@@ -5,9 +5,7 @@
 local core = require "zklua.core"
 local timers = require "zklua.scheduler.timers"
 
-if jit then
-  jit.off(true, true) -- see scheduler/sim.lua
-end
+require("zklua.base.compat").jit_off(true, true) -- see scheduler/sim.lua
 
 local World = {}
 World.__index = World
@@ -110,7 +108,7 @@ local function take(self)
   return first
 end
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 --- Carries out what is due next; false when nothing ever is.
 function World:step()

@@ -1,5 +1,6 @@
 --- What only a real machine has: its user's directories, and a server that outlives the program
 --- which starts it. `local:` stands on this, and hosts without it have no `local:`.
+local compat = require "zklua.base.compat"
 local uv = require "luv"
 local core = require "zklua.core"
 local within = require "zklua.scheduler.uv_directory"
@@ -119,7 +120,7 @@ local function new(scheduler)
     local output, errors = uv.new_pipe(false), uv.new_pipe(false)
     local handle, problem
     handle, problem = uv.spawn(file, {
-      args = { "server", (table.unpack or unpack)(arguments) },
+      args = { "server", compat.unpack(arguments) },
       stdio = { input, output, errors }, -- nil is /dev/null
       detached = true,
     }, function()

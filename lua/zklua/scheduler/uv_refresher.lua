@@ -29,7 +29,7 @@ local M = {}
 
 -- The wall clock in whole seconds is much cheaper to read than `now`. LuaJIT compiles the call only through its FFI.
 local has_ffi, ffi_time = pcall(function()
-  local ffi = assert(rawget(_G, "jit")) and require "ffi"
+  local ffi = assert(require("zklua.base.compat").jit) and require "ffi"
   ffi.cdef 'long zklua_time(void *result) __asm__("time");'
   local time = ffi.C.zklua_time
   return function() return tonumber(time(nil)) end

@@ -17,7 +17,7 @@ Server.__index = Server
 
 local M = {}
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 --- Attempts in a row that begin soon after each other.
 local QUICK_ATTEMPTS, QUICK_PAUSE = 10, 0.01

@@ -119,14 +119,6 @@ local function new_globals(values, machine, program)
   })
 end
 
-local function load_text(text, globals)
-  if setfenv then -- LuaJIT
-    local chunk, message = load(text, "=rc", "t")
-    return chunk and setfenv(chunk, globals), message
-  end
-  return load(text, "=rc", "t", globals)
-end
-
 -- What Lua says of a file, without the words that it quotes where one of them may be a password.
 local function discreet(message, text)
   if not text:find("password", 1, true) then
@@ -150,7 +142,7 @@ function M.read(name, machine, program)
   end
   local values = {}
   local reading = setmetatable({ is_read = false }, { __newindex = values, __index = values })
-  local chunk, message = load_text(text, new_globals(reading, machine, program))
+  local chunk, message = load(text, "=rc", "t", new_globals(reading, machine, program))
   local ok = chunk ~= nil
   if chunk then
     ok, message = pcall(chunk)
@@ -160,7 +152,7 @@ function M.read(name, machine, program)
     -- The name in full, which Lua would cut short.
     message = discreet(tostring(message), text)
     return nil, name .. (message:match("^rc(:.*)$") or ": " .. message)
-  elseif not next(values) and not load_text("return " .. text, {}) then
+  elseif not next(values) and not load("return " .. text, "=rc", "t", {}) then
     -- Behind `return` only nothing and comments are well-formed; `local server = ...` is not.
     return nil, name .. ': no server is set; add a line such as: server = "host:port"'
   end

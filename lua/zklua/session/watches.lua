@@ -3,6 +3,7 @@
 --- one-shot watchers that something may have changed.
 ---
 --- Kinds are the core's: 1 data, 2 exist, 4 child, 8 persistent, 16 recursive.
+local compat = require "zklua.base.compat"
 local emulated_watch = require "zklua.session.emulated_watch"
 local readable = require "zklua.base.readable"
 local paths = require "zklua.base.path"
@@ -294,7 +295,7 @@ function Watches:renewed()
   for _, kind in ipairs({ PERSISTENT, RECURSIVE }) do
     local lists = self[kind]
     for _, path in ipairs(sorted_keys(lists)) do
-      for _, listener in ipairs({ (table.unpack or unpack)(lists[path] or {}) }) do
+      for _, listener in ipairs({ compat.unpack(lists[path] or {}) }) do
         listen_again(self, kind, path, listener)
       end
     end

@@ -6,6 +6,7 @@
 --- upvalues and globals are of each process alone.
 ---
 --- What this module remembers is its only state, and nobody can tell it from compiling again.
+local compat = require "zklua.base.compat"
 local core = require "zklua.core"
 local lua_source = require "zklua.base.lua_source"
 
@@ -29,9 +30,7 @@ end
 --- limit of a process that never waits. (And they would cost more than they save: what is simulated
 --- goes from coroutine to coroutine.)
 function M.interpret(fn)
-  if jit then
-    jit.off(fn, true)
-  end
+  compat.jit_off(fn, true)
 end
 
 -- The text by itself comes first: what is wrong with it shows as it always does. What is around it
@@ -48,8 +47,8 @@ local function compile(text, name)
 end
 
 local function instance(factory, env)
-  if setfenv then -- LuaJIT
-    setfenv(factory, env)
+  if compat.setfenv then -- LuaJIT
+    compat.setfenv(factory, env)
   end
   return factory(env)
 end

@@ -1,6 +1,7 @@
 --- The global variables of a simulated process: the standard library, without what would reach out
 --- of the simulation. Time is the process's, chance the world's, and output goes to the process.
 local code = require "zklua.sim.code"
+local compat = require "zklua.base.compat"
 local core = require "zklua.core"
 
 local M = {}
@@ -40,18 +41,9 @@ local function refuse(to, prefix, names, instead)
   end
 end
 
--- A chunk whose globals are `env`.
-local function load_in(env, chunk, name, mode)
-  if setfenv then -- LuaJIT
-    local fn, message = load(chunk, name, mode)
-    return fn and setfenv(fn, env), message
-  end
-  return load(chunk, name, mode or "bt", env)
-end
-
 local function add_loading(env)
   function env.load(chunk, name, mode, other)
-    return load_in(other or env, chunk, name, mode)
+    return load(chunk, name, mode or "bt", other or env)
   end
   env.loadstring = env.load
   function env.loadfile(name)
@@ -195,7 +187,7 @@ local function add_debug(env)
   refuse(env.debug, "debug.", { "debug", "getregistry", "getupvalue", "setupvalue", "upvalueid",
     "upvaluejoin", "setlocal", "sethook", "gethook", "getmetatable", "setmetatable", "getuservalue",
     "setuservalue", "getfenv", "setfenv" }, "it could access other simulated processes")
-  if setfenv then
+  if compat.setfenv then
     refuse(env, "", { "getfenv", "setfenv" }, "use load with an environment table")
   end
 end
@@ -258,10 +250,10 @@ function M.new(process, preload)
   local env = {}
   env._G = env
   for _, name in ipairs(PLAIN) do
-    env[name] = _G[name]
+    env[name] = compat.global(name)
   end
   for _, name in ipairs(LIBRARIES) do
-    env[name] = _G[name] and copy(_G[name])
+    env[name] = compat.global(name) and copy(compat.global(name))
   end
   add_debug(env)
   add_loading(env)

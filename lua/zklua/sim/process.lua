@@ -15,7 +15,7 @@ local M = {}
 --- How long a program that has ended stays for its sessions to be closed, in seconds.
 local CLOSE_TIMEOUT = 5
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 ---@class zklua.sim.process.Options
 ---@field name string           host and process in one; in the trace and the network

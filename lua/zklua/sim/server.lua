@@ -9,9 +9,7 @@ local sockets = require "zklua.sim.sockets"
 local taps = require "zklua.sim.tap"
 local core = require "zklua.core"
 
-if jit then
-  jit.off(true, true) -- see scheduler/sim.lua
-end
+require("zklua.base.compat").jit_off(true, true) -- see scheduler/sim.lua
 
 local Server = {}
 Server.__index = Server

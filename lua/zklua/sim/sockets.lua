@@ -3,9 +3,7 @@
 local Sockets = {}
 Sockets.__index = Sockets
 
-if jit then
-  jit.off(true, true) -- see scheduler/sim.lua
-end
+require("zklua.base.compat").jit_off(true, true) -- see scheduler/sim.lua
 
 local M = {}
 

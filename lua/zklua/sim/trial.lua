@@ -5,6 +5,7 @@
 --- wrote the trial, on what the server holds; and the end, when the programs close what they have
 --- open, and no watch, task or request of theirs may be left. A trial that fails is had again by
 --- its seed.
+local compat = require "zklua.base.compat"
 local nets = require "zklua.scheduler.sim_net"
 local operators = require "zklua.sim.operator"
 local processes = require "zklua.sim.process"
@@ -459,7 +460,7 @@ function Trial:look(look)
   if process.status ~= 0 then
     error(process.failure or "it did not return within 5 s of virtual time", 0)
   end
-  return (table.unpack or unpack)(results)
+  return compat.unpack(results)
 end
 
 return M

@@ -7,7 +7,7 @@ local flags = require "zklua.task.flag"
 local reasons = require "zklua.base.reasons"
 local wrong = require "zklua.base.wrong"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 --- What the calls of one runtime share.
 ---@class zklua.Drains

@@ -22,7 +22,7 @@ local ignored = require "zklua.base.ignored"
 local in_order = require "zklua.base.in_order"
 local wrong = require "zklua.base.wrong"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 local traceback = debug.traceback
 
 local Scope = {}

@@ -1,4 +1,5 @@
 --- Finds the functions that a wrong name may stand for: another library's name, or a misspelled one.
+local compat = require "zklua.base.compat"
 local distance = require "zklua.cli.display.distance"
 local FOREIGN = require "zklua.cli.api.foreign_names"
 
@@ -70,7 +71,7 @@ function M.nearest(name, names)
   table.sort(near, function(a, b)
     return steps[a] < steps[b] or steps[a] == steps[b] and a < b
   end)
-  return { (table.unpack or unpack)(near, 1, math.min(#near, SHOWN_MAX)) }
+  return { compat.unpack(near, 1, math.min(#near, SHOWN_MAX)) }
 end
 
 --- Returns what `name` may stand for on an object of `class`, such as { "c:children" }.

@@ -1,4 +1,5 @@
 --- What is shown in grey behind a half-typed line: the rest of the verb's usage.
+local compat = require "zklua.base.compat"
 local completion = require "zklua.cli.shell.completion"
 local verbs = require "zklua.cli.shell.verb"
 local words = require "zklua.cli.shell.words"
@@ -23,7 +24,7 @@ function M.of(line, find)
   local argument, place, is_more = completion.next_argument(verb, texts)
   local rest = {
     options = #list == 1 and verb.options or nil,
-    arguments = argument and not is_more and { (table.unpack or unpack)(verb.arguments, place) } or {},
+    arguments = argument and not is_more and { compat.unpack(verb.arguments, place) } or {},
   }
   local usage = verbs.usage("", rest):gsub("^ ", "")
   return usage ~= "" and (last.to == #line and " " or "") .. usage or nil

@@ -1,4 +1,5 @@
 --- Runs lines of both languages, verbs and Lua, for a person and for a file of commands.
+local compat = require "zklua.base.compat"
 local escapes = require "zklua.cli.console.escapes"
 local invisible = require "zklua.cli.shell.invisible"
 local language = require "zklua.cli.console.language"
@@ -15,13 +16,20 @@ local M = {}
 ---@param verbs table  as zklua.cli.verbs
 function M.new(shell, verbs)
   local self = setmetatable({ shell = shell, verbs = verbs }, Interpreter)
+  local assigned = {}
   -- What lines define, and behind it Lua's globals, which belong to the program too.
   self.variables = setmetatable({ zk = shell.zk, sh = shell }, {
     __index = function(_, name)
       if name == "c" then -- which may have to be waited for
         return (assert(shell:client()))
+      elseif assigned[name] then -- it is nil, but declared: strict globals must not reject it
+        return compat.global(name)
       end
-      return _G[name]
+      return _G[name] -- luacheck: ignore 143
+    end,
+    __newindex = function(variables, name, value)
+      assigned[name] = true
+      rawset(variables, name, value)
     end,
   })
   shell.variables = self.variables
@@ -95,7 +103,8 @@ function Interpreter:understand(line)
     end
   end
   local name = language.misspelt(text, function(word)
-    return word == "c" or self.variables[word] ~= nil
+    local ok, is_defined = pcall(function() return word == "c" or self.variables[word] ~= nil end)
+    return ok and is_defined
   end)
   if name then
     return function()
@@ -114,7 +123,7 @@ end
 
 --- An error as one wants it who has typed the line: where it is in a line of one line says nothing.
 function M.describe(failure)
-  return (tostring(failure):gsub("^line:%d+: ", ""))
+  return (tostring(failure):gsub("^line:%d+: ", ""):gsub("^%S*console/interpreter%.lua:%d+: ", ""))
 end
 
 --- Runs one line, here and now: true, or nil, message, CODE.

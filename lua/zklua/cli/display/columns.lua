@@ -1,4 +1,5 @@
 --- Tables, and names side by side as `ls` has them, in the width that there is.
+local compat = require "zklua.base.compat"
 local visible = require "zklua.cli.display.visible"
 
 local M = {}
@@ -24,7 +25,7 @@ end
 
 -- As many columns as fit.
 local function arrange(widths, line)
-  local narrowest = math.min((table.unpack or unpack)(widths, 1, math.min(#widths, 100)))
+  local narrowest = math.min(compat.unpack(widths, 1, math.min(#widths, 100)))
   for across = math.min(#widths, math.floor((line + GAP) / (narrowest + GAP)) + 1), 2, -1 do
     local columns, down = fit(widths, across, line)
     if columns then

@@ -21,7 +21,7 @@ local DIALECTS = { "apache", "curator", "kazoo" }
 local IS_DIALECT = { apache = true, curator = true, kazoo = true }
 local INACCESSIBLE = { NONODE = true, NOAUTH = true }
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local M = {}
 

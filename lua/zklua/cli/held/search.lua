@@ -9,7 +9,7 @@ local walks = require "zklua.cli.trees.walk"
 local when = require "zklua.cli.display.when"
 local words = require "zklua.cli.admin.words"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local M = {}
 

@@ -1,5 +1,6 @@
 --- Lists of children for a browser, a page at a time. A list of a million is read once, and kept while somebody turns
 --- its pages and nothing in it has changed.
+local compat = require "zklua.base.compat"
 local each = require "zklua.task.each"
 local json = require "zklua.cli.display.json"
 local paths = require "zklua.base.path"
@@ -141,7 +142,7 @@ function Children:answer(query)
   local index = query.at and place_of(found, query.at)
   count = math.min(count, COUNT_MAX)
   from = index and index - index % count or math.min(from, #found)
-  local names = { (table.unpack or unpack)(found, from + 1, math.min(from + count, #found)) }
+  local names = { compat.unpack(found, from + 1, math.min(from + count, #found)) }
   local answer = { total = #list.names, matched = #found, from = from, names = names, cversion = list.cversion,
     index = index }
   if query.stats then

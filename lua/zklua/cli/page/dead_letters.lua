@@ -10,7 +10,8 @@ local paths = require "zklua.base.path"
 local queue_items = require "zklua.cli.page.queue_items"
 local queues = require "zklua.cli.held.queues"
 
-local excerpt, queue_problem, unpack = queue_items.excerpt, queue_items.queue_problem, table.unpack or unpack
+local excerpt, queue_problem = queue_items.excerpt, queue_items.queue_problem
+local unpack = require("zklua.base.compat").unpack
 
 local SHOWN_MAX = 2000 -- bytes of the data, and of the reason
 local PAGE = 20 -- dead letters that are shown, or retried, at once

@@ -4,7 +4,7 @@ local program_options = require "zklua.cli.shell.program_options"
 
 local command_line = {}
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 command_line.HELP = [[
 usage: zklua [OPTIONS]                    start the console, or run commands from standard input

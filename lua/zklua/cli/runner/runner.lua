@@ -26,7 +26,7 @@ local CLOSE_TIMEOUT = 5
 --- How long it stays for its other tasks to clean up.
 local TASKS_TIMEOUT = 5
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 -- In one piece, beside what others write.
 local function say(message, is_problem, runtime)

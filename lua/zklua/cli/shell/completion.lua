@@ -11,7 +11,7 @@ local visible = require "zklua.cli.display.visible"
 local when = require "zklua.cli.display.when"
 local words = require "zklua.cli.shell.words"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local M = {}
 

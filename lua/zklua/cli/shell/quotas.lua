@@ -1,5 +1,6 @@
 --- Quotas as ZooKeeper keeps them: below /zookeeper/quota the path of the node again, and there one
 --- node with the limits and one with what is used, which the server keeps up to date.
+local compat = require "zklua.base.compat"
 local paths = require "zklua.base.path"
 
 local M = {}
@@ -44,7 +45,7 @@ function M.format(quota)
   for i, name in ipairs(FIELDS) do
     values[i] = tostring(quota[name]):match("^%d+$") or ("%.0f"):format(quota[name]) -- %.0f rounds above 2^53
   end
-  return ("count=%s,bytes=%s=;byteHardLimit=%s;countHardLimit=%s"):format((table.unpack or unpack)(values))
+  return ("count=%s,bytes=%s=;byteHardLimit=%s;countHardLimit=%s"):format(compat.unpack(values))
 end
 
 --- nil when quotas can be reached, else why not.

@@ -25,7 +25,7 @@ Settings.__index = Settings
 
 local M = {}
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 -- What a function returned; and for one that ended by `assert` of a call, what that had returned.
 local function results(ok, first, ...)

@@ -17,7 +17,7 @@ local verbs = require "zklua.cli.shell.verb"
 local visible = require "zklua.cli.display.visible"
 local zkcli_commands = require "zklua.cli.shell.zkcli_commands"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local Shell = {}
 Shell.__index = Shell

@@ -46,7 +46,7 @@
 local argparse = require "argparse"
 local words = require "zklua.cli.shell.words"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local M = {}
 

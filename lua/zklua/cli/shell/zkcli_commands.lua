@@ -8,7 +8,7 @@ local shell_word = require "zklua.cli.display.shell_word"
 local syntax = require "zklua.cli.shell.zkcli_syntax"
 local verbs = require "zklua.cli.shell.verb"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local M = {}
 

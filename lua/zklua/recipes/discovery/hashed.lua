@@ -14,7 +14,7 @@ local BLOCKS, SLOTS = 256, 256 -- blocks, and slots in each
 local CLAIMS = 8 * SLOTS -- in a first attempt at a block; that leaves no slot free in nine blocks of ten
 local MODULUS, MULTIPLIER = 2147483647, 48271 -- the "minimal standard" generator, whose products fit a double
 
-local floor, unpack = math.floor, table.unpack or unpack
+local floor, unpack = math.floor, require("zklua.base.compat").unpack
 
 ---@class zklua.discovery.Hashed
 ---@field private entries zklua.discovery.Entry[]

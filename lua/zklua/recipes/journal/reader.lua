@@ -10,7 +10,7 @@ local returned = require "zklua.base.returned"
 local sequence = require "zklua.base.sequence"
 local stored = require "zklua.base.stored"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 local SAVED = 0.2 -- seconds
 local LAST = 5 -- seconds to note the place at the end
 local FOREVER = { wait = math.huge }

@@ -6,6 +6,7 @@
 --- * Idle consumers wait in line, and the first claims the next item. All watch the queue while it changes little.
 ---   Otherwise only the first few do; the others watch their predecessor, and list the queue every CHECK seconds.
 --- * An item that stays free for too long goes to any consumer, which deletes the tickets before its own.
+local compat = require "zklua.base.compat"
 local retry = require "zklua.contender.retry"
 local Tickets = require "zklua.recipes.queue.tickets"
 local View = require "zklua.recipes.queue.view"
@@ -103,7 +104,7 @@ function Supply:choose(wanted, is_impatient)
     self.contended_until = is_surge and now + Tickets.LIFETIME or 0
     return is_surge and {} or nil
   end
-  return { (table.unpack or unpack)(free, first, math.min(#free, first + wanted - 1)) }
+  return { compat.unpack(free, first, math.min(#free, first + wanted - 1)) }
 end
 
 --- Notes what became of a claim.

@@ -13,7 +13,7 @@ local retry = require "zklua.contender.retry"
 local returned = require "zklua.base.returned"
 local running = require "zklua.contender.running"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 local PAUSE = 1 -- seconds; an item that fails at once would else be tried all the time
 local BACKOFF_MAX, JITTER = 3600, 0.25 -- seconds, and the share of a delay that is added at random
 local ISOLATE = 300 -- seconds; see admit.lua

@@ -7,7 +7,7 @@ local file = require "zklua.base.file"
 local retry = require "zklua.contender.retry"
 local returned = require "zklua.base.returned"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 local PATIENCE = 1 -- seconds that a server has for an answer before the file is taken
 local AWAY = { CONNECTIONLOSS = true, NOTCONNECTED = true, SESSIONEXPIRED = true, TIMEOUT = true }
 

@@ -20,7 +20,7 @@ local retry = require "zklua.contender.retry"
 local returned = require "zklua.base.returned"
 local status = require "zklua.recipes.tasks.status"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 local RESULT_MAX = 1000000 -- bytes, unless request_max is raised
 local OVERHEAD = 48575 -- bytes of request_max that are left for the rest of the request
 

@@ -21,7 +21,7 @@ local walks = require "zklua.cli.trees.walk"
 local when = require "zklua.cli.display.when"
 local words = require "zklua.cli.admin.words"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local EVERY, AGAIN = 2, 0.5 -- seconds to the next look, and while this one has left something to do
 local KEPT_MAX, SHOWN_MAX = 10000, 1000 -- places; those are looked at that are first by their paths

@@ -8,7 +8,7 @@ local name_sessions = require "zklua.cli.held.names"
 local servers = require "zklua.cli.admin.servers"
 local tables = require "zklua.cli.admin.clients_table"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local FIRST, EVERY = 1, 3 -- seconds: there are no rates before the second look
 local SESSIONS_MAX = 500

@@ -14,7 +14,7 @@ local shell_word = require "zklua.cli.display.shell_word"
 local view = require "zklua.cli.verbs.held.view"
 local when = require "zklua.cli.display.when"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local M = {}
 

@@ -7,7 +7,7 @@ local jobs = require "zklua.cli.held.jobs"
 local search = require "zklua.cli.held.search"
 local visible = require "zklua.cli.display.visible"
 
-local unpack = table.unpack or unpack
+local unpack = require("zklua.base.compat").unpack
 
 local AT_ONCE = 100 -- jobs that are read, and aligned in columns, together
 
