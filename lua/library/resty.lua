@@ -99,7 +99,8 @@ function zk.start(options) end
 function zk.client() end
 
 --- Returns a cached subtree. `close` has no effect, because the cache is shared. In a phase that cannot wait, `ready`
---- returns immediately and reports whether the cache is loaded.
+--- returns immediately and reports whether the cache is loaded. The lists, nodes and stats that it returns are
+--- read-only, because all requests of a worker share them.
 ---
 --- During a worker's first second, reads wait for the first load in phases that can wait. Without that load they find
 --- no nodes, and one warning is logged. With `strict`, `get`, `children`, `list`, `pairs`, `changes`, `skipped` and
@@ -127,7 +128,7 @@ function zk.cache(path) end
 function zk.live(path) end
 
 --- Returns a service registry that is read from the cache, so `pick` works in `balancer_by_lua_block`. `register`
---- contacts the server.
+--- contacts the server. Instances, and the lists of `instances` and `services`, are shared and read-only.
 ---
 --- Host names of instances are resolved into the field `ip` by the system's resolver, in the background: at each
 --- registration, and every 30 s. Up to 16 addresses are kept, also while lookups fail. `ip` is the first, IPv4 before

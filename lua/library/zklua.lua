@@ -57,6 +57,9 @@
 ---   `c:close()`, the end of its scope (`local c <close>` in Lua 5.4) or the end of the program. So do its locks,
 ---   leadership terms and memberships. Streams, live values and caches are invisible to other clients, and are closed
 ---   some time after they become unreachable. Do not call the library from a finalizer.
+--- * **Shared tables are read-only.** Caches, live values and discoveries give the same lists, nodes, stats and instances
+---   to every caller, so copy one before you sort or modify it. If you change a list's length, the next call returns a
+---   new list. The values of `changes` streams, the lists in `zk.acl`, and `zk.code` are read-only too.
 --- * **Paths** are absolute within the chroot. `c:at(path)` returns a view whose paths are relative to `path`.
 --- * **Node data** is a byte string. Null data is read as `""` with `stat.null` set. To write null data, pass
 ---   `zk.null`.
@@ -780,8 +783,8 @@ function zk.format_zxid(zxid) end
 --- An ACL as an argument: the name of a predefined ACL in `zk.acl`, one entry, or a list of entries.
 ---@alias zklua.AclArgument "open"|"creator"|"read"|zklua.AclEntry|zklua.AclEntry[]
 
---- `zk.acl` contains the predefined ACLs and functions that build ACL entries. Any function that takes an ACL also
---- accepts the name of a predefined one, such as "open".
+--- `zk.acl` contains the predefined ACLs, which are read-only, and functions that build ACL entries. Any function that
+--- takes an ACL also accepts the name of a predefined one, such as "open".
 ---@class zklua.acl
 ---@field open zklua.AclEntry[]  all permissions for everyone
 ---@field creator zklua.AclEntry[]  all permissions for the identities that this session has authenticated as
@@ -1756,7 +1759,7 @@ function Live:close() end
 ---@return zklua.Cache cache  the cache
 function Client:cache(path, options) end
 
---- A node in a cache.
+--- A node in a cache. It is shared and read-only.
 ---@class zklua.CachedNode
 ---@field path string  path relative to the root of the cache
 ---@field name string  last component of the path
@@ -1773,13 +1776,13 @@ local Cache = {}
 --- Reads a node from memory.
 ---@param path string  path relative to the root of the cache
 ---@return string|nil data  the node's data, or nil if the node does not exist (which is not a failure)
----@return zklua.Stat|nil stat  the node's stat
+---@return zklua.Stat|nil stat  the node's stat, which is shared and read-only
 function Cache:get(path) end
 
 --- Lists the children of a node from memory.
 ---@param path string  path relative to the root of the cache
----@return string[]|nil names  sorted names, or nil if the node does not exist. The table belongs to the cache: do not
----  modify it
+---@return string[]|nil names  sorted names, or nil if the node does not exist. Read-only: the same table is returned
+---  until the children change
 function Cache:children(path) end
 
 --- Iterates over all nodes in path order. The loop sees the cache as it was when the loop started.
@@ -1796,7 +1799,7 @@ function Cache:children(path) end
 function Cache:pairs() end
 
 --- Lists all nodes in path order.
----@return zklua.CachedNode[] nodes  the nodes; the same table is returned until `revision` changes
+---@return zklua.CachedNode[] nodes  the nodes. Read-only: the same table is returned until `revision` changes
 function Cache:list() end
 
 --- Lists the nodes that are left out of the cache, together with their subtrees, because an ACL denies reading them or
@@ -3728,7 +3731,7 @@ function Discovery:register(service, instance, options) end
 
 --- Lists the known services. A service whose last instance has just left may still be listed.
 ---@param options zklua.CallOptions|nil  time limit of the call
----@return string[]|nil names  names of the services, sorted
+---@return string[]|nil names  names of the services, sorted. In nginx, the table is shared and read-only
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
 function Discovery:services(options) end
@@ -3745,7 +3748,8 @@ function Discovery:services(options) end
 --- ```
 ---@param service string  name of the service
 ---@param options zklua.CallOptions|nil  time limit of the call
----@return zklua.Instance[]|nil instances  the instances, in the order of their nodes
+---@return zklua.Instance[]|nil instances  the instances, in the order of their nodes. Read-only: the same table is
+---  returned until the service changes
 ---@return string|nil message  error message
 ---@return zklua.Code|nil code  error code
 function Discovery:instances(service, options) end
@@ -3788,7 +3792,7 @@ function Discovery:instances(service, options) end
 ---@return zklua.Code|nil code  error code
 function Discovery:pick(service, options) end
 
---- The providers and consumers of one service.
+--- The providers and consumers of one service. The lists are read-only: later values of the stream share them.
 ---@class zklua.ServiceView
 ---@field providers zklua.Instance[]  the instances that provide the service
 ---@field consumers zklua.Instance[]  Dubbo only: the registered consumers; otherwise empty
@@ -3806,7 +3810,7 @@ function Discovery:changes(service) end
 ---@return true ok  always true
 function Discovery:close() end
 
---- A registered instance of a service.
+--- A registered instance of a service. It is shared and read-only, with its `payload`.
 ---@class zklua.Instance
 ---@field service string  name of the service
 ---@field id string  ID of the instance

@@ -27,21 +27,44 @@ local SORTED_ANEW_MAX = 16
 
 -- The tree -------------------------------------------------------------------
 
---- All nodes sorted by path; the same table until something changes.
-function M.list(cache)
-  if not cache.listed then
+-- All nodes sorted by path; the same table until something changes. The program gets only copies of it.
+local function sorted_nodes(cache)
+  if not cache.sorted then
     local nodes = cache.nodes
     cache.order = cache.order or sorted_set.new(nil, sorted_keys(nodes))
-    cache.listed = cache:iterable(cache.order:list(function(path)
+    cache.sorted = cache.order:list(function(path)
       local node = nodes[path]
       return { path = path, name = paths.name(path), data = node.data, stat = node.stat }
-    end))
+    end)
   end
-  return cache.listed
+  return cache.sorted
+end
+
+local function new_list(cache)
+  return cache:iterable(table.move(sorted_nodes(cache), 1, cache.count, 1, {}))
+end
+
+local function new_names(node)
+  if not node.order and node.count > SORTED_ANEW_MAX then
+    node.order = sorted_set.new(nil, sorted_keys(node.children))
+  end
+  return node.order and node.order:list() or sorted_keys(node.children)
+end
+
+--- Like `cache:children`, with a table that the program cannot modify. In nginx, it shares its caches with recipes.
+---@param cache table  the state of a cache
+---@param path string
+---@return string[]|nil
+function M.children(cache, path)
+  local node = cache.nodes[path]
+  if node then
+    node.private_names = node.private_names or new_names(node)
+  end
+  return node and node.private_names
 end
 
 local function tell(cache, type, path, node, code)
-  cache.touched, cache.listed = true, nil
+  cache.touched, cache.sorted, cache.listed = true, nil, nil
   if cache.hook and cache.hook.changed then
     cache.hook.changed()
   end
@@ -51,7 +74,7 @@ local function tell(cache, type, path, node, code)
   for queue in cache.listeners:each() do
     if queue:size() >= BEHIND_MAX then
       queue:clear()
-      queue:push({ type = "snapshot", path = "/", nodes = M.list(cache) })
+      queue:push({ type = "snapshot", path = "/", nodes = new_list(cache) })
     else
       queue:push({ type = type, path = path, data = node.data, stat = node.stat, code = code })
     end
@@ -75,7 +98,7 @@ local function link(cache, path, present)
     local name = paths.name(path)
     above.children[name] = present
     keep_order(above.order, name, present)
-    above.names = nil
+    above.names, above.private_names = nil, nil
     above.count = above.count + (present and 1 or -1)
     cache.parents[parent] = above.count > 0 or nil
   end
@@ -195,7 +218,7 @@ function Cache:get(path, surplus)
   return nil
 end
 
---- Sorted names from memory; nil for an absent node. The table is the cache's own.
+--- Sorted names from memory; nil for an absent node. The same table until they change, or its length does.
 function Cache:children(path, surplus)
   if surplus then
     ignored.argument(self, "cache:children", 2, surplus, path)
@@ -205,18 +228,19 @@ function Cache:children(path, surplus)
   if not node then
     paths.check(path, "path")
     return nil
-  elseif not node.names then
-    if not node.order and node.count > SORTED_ANEW_MAX then
-      node.order = sorted_set.new(nil, sorted_keys(node.children))
-    end
-    node.names = cache:iterable(readable.names(node.order and node.order:list() or sorted_keys(node.children)))
+  elseif not node.names or #node.names ~= node.count then
+    node.names = cache:iterable(readable.names(new_names(node)))
   end
   return node.names
 end
 
---- All nodes sorted by path, { path, name, data, stat }: the same table until `revision` changes.
+--- All nodes sorted by path, { path, name, data, stat }: the same table until `revision` or its length changes.
 function Cache:list()
-  return M.list(for_listing(self))
+  local cache = for_listing(self)
+  if not cache.listed or #cache.listed ~= cache.count then
+    cache.listed = new_list(cache)
+  end
+  return cache.listed
 end
 
 --- The sorted paths of the nodes that are left out because they cannot be read.
@@ -228,7 +252,7 @@ end
 --- for path, node in cache:pairs(): as it was when the loop began.
 function Cache:pairs()
   local cache = for_listing(self)
-  local all, i = M.list(cache), 0
+  local all, i = sorted_nodes(cache), 0
   return cache:iterable(function()
     i = i + 1
     if all[i] then
@@ -286,7 +310,7 @@ function Cache:changes()
   if cache.ended then
     queue.closed = true
   end
-  queue:push({ type = "snapshot", path = "/", nodes = M.list(cache) })
+  queue:push({ type = "snapshot", path = "/", nodes = new_list(cache) })
   local stream = setmetatable({ _queue = queue, _cache = cache, _handle = self }, Changes)
   stream._off = cache.listeners:add(queue) -- one that has ended tells nobody
   stream._guard = cache.runtime:when_dropped(stream._off)

@@ -15,7 +15,7 @@ function M.new(client, parts, of)
   local last = parts[#parts]
   local held = Held.new(client, { session = last._node.session, token = last.token }, of,
     { meta = together_meta, unwatched = true })
-  held.parts = parts
+  held._parts, held.parts = parts, table.move(parts, 1, #parts, 1, {}) -- the program may modify its list
   for _, part in ipairs(parts) do
     part._scoped = true -- see reentry.lua
     part.lost:on(function(message)
@@ -34,7 +34,7 @@ end
 
 function Together:_lapse()
   Held._lapse(self)
-  for _, part in ipairs(self.parts) do
+  for _, part in ipairs(self._parts) do
     if part._depth == 1 then
       part:_lapse()
     end
@@ -43,7 +43,7 @@ end
 
 function Together:_singles()
   local singles = {}
-  for _, part in ipairs(self.parts) do
+  for _, part in ipairs(self._parts) do
     for _, single in ipairs(part:_singles()) do
       singles[#singles + 1] = single
     end
@@ -67,7 +67,7 @@ function Together:release()
     self:_end()
   end
   self._given_back = true
-  return M.release(self.parts)
+  return M.release(self._parts)
 end
 
 ---@param parts zklua.Held[]

@@ -9,6 +9,7 @@
 --- read, is logged and skipped. Connection loss and loss of the session: members heal, caches compare. Cancelled:
 --- `register` leaves nothing. Costs: a registration one request, a service followed one for each change.
 local api = require "zklua.base.api"
+local cached = require "zklua.client.cached"
 local check = require "zklua.base.check"
 local choices = require "zklua.recipes.discovery.choice"
 local colon = require "zklua.base.colon"
@@ -99,7 +100,7 @@ local function read(self, cache, changed, at, service, role, view)
   end
   local path = path_of(self, service) .. folder
   local rules = role == "providers" and self._layout.folders.rules
-  rules = rules and cache:children(at .. rules) -- the same table until they change
+  rules = rules and cached.children(cache._state, at .. rules) -- the same table until they change
   changed, view.rules = rules == view.rules and changed or nil, rules
   at = at .. folder
   for _, name in ipairs(trackers.children(cache, changed, at == "" and "/" or at, known)) do
@@ -236,7 +237,7 @@ end
 
 -- Following ----------------------------------------------------------------------
 
--- Who provides and who uses each service; `last` again where nothing has changed.
+-- The providers and consumers of each service, and the revisions of their views; `last` again if nothing has changed.
 local function survey(self, cache, changed, views, last)
   local by_service = {}
   for _, path in ipairs(changed or {}) do
@@ -244,8 +245,8 @@ local function survey(self, cache, changed, views, last)
     by_service[name] = by_service[name] or {}
     table.insert(by_service[name], path)
   end
-  local services, same = {}, last ~= nil
-  for _, name in ipairs(cache:children("/") or {}) do
+  local services, revisions, same = {}, {}, last ~= nil
+  for _, name in ipairs(cached.children(cache._state, "/") or {}) do
     views[name] = views[name]
       or { providers = choices.view(self._host, self._client), consumers = choices.view(nil, self._client) }
     services[name] = {}
@@ -253,8 +254,8 @@ local function survey(self, cache, changed, views, last)
       if not changed or by_service[name] then
         read(self, cache, by_service[name], "/" .. name, name, role, view)
       end
-      services[name][role] = view:instances()
-      same = same and last[name] ~= nil and last[name][role] == services[name][role]
+      services[name][role], revisions[view] = view:instances(), view.revision
+      same = same and last.revisions[view] == view.revision
     end
   end
   for name in pairs(views) do
@@ -262,26 +263,30 @@ local function survey(self, cache, changed, views, last)
       same, views[name] = false, nil
     end
   end
-  return same and last or services
+  return same and last or { services = services, revisions = revisions }
 end
 
 --- A stream of the instances of a service; without one, of all services and who uses them.
 function Discovery:changes(service)
   if service ~= nil then
-    local followed = follow(self, service)
+    local followed, revision, instances = follow(self, service), nil, nil
     return states.new(self, followed.cache, function()
-      return view_of(self, service, followed, followed.cache._state):instances()
+      local view = view_of(self, service, followed, followed.cache._state)
+      if revision ~= view.revision then
+        revision, instances = view.revision, view.all:list()
+      end
+      return instances
     end, true)
   end
-  local cache, views, services = self._client:cache(self._path), {}, nil
+  local cache, views, last = self._client:cache(self._path), {}, nil
   local tracker = trackers.new(cache)
   self._survey_count = self._survey_count + 1
   self._surveys[cache] = self._survey_count
   return states.new(self, cache, function()
-    services = tracker:apply(function(changed)
-      return survey(self, cache, changed, views, services)
+    last = tracker:apply(function(changed)
+      return survey(self, cache, changed, views, last)
     end)
-    return services
+    return last.services
   end)
 end
 

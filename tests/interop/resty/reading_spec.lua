@@ -68,6 +68,22 @@ describe("nodes in the memory of nginx's workers #once", function()
           ngx.say(ngx.worker.pid(), " ", table.concat(list, " "), " ", tostring(cache.stale), " ",
             tostring(zk.live("/flags/deep").exists))
         ]],
+        modify = [[
+          local services, cache = zk.discovery("/services"), zk.cache("/services")
+          assert(cache:ready(10))
+          local function counts()
+            local lists = { services:instances("mail"), services:services(), cache:children("/mail"), cache:list() }
+            for _, list in ipairs(lists) do
+              ngx.print(#list, " ")
+              table.remove(list)
+            end
+          end
+          counts()
+          counts()
+          services:services()[1] = "MAIL"
+          ngx.say(services:changes():next().mail.providers[1].id)
+          table.remove(services:services())
+        ]],
         wait = [[
           local value = zk.live("/flags/closed")
           ngx.say("waiting") ngx.flush(true)
@@ -99,6 +115,10 @@ describe("nodes in the memory of nginx's workers #once", function()
     server:stop()
     client:close()
     zookeeper:stop()
+  end)
+
+  it("are not affected by a request that modifies the lists that it gets", function()
+    assert.equal("1 1 1 3 1 1 1 3 one\n", (server:get("/modify")))
   end)
 
   it("are read in every phase", function()

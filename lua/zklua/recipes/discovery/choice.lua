@@ -114,19 +114,23 @@ function M.view(host, client)
   return setmetatable({ known = {}, names = names, enabled = sorted_set.new(by_name), failed = {},
     all = sorted_set.new(function(a, b) return names[a] < names[b] end),
     host = host, client = client, pools = {}, version = 0, failure_count = 0,
+    revision = 0, -- changes with `all`; `version` also changes with what the pools filter by
     counting = setmetatable({}, { __mode = "k" }), -- the pools that pick the least used
     chance = tonumber(core.random_hex(3), 16) + 1 }, View)
 end
 
 --- Replaces `before`, the entry of the node `name`, by one for `instance`, and returns that. Either may be nil.
 function View:replace(name, before, instance, czxid)
+  if before or instance then
+    self.version, self.revision, self.listed = self.version + 1, self.revision + 1, nil
+  end
   if before then
     self.all:remove(before.instance)
     self.names[before.instance] = nil
     if before.enabled then
       self.enabled:remove(before)
     end
-    self.failed[before], before.enabled, self.version, self.listed = nil, false, self.version + 1, nil
+    self.failed[before], before.enabled = nil, false
     if self.host then
       self.host:remove(before)
     end
@@ -146,16 +150,17 @@ function View:replace(name, before, instance, czxid)
     self.enabled:add(entry)
   end
   leave_out(entry, before and before.back)
-  self.version, self.listed = self.version + 1, nil
   if self.host then
     self.host:add(entry)
   end
   return entry
 end
 
---- The instances in order: the same table until one changes.
+--- The instances in order, for the program: the same table until one changes, or the program changes its length.
 function View:instances()
-  self.listed = self.listed or self.all:list()
+  if not self.listed or #self.listed ~= self.all.count then
+    self.listed = self.all:list()
+  end
   return self.listed
 end
 
