@@ -1745,7 +1745,8 @@ function Live:close() end
 ---   waiting, reads log a warning and take nothing more.
 --- * Reads do not reconnect in a task (which includes a script of the `zklua` executable), in a luv callback, while
 ---   the program has an active luv handle or request, or during a `zk.run`. Once a client has used `max_block`, reads
----   take nothing in those cases, so that its thread keeps the session.
+---   take nothing in those cases, so that its thread keeps the session: call `zk.pause()` in such a loop. After 10 s of
+---   such reads without a wait, the process logs one warning to standard error.
 ---
 --- ```lua
 --- assert(c:create("/flags/beta", "on", { parents = true }))

@@ -386,12 +386,13 @@ local function new(options, outer)
     return false
   end
 
-  -- Takes the input that has arrived and runs the daemons, without waiting. Returns whether all input was read.
+  -- Takes the input that has arrived and runs the daemons, without waiting. Returns whether all input was read, or
+  -- nil if `max_block` forbids reading.
   local function run_daemons()
     local in_task = waits.turning
     local avoids_loop = in_task or loop_mode() ~= nil or not is_alone() -- libuv's loop is not reentrant
     if avoids_loop and refresher.has_keepalive() then
-      return false -- the thread would leave the session to a program that cannot reconnect
+      return nil -- the thread would leave the session to a program that cannot reconnect
     end
     local stalled_since = (in_task or now() - turned_at > (scheduler.stall_after or math.huge)) and turned_at
     refresher.is_refreshing, scheduler._avoids_loop = true, avoids_loop

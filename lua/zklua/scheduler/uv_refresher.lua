@@ -14,6 +14,7 @@ local ABSENCE = 1 -- seconds without the loop until reads refresh
 local CHECK_INTERVAL = 0.25 -- seconds between records of a running loop
 local REFRESH_INTERVAL = 0.05 -- seconds between refreshes; reads in between see the same data
 local QUEUED_MAX = 10000 -- tasks and callbacks that wait for the loop; with as many, reads stop refreshing
+local REFUSED_MAX = 10 -- seconds for which `max_block` may prevent the refreshes of reads without a warning
 
 ---@class zklua.Refresher
 ---@field limit number  seconds that data may be behind before it is stale
@@ -84,7 +85,7 @@ end
 
 ---@param scheduler zklua.Scheduler
 ---@param waits table  see waiting.lua
----@param run_daemons fun(): boolean  returns whether it has read all input
+---@param run_daemons fun(): boolean|nil  returns whether it has read all input; nil if `max_block` prevents it
 ---@param warn fun(message: string)
 ---@return zklua.Refresher
 function M.new(scheduler, waits, run_daemons, warn)
@@ -96,6 +97,7 @@ function M.new(scheduler, waits, run_daemons, warn)
   -- that begins the next loop does not wait for it, or loops that follow each other closely would never see a change.
   local due, retry_at = math.huge, math.huge
   local polled_in -- the second of the last record; no refresh is due in it
+  local refused_since, has_warned_of_max_block -- of the first refresh that was prevented since the loop has run
 
   local function record_poll(second, time)
     self.polled_at = math.max(self.polled_at, time)
@@ -107,12 +109,13 @@ function M.new(scheduler, waits, run_daemons, warn)
     scheduler.sleep(CHECK_INTERVAL)
     while users > 0 do
       local second, time = whole_seconds(), now() -- a task may block before the poll
+      refused_since = nil
       waits.await_poll()
       record_poll(second, time)
-      has_warned = false
+      has_warned, refused_since = false, nil
       scheduler.sleep(CHECK_INTERVAL)
     end
-    is_checking, due, retry_at = false, math.huge, math.huge
+    is_checking, due, retry_at, refused_since = false, math.huge, math.huge, nil
   end
 
   local function remove_user()
@@ -139,7 +142,14 @@ function M.new(scheduler, waits, run_daemons, warn)
           .. "call zk.pause to run them"):format(QUEUED_MAX))
       end
     elseif not scheduler.stopped and not is_iterating(self.iterables) then
-      self.polled_at = run_daemons() and time or self.polled_at
+      local has_read_all = run_daemons()
+      self.polled_at = has_read_all and time or self.polled_at
+      refused_since = has_read_all == nil and (refused_since or time) or nil
+      if refused_since and time - refused_since > REFUSED_MAX and not has_warned_of_max_block then
+        has_warned_of_max_block = true
+        warn("caches, live values and discoveries are out of date: with max_block, they are updated only while "
+          .. "this program waits; call zk.pause() in its loop")
+      end
       due = now() + REFRESH_INTERVAL
       retry_at = due
     end

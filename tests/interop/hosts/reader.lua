@@ -680,6 +680,33 @@ function cases.max_block_with_timer()
   read_until(function() return zk.pause() and cache:get("/a") == "new" and not cache.stale end)
 end
 
+-- In a task, as a script of the executable is. Each of the `rounds` blocks and reads, and then calls `after`.
+local function read_with_max_block(rounds, seconds, after)
+  assert(zk.spawn(function()
+    local _, cache = open({ max_block = 60 })
+    command("set ROOT/a new")
+    block(1.1)
+    for _ = 1, rounds do
+      assert(cache:get("/a") == "new" or cache.stale)
+      assert(after())
+      block(seconds)
+    end
+    read_until(function() return cache:get("/a") == "new" or not zk.pause() end)
+  end):wait())
+end
+
+function cases.max_block_never_waits()
+  read_with_max_block(120, 0.1, zk.now)
+end
+
+function cases.max_block_pauses()
+  read_with_max_block(120, 0.1, zk.pause)
+end
+
+function cases.max_block_long_call()
+  read_with_max_block(1, 11, zk.pause)
+end
+
 function cases.restart()
   local _, cache = open({ log = function() end })
   say("ready")

@@ -49,6 +49,9 @@ local CASES = {
   { "expiry_with_timer", PLAIN, "finds a cache stale if reconnecting would run its luv timer" },
   { "expiry_in_task", PLAIN, "leaves reconnecting to the next wait of a task" },
   { "max_block_with_timer", PLAIN, "keeps its lock with max_block if reads cannot reconnect" },
+  { "max_block_never_waits", BOTH, "is warned once that a task with max_block sees no change" },
+  { "max_block_pauses", BOTH, "sees the change without that warning if it pauses" },
+  { "max_block_long_call", BOTH, "is not warned of one long blocking call" },
   { "controller", CQUEUES, "sees changes in a coroutine that blocks its controller" },
 }
 
@@ -150,6 +153,10 @@ describe("a program that only reads", function()
       it(("%s (%s)"):format(case[3], module), function()
         local result = assert_passes(processes[case[1] .. module])
         assert.equal(case[1] == "limit", result.stderr:find("10000 tasks and callbacks wait", 1, true) ~= nil)
+        if case[1] ~= "max_block_with_timer" then -- which is warned on a busy machine
+          assert.equal(case[1] == "max_block_never_waits" and 1 or 0,
+            select(2, result.stderr:gsub("with max_block[^\n]*call zk.pause", "")), result.stderr)
+        end
       end)
     end
   end
