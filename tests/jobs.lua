@@ -218,7 +218,7 @@ local FILES = {
   { "docs", "version whitelist", "consistency core" },
   { "docs", "docs_verbs", "docs" },
   { "docs", "readme", "docs", "apache" },
-  { "docs", "nginx_lock", "hosts" },
+  { "docs", "luasocket nginx_lock", "hosts" },
   { "docs", "docs", "docs luajit", "apache hosts nginx sasl utilities" },
   { "interop", "*", "apache" },
   { "interop", "admin audit operations patterns session", "apache luajit sanitize", "apache utilities" },
