@@ -511,7 +511,8 @@ function Runtime:report_stall(seconds, co)
     who = "task " .. (task and task:label() or "?")
   end
   local place = place_of(co)
-  local message = ("%s blocked the event loop for %.1f s%s; "):format(who, seconds, place and ", until " .. place or "")
+  local message = ("%s blocked the event loop for %.1f s%s, or the process was suspended; ")
+    :format(who, seconds, place and ", until " .. place or "")
   local ours = true -- the runtime's own log, for all that have none
   for _, connection in ipairs(in_order(self.connections)) do
     local advice = seconds > connection.session_timeout / 3

@@ -21,6 +21,13 @@ local ENDINGS = {
       require("luv").sleep(3050)
       c:close()]], says = "^zklua: the program blocked the event loop for [3-9]%.%d s[^\n]*; sessions send no "
         .. "heartbeats[^\n]*\n$" },
+  { "was suspended while it slept", [[
+      c:close()
+      c = assert(zk.connect(nil, { session_timeout = 2, timeout = 25 }))
+      local pid = ("%d"):format(require("luv").os_getpid())
+      assert(zk.run({ "sh", "-c", "kill -STOP $0; sleep 3; kill -CONT $0", pid }))
+      zk.sleep(0.1)
+      c:close()]], says = ", or the process was suspended; sessions send no heartbeats" },
   { "closes with everything open", [[
       local held = assert(c:lock("/lock"):acquire())
       local live, cache = assert(c:live("/x")), c:cache("/")
