@@ -3769,6 +3769,9 @@ function Discovery:instances(service, options) end
 --- Chooses an instance for a request (client-side load balancing), from memory as `instances` does. Instances that
 --- failed recently are excluded, unless all have failed.
 ---
+--- Each discovery object starts at the first instance, with "round_robin", "least" and equal weights. Short-lived
+--- clients therefore all pick that one: keep the object, or pass `by = "random"`.
+---
 --- ```lua
 --- local services = c:discovery("/services")
 --- assert(services:register("api", { address = "10.0.0.7", port = 8080 }))
