@@ -287,9 +287,13 @@ queue retry /mail                       requeue all dead-lettered items
 queue discard --all /mail               delete all dead-lettered items
 
 An item is done when COMMAND exits on its own with status 0. Otherwise, or if the host dies, the
-item is requeued at its old position. Delivery is therefore at least once: COMMAND may see an item
-twice. A run that is terminated by a signal to zklua does not count as an attempt; if COMMAND still
+item is requeued. Delivery is therefore at least once: COMMAND may see an item twice.
+A run that is terminated by a signal to zklua does not count as an attempt; if COMMAND still
 exits with 0, zklua exits by that signal. If the last run exceeded --timeout, the exit status is 124.
+
+Later items can overtake a failed one, even with one worker. For a strict order, run one worker
+without --timeout, and let COMMAND itself retry until it succeeds. After a crash, restart the worker
+only when its session has expired.
 
 COMMAND gets the item's path in ZKLUA_PATH, and its fencing token in ZKLUA_TOKEN_DECIMAL, as in
 `help lock`. With --tries or --backoff, attempts are counted, and ZKLUA_ATTEMPT is the attempt
