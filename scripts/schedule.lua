@@ -17,12 +17,13 @@ local function work()
   local heard = assert(c:member(path .. "/heard", "", { wait = 30 }))
   local revision
   while true do
-    local every, what = orders.data:match("^(%d+%.?%d*) (.+)$")
+    local latest, text = orders.revision, orders:get()
+    local every, what = text:match("^(%d+%.?%d*) (.+)$")
     every = every and math.max(0.1, tonumber(every))
-    if revision ~= orders.revision then
-      revision = orders.revision
+    if revision ~= latest then
+      revision = latest
       print("order: " .. (what and ("%s, every %g s"):format(what, every) or "none"))
-      heard:set(orders.data)
+      heard:set(text)
     end
     local _, message, code = orders:wait(nil, every) -- for another order, or for the time
     if code == "TIMEOUT" then

@@ -1659,7 +1659,7 @@ function Client:live(path, options) end
 local Live = {}
 
 --- Returns the data and the stat of one revision, from memory. Use it wherever you need both, such as for a
---- conditional write: the fields `data` and `stat` can be of two revisions.
+--- conditional write: the fields `data` and `stat` can be of two revisions, and so can two reads of one field.
 ---
 --- ```lua
 --- assert(c:create("/limit", "10"))
@@ -1736,9 +1736,8 @@ function Live:close() end
 --- * Read at least every third of the session timeout, or the session can expire. Reads then start a new one, which
 ---   takes about five of them within one session timeout.
 --- * `settings:each` needs `zk.pause()`. `c:live` on the settings' path does not, but does not apply `check`.
---- * If you need a live value's data and stat, call `live:get`: its fields can be of two revisions. To make that rare,
----   a read of `stat` directly after `data`, or the reverse, usually takes nothing. If such a read follows a blocking call,
----   the fields keep their revision for up to 50 ms, and can show a change one blocking call later than `get` does.
+--- * If you need a live value's data and stat, call `live:get`: its fields can be of two revisions.
+---   So can two reads of one field. The fields can also show a change one blocking call later than `get` does.
 --- * A read takes nothing while its coroutine is in a `for` over the result of `pairs`, `children`, `list`, `skipped`
 ---   or `instances`. That includes `for i = 1, #list` with a local `list`, but no loop over a copy.
 --- * The program's tasks, handlers and luv callbacks run at its next wait, in order. When 10,000 tasks and handlers are
