@@ -5,6 +5,7 @@
 --- functions of one `zk`, and hands out a proxy for each client and for the objects made from it. Only the program
 --- holds proxies, so their collection shows that it has dropped the client.
 local added_argument = require "zklua.base.added_argument"
+local assertion = require "zklua.base.assertion"
 local check = require "zklua.base.check"
 local core = require "zklua.core"
 local errors = require "zklua.base.errors"
@@ -102,7 +103,8 @@ local function task_body(runtime, fn, ...)
   if results[1] then
     return pack(unpack(results, 2, results.n))
   end
-  local cancelled = task.code and type(results[2]) == "string" and results[2]:find(task.code, 1, true)
+  local failure = assertion.unwrap(results[2])
+  local cancelled = task.code and type(failure) == "string" and failure:find(task.code, 1, true)
   error(cancelled and task.message or results[2], 0)
 end
 
@@ -591,7 +593,7 @@ function Election:campaign(election, fn, options)
   end
   -- contender/outage.lua may read the error, except for the LOST that 0.1 raised.
   local readable = { __tostring = function(failure)
-    local text = tostring(failure.error)
+    local text = select(2, assertion.unwrap(failure.error)) and "" or tostring(failure.error)
     return errors.code_of(text) == "LOST" and not text:find(reasons.LAPSED, 1, true) and "" or text
   end }
   return bare(run_opaque(election._client.runtime, given_proxy(self, Held, fn), function(body)

@@ -15,6 +15,7 @@
 --- begins or ends.
 ---
 --- A wake-up may be spurious: whoever parks must check.
+local assertion = require "zklua.base.assertion"
 local colon = require "zklua.base.colon"
 local deadlines = require "zklua.task.deadline"
 local handlers = require "zklua.base.handlers"
@@ -235,7 +236,8 @@ local function passed_on(message, ok, first, second)
   if ok then
     words = first == nil and second
   end
-  local from = message and type(words) == "string" and words:find(message, 1, true)
+  words = message and assertion.unwrap(words)
+  local from = type(words) == "string" and words:find(message, 1, true)
   return from and words:sub(from) or nil -- without the place that error() puts in front
 end
 M.passed_on = passed_on
