@@ -16,5 +16,6 @@ return function(fn)
     getmetatable(proxy).__gc = collected
     return proxy
   end
-  return setmetatable({}, { __gc = collected })
+  local original = {} -- a deep copy, as busted's spies make of their arguments, has the same metatable
+  return setmetatable(original, { __gc = function(object) return object == original and collected() end })
 end
