@@ -60,6 +60,32 @@ function check.value(value, kind, name)
   end
 end
 
+--- Returns the index of the first nil in a list, if an item follows it.
+---@param list table
+---@return integer|nil
+function check.find_hole(list)
+  local after = 1
+  for i in ipairs(list) do
+    after = i + 1
+  end
+  for key in next, list do
+    if type(key) == "number" and key > after and key % 1 == 0 then
+      return after
+    end
+  end
+end
+
+--- Raises unless `list` is a table without holes.
+---@param list any
+---@param name string
+function check.list(list, name)
+  check.value(list, "table", name)
+  local hole = check.find_hole(list)
+  if hole then
+    wrong(("%s[%d] is nil, but more items follow: remove the hole from the list"):format(name, hole))
+  end
+end
+
 --- The kinds of a call's options by name: `kinds`, and what every call has.
 function check.kinds(kinds)
   kinds.timeout, kinds.deadline, kinds.fail_fast = "seconds", "seconds", "boolean"

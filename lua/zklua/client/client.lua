@@ -102,6 +102,9 @@ local function find_servers(runtime, servers, secure)
       wrong(source)
     end
   end
+  if type(servers) == "table" and (check.find_hole(servers) or math.huge) <= math.max(1, #servers) then
+    check.list(servers, "servers") -- a hole after the length only causes a warning
+  end
   local place, problem = connect_string.parse(servers, machine, secure)
   if not place then
     wrong(source and source .. ": " .. problem or problem)
@@ -210,6 +213,8 @@ local function report_ignored(client, servers, options)
   end
   options = options or {}
   ignored.in_list(client, "zk.connect", servers)
+  ignored.hole(client, "the option servers", options.servers)
+  ignored.hole(client, "the option auth", options.auth)
   if servers and options.servers and options.servers ~= servers then
     ignored.option(client, "zk.connect", "servers", "because the servers are already given")
   end

@@ -58,19 +58,23 @@ local function describe(data)
 end
 
 -- What gives the items: a folder has them as its children.
-local function source(items)
+local function source(client, items)
   if type(items) == "string" then
     return paths.check(items, "items")
   elseif type(items) == "function" then
     local last
     return function()
       local list = items()
+      ignored.hole(client, "c:partition", list)
       last = last and is_same(list, last) and last or checked(list)
       return last
     end
   end
   check.value(items, "table", "items")
-  local list = checked(items)
+  local list, meta = checked(items), getmetatable(items)
+  if not list[1] and type(meta) == "table" and meta.__call then
+    wrong("items must be a list, a path or a function, not a callable table")
+  end
   return function()
     return list
   end
@@ -89,7 +93,7 @@ local function new(client, path, items, options)
   paths.named(path, id)
   return setmetatable({ _client = client, _path = path, _shares = shares.new(client, {
     members = paths.child(path, "members"), locks = paths.child(path, "locks"), id = id,
-    data = ("%g"):format(weight), settle = options.settle or SETTLE, items = source(items),
+    data = ("%g"):format(weight), settle = options.settle or SETTLE, items = source(client, items),
     describe = describe, monitor = monitors.new(client, path, id) }),
     _grace = graces.checked(client, options.grace) }, Partition)
 end

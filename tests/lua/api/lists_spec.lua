@@ -1,0 +1,60 @@
+-- List arguments that are empty or have holes.
+local facades = require("zklua.facade")
+local runtimes = require("zklua.runtime")
+
+describe("a list", function()
+  local lines = {}
+  local zk = facades.new(runtimes.new({ log = function(_, line) lines[#lines + 1] = line end }))
+
+  local function connect(options)
+    return assert(zk.connect(zk.server().connect_string, options))
+  end
+
+  it("with a hole is refused by put_all and as an ACL, before any write", zk.test(function()
+    local c = connect()
+    for x, call in pairs({
+      data = function(list) return c:queue("/q"):put_all(list) end,
+      [zk.acl.world()] = function(list) return c:create("/q", "", { acl = list }) end,
+    }) do
+      for _, list in ipairs({ { x, nil, x }, { x, nil, x, nil }, { x, nil, nil, x, nil, x }, { x, [9] = x } }) do
+        assert.error_matches(function() assert(call(list)) end, "^%a+%[2%] is nil")
+      end
+      assert.error_matches(function() assert(call({ nil, x })) end, "list")
+    end
+    assert.is_false(c:exists("/q"))
+    assert.same({}, c:queue("/q"):put_all({}))
+    assert.equal(2, #c:queue("/q"):put_all({ "a", "b", nil, n = 3, [0] = "x", [7.5] = "x" }))
+  end))
+
+  it("of servers with a hole is reported", zk.test(function()
+    local server = zk.server().connect_string
+    assert.error_matches(function() zk.connect({ server, nil, server }) end, "servers%[2%] is nil")
+    assert.error_matches(function() zk.connect({ servers = { nil, server } }) end, "servers%[1%] is nil")
+  end))
+
+  for name, case in pairs({
+    read_many = { { "get", "/" }, function(c, list) assert(c:read_many(list)) end },
+    multilock = { "/l", function(c, list) c:multilock(list) end },
+    partition = { "a", function(c, list) c:partition("/p", list) end },
+    ["partition's function"] = { "a", function(c, list)
+      local partition = c:partition("/p", function() return list end, { settle = 0 })
+      zk.group(function(group) partition:each(function() group:cancel() end) end)
+    end },
+    sees = { "kazoo", function(c, list) c:lock("/l", { sees = list }) end },
+    replaces = { "0x1", function(c, list) assert(c:member("/m", "", { replaces = list })) end },
+    auth = { { "digest", "a:b" }, function(_, list) assert(connect({ auth = list })) end },
+    run = { "true", function(_, list) assert(zk.run(list)) end },
+    ["run with check"] = { "true", function(_, list)
+      list.check = true
+      assert(zk.run(list))
+    end },
+  }) do
+    it("with a hole causes a warning in " .. name, zk.test(function()
+      lines = {}
+      case[2](connect(), { case[1], nil })
+      assert.not_matches("nil", table.concat(lines))
+      case[2](connect(), { case[1], [4] = case[1] })
+      assert.matches("has nil at index 2", table.concat(lines))
+    end))
+  end
+end)
