@@ -15,6 +15,31 @@ describe("sim.run", function()
     assert.equal("", run:story())
   end)
 
+  it("keeps every connection with faults = {} or false, also after `seconds`", function()
+    for _, faults in ipairs({ false, {} }) do
+      assert(sim.run({ processes = 1, faults = faults, seconds = 2, main = function(zk)
+        local c, changes = assert(zk.connect()), 0
+        c:on("state", function() changes = changes + 1 end)
+        zk.sleep(5)
+        assert.equal(0, changes)
+      end }))
+    end
+  end)
+
+  it("refuses invalid lists", function()
+    for message, options in pairs({
+      ["faults[1] is nil"] = { faults = { nil, "cut" } },
+      ["faults[2] is nil"] = { faults = { "cut", nil, "kill" } },
+      ["faults must be a list"] = { faults = { cut = true } },
+      ["operator[2] is nil"] = { operator = { "/a", nil, "/b" } },
+      ["processes[1] must be a string"] = { processes = { 1, 2 } },
+      ["processes must be a number or a table"] = { processes = "ann" },
+    }) do
+      options.main = function() end
+      assert.error_matches(function() sim.run(options) end, message, 1, true)
+    end
+  end)
+
   it("stops at the first seed that fails, names it and tells its story", function()
     local runs = 0
     local ok, message, run = sim.run({ seeds = 5, seed = 3, processes = { "ann" }, faults = false,

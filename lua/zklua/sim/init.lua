@@ -38,6 +38,10 @@ local KNOWN = {
 }
 
 local function check_faults(faults)
+  check.list(faults, "faults")
+  if not faults[1] and next(faults) and faults.n ~= 0 then
+    wrong('faults must be a list, such as { "cut", "kill" }')
+  end
   local known = {}
   for _, kind in ipairs(trials.ALL_KINDS) do
     known[kind] = true
@@ -66,6 +70,7 @@ local function check_options(options)
   elseif options.operator and not options.operator[1] then
     wrong("operator must list at least one path")
   end
+  check.list(options.operator or {}, "operator")
   for i, path in ipairs(options.operator or {}) do
     paths.check_below_root(path, ("operator[%d]"):format(i))
   end
@@ -73,8 +78,12 @@ end
 
 local function names_of(given)
   if type(given) == "table" then
+    for i, name in ipairs(given) do
+      check.value(name, "string", ("processes[%d]"):format(i))
+    end
     return given
   end
+  check.value(tonumber(given or 3) or given, "number|table", "processes")
   local names = {}
   for i = 1, given or 3 do
     names[i] = "process-" .. i
@@ -119,16 +128,18 @@ end
 
 local function run_seed(options, seed, lines)
   local faults, log = options.faults, new_log()
+  local is_faultless = faults == false or type(faults) == "table" and not faults[1]
   local trial = trials.new({
     seed = seed,
     lines = lines,
-    faults = type(faults) == "table" and faults or nil,
+    faults = type(faults) == "table" and faults[1] and faults or nil,
+    spared = function() return is_faultless end,
     duration = options.seconds,
     patience = options.patience,
     session_timeout = options.session_timeout,
     container_interval = options.container_interval,
   })
-  trial.healing = faults == false -- nothing goes wrong any more, from the beginning
+  trial.healing = is_faultless -- nothing goes wrong any more, from the beginning
   for _, name in ipairs(names_of(options.processes)) do
     start(trial, name, options)
   end
@@ -160,6 +171,8 @@ function M.run(options, ...)
   check_options(options)
   local log = new_log()
   ignored.surplus(log, "sim.run", 1, options, ...)
+  ignored.hole(log, "the option processes", options.processes)
+  ignored.hole(log, "the option arguments", options.arguments and not options.arguments.n and options.arguments)
   if options.arguments and options.main then
     ignored.option(log, "sim.run", "arguments", "with main; they are for file")
   end
