@@ -2812,8 +2812,7 @@ function Election:appoint(id, options) end
 --- order of creation. Takes of several clients that overlap in time can return, and complete, in any order. Idle
 --- consumers take turns, of up to 16 items, and send no requests while the queue does not change. A consumer that is
 --- stopped, blocked or killed delays an item that it has not claimed by about 2 s at most, provided that another
---- consumer is free. Later items can overtake one that fails; for a strict order, use one consumer under a lock, and
---- retry before you finish the item.
+--- consumer is free. Later items can overtake one that fails; for a strict order, use `c:journal`.
 ---
 --- ```lua
 --- local jobs = c:queue("/jobs")

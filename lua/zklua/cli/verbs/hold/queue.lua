@@ -291,9 +291,9 @@ item is requeued. Delivery is therefore at least once: COMMAND may see an item t
 A run that is terminated by a signal to zklua does not count as an attempt; if COMMAND still
 exits with 0, zklua exits by that signal. If the last run exceeded --timeout, the exit status is 124.
 
-Later items can overtake a failed one, even with one worker. For a strict order, run one worker
-without --timeout, and let COMMAND itself retry until it succeeds. After a crash, restart the worker
-only when its session has expired.
+Later items can overtake a failed one, even with one worker. To avoid that, run one worker, and let
+COMMAND itself retry until it succeeds. For a strict order, also after a crash or an outage, use a
+journal from Lua: see `help c:journal`.
 
 COMMAND gets the item's path in ZKLUA_PATH, and its fencing token in ZKLUA_TOKEN_DECIMAL, as in
 `help lock`. With --tries or --backoff, attempts are counted, and ZKLUA_ATTEMPT is the attempt
