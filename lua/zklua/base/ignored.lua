@@ -99,25 +99,17 @@ function ignored.options(owner, call, options, kinds)
   end
 end
 
---- Reports a nil between the items of a list.
----@param owner table
----@param name string  of the call or option that takes the list
----@param list any
-function ignored.hole(owner, name, list)
-  local hole = type(list) == "table" and check.find_hole(list)
-  if hole then
-    warn(owner, name, "hole", ("or misreads part of its list, which has nil at index %d: remove the hole"):format(hole))
-  end
-end
-
 --- Reports a hole, and options that were written inside a list, as in `zk.run{ "ls", timeout = 5 }`.
 ---@param owner table
 ---@param call string
 ---@param list any
 function ignored.in_list(owner, call, list)
-  ignored.hole(owner, call, list)
   if type(list) ~= "table" or getmetatable(list) then
     return
+  end
+  local hole = check.find_hole(list)
+  if hole then
+    warn(owner, call, "hole", ("part of its list, which has nil at index %d: remove the hole"):format(hole))
   end
   local names
   for key in pairs(list) do

@@ -4,7 +4,6 @@
 --- (set the acl). Wherever the library takes an acl it takes one of the names "open", "creator",
 --- "read", one entry, or a list of entries.
 local acl_encoding = require "zklua.client.acl_encoding"
-local check = require "zklua.base.check"
 local core = require "zklua.core"
 local ignored = require "zklua.base.ignored"
 local wrong = require "zklua.base.wrong"
@@ -73,7 +72,6 @@ function acl.encode(value)
   if type(list) ~= "table" or not list[1] then
     wrong('acl must be "open", "creator", "read" or a list of entries')
   end
-  check.list(list, "acl")
   local encoded, message = acl_encoding.encode(list)
   if not encoded then
     wrong("acl: " .. message)

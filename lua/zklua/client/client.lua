@@ -213,8 +213,6 @@ local function report_ignored(client, servers, options)
   end
   options = options or {}
   ignored.in_list(client, "zk.connect", servers)
-  ignored.hole(client, "the option servers", options.servers)
-  ignored.hole(client, "the option auth", options.auth)
   if servers and options.servers and options.servers ~= servers then
     ignored.option(client, "zk.connect", "servers", "because the servers are already given")
   end

@@ -22,7 +22,6 @@ local crowds = require "zklua.contender.crowd"
 local dialects = require "zklua.contender.dialect"
 local ephemeral = require "zklua.contender.ephemeral"
 local exhausted = require "zklua.contender.exhausted"
-local ignored = require "zklua.base.ignored"
 local layouts = require "zklua.layouts.layouts"
 local nodes = require "zklua.client.nodes"
 local retry = require "zklua.contender.retry"
@@ -67,7 +66,6 @@ function Line.new(client, path, options)
     wrong(('dialect %q has no %s; for nodes named like sub0000000007, use { prefix = "sub" }')
       :format(tostring(dialect), kind))
   end
-  ignored.hole(client, "the option sees", options.sees)
   local excludes, unknown = dialects.exclusion(dialect, kind, options.sees)
   if not excludes then
     wrong(("unknown dialect %q in sees"):format(unknown))

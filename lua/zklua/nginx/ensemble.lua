@@ -223,9 +223,6 @@ function Ensemble:start(given)
   local roots, members = check_roots(own.cache), check_members(own.member or {})
   options = Client.options(self.runtime, options)
   tls.report_ignored(self.runtime, "zk.start", given.tls)
-  for _, name in ipairs({ "servers", "auth", "cache" }) do
-    ignored.hole(self.runtime, "the option " .. name, given[name])
-  end
   if own.cache_file and not roots[1] then
     wrong("cache_file has nothing to keep: add the subtrees with start{ cache = { ... } }")
   elseif own.strict and not roots[1] then

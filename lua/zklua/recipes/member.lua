@@ -22,7 +22,6 @@ local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local errors = require "zklua.base.errors"
 local gone = require "zklua.contender.gone"
-local ignored = require "zklua.base.ignored"
 local retry = require "zklua.contender.retry"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
@@ -242,7 +241,6 @@ function M.new(client, path, data, options)
   paths.check(path, "path")
   check.value(data, "string", "data")
   local waits, replaces, container = split(options)
-  ignored.hole(client, "the option replaces", type(options) == "table" and options.replaces)
   client = parents.client_for(client, container)
   local self = setmetatable({ _client = client, _path = path, _data = data, _owners = {}, _replaces = replaces,
     _wake = client.runtime:event() }, Member)

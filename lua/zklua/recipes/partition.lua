@@ -58,14 +58,13 @@ local function describe(data)
 end
 
 -- What gives the items: a folder has them as its children.
-local function source(client, items)
+local function source(items)
   if type(items) == "string" then
     return paths.check(items, "items")
   elseif type(items) == "function" then
     local last
     return function()
       local list = items()
-      ignored.hole(client, "c:partition", list)
       last = last and is_same(list, last) and last or checked(list)
       return last
     end
@@ -93,7 +92,7 @@ local function new(client, path, items, options)
   paths.named(path, id)
   return setmetatable({ _client = client, _path = path, _shares = shares.new(client, {
     members = paths.child(path, "members"), locks = paths.child(path, "locks"), id = id,
-    data = ("%g"):format(weight), settle = options.settle or SETTLE, items = source(client, items),
+    data = ("%g"):format(weight), settle = options.settle or SETTLE, items = source(items),
     describe = describe, monitor = monitors.new(client, path, id) }),
     _grace = graces.checked(client, options.grace) }, Partition)
 end

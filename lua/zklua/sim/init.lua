@@ -171,8 +171,6 @@ function M.run(options, ...)
   check_options(options)
   local log = new_log()
   ignored.surplus(log, "sim.run", 1, options, ...)
-  ignored.hole(log, "the option processes", options.processes)
-  ignored.hole(log, "the option arguments", options.arguments and not options.arguments.n and options.arguments)
   if options.arguments and options.main then
     ignored.option(log, "sim.run", "arguments", "with main; they are for file")
   end

@@ -6,20 +6,15 @@ describe("a list", function()
   local lines = {}
   local zk = facades.new(runtimes.new({ log = function(_, line) lines[#lines + 1] = line end }))
 
-  local function connect(options)
-    return assert(zk.connect(zk.server().connect_string, options))
+  local function connect()
+    return assert(zk.connect(zk.server().connect_string))
   end
 
-  it("with a hole is refused by put_all and as an ACL, before any write", zk.test(function()
+  it("with a hole is refused by put_all, before any write", zk.test(function()
     local c = connect()
-    for x, call in pairs({
-      data = function(list) return c:queue("/q"):put_all(list) end,
-      [zk.acl.world()] = function(list) return c:create("/q", "", { acl = list }) end,
-    }) do
-      for _, list in ipairs({ { x, nil, x }, { x, nil, x, nil }, { x, nil, nil, x, nil, x }, { x, [9] = x } }) do
-        assert.error_matches(function() assert(call(list)) end, "^%a+%[2%] is nil")
-      end
-      assert.error_matches(function() assert(call({ nil, x })) end, "list")
+    local x = "data"
+    for _, list in ipairs({ { nil, x }, { x, nil, x }, { x, nil, x, nil }, { x, nil, nil, x }, { x, [9] = x } }) do
+      assert.error_matches(function() c:queue("/q"):put_all(list) end, "^list%[%d%] is nil")
     end
     assert.is_false(c:exists("/q"))
     assert.same({}, c:queue("/q"):put_all({}))
@@ -36,13 +31,6 @@ describe("a list", function()
     read_many = { { "get", "/" }, function(c, list) assert(c:read_many(list)) end },
     multilock = { "/l", function(c, list) c:multilock(list) end },
     partition = { "a", function(c, list) c:partition("/p", list) end },
-    ["partition's function"] = { "a", function(c, list)
-      local partition = c:partition("/p", function() return list end, { settle = 0 })
-      zk.group(function(group) partition:each(function() group:cancel() end) end)
-    end },
-    sees = { "kazoo", function(c, list) c:lock("/l", { sees = list }) end },
-    replaces = { "0x1", function(c, list) assert(c:member("/m", "", { replaces = list })) end },
-    auth = { { "digest", "a:b" }, function(_, list) assert(connect({ auth = list })) end },
     run = { "true", function(_, list) assert(zk.run(list)) end },
     ["run with check"] = { "true", function(_, list)
       list.check = true
