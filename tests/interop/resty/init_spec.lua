@@ -21,6 +21,14 @@ local function location(text)
 end
 
 describe("resty.zklua in init_by_lua #once", function()
+  it("works with strict globals", function()
+    local strict = http():gsub("init_by_lua_block {", '%0 require "pl.strict"')
+    nginx.with({ http = strict, server = location("strict") }, function(server)
+      assert.equal("strict", (server:get("/")))
+      assert.not_matches("declared", server:log())
+    end)
+  end)
+
   it("survives repeated reloads, a failed one, and nginx -t", function()
     nginx.with({ http = http(), server = location("0") }, function(server)
       for round = 1, 3 do
