@@ -30,7 +30,7 @@ local NOT_QUICK = {
   { "c/uv", "audit durable_member serve standby" },
   { "c/wire", "request" },
   { "cli/admin", "consistency member_list_session membership preflight_keys preflight_warnings" },
-  { "cli/console", "bash library_help" },
+  { "cli/console", "bash library_help lifetime" },
   { "cli/main", "auth_record directory dynamic_config group_access kill local members misplaced_passwords" },
   { "cli/main", "path_spelling playground runner server signals suggestions upgrade zk_server zk_server_env zoo_cfg" },
   { "cli/main", "zoo_cfg_keys" },

@@ -80,6 +80,7 @@ local PROBES = {
   pid_namespace = { "cannot create a PID namespace", shell("unshare --pid --fork true") },
   ptrace = { "cannot trace a process that is not a child", shell([[sleep 60 >&- 2>&- & trap "kill $!" EXIT
     python3 -c "import ctypes; assert ctypes.CDLL(None).ptrace(0x4206, $!, 0, 0) == 0"]]) },
+  script = { "the script command of util-linux is not installed", shell("script --version") },
   seccomp_notify = { "cannot suspend system calls with seccomp",
     shell("uname -m | grep -Eqx 'x86_64|aarch64'; grep -qw user_notif /proc/sys/kernel/seccomp/actions_avail;"
       .. " { echo 5.19; uname -r; } | sort -CV") },

@@ -66,6 +66,9 @@ local function run_lua(self, chunk, source)
   local runtime = self.shell.runtime
   local task = runtime:current() or {}
   runtime.typed, task.trace, task.trace_of = source, nil, nil -- an earlier line may have failed with the same text
+  -- An interactive line has its own task, but all lines act as one main chunk: streams stay open, and locks are shared.
+  self.holdings = self.holdings or task.holdings or setmetatable({}, { __mode = "k" }) -- see recipes/lock.lua
+  task.holdings, task.keeps_streams = self.holdings, self.shell.interactive
   local results = results_of(task, xpcall(chunk, tasks.keep_trace(task)))
   if results.n > 0 then
     local text, message = show.text(results, self.shell.screen)

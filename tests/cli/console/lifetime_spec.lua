@@ -1,0 +1,118 @@
+-- What a line of Lua creates lives as in a script's main chunk. util-linux's `script` provides the terminal.
+local check = dofile("tools/check_docs.lua")
+local program = require("support.program")
+local uv = require("luv")
+
+local it = require("support.capabilities").guard("script")
+
+describe("the interactive console #once", function()
+  local folder, console
+
+  -- Types keys, and returns the output up to `ending`, by default the next prompt.
+  local function press(keys, ending)
+    console.stdout = ""
+    uv.write(console.input, keys)
+    return (console:says("^(.-)" .. (ending or "[^\n]*> $")):gsub("\r", ""))
+  end
+
+  local function enter(line)
+    return press(line .. "\n")
+  end
+
+  -- Presses Ctrl-C once the line has printed "ready".
+  local function interrupt(line)
+    press(line .. "\n", "ready\r\n")
+    press("\3")
+  end
+
+  before_each(function()
+    folder = assert(uv.fs_mkdtemp(uv.os_tmpdir() .. "/zklua-lifetime-XXXXXX"))
+    console = program.start({ "script", "-qc", 'stty -echo noflsh; exec "$PROGRAM" -s memory:', "/dev/null" }, {
+      stdin = true,
+      env = { PROGRAM = program.zklua(), SHELL = "/bin/sh", TERM = "dumb", XDG_STATE_HOME = folder,
+        XDG_CONFIG_HOME = folder },
+    })
+    console:says("> $")
+    press("c:sync()\n", "true\r\n.*> $")
+  end)
+
+  after_each(function()
+    uv.write(console.input, "quit\n")
+    console:finish()
+    program.run({ "rm", "-r", folder })
+  end)
+
+  -- Returns what the code prints. The console also shows the results of calls, so `print` marks its lines.
+  local function type_example(code)
+    enter('function print(...) _G.print("printed", ...) end')
+    local printed = ""
+    for line in code:gmatch("[^\n]+") do
+      local output = enter(line)
+      assert.is_true(not output:match("[^\n]*"):find(": "), output) -- an error message
+      assert.is_true(output == "" or not line:find("^local "), output)
+      for text in output:gmatch("printed\t([^\n]*\n)") do
+        printed = printed .. text
+      end
+    end
+    return printed
+  end
+
+  local basics = check.fences(check.read_file("docs/developing/basics.md"))
+  for i, block in ipairs(basics) do
+    if block.fence:find("^lua") then
+      it("runs the example at basics.md:" .. block.line, function()
+        local output = basics[i + 1]
+        assert.equal(output and output.fence == "text output" and output.code or "", type_example(block.code))
+      end)
+    end
+  end
+
+  it("runs the tutorial's program", function()
+    local code = check.read_file("docs/getting-started/tutorial.md"):match("```lua job.lua\n(.-)```")
+    code = code:gsub("sleep%(20%)", "sleep(0)"):gsub("session_timeout = 4,", "session_timeout = 40,")
+    enter('arg = { "ann" }')
+    assert.matches("^ann waits for the lock\nann has the lock, token %d+\nann is done\n$", type_example(code))
+    assert.equal("written by ann\n", enter('(c:get("/report"))'))
+  end)
+
+  local CREATE = 'w = c:watch("/a") live = c:live("/a") cache = c:cache("/a") member = c:member("/m/ann", "") '
+    .. 'lock = c:lock("/l", { reentrant = true }) held = lock:acquire() q = c:queue("/q") q:put("x") item = q:take() '
+    .. 'go = zk.flag() task = zk.spawn(function() return go:wait() end) '
+  for name, run in pairs({
+    ends = function() assert.equal("", enter(CREATE)) end,
+    raises = function() assert.equal("failed\n", enter(CREATE .. 'error("failed")')) end,
+    ["is interrupted"] = function() interrupt(CREATE .. 'print("ready") w:next()') end,
+  }) do
+    it("keeps the objects of a line that " .. name, function()
+      run()
+      enter('collectgarbage() c:create("/a", "new") go:set()')
+      assert.equal("created\n", enter("assert(w:next()).type"))
+      assert.equal("", enter('repeat zk.sleep(0.01) until live:get() == "new" and cache:get("/") == "new"'))
+      assert.equal("ann\n", enter("ls /m"))
+      assert.matches("^true\ttrue\ttrue", enter("print(item:done(), task:wait())"))
+      assert.equal("true\n", enter("assert(lock:try()):release()"))
+      assert.matches("this task already holds lock /l", enter('c:lock("/l"):acquire()'))
+      assert.equal("true\t0\n", enter("print(held:release(), #lock:contenders())"))
+    end)
+  end
+
+  it("does not share the lock of a line that keeps running in the background", function()
+    enter('lock = c:lock("/l", { reentrant = true }) go = zk.flag()')
+    press('lock:with(function() print("ready") go:wait() print("cancelled") zk.shield(go.wait, go) end)\n', "ready")
+    press("\3", "cancelled")
+    assert.matches("keeps running", press("\3"))
+    assert.equal("BUSY\n", enter("(select(3, lock:try()))"))
+    enter("go:set()")
+  end)
+
+  it("closes the streams of interrupted loops and commands, and of spawned tasks", function()
+    enter('collectgarbage("stop") watched = c.connection.watches[8]') -- the persistent watches, by path
+    for _, line in ipairs({ 'for _ in assert(c:watch("/a")) do end', "watch /a", 'sh:run({ "watch", "/a" })' }) do
+      enter('_ = zk.spawn(function() repeat zk.sleep(0.01) until watched["/a"] print("ready") end)')
+      interrupt(line)
+      assert.equal("nil\n", enter('print(watched["/a"])'), line)
+    end
+    enter('task = zk.spawn(function() w = c:watch("/a") end) task.name = "line" task:wait()')
+    assert.equal("CLOSED\n", enter("(select(3, w:next(0)))"))
+  end)
+end)
