@@ -5,6 +5,7 @@ read_globals = {
   _G = { other_fields = false },
   coroutine = { fields = { "close", "isyieldable" } },
   package = { fields = { "searchers", "searchpath" } },
+  table = { fields = { "move" } },
 }
 self = false
 -- `ok, message, code = call()` where only the code is asked for, and `local count, last = 0, nil`.
