@@ -30,8 +30,8 @@ local FREE_MAX = 100
 
 --- Where nginx lets a coroutine wait.
 local PHASES = {
-  server_rewrite = true, rewrite = true, access = true, preread = true, content = true, timer = true,
-  ssl_client_hello = true, ssl_cert = true, ssl_session_fetch = true,
+  server_rewrite = true, rewrite = true, access = true, preread = true, precontent = true, content = true,
+  timer = true, ssl_client_hello = true, ssl_cert = true, ssl_session_fetch = true,
 }
 
 --- Which Lua state this is.
