@@ -81,7 +81,7 @@ describe(SCRIPT .. " #once", function()
   local function start_sidecar(server, script)
     server.sidecar = program.start({ program.zklua(), script or SCRIPT, server.address }, { env = {
       ZKLUA_SERVER = server.proxy.connect_string .. us.path,
-      PATH = table.concat({ server.directory, redis.BIN, os.getenv("PATH") }, ":"),
+      PATH = server.path or table.concat({ server.directory, redis.BIN, os.getenv("PATH") }, ":"),
     } })
   end
 
@@ -148,6 +148,35 @@ describe(SCRIPT .. " #once", function()
     command(a, "ACL SETUSER default -info")
     becomes_primary(b)
     says(a, "stepped down: [^\n]*NOPERM")
+  end)
+
+  it("exits at its start without redis-cli", function()
+    a.path = a.directory
+    start_sidecar(a)
+    says(a, "cannot run redis%-cli")
+    assert.equal(1, a.sidecar:finish().code)
+    assert.is_false(client:exists("/demo"))
+  end)
+
+  it("keeps the leadership when redis-cli disappears, but exits at Ctrl-C", function()
+    a.path = a.directory
+    assert(uv.fs_symlink(redis.BIN .. "/redis-cli", a.path .. "/redis-cli"))
+    start_sidecar(a)
+    says(a, "primary\n")
+    assert(os.remove(a.path .. "/redis-cli"))
+    says(a, "cannot demote Redis: ENOENT.*cannot demote Redis: ENOENT")
+    assert.equal(a.address, election:leader().id)
+    a.sidecar:kill("sigint")
+    us:eventually(function() return a.sidecar.code end, "the exit")
+  end)
+
+  it("exits at Ctrl-C while the demotion at its start fails", function()
+    command(a, "ACL SETUSER default -replicaof")
+    start_sidecar(a)
+    says(a, "cannot demote Redis")
+    a.sidecar:kill("sigint")
+    us:eventually(function() return a.sidecar.code end, "the exit")
+    assert.not_matches("traceback", a.sidecar.stderr)
   end)
 
   it("undoes an interrupted promotion", function()
