@@ -31,7 +31,9 @@ function core.hostname() end
 function core.drain(socket, seconds) end
 --- Makes a write to a connection that the peer has closed fail with EPIPE instead of killing the process with SIGPIPE.
 --- Has no effect if the process already handles or ignores the signal. Child programs get the default action again.
-function core.survive_broken_pipes() end
+---@param undo boolean|nil  restore the default action instead, unless the process has set another since
+---@return boolean|nil has_changed
+function core.survive_broken_pipes(undo) end
 --- Writes whole lines to standard error without blocking: see src/host/stderr_queue.h. Returns false, and writes
 --- nothing, unless `file` is Lua's own object for standard error.
 ---@param file any

@@ -16,12 +16,13 @@ static void on_broken_pipe(int number)
 
 int zkl_survive_broken_pipes(lua_State *L)
 {
-    (void)L;
+    bool undo = lua_toboolean(L, 1);
     struct sigaction action;
-    if (sigaction(SIGPIPE, NULL, &action) != 0 || action.sa_handler != SIG_DFL) return 0;
-    action.sa_handler = on_broken_pipe;
+    if (sigaction(SIGPIPE, NULL, &action) != 0) return 0;
+    if (action.sa_handler != (undo ? on_broken_pipe : SIG_DFL)) return 0;
+    action.sa_handler = undo ? SIG_DFL : on_broken_pipe;
     action.sa_flags = SA_RESTART;
     sigemptyset(&action.sa_mask);
-    sigaction(SIGPIPE, &action, NULL);
-    return 0;
+    lua_pushboolean(L, sigaction(SIGPIPE, &action, NULL) == 0);
+    return 1;
 }

@@ -52,15 +52,14 @@ void zkl_close_once(int *file)
     errno = reason;
 }
 
-bool zkl_open_pair(int ends[2])
-{
 #ifdef SOCK_CLOEXEC
-    enum { CLOSE_ON_EXEC = SOCK_CLOEXEC };
+enum { CLOSE_ON_EXEC = SOCK_CLOEXEC };
 #else
-    enum { CLOSE_ON_EXEC = 0 };
+enum { CLOSE_ON_EXEC = 0 };
 #endif
-    int made[2];
-    if (socketpair(AF_UNIX, SOCK_STREAM | CLOSE_ON_EXEC, 0, made) != 0) return false;
+
+static bool move_above_standard(int made[2], int ends[2])
+{
     for (int i = 0; i < 2; i++) {
         ends[i] = made[i];
         if (CLOSE_ON_EXEC != 0 && made[i] > STDERR_FILENO) continue;
@@ -70,6 +69,27 @@ bool zkl_open_pair(int ends[2])
     if (ends[0] >= 0 && ends[1] >= 0) return true;
     zkl_close_once(&ends[0]);
     zkl_close_once(&ends[1]);
+    return false;
+}
+
+bool zkl_open_pair(int ends[2])
+{
+    int made[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | CLOSE_ON_EXEC, 0, made) != 0) return false;
+    return move_above_standard(made, ends);
+}
+
+bool zkl_open_pipe(int ends[2], int size)
+{
+#if USE_LINUX && defined(F_SETPIPE_SZ)
+    int made[2];
+    if (pipe2(made, O_CLOEXEC) != 0) return false;
+    if (fcntl(made[0], F_SETPIPE_SZ, size) >= size) return move_above_standard(made, ends);
+    for (int i = 0; i < 2; i++) close(made[i]);
+#else
+    (void)ends;
+    (void)size;
+#endif
     return false;
 }
 

@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/bounds.h"
 #include "host/portable.h"
 #include "process/descriptors.h"
 #include "process/detach.h"
@@ -19,6 +20,9 @@
 #include "process/shared_memory.h"
 
 enum { KILL_ROUNDS_MAX = 90 }; /* with growing pauses, about a second in all */
+enum { PIPE_SIZE = 256 * 1024, SPARE_MIB_MIN = 4, SPARE_MIB_MAX = 32 };
+
+static atomic_int open_handles;
 
 static size_t shared_size(int lease_count)
 {
@@ -30,6 +34,7 @@ bool zkl_run_open(struct zkl_run_handle *handle, int lease_count)
     struct zkl_run *run = zkl_map_shared(shared_size(lease_count));
     *handle = (struct zkl_run_handle) { .run = run, .control = -1 };
     if (run == NULL) return false;
+    open_handles++;
     run->status = -1;
     run->program = getpid();
     run->lease_count = lease_count;
@@ -93,15 +98,29 @@ static void reap_direct(struct zkl_run_handle *handle, int flags)
     zkl_run_wake(handle->control);
 }
 
+/* Once a user's pipes reach fs.pipe-user-pages-soft (64 MiB), Linux shrinks the new pipes of all
+ * that user's programs. Only an attempt shows how much is left. The margin grows with the number of
+ * commands, which may need pipes of their own. */
+static bool has_spare_pipe_memory(void)
+{
+    int pipes[SPARE_MIB_MAX][2], count = 0;
+    int64_t wanted = lesser(SPARE_MIB_MIN + open_handles / 2, SPARE_MIB_MAX);
+    while (count < wanted && zkl_open_pipe(pipes[count], 1024 * 1024)) close(pipes[count++][1]);
+    for (int i = 0; i < count; i++) close(pipes[i][0]);
+    return count == wanted;
+}
+
 int zkl_run_start(struct zkl_run_handle *handle, struct zkl_spawn *spawn, const bool piped[3],
                   int ends[3])
 {
     int error = 0;
+    bool may_pipe = has_spare_pipe_memory();
     for (int i = 0; i < 3; i++) {
         int pair[2] = { -1, -1 };
-        if (piped[i] && !zkl_open_pair(pair)) error = errno;
-        ends[i] = pair[0];
-        spawn->files[i] = pair[1];
+        if (piped[i] && !(may_pipe && zkl_open_pipe(pair, PIPE_SIZE)) && !zkl_open_pair(pair))
+            error = errno;
+        ends[i] = pair[i == STDIN_FILENO];
+        spawn->files[i] = pair[i != STDIN_FILENO];
     }
     spawn->error = &handle->run->error;
     spawn->gate[0] = spawn->gate[1] = -1;
@@ -153,4 +172,5 @@ void zkl_run_close(struct zkl_run_handle *handle)
     zkl_close_once(&handle->control);
     munmap(handle->run, shared_size(handle->run->lease_count));
     handle->run = NULL;
+    open_handles--;
 }

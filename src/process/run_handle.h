@@ -14,8 +14,9 @@ struct zkl_run_handle {
 /* Maps the shared memory, which the caller then fills in. Sets errno on failure. */
 bool zkl_run_open(struct zkl_run_handle *handle, int lease_count);
 
-/* Starts the guard and the child. Each standard file that is `piped` gets a socket pair, whose
- * other end is stored in `ends`; the rest are -1. Returns 0 or an errno value. */
+/* Starts the guard and the child. Each standard file that is `piped` gets a pipe, whose other end
+ * is stored in `ends`; the rest are -1. Where a pipe would hold less than a socket pair, it gets
+ * that instead, which Linux cannot open as /dev/stdout. Returns 0 or an errno value. */
 int zkl_run_start(struct zkl_run_handle *handle, struct zkl_spawn *spawn, const bool piped[3],
                   int ends[3]);
 

@@ -75,12 +75,21 @@ local function strings(argv)
   return words
 end
 
+-- The child may close its input early. If the host has reset SIGPIPE to its default action, the signal is caught for as
+-- long as any input is being written.
 local function feed(scheduler, pipe, bytes)
   if #bytes == 0 then
     scheduler._close(pipe)
     return
   end
+  local inputs = scheduler._inputs
+  inputs.count, inputs.must_undo = inputs.count + 1, core.survive_broken_pipes() or inputs.must_undo
   uv.write(pipe, bytes, function()
+    inputs.count = inputs.count - 1
+    if inputs.count == 0 and inputs.must_undo then
+      inputs.must_undo = false
+      core.survive_broken_pipes(true)
+    end
     scheduler._close(pipe)
   end)
 end
@@ -233,6 +242,7 @@ end
 
 --- Adds `run_process` to a uv scheduler. task/child.lua has its contract.
 function M.attach(scheduler)
+  scheduler._inputs = { count = 0, must_undo = false }
   function scheduler.run_process(argv, options, done)
     return run(scheduler, argv, options, done)
   end

@@ -1,4 +1,5 @@
 -- The processes of zk.run: how they start, and which of them are stopped, and when.
+local capabilities = require("support.capabilities")
 local child = require("support.child")
 local file = require("support.file")
 local guarded = require("support.guarded")
@@ -27,6 +28,61 @@ describe("zk.run", function()
     assert.equal("ENOENT", select(3, zk.run({ "zklua-no-such-program" })))
     assert.equal("EACCES", select(3, zk.run({ file.write(fixture.dir .. "/text", "") })))
     assert.equal("ENOENT", select(3, zk.run({ "true" }, { cwd = fixture.dir .. "/missing" })))
+  end)
+
+  describe("standard files", function()
+    local function lua(code)
+      return program.run({ child.INTERPRETER, "-e", 'local zk, uv = require "zklua", require "luv" ' .. code },
+        { env = { LUA_PATH = package.path, LUA_CPATH = package.cpath } })
+    end
+
+    it("can be opened by name", function()
+      local result = zk.run({ "sh", "-c", "read a; cat /dev/stdin; echo $a >/dev/stdout; echo c >/dev/stderr" },
+        { stdin = "a\nb\n", stderr = "capture" })
+      assert.same({ "b\na\n", "c\n" }, { result.stdout, result.stderr })
+    end)
+
+    it("hold 256 KiB each while the program is blocked", function()
+      local text = ("x"):rep(256 * 1024)
+      local task = zk.spawn(zk.run, { "sh", "-c", "touch started; until [ -e go ]; do sleep 0.01; done; "
+        .. "head -c 262144 >text; cat text; cat text >&2; touch done" },
+        { stdin = text, stderr = "capture", cwd = fixture.dir })
+      require("support.patience").eventually(zk, function() return uv.fs_stat(fixture.dir .. "/started") end)
+      os.execute(("cd '%s'; touch go; timeout 30 sh -c 'until [ -e done ]; do sleep 0.01; done'"):format(fixture.dir))
+      local is_done, result = uv.fs_stat(fixture.dir .. "/done"), select(-1, task:wait())
+      assert.truthy(is_done and result.stdout == text and result.stderr == text)
+    end)
+
+    it("can be closed early in a host that has reset SIGPIPE, which keeps its default action", function()
+      local result = lua([[zk.sleep(0)
+        local signal = uv.new_signal()
+        signal:start("sigpipe", print)
+        signal:stop()
+        local options = { stdin = ("x"):rep(1e6) }
+        local later = zk.spawn(zk.run, { "sh", "-c", "sleep 0.05; exec sleep 0.01 <&-" }, options)
+        io.stderr:write(zk.run({ "sh", "-c", "kill -PIPE $$" }, options).code)
+        later:wait()
+        zk.sleep(0.01)
+        io.stderr:write(" survived")
+        uv.kill(uv.os_getpid(), "sigpipe")]])
+      assert.same({ "141 survived", uv.constants.SIGPIPE }, { result.stderr, result.signal })
+    end)
+
+    -- The limit applies to a user, so the test takes one that nothing else uses.
+    it("are sockets when the user is close to the limit on pipe memory #extra #once", function()
+      capabilities.need(pending, "change_user")
+      local result = program.run({ "python3", "-c", [[if True:
+        import fcntl, os, sys
+        zklua = os.open(sys.argv[1], os.O_RDONLY)
+        os.setuid(40000 + os.getpid() % 20000)
+        for _ in range(int(open("/proc/sys/fs/pipe-user-pages-soft").read()) * os.sysconf("SC_PAGESIZE") // 2**20 - 3):
+            end = os.pipe()[0]
+            fcntl.fcntl(end, fcntl.F_SETPIPE_SZ, 2**20)
+            os.set_inheritable(end, True)
+        os.execve(zklua, sys.argv[1:], {"PATH": os.defpath})]], program.zklua(), "-e",
+        'io.write(zk.run({ "sh", "-c", "test -S /dev/stdout && cat" }, { stdin = "a" }).stdout)' }, { cwd = "/" })
+      assert.equal("a", result.stdout, result.stderr)
+    end)
   end)
 
   describe("with check", function()
