@@ -1,4 +1,5 @@
 -- Redis failover: a sidecar makes its Redis the primary while it leads, and a replica otherwise.
+--
 -- Run this for ports 7001 and 7002, then stop the primary's sidecar or its Redis:
 --   redis-server --port 7001 --dbfilename 7001.rdb --replicaof 127.0.0.1 7001 &
 --   zklua scripts/redis_sidecar.lua 127.0.0.1:7001
@@ -10,13 +11,13 @@
 -- the node STATE. A Redis that is behind that offset is promoted only if it has at least half as many keys.
 -- If one Redis already has data, start its sidecar first.
 local zk = require "zklua"
+
 local STATE, ADDRESS, RECORD = "/demo/redis-state", "^(.+):(%d+)$", "^replid=(%x+) offset=(%d+) keys=(%d+)$"
 local host, port = (arg[1] or ""):match(ADDRESS)
 assert(host, "usage: redis_sidecar.lua HOST:PORT")
 assert(zk.run({ "redis-cli", "--version", check = true }), "cannot run redis-cli: install it, or check PATH")
 local c = assert(zk.connect({ session_timeout = 6, wait = false }))
 local election = c:election("/demo/redis", { id = arg[1], grace = 3 }) -- 3 s to step down
-local follower, until_signal -- tasks; Ctrl-C or SIGTERM ends the second, which a shielded function can see
 
 ---@type fun(...: string): string|nil, string
 local function redis(...) -- without -e, redis-cli exits with status 0 after an error reply
@@ -31,7 +32,7 @@ local function demote() -- keeps trying, and so keeps the leadership, until Redi
     local ok, why = redis("REPLICAOF", host, port)
     if ok or why:find("Connection refused") then return end
     print("cannot demote Redis: " .. why)
-  until not zk.sleep(0.2) or why:find("^E%u+:") and until_signal and until_signal:done() -- such as ENOENT
+  until not zk.sleep(0.2)
 end
 
 local function follow()
@@ -86,22 +87,21 @@ local function supervise(term) -- returns why it has ended
   end
 end
 
-local function lead(term)
-  local reason = obstacle()
-  if reason then return print("not promoted: " .. reason) end
-  local _, why = pcall(function()
-    follower:cancel()
-    follower:wait()
-    assert(redis("REPLICAOF", "NO", "ONE"))
-    print("primary")
-    return supervise(term)
-  end)
-  zk.shield(demote) -- without the shield, zk.run starts nothing after LOST or SIGTERM
-  print("stepped down: " .. why:match("[^\n]*"))
-  follower = zk.spawn(follow)
-end
-demote() -- a killed sidecar may have left a primary
-zk.group(function(group) -- the main task waits for the group, so its cleanup after SIGTERM has no time limit
-  follower, until_signal = zk.spawn(follow), group:spawn(zk.sleep, math.huge)
-  group:spawn(function() repeat assert(election:campaign(lead)) until not zk.sleep(1) end)
-end)
+zk.shield(demote) -- a killed sidecar may have left a primary
+local follower = zk.spawn(follow)
+repeat -- in the main task, whose cleanup after SIGTERM has no time limit
+  assert(election:campaign(function(term)
+    local reason = obstacle()
+    if reason then return print("not promoted: " .. reason) end
+    local _, why = pcall(function()
+      follower:cancel()
+      follower:wait()
+      assert(redis("REPLICAOF", "NO", "ONE"))
+      print("primary")
+      return supervise(term)
+    end)
+    zk.shield(demote) -- without the shield, zk.run starts nothing after LOST or SIGTERM
+    print("stepped down: " .. why:match("[^\n]*"))
+    follower = zk.spawn(follow)
+  end))
+until not zk.sleep(1)
