@@ -14,9 +14,10 @@
 --- * **Cached reads.** The objects from `cache`, `live` and `discovery` are read from memory, so they work in every
 ---   phase, including `log_by_lua` and `balancer_by_lua`. If the worker that watches the nodes is killed, another
 ---   takes over within a second. While ZooKeeper is unreachable, the last known value and its age remain available.
---- * **Calls to the server** suspend the calling request. They work in the rewrite, access, preread, content and
----   certificate phases and in timers; in other phases they raise an error immediately, so use `zk.spawn` there. Calls
----   and waits for a lock time out after 1 s by default. Locks that a request holds are released when it ends, however
+--- * **Calls to the server** suspend the calling request. They work in the rewrite, access, preread, precontent,
+---   content and certificate phases and in timers; in other phases they raise an error immediately, so use `zk.spawn`
+---   there. Calls and waits for a lock time out after 1 s by default.
+---   Locks that a request holds are released when it ends, however
 ---   it ends; with `lua_check_client_abort on`, also when its client disconnects. The same applies to the locks that a
 ---   light thread has acquired when it is killed, once the threads and tasks that it has started have ended. A thread
 ---   that ends the phase, as with `ngx.exit` or `ngx.exec`, keeps its locks until the request ends, but nginx kills

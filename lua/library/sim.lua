@@ -70,8 +70,8 @@ function sim.run(options) end
 ---  "process-1", "process-2" and so on
 ---@field seed integer|nil  the first seed; default 1
 ---@field seeds integer|nil  the number of seeds; default 1
----@field faults zklua.sim.Fault[]|boolean|nil  the faults, of which each seed uses some, or false for none; default
----  `sim.FAULTS`
+---@field faults zklua.sim.Fault[]|boolean|nil  the faults, of which each seed uses some, or false or `{}` for none;
+---  default `sim.FAULTS`
 ---@field seconds number|nil  how long faults are injected; default 20
 ---@field patience number|nil  the recovery timeout: how long the processes may run after the faults stop; default 60
 ---@field session_timeout number|nil  the default session timeout of clients; default 6

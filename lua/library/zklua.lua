@@ -682,6 +682,10 @@ function Channel:close() end
 --- The child shares the program's process group and terminal, so prompts, Ctrl-C and Ctrl-Z reach it. The call is not
 --- available in nginx.
 ---
+--- On Linux, `stdin` and the captured outputs are pipes. They are sockets, which the child cannot open as `/dev/stdin`
+--- or `/dev/stdout`, if `fs.pipe-max-size` is below 1 MiB or the user is near `fs.pipe-user-pages-soft`: by default,
+--- from about 50 concurrent commands.
+---
 --- ```lua
 --- local result = assert(zk.run({ "tr", "a-z", "A-Z" }, { stdin = "hello" }))
 --- print(result.code, result.stdout) --> 0 HELLO
@@ -2904,7 +2908,7 @@ function Queue:put(data, options) end
 --- local paths = assert(c:queue("/jobs"):put_all({ "a", "b", "c" }))
 --- print(#paths) --> 3
 --- ```
----@param list string[]  the data of each item
+---@param list string[]  the data of each item; a nil between items raises an error
 ---@param options zklua.PutOptions|nil  priority and delay of all the items
 ---@return string[]|nil paths  paths of the items' nodes, in order
 ---@return string|nil message  error message
