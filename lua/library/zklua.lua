@@ -682,9 +682,9 @@ function Channel:close() end
 --- The child shares the program's process group and terminal, so prompts, Ctrl-C and Ctrl-Z reach it. The call is not
 --- available in nginx.
 ---
---- On Linux, `stdin` and the captured outputs are pipes. They are sockets, which the child cannot open as `/dev/stdin`
---- or `/dev/stdout`, if `fs.pipe-max-size` is below 1 MiB or the user is near `fs.pipe-user-pages-soft`: by default,
---- from about 50 concurrent commands.
+--- On Linux, `stdin` and the captured outputs are pipes of 256 KiB. They are sockets if `fs.pipe-max-size` is below
+--- 1 MiB, or if less than 16 to 32 MiB of `fs.pipe-user-pages-soft` is left; opening `/dev/stdin` or `/dev/stdout` then
+--- fails with "No such device or address". Raise that limit for more than 40 concurrent commands of a non-root user.
 ---
 --- ```lua
 --- local result = assert(zk.run({ "tr", "a-z", "A-Z" }, { stdin = "hello" }))

@@ -20,7 +20,7 @@
 #include "process/shared_memory.h"
 
 enum { KILL_ROUNDS_MAX = 90 }; /* with growing pauses, about a second in all */
-enum { PIPE_SIZE = 256 * 1024, SPARE_MIB_MIN = 4, SPARE_MIB_MAX = 32 };
+enum { PIPE_SIZE = 256 * 1024, SPARE_MIB_MIN = 16, SPARE_MIB_MAX = 32 };
 
 static atomic_int open_handles;
 
@@ -100,11 +100,12 @@ static void reap_direct(struct zkl_run_handle *handle, int flags)
 
 /* Once a user's pipes reach fs.pipe-user-pages-soft (64 MiB), Linux shrinks the new pipes of all
  * that user's programs. Only an attempt shows how much is left. The margin grows with the number of
- * commands, which may need pipes of their own. */
+ * commands, which may need pipes of their own. With a larger minimum, the attempts of several
+ * processes would fail each other. */
 static bool has_spare_pipe_memory(void)
 {
     int pipes[SPARE_MIB_MAX][2], count = 0;
-    int64_t wanted = lesser(SPARE_MIB_MIN + open_handles / 2, SPARE_MIB_MAX);
+    int64_t wanted = lesser(SPARE_MIB_MIN + open_handles / 4, SPARE_MIB_MAX);
     while (count < wanted && zkl_open_pipe(pipes[count], 1024 * 1024)) close(pipes[count++][1]);
     for (int i = 0; i < count; i++) close(pipes[i][0]);
     return count == wanted;
@@ -114,7 +115,7 @@ int zkl_run_start(struct zkl_run_handle *handle, struct zkl_spawn *spawn, const 
                   int ends[3])
 {
     int error = 0;
-    bool may_pipe = has_spare_pipe_memory();
+    bool may_pipe = (piped[0] || piped[1] || piped[2]) && has_spare_pipe_memory();
     for (int i = 0; i < 3; i++) {
         int pair[2] = { -1, -1 };
         if (piped[i] && !(may_pipe && zkl_open_pipe(pair, PIPE_SIZE)) && !zkl_open_pair(pair))

@@ -15,8 +15,8 @@ struct zkl_run_handle {
 bool zkl_run_open(struct zkl_run_handle *handle, int lease_count);
 
 /* Starts the guard and the child. Each standard file that is `piped` gets a pipe, whose other end
- * is stored in `ends`; the rest are -1. Where a pipe would hold less than a socket pair, it gets
- * that instead, which Linux cannot open as /dev/stdout. Returns 0 or an errno value. */
+ * is stored in `ends`; the rest are -1. If the user is short of pipe memory, it gets a socket pair
+ * instead, which Linux cannot open as /dev/stdout. Returns 0 or an errno value. */
 int zkl_run_start(struct zkl_run_handle *handle, struct zkl_spawn *spawn, const bool piped[3],
                   int ends[3]);
 

@@ -75,7 +75,8 @@ describe("zk.run", function()
         import fcntl, os, sys
         zklua = os.open(sys.argv[1], os.O_RDONLY)
         os.setuid(40000 + os.getpid() % 20000)
-        for _ in range(int(open("/proc/sys/fs/pipe-user-pages-soft").read()) * os.sysconf("SC_PAGESIZE") // 2**20 - 3):
+        pages = int(open("/proc/sys/fs/pipe-user-pages-soft").read())
+        for _ in range(pages * os.sysconf("SC_PAGESIZE") // 2**20 - 15):
             end = os.pipe()[0]
             fcntl.fcntl(end, fcntl.F_SETPIPE_SZ, 2**20)
             os.set_inheritable(end, True)
