@@ -593,7 +593,7 @@ function Election:campaign(election, fn, options)
   end
   -- contender/outage.lua may read the error, except for the LOST that 0.1 raised.
   local readable = { __tostring = function(failure)
-    local text = select(2, assertion.unwrap(failure.error)) and "" or tostring(failure.error)
+    local text = tostring(failure.error)
     return errors.code_of(text) == "LOST" and not text:find(reasons.LAPSED, 1, true) and "" or text
   end }
   return bare(run_opaque(election._client.runtime, given_proxy(self, Held, fn), function(body)

@@ -1,18 +1,23 @@
 --- Reads the errors of busted's `assert`, which raises a table where Lua's raises a string.
 local M = {}
 
+-- Whether a message comes from `assert.equal` or the like, which must fail the test even if it quotes an interruption.
+-- Only the text differs: luassert adds what it expected, and shows values as `(type) value`.
+---@param message any
+---@return boolean
+local function is_expectation(message)
+  return type(message) == "string"
+    and (message:find("\nExpected") or message:find("\n%(") or message:find("%(string%) '")) ~= nil
+end
+
 --- Returns the message of busted's `assert(value, message)`, and any other error unchanged.
 ---@param failure any
----@return any failure, boolean is_expectation  it comes from `assert.equal` or the like, and must fail the test
+---@return any
 function M.unwrap(failure)
   local meta = getmetatable(failure)
   local show = type(meta) == "table" and rawget(meta, "__type") == "failure" and rawget(meta, "__tostring")
-  if type(show) ~= "function" or not debug.getinfo(show, "S").source:find("busted.core") then
-    return failure, false
-  elseif type(failure.message) == "string" and (failure.message:find("\n") or failure.message:find("%(string%) '")) then
-    return failure, true -- only the text differs: an expectation adds lines to a message, or quotes it as a value
-  end
-  return M.unwrap(failure.message) -- assert(pcall(...)) nests them
+  local is_busted = type(show) == "function" and debug.getinfo(show, "S").source:find("busted.core")
+  return is_busted and not is_expectation(failure.message) and M.unwrap(failure.message) or failure -- they can nest
 end
 
 return M

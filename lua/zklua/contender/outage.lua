@@ -1,6 +1,5 @@
 --- Recognizes the errors of a function under a hold that an outage has caused, as with `assert(term:set(...))`.
 --- They do not end a campaign, and with a lapse they do not count as a failed attempt.
-local assertion = require "zklua.base.assertion"
 local errors = require "zklua.base.errors"
 local reasons = require "zklua.base.reasons"
 
@@ -83,7 +82,7 @@ function M.call(held, fn, consequence)
   local function judge(ok, ...)
     if ok then
       return true, ...
-    elseif select(2, assertion.unwrap((...))) or not is_outage(held, (...)) then
+    elseif not is_outage(held, (...)) then
       error((...), 0)
     end
     client.connection:log("warning", ("%s: %s after this error: %s"):format(held:_name(), consequence, tostring((...))))

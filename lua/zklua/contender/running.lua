@@ -1,5 +1,4 @@
 --- Runs a function under a hold, in a scope that gives it LOST when its lease ends: see lease.lua.
-local assertion = require "zklua.base.assertion"
 local check = require "zklua.base.check"
 local errors = require "zklua.base.errors"
 local fresh_lease = require "zklua.contender.fresh_lease"
@@ -61,11 +60,11 @@ local function call(held, grace, fn, is_step, ...)
   local results = pack(pcall(runtime.scope, runtime, call_in_scope, lease, fn, ...))
   local was_valid = held:valid()
   lease:close()
-  local is_error = not results[1] and not select(2, assertion.unwrap(results[2]))
   -- The end of a session fails the requests in flight before it ends the hold. That error says no more than LOST.
-  if is_error and held._over ~= "released" and not was_valid and errors.code_of(results[2]) == "SESSIONEXPIRED" then
+  if not results[1] and held._over ~= "released" and not was_valid
+    and errors.code_of(results[2]) == "SESSIONEXPIRED" then
     results = pack(true, nil, expired(held), "LOST")
-  elseif is_error and lease.reason and outage.is_lapse(results[2]) then -- an inner hold has lapsed with this one
+  elseif not results[1] and lease.reason and outage.is_lapse(results[2]) then -- an inner hold has lapsed with this one
     results = pack(true, nil, lease.reason, "LOST")
   end
   return results, lease.reason, was_valid

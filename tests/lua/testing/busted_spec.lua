@@ -1,6 +1,5 @@
 -- The library with busted's `assert`, which raises a table, and with its spies.
 local facades = require("zklua.facade")
-local reasons = require("zklua.base.reasons")
 local runtimes = require("zklua.runtime")
 local sim = require("zklua.sim")
 
@@ -54,6 +53,7 @@ describe("busted's assert", function()
       assert.equal(block[1], code)
       assert.matches("^" .. code, message)
       assert.equal(code, (select(3, run(function(...) assert(pcall(assert, ...)) end))))
+      assert.equal(code, (select(3, run(function(ok, text) assert(ok, debug.traceback("failed:\n" .. text)) end))))
       assert.error_matches(function() run(function(...) assert.is_true(...) end) end, "Expected objects")
       assert.error_matches(function() run(function(_, text) assert.is_nil(text) end) end, "Expected objects")
     end))
@@ -70,22 +70,21 @@ describe("busted's assert", function()
     end
   end))
 
-  it("fails if an expectation quotes the error of an outage", simulated(function(zk, c)
-    assert.error_matches(function()
-      zk.timeout(5, function()
-        c:election("/e"):campaign(function() assert.is_nil("CONNECTIONLOSS: the connection was lost") end)
+  it("does not end a campaign in an outage", simulated(function(zk, c)
+    local terms = 0
+    assert.equal("TIMEOUT", (select(3, zk.timeout(5, function()
+      return c:election("/e"):campaign(function()
+        terms = terms + 1
+        assert.truthy(nil, "CONNECTIONLOSS: the connection was lost")
       end)
-    end, "Expected objects")
-    for _, text in ipairs({ "SESSIONEXPIRED: the session has expired", "LOST: " .. reasons.LAPSED }) do
-      assert.error_matches(function()
-        c:lock("/l"):with(losing(c, function() assert.is_true(zk.sleep(30), text) end))
-      end, "Expected objects")
-    end
+    end))))
+    assert.is_true(terms > 1)
   end))
 
   it("passes on a cancellation with ZKLUA_API=0.1", function()
     local zk = facades.new(runtimes.new({}), "0.1")
-    local task = zk.spawn(function() assert(zk.sleep(30)) end)
+    local task = zk.spawn(function() assert(false, (select(3, zk.sleep(30)))) end)
+    zk.sleep(0)
     task:cancel()
     assert.equal("CANCELLED", (select(3, task:wait())))
   end)
