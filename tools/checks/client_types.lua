@@ -382,6 +382,7 @@ function Watches:fire(session, type, path, kinds, zxid) end
 ---@field trace string|nil
 ---@field trace_of any|nil  the error that `trace` belongs to
 ---@field kept_clients table|nil  see api_0_1.lua
+---@field main_chunk table|nil  shared by the console's lines of Lua: their streams stay open, and they re-enter locks
 ---@field runtime zklua.Runtime
 ---@field background boolean|nil  it does not keep the program alive
 ---@field is_hosts boolean|nil  the host has created its coroutine

@@ -250,7 +250,7 @@ function M.open(client, path, options)
   local stream = setmetatable({ path = path, _queue = queue, _client = client }, Stream)
   stream._guard = connection.runtime:when_dropped(abandon)
   local task = connection.runtime:current()
-  if task and task ~= connection.runtime.main and not task.keeps_streams then
+  if task and task ~= connection.runtime.main and not task.main_chunk then
     -- Weak: the task's list must not keep a stream that was dropped.
     local weak = setmetatable({ stream }, { __mode = "v" })
     stream._off = task:on_end(function()

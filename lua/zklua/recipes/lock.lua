@@ -78,6 +78,7 @@ end
 local function take(lock, deadline, stay, answered)
   local task, key = lock._client.runtime:waiter("acquire").root, lock._line.full
   local held = task.holdings and holdings(task, lock._client.connection.session)[key]
+    or lock._reentrant and task.main_chunk and holdings(task.main_chunk, lock._client.connection.session)[key]
   if held and not held:_is_leaving() then
     return take_again(lock, held)
   end
@@ -88,6 +89,9 @@ local function take(lock, deadline, stay, answered)
   end
   lock._held = held
   holdings(task, held._node.session)[key] = held
+  if task.main_chunk then -- in the console: later lines can re-enter the lock, and otherwise contend for it
+    holdings(task.main_chunk, held._node.session)[key] = held
+  end
   return held
 end
 

@@ -91,7 +91,7 @@ describe("the interactive console #once", function()
       assert.equal("ann\n", enter("ls /m"))
       assert.matches("^true\ttrue\ttrue", enter("print(item:done(), task:wait())"))
       assert.equal("true\n", enter("assert(lock:try()):release()"))
-      assert.matches("this task already holds lock /l", enter('c:lock("/l"):acquire()'))
+      assert.equal("BUSY\n", enter('(select(3, c:lock("/l"):try()))'))
       assert.equal("true\t0\n", enter("print(held:release(), #lock:contenders())"))
     end)
   end

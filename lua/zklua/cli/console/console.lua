@@ -152,9 +152,7 @@ function Console:perform(action)
   if not waited then
     task:cancel()
   elseif not ended then
-    if task.holdings == self.interpreter.holdings then
-      self.interpreter.holdings = nil -- later lines must not re-enter the locks under which it still runs
-    end
+    self.interpreter.main_chunk = {} -- later lines must not re-enter the locks under which it still runs
     note(self, "the command did not stop when cancelled; it keeps running in the background")
   elseif self.host.signal() and self.host.settle() then
     self.terminal.write(io.stdout, "\n") -- a computation, which Ctrl-C has reached before the loop did

@@ -15,7 +15,7 @@ local M = {}
 ---@param shell zklua.Shell
 ---@param verbs table  as zklua.cli.verbs
 function M.new(shell, verbs)
-  local self = setmetatable({ shell = shell, verbs = verbs }, Interpreter)
+  local self = setmetatable({ shell = shell, verbs = verbs, main_chunk = {} }, Interpreter)
   local assigned = {}
   -- What lines define, and behind it Lua's globals, which belong to the program too.
   self.variables = setmetatable({ zk = shell.zk, sh = shell }, {
@@ -66,9 +66,7 @@ local function run_lua(self, chunk, source)
   local runtime = self.shell.runtime
   local task = runtime:current() or {}
   runtime.typed, task.trace, task.trace_of = source, nil, nil -- an earlier line may have failed with the same text
-  -- An interactive line has its own task, but all lines act as one main chunk: streams stay open, and locks are shared.
-  self.holdings = self.holdings or task.holdings or setmetatable({}, { __mode = "k" }) -- see recipes/lock.lua
-  task.holdings, task.keeps_streams = self.holdings, self.shell.interactive
+  task.main_chunk = self.shell.interactive and self.main_chunk or nil
   local results = results_of(task, xpcall(chunk, tasks.keep_trace(task)))
   if results.n > 0 then
     local text, message = show.text(results, self.shell.screen)
