@@ -22,6 +22,12 @@ describe("with strict globals,", function()
     check(LUA, "before")
   end)
 
+  it("luv loads, although it reads an undefined global from C", function()
+    assert.same({ "true\tnil\n", 0 }, { require("support.child").run([[
+      setmetatable(_G, { __index = function(_, name) error(name) end, __newindex = error })
+      print(require("zklua").connect():lock("/l"):with(function() end), rawget(_G, "_THREAD"))]], "memory:", 60) })
+  end)
+
   it("globals that _G inherits are found", function()
     check(LUA, "inherited")
   end)

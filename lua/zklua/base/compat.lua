@@ -10,7 +10,7 @@ function M.global(name)
   return ok and value or nil
 end
 
-if _VERSION == "Lua 5.1" then
+if _VERSION == "Lua 5.1" then -- in later versions, these names can only be a program's own
   pcall(function() M.jit = jit; M.newproxy = newproxy; M.setfenv = setfenv end)
 end
 M.unpack = table.unpack or unpack

@@ -3,7 +3,10 @@
 
 -- The rock does not depend on luv, because nginx does not use it.
 local function require_luv()
+  local is_thread = rawget(_G, "_THREAD")
+  rawset(_G, "_THREAD", is_thread or false) -- luv reads this global while it loads, which strict globals would reject
   local ok, luv = pcall(require, "luv")
+  rawset(_G, "_THREAD", is_thread)
   if ok then
     return luv
   end
