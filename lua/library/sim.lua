@@ -29,10 +29,10 @@
 ---@class zklua.sim
 local sim = {}
 
---- The default faults: "cut", "cut_inside", "lose", "part", "pause", "kill", "crash" and "expire".
+--- The default faults, as a read-only list: "cut", "cut_inside", "lose", "part", "pause", "kill", "crash" and "expire".
 sim.FAULTS = {} ---@type zklua.sim.Fault[]
 
---- All faults: those of `sim.FAULTS`, and "hang", "slow" and "one_way".
+--- All faults, as a read-only list: those of `sim.FAULTS`, and "hang", "slow" and "one_way".
 sim.ALL_FAULTS = {} ---@type zklua.sim.Fault[]
 
 --- Runs a program with one seed or several, and stops at the first that fails. A run fails if a process raises an error,

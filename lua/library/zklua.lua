@@ -58,8 +58,9 @@
 ---   leadership terms and memberships. Streams, live values and caches are invisible to other clients, and are closed
 ---   some time after they become unreachable. Do not call the library from a finalizer.
 --- * **Shared tables are read-only.** Caches, live values and discoveries give the same lists, nodes, stats and instances
----   to every caller, so copy one before you sort or modify it. If you change a list's length, the next call returns a
----   new list. The values of `changes` streams, the lists in `zk.acl`, and `zk.code` are read-only too.
+---   to every caller, so copy one before you sort or modify it. After `table.remove` or `table.insert`, the next call
+---   returns a new list, but callers that already have the old one see your change. The values of `changes` streams,
+---   the lists in `zk.acl`, and `zk.code` are read-only too.
 --- * **Paths** are absolute within the chroot. `c:at(path)` returns a view whose paths are relative to `path`.
 --- * **Node data** is a byte string. Null data is read as `""` with `stat.null` set. To write null data, pass
 ---   `zk.null`.
@@ -1656,7 +1657,7 @@ function Client:live(path, options) end
 ---@class zklua.Live
 ---@field exists boolean  whether the node exists
 ---@field data string|nil  the node's data; `default` or nil if the node does not exist
----@field stat zklua.Stat|nil  the node's stat; nil if the node does not exist
+---@field stat zklua.Stat|nil  the node's stat, which is shared and read-only; nil if the node does not exist
 ---@field revision number  increases with each read that finds a change
 ---@field stale boolean  true while the value may be out of date; see `c:cache`
 ---@field error string|nil  why the last read failed; nil after a successful read
@@ -1671,7 +1672,7 @@ local Live = {}
 --- print(data, stat.version) --> 10 0
 --- ```
 ---@return string|nil data  the node's data; `default` or nil if the node does not exist (which is not a failure)
----@return zklua.Stat|nil stat  the node's stat; nil if the node does not exist
+---@return zklua.Stat|nil stat  the node's stat, which is shared and read-only; nil if the node does not exist
 function Live:get() end
 
 --- Returns how long the value may have been out of date.
@@ -3741,7 +3742,7 @@ function Discovery:register(service, instance, options) end
 function Discovery:services(options) end
 
 --- Lists the instances of a service. The first call for a service reads them and starts watching them. Later calls
---- answer from memory.
+--- answer from memory. For a failover loop, copy the list, or use `pick` and `instance:fail`.
 ---
 --- ```lua
 --- local services = c:discovery("/services")

@@ -10,19 +10,18 @@ local wrong = require "zklua.base.wrong"
 
 local acl = {}
 
+--- Anyone may do anything.
+acl.open = { { perms = "rwcda", scheme = "world", id = "anyone" } }
+--- Whoever this session has authenticated as may do anything, others nothing.
+acl.creator = { { perms = "rwcda", scheme = "auth", id = "" } }
+--- Anyone may read.
+acl.read = { { perms = "r", scheme = "world", id = "anyone" } }
+
+local NAMED = { open = acl.open, creator = acl.creator, read = acl.read }
+
 local function entry(perms, scheme, id)
   return { perms = perms or "rwcda", scheme = scheme, id = id }
 end
-
-local function add_named(to)
-  to.open = { entry("rwcda", "world", "anyone") }
-  to.creator = { entry("rwcda", "auth", "") } -- the identities that the session has authenticated as
-  to.read = { entry("r", "world", "anyone") }
-  return to
-end
-
-add_named(acl)
-local NAMED = add_named({}) -- separate lists, because the program may modify those of `zk.acl`
 
 function acl.world(perms)
   return entry(perms, "world", "anyone")

@@ -51,11 +51,11 @@ local function new_names(node)
   return node.order and node.order:list() or sorted_keys(node.children)
 end
 
---- Like `cache:children`, with a table that the program cannot modify. In nginx, it shares its caches with recipes.
+--- Like `cache:children`, with a table that the program never gets: in nginx, recipes read the program's caches.
 ---@param cache table  the state of a cache
 ---@param path string
 ---@return string[]|nil
-function M.children(cache, path)
+function M.private_children(cache, path)
   local node = cache.nodes[path]
   if node then
     node.private_names = node.private_names or new_names(node)
@@ -228,7 +228,7 @@ function Cache:children(path, surplus)
   if not node then
     paths.check(path, "path")
     return nil
-  elseif not node.names or #node.names ~= node.count then
+  elseif not node.names or #node.names ~= node.count or not node.names[1] and node.count > 0 then
     node.names = cache:iterable(readable.names(new_names(node)))
   end
   return node.names
@@ -237,7 +237,7 @@ end
 --- All nodes sorted by path, { path, name, data, stat }: the same table until `revision` or its length changes.
 function Cache:list()
   local cache = for_listing(self)
-  if not cache.listed or #cache.listed ~= cache.count then
+  if not cache.listed or #cache.listed ~= cache.count or not cache.listed[1] and cache.count > 0 then
     cache.listed = new_list(cache)
   end
   return cache.listed

@@ -63,7 +63,7 @@ local function client_from_memory(self, container)
       local kept = self.kept and self.kept.own:children(path) ---@type string[]|nil
       if kept then
         local set = {}
-        for _, list in ipairs({ kept, names }) do
+        for _, list in ipairs({ kept, self.shelf:children(path) }) do
           for _, name in ipairs(list) do
             set[name] = true
           end

@@ -100,7 +100,7 @@ local function read(self, cache, changed, at, service, role, view)
   end
   local path = path_of(self, service) .. folder
   local rules = role == "providers" and self._layout.folders.rules
-  rules = rules and cached.children(cache._state, at .. rules) -- the same table until they change
+  rules = rules and cached.private_children(cache._state, at .. rules) -- the same table until they change
   changed, view.rules = rules == view.rules and changed or nil, rules
   at = at .. folder
   for _, name in ipairs(trackers.children(cache, changed, at == "" and "/" or at, known)) do
@@ -246,7 +246,7 @@ local function survey(self, cache, changed, views, last)
     table.insert(by_service[name], path)
   end
   local services, revisions, same = {}, {}, last ~= nil
-  for _, name in ipairs(cached.children(cache._state, "/") or {}) do
+  for _, name in ipairs(cached.private_children(cache._state, "/") or {}) do
     views[name] = views[name]
       or { providers = choices.view(self._host, self._client), consumers = choices.view(nil, self._client) }
     services[name] = {}

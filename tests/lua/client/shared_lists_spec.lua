@@ -15,8 +15,8 @@ local function clear(list)
   end
 end
 
-describe("a list that the program modifies", function()
-  local us, zk = company.for_each(before_each, after_each)
+describe("a table that the program modifies", function()
+  local us = company.for_each(before_each, after_each)
   local c, services, cache
 
   before_each(function()
@@ -36,7 +36,8 @@ describe("a list that the program modifies", function()
   }) do
     it(("is replaced by %s if its length has changed, and shared otherwise"):format(name), function()
       local get, expected, field = case[1], case[2], case[3]
-      for _, change in ipairs({ clear, table.remove, function(list) table.insert(list, list[1]) end }) do
+      for _, change in ipairs({ clear, table.remove, function(list) table.insert(list, list[1]) end,
+        function(list) list[1] = nil end }) do
         local list = get()
         assert.equal(list, get())
         change(list)
@@ -68,7 +69,7 @@ describe("a list that the program modifies", function()
     assert.equal("TIMEOUT", select(3, one:next(0.02)))
     assert.equal("TIMEOUT", select(3, all:next(0.02)))
     assert(services:register("mail", { id = "m" }))
-    assert.equal("a b c", join(all:next().pay.providers, "id"))
+    assert.equal("a b c", join(all:next(60).pay.providers, "id"))
   end)
 
   it("does not affect the pairs or the snapshots of a cache", function()
@@ -92,10 +93,13 @@ describe("a list that the program modifies", function()
     assert.same({}, us:children("/m"))
   end)
 
-  it("does not change the meaning of an ACL's name", function()
-    table.insert(zk.acl.read, zk.acl.world("w"))
-    finally(function() table.remove(zk.acl.read) end)
-    assert(c:create("/public", "", { acl = "read" }))
-    assert.equal("NOAUTH", select(3, c:set("/public", "changed")))
+  it("does not move the position of a journal's reader", function()
+    local journal = c:journal("/log")
+    assert(journal:append("a"))
+    assert(journal:each("r", function(entry)
+      entry.number = 1000
+      return true
+    end))
+    assert.same({ r = 0 }, journal:readers())
   end)
 end)

@@ -158,7 +158,8 @@ end
 
 --- The instances in order, for the program: the same table until one changes, or the program changes its length.
 function View:instances()
-  if not self.listed or #self.listed ~= self.all.count then
+  local listed, count = self.listed, self.all.count
+  if not listed or #listed ~= count or not listed[1] and count > 0 then -- `#` can overlook a hole
     self.listed = self.all:list()
   end
   return self.listed

@@ -59,12 +59,12 @@ function Reader:take(entries)
       self.client.connection:log("warning", ("journal: entries %d to %d were deleted before reader %s read them")
         :format(self.number + 1, entry.number - 1, self.path))
     end
-    local results = { self.fn(entry) }
+    local number, results = entry.number, { self.fn(entry) }
     local message, code = task:cut_short()
     if code then
       return { nil, message, code } -- fn may not have looked, and have done nothing with it
     end
-    self.number = entry.number
+    self.number = number
     returned.warn(self.client, "entry", self.fn, self, unpack(results, 1, 6))
     if results[1] ~= nil then
       return results
