@@ -78,7 +78,7 @@ function sim.run(options) end
 ---@field container_interval number|nil  time between the server's checks for empty container nodes, from 0.001 to 86400;
 ---  default 60
 ---@field operator string[]|nil  paths at and below which an operator deletes random nodes while faults are injected.
----  It cannot be combined with `faults = false`
+---  It requires at least one fault
 ---@field check (fun(c: zklua.Client): boolean|nil, string|nil)|nil  the invariant check, called when all processes have
 ---  exited. It passes only if it returns true. To fail, it raises an error, or returns nil and a message
 

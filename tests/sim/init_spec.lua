@@ -32,8 +32,7 @@ describe("sim.run", function()
       ["faults[2] is nil"] = { faults = { "cut", nil, "kill" } },
       ["faults must be a list"] = { faults = { cut = true } },
       ["operator[2] is nil"] = { operator = { "/a", nil, "/b" } },
-      ["processes[1] must be a string"] = { processes = { 1, 2 } },
-      ["processes must be a number or a table"] = { processes = "ann" },
+      ["operator requires faults"] = { operator = { "/a" }, faults = {} },
     }) do
       options.main = function() end
       assert.error_matches(function() sim.run(options) end, message, 1, true)

@@ -75,13 +75,14 @@ function check.find_hole(list)
   end
 end
 
---- Raises unless `list` is a table without holes.
+--- Raises unless `list` is a table without a hole within its length.
 ---@param list any
 ---@param name string
-function check.list(list, name)
+---@param is_strict boolean|nil  also reject items beyond the length
+function check.list(list, name, is_strict)
   check.value(list, "table", name)
   local hole = check.find_hole(list)
-  if hole then
+  if hole and (is_strict or hole <= math.max(1, #list)) then
     wrong(("%s[%d] is nil, but more items follow: remove the hole from the list"):format(name, hole))
   end
 end

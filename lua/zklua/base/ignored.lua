@@ -109,7 +109,7 @@ function ignored.in_list(owner, call, list)
   end
   local hole = check.find_hole(list)
   if hole then
-    warn(owner, call, "hole", ("part of its list, which has nil at index %d: remove the hole"):format(hole))
+    warn(owner, call, "hole", ("or misreads part of its list, which has nil at index %d: remove the hole"):format(hole))
   end
   local names
   for key in pairs(list) do

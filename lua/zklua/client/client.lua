@@ -102,8 +102,8 @@ local function find_servers(runtime, servers, secure)
       wrong(source)
     end
   end
-  if type(servers) == "table" and (check.find_hole(servers) or math.huge) <= math.max(1, #servers) then
-    check.list(servers, "servers") -- a hole after the length only causes a warning
+  if type(servers) == "table" then
+    check.list(servers, "servers")
   end
   local place, problem = connect_string.parse(servers, machine, secure)
   if not place then

@@ -184,7 +184,7 @@ end
 
 --- Adds all or none, in this order, in one transaction; their paths.
 function Queue:put_all(list, options)
-  check.list(list, "list")
+  check.list(list, "list", true)
   for i, data in ipairs(list) do
     check.value(data, "string", ("list[%d]"):format(i))
   end

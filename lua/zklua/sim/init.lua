@@ -39,7 +39,7 @@ local KNOWN = {
 
 local function check_faults(faults)
   check.list(faults, "faults")
-  if not faults[1] and next(faults) and faults.n ~= 0 then
+  if not faults[1] and next(faults) then
     wrong('faults must be a list, such as { "cut", "kill" }')
   end
   local known = {}
@@ -51,6 +51,10 @@ local function check_faults(faults)
       wrong(("unknown fault %q; the faults are %s"):format(tostring(kind), table.concat(trials.ALL_KINDS, ", ")))
     end
   end
+end
+
+local function has_no_faults(options)
+  return options.faults == false or type(options.faults) == "table" and not options.faults[1]
 end
 
 local function check_options(options)
@@ -65,7 +69,7 @@ local function check_options(options)
   local interval = options.container_interval
   if interval and not (interval >= 0.001 and interval <= DAY) then
     wrong(("container_interval must be from 0.001 to %d seconds, not %g"):format(DAY, interval))
-  elseif options.operator and options.faults == false then
+  elseif options.operator and has_no_faults(options) then
     wrong("operator requires faults: the operator stops when the faults do")
   elseif options.operator and not options.operator[1] then
     wrong("operator must list at least one path")
@@ -78,12 +82,8 @@ end
 
 local function names_of(given)
   if type(given) == "table" then
-    for i, name in ipairs(given) do
-      check.value(name, "string", ("processes[%d]"):format(i))
-    end
     return given
   end
-  check.value(tonumber(given or 3) or given, "number|table", "processes")
   local names = {}
   for i = 1, given or 3 do
     names[i] = "process-" .. i
@@ -128,7 +128,7 @@ end
 
 local function run_seed(options, seed, lines)
   local faults, log = options.faults, new_log()
-  local is_faultless = faults == false or type(faults) == "table" and not faults[1]
+  local is_faultless = has_no_faults(options)
   local trial = trials.new({
     seed = seed,
     lines = lines,
@@ -171,6 +171,7 @@ function M.run(options, ...)
   check_options(options)
   local log = new_log()
   ignored.surplus(log, "sim.run", 1, options, ...)
+  ignored.in_list(log, "sim.run", options.processes)
   if options.arguments and options.main then
     ignored.option(log, "sim.run", "arguments", "with main; they are for file")
   end

@@ -31,6 +31,7 @@ describe("a list", function()
     read_many = { { "get", "/" }, function(c, list) assert(c:read_many(list)) end },
     multilock = { "/l", function(c, list) c:multilock(list) end },
     partition = { "a", function(c, list) c:partition("/p", list) end },
+    connect = { "127.0.0.1:1", function(_, list) assert(zk.connect(list, { wait = false })):close(0) end },
     run = { "true", function(_, list) assert(zk.run(list)) end },
     ["run with check"] = { "true", function(_, list)
       list.check = true
