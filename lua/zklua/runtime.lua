@@ -505,11 +505,8 @@ end
 
 -- One line to the log of every connection that starved.
 function Runtime:report_stall(seconds, co)
-  local who = "the program"
-  if co then
-    local task = self.tasks[co]
-    who = "task " .. (task and task:label() or "?")
-  end
+  local task = co and self.tasks[co]
+  local who = task and "task " .. task:label() or "the program"
   local place = place_of(co)
   local message = ("%s blocked the event loop for %.1f s%s, or the process was suspended; ")
     :format(who, seconds, place and ", until " .. place or "")

@@ -14,7 +14,8 @@ local ABSENCE = 1 -- seconds without the loop until reads refresh
 local CHECK_INTERVAL = 0.25 -- seconds between records of a running loop
 local REFRESH_INTERVAL = 0.05 -- seconds between refreshes; reads in between see the same data
 local QUEUED_MAX = 10000 -- tasks and callbacks that wait for the loop; with as many, reads stop refreshing
-local REFUSED_MAX = 10 -- seconds for which `max_block` may prevent the refreshes of reads without a warning
+-- Without a wait, `max_block` may prevent so many refreshes for so long until a warning. One long call causes none.
+local REFUSALS_MAX, REFUSED_SECONDS_MAX = 2, 10
 
 ---@class zklua.Refresher
 ---@field limit number  seconds that data may be behind before it is stale
@@ -97,7 +98,8 @@ function M.new(scheduler, waits, run_daemons, warn)
   -- that begins the next loop does not wait for it, or loops that follow each other closely would never see a change.
   local due, retry_at = math.huge, math.huge
   local polled_in -- the second of the last record; no refresh is due in it
-  local refused_since, has_warned_of_max_block -- of the first refresh that was prevented since the loop has run
+  local refusals, refused_since = 0, 0 -- refreshes that `max_block` has prevented since the loop last ran
+  local has_warned_of_max_block = false
 
   local function record_poll(second, time)
     self.polled_at = math.max(self.polled_at, time)
@@ -109,13 +111,13 @@ function M.new(scheduler, waits, run_daemons, warn)
     scheduler.sleep(CHECK_INTERVAL)
     while users > 0 do
       local second, time = whole_seconds(), now() -- a task may block before the poll
-      refused_since = nil
+      refusals = 0
       waits.await_poll()
       record_poll(second, time)
-      has_warned, refused_since = false, nil
+      has_warned, refusals = false, 0
       scheduler.sleep(CHECK_INTERVAL)
     end
-    is_checking, due, retry_at, refused_since = false, math.huge, math.huge, nil
+    is_checking, due, retry_at, refusals = false, math.huge, math.huge, 0
   end
 
   local function remove_user()
@@ -144,8 +146,8 @@ function M.new(scheduler, waits, run_daemons, warn)
     elseif not scheduler.stopped and not is_iterating(self.iterables) then
       local has_read_all = run_daemons()
       self.polled_at = has_read_all and time or self.polled_at
-      refused_since = has_read_all == nil and (refused_since or time) or nil
-      if refused_since and time - refused_since > REFUSED_MAX and not has_warned_of_max_block then
+      refusals, refused_since = has_read_all == nil and refusals + 1 or 0, refusals == 0 and time or refused_since
+      if refusals > REFUSALS_MAX and time - refused_since > REFUSED_SECONDS_MAX and not has_warned_of_max_block then
         has_warned_of_max_block = true
         warn("caches, live values and discoveries are out of date: with max_block, they are updated only while "
           .. "this program waits; call zk.pause() in its loop")

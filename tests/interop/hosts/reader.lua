@@ -680,7 +680,7 @@ function cases.max_block_with_timer()
   read_until(function() return zk.pause() and cache:get("/a") == "new" and not cache.stale end)
 end
 
--- In a task, as a script of the executable is. Each of the `rounds` blocks and reads, and then calls `after`.
+-- In a task, as a script of the executable is. Each of the `rounds` reads, calls `after`, and blocks.
 local function read_with_max_block(rounds, seconds, after)
   assert(zk.spawn(function()
     local _, cache = open({ max_block = 60 })
@@ -704,7 +704,7 @@ function cases.max_block_pauses()
 end
 
 function cases.max_block_long_call()
-  read_with_max_block(1, 11, zk.pause)
+  read_with_max_block(1, 11, zk.now)
 end
 
 function cases.restart()
