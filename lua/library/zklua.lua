@@ -3190,7 +3190,7 @@ function Item:done() end
 ---@field delay number|nil  seconds before the item can be taken again; default: no delay. A date logs a warning,
 ---  as for `put`
 
---- Requeues the item: by default immediately, in its original position, although later items may be delivered first.
+--- Requeues the item: by default immediately, although later items may be delivered first.
 --- With `lease = false` it goes to the end of the queue instead, and after CONNECTIONLOSS it may have been requeued.
 --- Releasing an item that is already finished or lost is harmless.
 ---
@@ -3773,7 +3773,7 @@ function Discovery:instances(service, options) end
 --- Chooses an instance for a request (client-side load balancing), from memory as `instances` does. Instances that
 --- failed recently are excluded, unless all have failed.
 ---
---- Each discovery object starts at the first instance, with "round_robin", "least" and equal weights. Short-lived
+--- With "round_robin", "least" or equal weights, each discovery object starts at the first instance. Short-lived
 --- clients therefore all pick that one: keep the object, or pass `by = "random"`.
 ---
 --- ```lua
