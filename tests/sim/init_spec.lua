@@ -27,11 +27,16 @@ describe("sim.run", function()
   end)
 
   it("refuses invalid lists", function()
+    local function with_hole(item) -- its length is 4 in every Lua version
+      local list = { item, item, item, item }
+      list[2] = nil
+      return list
+    end
     for message, options in pairs({
       ["faults[1] is nil"] = { faults = { nil, "cut" } },
-      ["faults[2] is nil"] = { faults = { "cut", nil, "kill" } },
+      ["faults[2] is nil"] = { faults = with_hole("cut") },
       ["faults must be a list"] = { faults = { cut = true } },
-      ["operator[2] is nil"] = { operator = { "/a", nil, "/b" } },
+      ["operator[2] is nil"] = { operator = with_hole("/a") },
       ["operator requires faults"] = { operator = { "/a" }, faults = {} },
     }) do
       options.main = function() end

@@ -171,7 +171,9 @@ function M.run(options, ...)
   check_options(options)
   local log = new_log()
   ignored.surplus(log, "sim.run", 1, options, ...)
-  ignored.in_list(log, "sim.run", options.processes)
+  for _, name in ipairs({ "processes", "faults", "operator" }) do
+    ignored.in_list(log, "sim.run", options[name])
+  end
   if options.arguments and options.main then
     ignored.option(log, "sim.run", "arguments", "with main; they are for file")
   end
