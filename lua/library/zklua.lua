@@ -683,9 +683,10 @@ function Channel:close() end
 --- The child shares the program's process group and terminal, so prompts, Ctrl-C and Ctrl-Z reach it. The call is not
 --- available in nginx.
 ---
---- On Linux, `stdin` and the captured outputs are pipes of 256 KiB. They are sockets if `fs.pipe-max-size` is below
---- 1 MiB, or if less than 16 to 32 MiB of `fs.pipe-user-pages-soft` is left; opening `/dev/stdin` or `/dev/stdout` then
---- fails with "No such device or address". Raise that limit for more than 40 concurrent commands of a non-root user.
+--- On Linux, `stdin` and the captured outputs are pipes that hold 256 KiB, or all of a shorter input. They are sockets
+--- if `fs.pipe-max-size` is below 1 MiB, or the user is near `fs.pipe-user-pages-soft`; opening `/dev/stdin` or
+--- `/dev/stdout` then fails with "No such device or address". At that limit, Linux also shrinks the new pipes of the
+--- user's other programs, so raise it for more than 50 concurrent commands of a non-root user.
 ---
 --- ```lua
 --- local result = assert(zk.run({ "tr", "a-z", "A-Z" }, { stdin = "hello" }))

@@ -239,6 +239,10 @@ int zkl_spawn_guarded(lua_State *L)
     luaL_checktype(L, OPTIONS, LUA_TTABLE);
     luaL_checktype(L, LEASES, LUA_TTABLE);
     lua_pushvalue(L, OPTIONS);
+    size_t input_size = 0;
+    lua_getfield(L, OPTIONS, "stdin");
+    lua_tolstring(L, -1, &input_size);
+    lua_pop(L, 1);
     const bool piped[3] = { flag(L, "stdin"), flag(L, "capture_stdout"),
                             flag(L, "capture_stderr") };
     int64_t kill_after_ms = milliseconds(L, "kill_after");
@@ -259,7 +263,7 @@ int zkl_spawn_guarded(lua_State *L)
     guard->handle.run->keeps_daemons = keeps_daemons;
     guard->handle.run->is_direct = is_direct;
     for (int i = 0; i < count; i++) add_lease(L, LEASES, guard, i);
-    int error = zkl_run_start(&guard->handle, &spawn, piped, ends);
+    int error = zkl_run_start(&guard->handle, &spawn, piped, input_size, ends);
     if (error != 0) return fail(L, guard, error);
     lua_pushinteger(L, guard->handle.control);
     for (int i = 0; i < 3; i++) lua_pushinteger(L, ends[i]);

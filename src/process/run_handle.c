@@ -20,7 +20,7 @@
 #include "process/shared_memory.h"
 
 enum { KILL_ROUNDS_MAX = 90 }; /* with growing pauses, about a second in all */
-enum { PIPE_SIZE = 256 * 1024, SPARE_MIB_MIN = 16, SPARE_MIB_MAX = 32 };
+enum { PIPE_SIZE = 256 * 1024, SPARE_MIB_MIN = 4, SPARE_MIB_MAX = 32 };
 
 static atomic_int open_handles;
 
@@ -112,13 +112,15 @@ static bool has_spare_pipe_memory(void)
 }
 
 int zkl_run_start(struct zkl_run_handle *handle, struct zkl_spawn *spawn, const bool piped[3],
-                  int ends[3])
+                  size_t input_size, int ends[3])
 {
     int error = 0;
     bool may_pipe = (piped[0] || piped[1] || piped[2]) && has_spare_pipe_memory();
     for (int i = 0; i < 3; i++) {
         int pair[2] = { -1, -1 };
-        if (piped[i] && !(may_pipe && zkl_open_pipe(pair, PIPE_SIZE)) && !zkl_open_pair(pair))
+        /* A short input fits into a smaller pipe, which saves the user's pipe memory. */
+        int size = i == STDIN_FILENO && input_size < PIPE_SIZE ? (int)input_size + 1 : PIPE_SIZE;
+        if (piped[i] && !(may_pipe && zkl_open_pipe(pair, size)) && !zkl_open_pair(pair))
             error = errno;
         ends[i] = pair[i == STDIN_FILENO];
         spawn->files[i] = pair[i != STDIN_FILENO];

@@ -18,7 +18,7 @@ bool zkl_run_open(struct zkl_run_handle *handle, int lease_count);
  * is stored in `ends`; the rest are -1. If the user is short of pipe memory, it gets a socket pair
  * instead, which Linux cannot open as /dev/stdout. Returns 0 or an errno value. */
 int zkl_run_start(struct zkl_run_handle *handle, struct zkl_spawn *spawn, const bool piped[3],
-                  int ends[3]);
+                  size_t input_size, int ends[3]);
 
 /* Returns whether the guard has exited within the timeout. If so, it is reaped and `status` is set.
  * If it was killed, this kills the child and the descendants that are still below it. A direct

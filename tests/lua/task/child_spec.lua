@@ -36,6 +36,13 @@ describe("zk.run", function()
         { env = { LUA_PATH = package.path, LUA_CPATH = package.cpath } })
     end
 
+    local function finish_while_blocked(task)
+      require("support.patience").eventually(zk, function() return uv.fs_stat(fixture.dir .. "/started") end)
+      os.execute(("cd '%s'; touch go; timeout 30 sh -c 'until [ -e done ]; do sleep 0.01; done'"):format(fixture.dir))
+      local is_done, result = uv.fs_stat(fixture.dir .. "/done"), select(-1, task:wait())
+      return assert(is_done) and result
+    end
+
     it("can be opened by name", function()
       local result = zk.run({ "sh", "-c", "read a; cat /dev/stdin; echo $a >/dev/stdout; echo c >/dev/stderr" },
         { stdin = "a\nb\n", stderr = "capture" })
@@ -47,10 +54,14 @@ describe("zk.run", function()
       local task = zk.spawn(zk.run, { "sh", "-c", "touch started; until [ -e go ]; do sleep 0.01; done; "
         .. "head -c 262144 >text; cat text; cat text >&2; touch done" },
         { stdin = text, stderr = "capture", cwd = fixture.dir })
-      require("support.patience").eventually(zk, function() return uv.fs_stat(fixture.dir .. "/started") end)
-      os.execute(("cd '%s'; touch go; timeout 30 sh -c 'until [ -e done ]; do sleep 0.01; done'"):format(fixture.dir))
-      local is_done, result = uv.fs_stat(fixture.dir .. "/done"), select(-1, task:wait())
-      assert.truthy(is_done and result.stdout == text and result.stderr == text)
+      local result = finish_while_blocked(task)
+      assert.truthy(result.stdout == text and result.stderr == text)
+    end)
+
+    it("hold all of a shorter input while the program is blocked", function()
+      local task = zk.spawn(zk.run, { "sh", "-c", "touch started; until [ -e go ]; do sleep 0.01; done; "
+        .. "head -c 70000 | wc -c; touch done" }, { stdin = ("x"):rep(70000), cwd = fixture.dir })
+      assert.equal("70000\n", finish_while_blocked(task).stdout)
     end)
 
     it("can be closed early in a host that has reset SIGPIPE, which keeps its default action", function()
@@ -76,7 +87,7 @@ describe("zk.run", function()
         zklua = os.open(sys.argv[1], os.O_RDONLY)
         os.setuid(40000 + os.getpid() % 20000)
         pages = int(open("/proc/sys/fs/pipe-user-pages-soft").read())
-        for _ in range(pages * os.sysconf("SC_PAGESIZE") // 2**20 - 15):
+        for _ in range(pages * os.sysconf("SC_PAGESIZE") // 2**20 - 3):
             end = os.pipe()[0]
             fcntl.fcntl(end, fcntl.F_SETPIPE_SZ, 2**20)
             os.set_inheritable(end, True)
