@@ -48,7 +48,7 @@ void zkl_tls_explain_flaw(X509 *certificate, int error, int purpose, bool is_ca,
 bool zkl_tls_has_extended_usage(X509 *certificate, int purpose);
 /* A subject or issuer for a message: printable, and cut off if it is long. */
 enum { ZKL_TLS_NAMES_SIZE = 160 };
-void zkl_tls_write_name(X509_NAME *name, char text[ZKL_TLS_NAMES_SIZE]);
+void zkl_tls_write_name(const X509_NAME *name, char text[ZKL_TLS_NAMES_SIZE]);
 /* Writes that the certificate is not valid for `expected`. */
 void zkl_tls_explain_hosts(const X509 *certificate, const char *expected, bool is_address,
                            char *message);
@@ -56,6 +56,6 @@ void zkl_tls_explain_hosts(const X509 *certificate, const char *expected, bool i
 void zkl_tls_explain(bool is_server, char *message);
 
 /* subject.c */
-size_t zkl_tls_write_subject(X509_NAME *name, char *text, size_t size);
+size_t zkl_tls_write_subject(const X509_NAME *name, char *text, size_t size);
 
 #endif

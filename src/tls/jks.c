@@ -194,8 +194,10 @@ static bool decrypt_key(const struct store *store, struct zkl_slice der, EVP_PKE
     char oid[32] = "";
     openssl.X509_SIG_get0(info, &algorithm, &sealed);
     openssl.OBJ_obj2txt(oid, sizeof(oid), algorithm->algorithm, 1);
+    struct zkl_slice bytes = { openssl.ASN1_STRING_get0_data(sealed),
+                               (size_t)openssl.ASN1_STRING_length(sealed) };
     bool ok = strcmp(oid, "1.3.6.1.4.1.42.2.17.1.1") == 0
-                  ? unseal(store, (struct zkl_slice) { sealed->data, (size_t)sealed->length }, key)
+                  ? unseal(store, bytes, key)
                   : zkl_tls_fail(store->reading, ZKL_TLS_KEY_IS_INVALID);
     openssl.X509_SIG_free(info);
     return ok;

@@ -1,9 +1,14 @@
-/* What we use of OpenSSL 3, by the names that it has there: openssl.SSL_new(...).
+/* What we use of OpenSSL, by the names that it has there: openssl.SSL_new(...). A build for version 3
+ * also runs on 4, and the reverse, so use only what 3.0 and 4 have in common.
  *
  * Never call one of its functions without the table. The program has a libcrypto of its own inside,
  * for hashes, and an object of one library in the hands of the other ends badly. */
 #ifndef ZKLUA_TLS_OPENSSL_H
 #define ZKLUA_TLS_OPENSSL_H
+
+#ifndef OPENSSL_API_COMPAT
+#define OPENSSL_API_COMPAT 30000 /* 4 deprecates functions whose successors 3.0 lacks */
+#endif
 
 #include <openssl/err.h>
 #include <openssl/pem.h>

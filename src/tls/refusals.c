@@ -18,7 +18,7 @@ static void add(char *text, size_t size, const char *bytes, size_t count)
     text[used] = '\0';
 }
 
-void zkl_tls_write_name(X509_NAME *name, char text[ZKL_TLS_NAMES_SIZE])
+void zkl_tls_write_name(const X509_NAME *name, char text[ZKL_TLS_NAMES_SIZE])
 {
     char whole[1024];
     const char *shown = zkl_tls_write_subject(name, whole, sizeof(whole)) > 0 ? whole : "no name";

@@ -103,7 +103,7 @@ static void put_attribute(struct writer *writer, const X509_NAME_ENTRY *entry)
 }
 
 /* Its length; `size`: it does not fit, and only a part of it is there. */
-size_t zkl_tls_write_subject(X509_NAME *name, char *text, size_t size)
+size_t zkl_tls_write_subject(const X509_NAME *name, char *text, size_t size)
 {
     struct writer writer = { text, size, 0, size == 0 };
     int end = openssl.X509_NAME_entry_count(name);
