@@ -482,7 +482,7 @@ function Driver:log_in(link, round, token)
     if not core:login(link.number, answer) then
       return self:lost(link, "out of memory")
     end
-    link.token = answer or ""
+    link.token, self.refusal = answer or "", endpoint .. ": " .. link.login:refusal()
   elseif state == "done" then
     self.refusal = nil
     self.closed_logins:accepted()

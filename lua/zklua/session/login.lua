@@ -19,6 +19,7 @@ local KINDS = {
 M.NAMES = sorted_keys(KINDS)
 
 local DIGEST, KERBEROS = "DIGEST-MD5", "GSSAPI"
+local FIPS = ". For DIGEST-MD5, Apache ZooKeeper 3.9.6 and later need fips-mode=false in zoo.cfg"
 
 --- What a mechanism takes; a JAAS file says it all.
 local TAKES = {
@@ -104,6 +105,7 @@ function Login:answer(round, token, link)
       return "done"
     end
     return "failed", "the server does not support SASL; set required = false to connect without authentication"
+      .. (self.awaits_challenge and FIPS or "") -- such a server replies so with allowSaslFailedClients
   elseif self.over then
     return "done" -- Kerberos is content, and a server says so once more
   elseif round == 0 then
@@ -114,6 +116,7 @@ function Login:answer(round, token, link)
     end
   end
   local state, answer = step(self, token, link)
+  self.awaits_challenge = round == 0 and (answer or "") == "" -- only DIGEST-MD5 starts with an empty token
   if state == "done" and answer then
     self.over = true
     return "more", answer
@@ -124,7 +127,9 @@ end
 --- Why a server may have refused, as what it does.
 function Login:refusal()
   local options = self.options
-  if options.user then
+  if self.awaits_challenge then
+    return "the server rejected DIGEST-MD5 before it asked for the password: check whether it requires Kerberos" .. FIPS
+  elseif options.user then
     return ("the server rejected user %s: wrong password or unknown user"):format(options.user)
   elseif options.jaas then
     return ("the server rejected the credentials in %s: check the password and the server log"):format(options.jaas)

@@ -37,7 +37,8 @@ struct zkl_member_login {
 
 static const char UNAUTHENTICATED[] =
     "the peer does not authenticate; set quorum.auth.enableSasl=true and "
-    "quorum.auth.learnerRequireSasl=true on it";
+    "quorum.auth.learnerRequireSasl=true on it. For DIGEST-MD5, Apache ZooKeeper 3.9.4 and later "
+    "also need fips-mode=false";
 static const char UNSUPPORTED[] =
     "it does not take part in the exchange; set quorum.auth.enableSasl=true on it, or see its log";
 
@@ -263,7 +264,12 @@ static void take_opening(struct zkl_member_login *login)
 static void take_reply(struct zkl_member_login *login, const struct zkl_auth_packet *packet)
 {
     bool succeeded = packet->status == ZKL_AUTH_SUCCESS;
-    if (packet->status == ZKL_AUTH_ERROR || (login->phase == VERDICT && !succeeded)) {
+    /* Only DIGEST-MD5 starts with an empty token. */
+    size_t exchanged = zkl_buffer_size(&login->token) + zkl_member_sasl_token(login->exchange).size;
+    if (packet->status == ZKL_AUTH_ERROR && exchanged == 0) {
+        fail(login, "it rejected DIGEST-MD5 before it asked for the password; see its log. Apache "
+                    "ZooKeeper 3.9.6 and later need fips-mode=false in zoo.cfg");
+    } else if (packet->status == ZKL_AUTH_ERROR || (login->phase == VERDICT && !succeeded)) {
         fail(login, "it rejected this server's credentials; see its log, and compare the JAAS "
                     "files of both servers");
     } else if (login->phase == VERDICT) {

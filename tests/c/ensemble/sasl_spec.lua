@@ -42,7 +42,7 @@ describe("SASL between members #once", function()
     options = options or {}
     local file = write(("%s/%d.jaas"):format(members.directory, id), jaas)
     assert(uv.fs_chmod(file, tonumber("600", 8)))
-    local lines = { options.more or "" }
+    local lines = { options.more or "", not kdc and "fips-mode=false" or nil }
     for i = 1, options.step or #KEYS do
       lines[#lines + 1] = ("quorum.auth.%s=true"):format(KEYS[i])
     end
@@ -103,7 +103,8 @@ describe("SASL between members #once", function()
   for name, case in pairs({
     ["a wrong password"] = { digest("secret", "guess"), 3, "wrong password; check that section QuorumServer",
       "it rejected this server's credentials" },
-    ["no SASL"] = { digest(), 0, "the peer does not authenticate; set quorum.auth.enableSasl=true" },
+    ["no SASL"] = { digest(), 0, "the peer does not authenticate; set quorum.auth.enableSasl=true and quorum.auth."
+      .. "learnerRequireSasl=true on it. For DIGEST-MD5, Apache ZooKeeper 3.9.4 and later also need fips-mode=false" },
   }) do
     it("gives no vote and no data to a server with " .. name, function()
       start(1, { 1, 2, 3 }, digest())
@@ -192,6 +193,14 @@ describe("SASL between members #once", function()
     assert.is_nil(members.running[1].stderr:find("voting for server 2"))
     start(2, { 1, 2 }, kerberos("zkquorum/127.0.0.1"), { more = HOST })
     replicates({ 1, 2 })
+  end)
+
+  -- Apache ZooKeeper 3.9.6 in FIPS mode sends the same reply as a member that has only Kerberos.
+  it("does not blame a password that the peer never asked for", function()
+    kdc = kdcs.new()
+    start(1, { 1, 2 }, kerberos("zkquorum/127.0.0.1"), { more = HOST })
+    start(2, { 1, 2 }, digest())
+    logs(2, "need fips-mode=false in zoo.cfg")
   end)
 
   local function use_tls()

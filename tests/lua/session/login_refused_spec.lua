@@ -71,7 +71,8 @@ describe("who logs in by SASL", function()
   it("is told that the server knows none, unless that is allowed", function()
     local server = zkserver.start()
     assert.equal(("AUTHFAILED AUTHFAILED: SASL authentication failed at %s: the server does not support SASL; set "
-      .. "required = false to connect without authentication")
+      .. "required = false to connect without authentication. For DIGEST-MD5, Apache ZooKeeper 3.9.6 and later "
+      .. "need fips-mode=false in zoo.cfg")
       :format(server.connect_string), refused(server.connect_string, { sasl = BOB }))
     local c = assert(zk.connect(server.connect_string,
       { sasl = { user = "bob", password = PASSWORD, required = false } }))

@@ -27,6 +27,7 @@ local function start(servers, jaas, properties)
   local all = {
     ["java.security.auth.login.config"] = write("server.jaas", jaas),
     ["zookeeper.authProvider.1"] = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+    ["zookeeper.fips-mode"] = "false",
   }
   for name, value in pairs(properties or {}) do
     all[name] = value
@@ -147,6 +148,16 @@ for _, servers in ipairs({ apache, zkserver }) do
           };
         ]]):format(keytab, kdcs.REALM))
         assert.equal("app@" .. kdcs.REALM, identity(assert(zk.connect(address, { sasl = { jaas = jaas } }))))
+      end)
+
+      -- Apache ZooKeeper 3.9.6 in FIPS mode sends the same reply.
+      it("does not blame a password that the server never asked for", function()
+        local jaas = write("client.jaas", "Client { x.DigestLoginModule required username=bob password=secret; };")
+        for _, sasl in ipairs({ { user = "bob", password = "secret" }, { jaas = jaas } }) do
+          local _, message, code = zk.connect(address, { sasl = sasl })
+          assert.equal("AUTHFAILED", code)
+          assert.matches("the server rejected DIGEST%-MD5 .* fips%-mode=false", message)
+        end
       end)
 
       it("is what the page about it tells to type", function()

@@ -19,7 +19,8 @@ return {
   INVALIDACL = { "The server rejected an entry of the ACL.",
     "Write each entry as scheme:id:rwcda. For the scheme auth, authenticate with `addauth` first." },
   AUTHFAILED = { "Authentication failed: the server rejected the credentials and closed the session.",
-    "Correct the user name or the password and connect again." },
+    "Correct the user name or the password and connect again. For DIGEST-MD5, Apache ZooKeeper 3.9.6 and later "
+      .. "need fips-mode=false." },
   CONNECTIONLOSS = { "The connection was lost before the reply arrived. A write may have been applied.",
     "Check whether it was applied before you retry. In Lua, `repeatable = true` does this for you." },
   SESSIONEXPIRED = { "The session has expired, and its ephemeral nodes were deleted.",

@@ -118,8 +118,8 @@ local OTHER_KEYS = {
     sslQuorumReloadCertFiles = reloading,
     ["fips-mode"] = function(value, port)
       return is(value, "true") and not is(port.values["ssl.quorum.hostnameVerification"], "false")
-        and "in this mode Apache ZooKeeper does not check the host names of members, but zklua does; to turn that "
-          .. "off, set ssl.quorum.hostnameVerification=false" or nil
+        and "in this mode Apache ZooKeeper before 3.9.6 does not check the host names of members, but zklua does; "
+          .. "to turn that off, set ssl.quorum.hostnameVerification=false" or nil
     end,
   },
 }
