@@ -30,7 +30,7 @@ set(CPACK_COMPONENTS_ALL library development)
 set(CPACK_DEBIAN_PACKAGE_ARCHITECTURE ${ZKLUA_DEBIAN_ARCHITECTURE})
 set(CPACK_PACKAGE_FILE_NAME zklua-${PROJECT_VERSION}-${ZKLUA_TRIPLET}) # tools/release names its tarball so
 # OpenSSL is loaded at run time. Debian 13 has renamed its package, and split off the older PKCS#12 ciphers.
-set(libssl "libssl3 | libssl3t64, openssl-provider-legacy")
+set(libssl "libssl3 | libssl3t64 | libssl4, openssl-provider-legacy")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 
 # zklua_package(COMPONENT NAME SECTION DEPENDS RECOMMENDS SUMMARY TEXT [LICENCES_FILE])

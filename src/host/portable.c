@@ -32,7 +32,8 @@
 #define MONOTONIC_CLOCK CLOCK_BOOTTIME
 
 static const char *const library_names[][2] = {
-    [ZKL_LIBRARY_OPENSSL] = { "libssl.so.3" },
+    [ZKL_LIBRARY_OPENSSL3] = { "libssl.so.3" },
+    [ZKL_LIBRARY_OPENSSL4] = { "libssl.so.4" },
     [ZKL_LIBRARY_GSASL] = { "libgsasl.so.18" },
     [ZKL_LIBRARY_GSSAPI] = { "libgssapi_krb5.so.2" },
 };
@@ -108,11 +109,15 @@ long zkl_thread_sleeps(void)
 #define MONOTONIC_CLOCK CLOCK_MONOTONIC
 
 /* Only names that identify the ABI: an unversioned libssl may be LibreSSL, and macOS aborts a
- * process that opens its own. dlopen does not search Homebrew's directories. */
-static const char *const library_names[][7] = {
-    [ZKL_LIBRARY_OPENSSL] = { "libssl.3.dylib", "/opt/homebrew/opt/openssl@3/lib/libssl.3.dylib",
-                              "/usr/local/opt/openssl@3/lib/libssl.3.dylib", "libssl.so.30",
-                              "libssl.so.12", "libssl.so.3" },
+ * process that opens its own. dlopen does not search Homebrew's directories. FreeBSD has its own
+ * version numbers. */
+static const char *const library_names[][8] = {
+    [ZKL_LIBRARY_OPENSSL3] = { "libssl.3.dylib", "/opt/homebrew/opt/openssl@3/lib/libssl.3.dylib",
+                               "/usr/local/opt/openssl@3/lib/libssl.3.dylib", "libssl.so.30",
+                               "libssl.so.12", "libssl.so.3", "libssl.so.35" },
+    [ZKL_LIBRARY_OPENSSL4] = { "libssl.4.dylib", "/opt/homebrew/opt/openssl@4/lib/libssl.4.dylib",
+                               "/usr/local/opt/openssl@4/lib/libssl.4.dylib", "libssl.so.19",
+                               "libssl.so.4" },
     [ZKL_LIBRARY_GSASL] = { "libgsasl.18.dylib", "/opt/homebrew/lib/libgsasl.18.dylib",
                             "/usr/local/lib/libgsasl.18.dylib", "libgsasl.so.18" },
     /* On Intel Macs, GSSAPI has packed structures, which sasl/kerberos.h does not declare. */
@@ -236,7 +241,8 @@ enum { OWN_SYMBOLS_FIRST = 0 };
 
 void *zkl_open_library(enum zkl_library library)
 {
-    int flags = RTLD_NOW | RTLD_LOCAL | (library == ZKL_LIBRARY_OPENSSL ? OWN_SYMBOLS_FIRST : 0);
+    bool is_openssl = library == ZKL_LIBRARY_OPENSSL3 || library == ZKL_LIBRARY_OPENSSL4;
+    int flags = RTLD_NOW | RTLD_LOCAL | (is_openssl ? OWN_SYMBOLS_FIRST : 0);
     void *opened = NULL;
     for (const char *const *name = library_names[library]; *name != NULL && opened == NULL; name++)
         opened = dlopen(*name, flags);

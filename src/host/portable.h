@@ -40,7 +40,12 @@ bool zkl_start_thread(void *(*run)(void *), void *argument);
 /* How often the calling thread has blocked, not counting preemption. The fallback returns -1. */
 long zkl_thread_sleeps(void);
 
-enum zkl_library { ZKL_LIBRARY_OPENSSL, ZKL_LIBRARY_GSASL, ZKL_LIBRARY_GSSAPI };
+enum zkl_library {
+    ZKL_LIBRARY_OPENSSL3,
+    ZKL_LIBRARY_OPENSSL4,
+    ZKL_LIBRARY_GSASL,
+    ZKL_LIBRARY_GSSAPI
+};
 
 /* Returns a handle for dlsym, or NULL if the library cannot be loaded. */
 void *zkl_open_library(enum zkl_library library);

@@ -5,7 +5,7 @@
 
 #include "zklua/base.h"
 
-enum { ZKL_DIGEST_SIZE_MAX = 64, ZKL_DIGEST_MESSAGE_SIZE = 256 };
+enum { ZKL_DIGEST_SIZE_MAX = 64, ZKL_DIGEST_MESSAGE_SIZE = 512 };
 
 /* Returns the size of a hash by `algorithm`, a name as Java's MessageDigest takes it. Returns 0 and
  * sets `message` if there is no such algorithm. Call it once before zkl_digest. */

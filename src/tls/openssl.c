@@ -18,22 +18,48 @@ static const struct {
 #undef X
 };
 
+/* OpenSSL 4 refuses to verify some host names that resolve, such as "a". These turn off that syntax
+ * check; the certificate must still match the name. */
+static void (*set_host_syntax)(X509_VERIFY_PARAM *, int (*)(const char *, size_t));
+static __typeof__(X509_VERIFY_PARAM_set1_host) *set_host;
+
+static int is_host(const char *name, size_t size)
+{
+    return name != NULL && size > 0;
+}
+
+static int set_any_host(X509_VERIFY_PARAM *checks, const char *name, size_t size)
+{
+    set_host_syntax(checks, is_host);
+    return set_host(checks, name, size);
+}
+
+enum { REASON_SIZE = 200 };
+
+static void *open_version(enum zkl_library version, char why[REASON_SIZE])
+{
+    void *library = zkl_open_library(version);
+    if (library != NULL && !zkl_openssl_is_shadowed(library)) return library;
+    snprintf(why, REASON_SIZE, "%s",
+             library == NULL ? zkl_library_error()
+                             : "this program has loaded a different OpenSSL, which conflicts with "
+                               "the system's; use a build that is linked to the shared OpenSSL");
+    if (library != NULL) dlclose(library);
+    return NULL;
+}
+
 bool zkl_openssl_load(char *message, size_t size)
 {
     static bool loaded;
     if (loaded) return true;
-    void *library = zkl_open_library(ZKL_LIBRARY_OPENSSL);
+    char why3[REASON_SIZE], why4[REASON_SIZE];
+    void *library = open_version(ZKL_LIBRARY_OPENSSL3, why3);
+    if (library == NULL) library = open_version(ZKL_LIBRARY_OPENSSL4, why4);
     if (library == NULL) {
         snprintf(message, size,
-                 "TLS needs OpenSSL 3, which is not installed or cannot be loaded (Debian: apt "
-                 "install libssl3): %s",
-                 zkl_library_error());
-        return false;
-    }
-    if (zkl_openssl_is_shadowed(library)) {
-        snprintf(message, size,
-                 "cannot use TLS: this program has loaded a different OpenSSL, which conflicts "
-                 "with the system's OpenSSL 3; use a build that is linked to the shared OpenSSL 3");
+                 "TLS needs OpenSSL 3 or 4, which is not installed or cannot be loaded (Debian: "
+                 "apt install libssl3): version 3: %s; version 4: %s",
+                 why3, why4);
         return false;
     }
     for (size_t i = 0; i < sizeof(symbols) / sizeof(symbols[0]); i++) {
@@ -45,6 +71,10 @@ bool zkl_openssl_load(char *message, size_t size)
         }
         memcpy((char *)&openssl + symbols[i].offset, &address, sizeof(address));
     }
+    void *optional = dlsym(library, "X509_VERIFY_PARAM_set1_host_input_validation");
+    memcpy((void *)&set_host_syntax, &optional, sizeof(optional));
+    set_host = openssl.X509_VERIFY_PARAM_set1_host;
+    if (optional != NULL) openssl.X509_VERIFY_PARAM_set1_host = set_any_host;
     /* The host may end while connections still live, and may use OpenSSL itself. */
     if (openssl.OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL) != 1) {
         snprintf(message, size, "cannot initialize OpenSSL: check openssl.cnf");

@@ -1,6 +1,6 @@
 /* Password-based encryption (PKCS#5 and PKCS#12), with a limit on its cost.
  *
- * Ciphers that OpenSSL 3 keeps in its legacy provider, such as RC2-40, run in a private library
+ * Ciphers that OpenSSL keeps in its legacy provider, such as RC2-40, run in a private library
  * context that lasts for one decryption. The host program and TLS itself never get them. */
 #ifndef ZKLUA_TLS_PBE_H
 #define ZKLUA_TLS_PBE_H

@@ -104,6 +104,8 @@ describe("the POSIX fallbacks #once", function()
     sh([[echo 'unsigned long OpenSSL_version_num(void) { return 0x1010100f; }' |
       cc -x c -shared -fPIC -o "$place/other.so" -]])
     assert.matches("has loaded a different OpenSSL", evaluate("print(core.tls {})", place .. "/other.so"), 1, true)
-    assert.equal("true\n", evaluate("print(core.tls {} ~= nil)", "libssl.so.3"))
+    for _, library in ipairs({ "libssl.so.3", "libssl.so.4" }) do -- the loader skips one that is not installed
+      assert.equal("true\n", evaluate("print(core.tls {} ~= nil)", library))
+    end
   end)
 end)

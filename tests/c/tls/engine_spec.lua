@@ -93,6 +93,9 @@ describe("TLS", function()
     for _, case in ipairs({
       { "for this host", "zk1", { hosts = "DNS:zk1" } },
       { "for this host, whose name is spelt in full", "zk1.", { hosts = "DNS:zk1" } },
+      { "for a one-letter host", "a", { hosts = "DNS:a" } },
+      { "for a host with a label that ends in a hyphen", "zk-.test", { hosts = "DNS:zk-.test" } },
+      { "for another one-letter host", "a", { hosts = "DNS:b" }, "certificate is valid for b, not for a" },
       { "for this address", "10.0.0.1", { hosts = "IP:10.0.0.1" } },
       { "for this IPv6 address", "fe80::1%eth0", { hosts = "IP:fe80::1" } },
       { "for all of a domain", "zk1.example.com", { hosts = "DNS:*.example.com" } },
@@ -329,7 +332,8 @@ describe("TLS", function()
       local ffi = require("ffi")
       ffi.cdef("void *TLS_client_method(void); void *SSL_CTX_new(void *); void *BIO_new_ssl_connect(void *);"
         .. "long BIO_ctrl(void *, int, long, void *); int SSL_key_update(void *, int); int SSL_do_handshake(void *);")
-      local openssl, ssl = ffi.load("libssl.so.3"), ffi.new("void *[1]")
+      local openssl = ffi.load(pcall(ffi.load, "libssl.so.3") and "libssl.so.3" or "libssl.so.4")
+      local ssl = ffi.new("void *[1]")
       local bio = openssl.BIO_new_ssl_connect(openssl.SSL_CTX_new(openssl.TLS_client_method()))
       openssl.BIO_ctrl(bio, 100, 0, ffi.cast("void *", arg[1])) -- BIO_C_SET_CONNECT
       openssl.BIO_ctrl(bio, 110, 0, ssl) -- BIO_C_GET_SSL

@@ -236,6 +236,10 @@ describe("key stores", function()
   end)
 
   it("name the legacy provider if it is missing, and need it only for the older ciphers #once", function()
+    if program.run({ "openssl", "list", "-providers", "-provider", "legacy" },
+      { env = { OPENSSL_MODULES = made.directory } }).code == 0 then
+      return pending("this OpenSSL has the legacy provider built in")
+    end
     local result = program.run({ program.zklua(), "-e", ([[
       local core = require "zklua.core"
       assert(core.tls({ cert = %q, password = "secret" }) and core.tls({ cert = %q, password = "secret" }))
@@ -250,7 +254,7 @@ describe("key stores", function()
       assert(require("zklua.core").tls({ cert = %q, password = "secret" }))
       local ffi = require "ffi"
       ffi.cdef "void *EVP_CIPHER_fetch(void *, const char *, const char *);"
-      local fetch = ffi.load("libssl.so.3").EVP_CIPHER_fetch
+      local fetch = ffi.load(pcall(ffi.load, "libssl.so.3") and "libssl.so.3" or "libssl.so.4").EVP_CIPHER_fetch
       print(fetch(nil, "RC2-40-CBC", nil) ~= nil, fetch(nil, "AES-128-CBC", nil) ~= nil)
     ]]):format(made:file("legacy.p12")) }, { env = { LUA_CPATH = program.build() .. "/luajit/?.so" } })
     assert.equal("false\ttrue\n", result.stdout .. result.stderr)

@@ -245,14 +245,16 @@ describe("through TLS", function()
 
   it("says what to install where there is no OpenSSL, and the rest works", function()
     made:write("libssl.so.3", "")
+    made:write("libssl.so.4", "")
     local function run(server)
       return program.run({ program.zklua(), "-s", server, "ls", "/" }, { env = { LD_LIBRARY_PATH = made.directory } })
     end
     local result = run("tls:localhost:1")
     assert.equal(3, result.code)
-    assert.matches("TLS needs OpenSSL 3, which is not installed or cannot be loaded (Debian: apt install libssl3): ",
-      result.stderr, 1, true)
+    assert.matches("TLS needs OpenSSL 3 or 4, which is not installed or cannot be loaded (Debian: apt install "
+      .. "libssl3): ", result.stderr, 1, true)
     assert.matches(made.directory .. "/libssl.so.3", result.stderr, 1, true)
+    assert.matches(made.directory .. "/libssl.so.4", result.stderr, 1, true)
     assert.equal("zookeeper\n", run("memory:").stdout)
   end)
 
