@@ -8,10 +8,11 @@ cd ~/zklua
 mkdir ~/check
 cp tools/share_check.lua tests/package/portability/{share.sh,nginx_lua.sh,nginx.conf} ~/check
 
-MUSL=/var/cache/tester/musl
+MUSL=/var/cache/tester/musl OPENSSL4=/var/cache/tester/openssl4
 CMAKE_OPTIONS=(-DCMAKE_BUILD_TYPE=None -DCMAKE_INSTALL_PREFIX="$HOME/.local")
 export CC=cc CMAKE_GENERATOR=Ninja
 [ "$platform" != musl ] || CC=musl-gcc
+[ "$platform" != openssl4 ] || CMAKE_OPTIONS+=(-DCMAKE_PREFIX_PATH="$OPENSSL4" -DCMAKE_C_FLAGS=-Werror)
 
 # Builds everything into ./build.
 build() {
@@ -34,6 +35,7 @@ install_rock() {
         zklua/tools/build_musl --dependencies $MUSL
         options+=(LUA_INCDIR="$MUSL/include" CRYPTO_DIR="$MUSL" DEFLATE_DIR="$MUSL")
     fi
+    [ "$platform" != openssl4 ] || options+=(OPENSSL_DIR="$OPENSSL4")
     [[ $* != *lua5.4* ]] || luarocks --lua-version=5.4 install "$file" "${options[@]}"
     [[ $* != *lua5.3* ]] || luarocks --lua-version=5.3 install "$file" "${options[@]}"
     if [[ $* == *luajit* || $* == *nginx* ]]; then

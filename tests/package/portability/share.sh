@@ -62,4 +62,21 @@ case $host in
         use_library 5.1
         ;;
 esac
-[ "$("$lua" share_check.lua "$server")" = 'two processes shared a lock and a queue' ]
+
+share() { [ "$("$lua" share_check.lua "$server")" = 'two processes shared a lock and a queue' ]; }
+
+# share_on VERSION: also checks that this is the only libssl that is loaded.
+share_on() {
+    LD_DEBUG=libs LD_DEBUG_OUTPUT=loaded-$host-$1 share
+    [ "$(sed -n 's/.*calling init: .*libssl\.so\.//p' "loaded-$host-$1".* | sort -u)" = "$1" ]
+}
+
+if [ "$platform" = openssl4 ]; then
+    ssl=/var/cache/tester/openssl4 server=tls:$2
+    export ZKLUA_TLS_CA=$ssl/cert.pem ZKLUA_TLS_CERT=$ssl/cert.pem ZKLUA_TLS_KEY=$ssl/key.pem
+    export ZKLUA_TLS_SERVER_NAME=a # by default, OpenSSL 4 rejects so short a name
+    LD_LIBRARY_PATH=$ssl/lib share_on 3
+    LD_LIBRARY_PATH=$ssl/only4 share_on 4
+else
+    share
+fi
