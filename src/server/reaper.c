@@ -6,9 +6,13 @@
 #include "server/transactions/prepare.h"
 
 enum {
-    LOOK_MAX = 256,     /* nodes in one step */
-    STEP_PAUSE_MS = 1,  /* before the next one */
-    MINUTE_MS = 60000
+    LOOK_MAX = 256,    /* nodes in one step */
+    STEP_PAUSE_MS = 1, /* before the next one */
+    EVENTS_MAX = 1024, /* watch events that end a step */
+    CATCH_UP_MS = 16,  /* a late step makes up for at most this delay */
+    PENDING_PARTS = 8, /* uncommitted deletes get one part of the memory for pending writes */
+    MINUTE_MS = 60000,
+    MS_NS = 1000000
 };
 
 /* The node's time comes from a leader or a file and can be any number, so it is only compared. */
@@ -29,8 +33,8 @@ static bool is_due(const struct zkl_server *server, const struct zkl_node *node)
 }
 
 /* What other transactions touch is left to the next round: they may have changed all. false:
- * nothing was asked. */
-static bool reap(struct zkl_server *server, const struct zkl_node *node)
+ * nothing was asked. Adds the expected watch events to *events. */
+static bool reap(struct zkl_server *server, const struct zkl_node *node, uint64_t *events)
 {
     size_t size = zkl_node_path(node, NULL, 0);
     if (zkl_prepare_scratch(server, size) != 0) return false;
@@ -38,6 +42,7 @@ static bool reap(struct zkl_server *server, const struct zkl_node *node)
     struct zkl_slice path = { server->prep.scratch, size };
     struct zkl_record record;
     if (zkl_overlay_look(server->prep.overlay, &server->tree, path, &record)) return false;
+    *events += zkl_watches_reach(&server->watches, path);
     return zkl_prep_delete_container(server, path) == ZKL_OK;
 }
 
@@ -66,12 +71,19 @@ static void begin_round(struct zkl_server *server)
     zkl_list_init(&server->reap_cursor);
     zkl_list_push(server->reap_list->next, &server->reap_cursor); /* at the front */
     server->reap_round_ms = server->clock.now_ms;
+    server->reap_due_ns = 0;
 }
 
-static int64_t spacing_ms(const struct zkl_server *server)
+/* Schedules the next delete, and returns its time. A spacing above 1 ms is rounded down to whole
+ * milliseconds, as in Apache ZooKeeper. */
+static int64_t schedule_next(struct zkl_server *server)
 {
-    int64_t spacing = MINUTE_MS / server->options.reap_per_minute;
-    return spacing > STEP_PAUSE_MS ? spacing : STEP_PAUSE_MS;
+    int64_t spacing_ns = (int64_t)MINUTE_MS * MS_NS / server->options.reap_per_minute;
+    if (spacing_ns > MS_NS) spacing_ns -= spacing_ns % MS_NS;
+    int64_t earliest_ns = (server->clock.now_ms - server->reap_round_ms - CATCH_UP_MS) * MS_NS;
+    if (server->reap_due_ns < earliest_ns) server->reap_due_ns = earliest_ns;
+    server->reap_due_ns += spacing_ns;
+    return server->reap_round_ms + server->reap_due_ns / MS_NS;
 }
 
 void zkl_reap(struct zkl_server *server)
@@ -82,17 +94,22 @@ void zkl_reap(struct zkl_server *server)
     }
     if (now_ms < server->next_reap_ms) return;
     server->next_reap_ms = now_ms + STEP_PAUSE_MS;
-    if (server->prep.count >= server->options.outstanding_max) return; /* the disk is behind */
     if (server->reap_list == NULL) begin_round(server);
+    /* The clients' writes do not count, or on a slow disk they would leave no room for deletes. */
+    uint64_t bytes_max = zkl_memory_pending_max(server) / PENDING_PARTS, events = 0;
+    uint64_t events_max = zkl_pressure_is_congested(server) ? 1 : EVENTS_MAX;
     for (int looked = 0; looked < LOOK_MAX; looked++) {
+        if (server->prep.reap_bytes >= bytes_max || events >= events_max) return;
         const struct zkl_node *node = advance(server);
         if (node == NULL) {
             server->next_reap_ms = server->reap_round_ms + server->options.reap_interval_ms;
             if (server->next_reap_ms <= now_ms) server->next_reap_ms = now_ms + STEP_PAUSE_MS;
             return;
         }
-        if (!is_due(server, node) || !reap(server, node)) continue;
-        server->next_reap_ms = now_ms + spacing_ms(server);
+        if (!is_due(server, node) || !reap(server, node, &events)) continue;
+        int64_t next_ms = schedule_next(server);
+        if (next_ms <= now_ms) continue;
+        server->next_reap_ms = next_ms;
         return;
     }
 }

@@ -8,7 +8,7 @@
 #include "server/transactions/prepare.h"
 
 enum { TICKS_MIN = 2, TICKS_MAX = 20, OUTSTANDING_MAX = 1000, SLOW_REQUEST_MS = 1000 };
-enum { REAP_INTERVAL_MS = 60000, REAP_PER_MINUTE = 10000 };
+enum { REAP_INTERVAL_MS = 60000, REAP_PER_MINUTE = 900000 };
 enum { TRACE_MASK = 306 }; /* what `gtmk` says before anybody has set another */
 
 /* --- options ------------------------------------------------------------------ */

@@ -189,6 +189,7 @@ struct zkl_server {
         int64_t began_ms;
     } expiring;
     int64_t last_tick_ms, next_reap_ms, reap_round_ms;
+    int64_t reap_due_ns;            /* time of the next delete, from reap_round_ms */
     struct zkl_list *reap_list;     /* reaper.c: the tree's list it is in; NULL: in none */
     struct zkl_list reap_cursor;    /* stands in that list behind what was looked at */
     struct zkl_server_event news[ZKL_NEWS_MAX];

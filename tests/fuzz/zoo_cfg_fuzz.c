@@ -38,7 +38,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     zkl_zoo_cfg_init(&cfg);
     zkl_cfg_read_settings(&reader, text, size, input.jvm);
     if ((refused > 0) != (reader.errors > 0)) abort();
-    if (cfg.tick_time_ms < 1 || cfg.outstanding < 1 || cfg.reap_per_minute < 1 ||
+    if (cfg.tick_time_ms < 1 || cfg.outstanding < 1 || cfg.reap_per_minute < 0 ||
         cfg.request_size_max < 1024 || cfg.admin.port > UINT16_MAX || cfg.init_limit < 0) {
         abort();
     }

@@ -117,8 +117,8 @@ M.APPLIED = {
       .. "Without it they look like ephemeral nodes, as they always do to `show` and `restore`." },
     { "znode.container.checkIntervalMs",
       "Milliseconds between checks for empty container nodes and expired TTL nodes." },
-    { "znode.container.maxPerMinute", "Maximum number of such nodes deleted per minute. The highest value is "
-      .. "60,000." },
+    { "znode.container.maxPerMinute", "Maximum number of such nodes deleted per minute. Below 60,000, the pause "
+      .. "between deletes is rounded down to whole milliseconds.", default = "`900000`; Apache's is %s" },
     { "znode.container.maxNeverUsedIntervalMs", "Delete a container that never had a child after this many "
       .. "milliseconds; 0 means never. The longest interval is 24 days." },
   } },

@@ -240,7 +240,7 @@ static const struct difference differences[] = {
     { "znode.container.checkIntervalMs", BELOW, NULL, not_positive, .number = 1 },
     { "znode.container.maxPerMinute", BELOW, NULL, not_positive, .number = 1 },
     { "znode.container.maxPerMinute", ABOVE, NULL,
-      "zklua deletes at most 60000 container and TTL nodes per minute", .number = 60000 },
+      "zklua applies this limit; Apache ZooKeeper has no limit above 60000", .number = 60000 },
     { "znode.container.maxNeverUsedIntervalMs", BELOW, NULL,
       "zklua keeps unused containers; Apache ZooKeeper deletes them at its next check. Write 1 for "
       "that", .number = 0 },

@@ -95,6 +95,7 @@ struct zkl_prep {
     int64_t turn;                 /* the last that was given to somebody */
     uint64_t digest;             /* of the tree with all of them */
     size_t bytes;                /* of proposals that wait, with their changes */
+    size_t reap_bytes;           /* the part of `bytes` that deletes containers and TTL nodes */
     uint8_t *scratch;            /* a path and an access list being put together */
     size_t scratch_capacity;
     struct zkl_proposal replayed; /* an entry of the log: to clear one for each takes time */

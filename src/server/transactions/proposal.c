@@ -90,6 +90,7 @@ void zkl_proposal_log(struct zkl_server *server, struct zkl_proposal *proposal)
     prep->count++;
     if (proposal->header.type == ZKL_OP_RECONFIG) prep->reconfig_count++;
     prep->bytes += held_bytes(proposal);
+    if (proposal->header.type == ZKL_OP_DELETE_CONTAINER) prep->reap_bytes += held_bytes(proposal);
     prep->zxid = proposal->header.zxid;
 }
 
@@ -103,6 +104,7 @@ static void take_off(struct zkl_server *server, struct zkl_proposal *proposal)
     prep->count--;
     if (proposal->header.type == ZKL_OP_RECONFIG) prep->reconfig_count--;
     prep->bytes -= held_bytes(proposal);
+    if (proposal->header.type == ZKL_OP_DELETE_CONTAINER) prep->reap_bytes -= held_bytes(proposal);
     prep->events -= proposal->events;
     zkl_overlay_drop(prep->overlay, &proposal->overlay);
     zkl_proposal_free(server, proposal);

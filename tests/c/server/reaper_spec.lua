@@ -1,3 +1,4 @@
+local host = require("c.server.host")
 local prepared = require("c.server.prepared")
 
 local create, delete, set = prepared.create, prepared.delete, prepared.set
@@ -210,21 +211,84 @@ describe("the reaper", function()
     assert.are.equal(0, world:free().bytes)
   end)
 
-  it("waits while the disk is behind", function()
-    local world = new({ reap_interval = 100, outstanding_max = 3 })
-    for i = 1, 5 do
-      world:made(ttl("/t" .. i, 1))
+  --- A server whose `count` TTL nodes are all due at its next tick.
+  local function with_expired(count, options, prefix)
+    local world = new(options)
+    for i = 1, count do
+      world:made(ttl((prefix or "/t") .. i, 1))
     end
-    world.core:commit()
-    for i = 1, 20 do
-      world.core:set_time(2000 + i * 10, 102000 + i * 10)
+    pass(world, 59999)
+    return world
+  end
+
+  --- Ticks `count` times, `ms` apart, and commits nothing. Returns the number of new transactions.
+  local function tick(world, count, ms)
+    for _ = 1, count do
+      world.now = world.now + ms
+      world.core:set_time(world.now, world.now + 99000)
       world.core:tick()
     end
-    assert.are.equal(3, #world.core:waiting())
-    world.now = 2300
-    pass(world, 500)
-    assert.is_nil(world.core:node("/t5"))
+    return #world:log()
+  end
+
+  -- Apache ZooKeeper also treats 45000 as one per millisecond.
+  for rate, expected in pairs({ [10000] = 10, [45000] = 60, [60000] = 60, [100000] = 100, [250000] = 250 }) do
+    it(("deletes %d nodes in 60 ms with maxPerMinute=%d"):format(expected, rate), function()
+      local world = with_expired(300, { reap_per_minute = rate })
+      assert.are.equal(expected, #pass(world, 60))
+      world:free()
+    end)
+  end
+
+  it("deletes 15 nodes per millisecond by default, also if its ticks are late", function()
+    local world = with_expired(600, {})
+    assert.is_near(150, tick(world, 10, 1), 1)
+    assert.is_near(300, tick(world, 2, 10), 1)
     world:free()
+  end)
+
+  it("does not make up for a long pause, and takes small steps at any rate", function()
+    for rate, expected in pairs({ [10000] = 3, [0x7fffffff] = 256 }) do
+      local world = with_expired(600, { reap_per_minute = rate })
+      tick(world, 1, 1)
+      assert.are.equal(expected, tick(world, 1, 30000))
+      world:free()
+    end
+  end)
+
+  it("continues while clients use all of globalOutstandingLimit", function()
+    local world = with_expired(50, { outstanding_max = 3 })
+    world:made(create("/a"), create("/b"), create("/c"))
+    world:log()
+    assert.are.equal(50, tick(world, 10, 1))
+    world:free()
+  end)
+
+  it("waits while 2 MiB of its deletes are uncommitted", function()
+    local world = with_expired(60, {}, "/" .. ("t"):rep(50000))
+    local count = tick(world, 100, 1)
+    assert.is_true(count >= 20 and count <= 42, count)
+    assert.are.equal(60 - count, #pass(world, 100))
+    world:free()
+  end)
+
+  it("ends a step after 1024 watch events", function()
+    local h = host.new({ ttl_nodes = true, reap_interval = 100 })
+    local c = h:attach()
+    for i = 1, 15 do
+      c:send("ttl", { path = "/t" .. i, data = "", acl = host.OPEN_ACL, flags = 5, ttl_ms = 1 })
+    end
+    h:settle()
+    for _ = 1, 128 do
+      c = h:attach()
+      c:send("add_watch", { path = "/", kind = 1 })
+    end
+    c:receive()
+    h:after(100)
+    assert.are.equal(8, #c:receive())
+    h:after(1)
+    assert.are.equal(7, #c:receive())
+    h:free()
   end)
 
   it("without memory tries again", function()
