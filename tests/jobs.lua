@@ -47,7 +47,7 @@ local NOT_QUICK = {
   { "lua/recipes", "arrivals container_data crowd each election_observer expiry followers_reuse footprint" },
   { "lua/recipes", "interrupted kit lease line member once_history partition_lists queue_fleet queue_order" },
   { "lua/recipes", "queue_producer queue_remove queue_retry queue_reuse queue_worker rejoin sayings tasks_contention" },
-  { "lua/recipes", "work_lease" },
+  { "lua/recipes", "unused_containers work_lease" },
   { "lua/session", "local memory request_max server_list" },
   { "lua/task", "bound_child child" },
   { "lua/users", "mailer" },

@@ -440,6 +440,12 @@ describe("the checks of nodes", function()
     end
   end)
 
+  it("name the setting that limits the deletion of empty lock paths", function()
+    local report = reports.new()
+    report:look(node_checks, tree({ node("/orders", { children_count = 200000 }), node("/orders/123456") }))
+    assert.matches("znode.container.maxPerMinute", report:findings()[1].advice, 1, true)
+  end)
+
   it("measure lists of children by the names that were seen", function()
     local name = ("n"):rep(96)
     assert.same({}, found(node_checks, tree({ node("/q", { children_count = 8000 }), node("/q/" .. name) })))
