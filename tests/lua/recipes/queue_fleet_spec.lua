@@ -193,6 +193,48 @@ describe("a fleet of queue workers", function()
     at_most(1.1, longest_delay())
   end)
 
+  for _, version in ipairs({ "3.8", "3.9" }) do
+    it("does not parse the items that are due within the hour for each job, on ZooKeeper " .. version, function()
+      is_before_3_9 = version == "3.8"
+      fill(2, { delay = 1800 })
+      add_workers(4)
+      local parsed = 0
+      for _, worker in ipairs(workers) do
+        local items = worker.globals.require("zklua.recipes.queue.items")
+        local read = items.read
+        function items.read(...)
+          parsed = parsed + 1
+          return read(...)
+        end
+      end
+      produce(20, 0.02)
+      run(1)
+      assert.equal(20, #handled)
+      at_most(20, parsed / #handled)
+    end)
+  end
+
+  it("starts the items of the next hour on time without another listing, and skips a removed one", function()
+    start("producer", function(zk)
+      local queue = assert(zk.connect()):queue("/q")
+      for _, delay in ipairs({ 1, 4, 7, 30, 200, 3700 }) do
+        put_at[tostring(delay)] = world.time + delay
+        assert(queue:put(tostring(delay), { delay = delay }))
+      end
+      local removed = assert(queue:put("removed", { delay = 20 }))
+      zk.sleep(2)
+      assert(queue:remove(removed))
+    end, 30)
+    run(0.5)
+    add_workers(2)
+    produce(1, 0) -- after its events, the workers have persistent watches
+    run(1)
+    assert.equal(0, (select(2, measure(3600))))
+    run(100)
+    assert.equal(7, #handled)
+    at_most(0.05, longest_delay())
+  end)
+
   describe("with a long backlog #heavy", function()
     local function operate(fn)
       local operator = start("operator " .. world.time, function(zk)
