@@ -1,0 +1,29 @@
+-- Keeps many delayed items away from a queue's workers: they wait in a second queue until they are due.
+--
+-- Run `zklua scripts/queue_forward.lua /outbox-later /outbox`, on two hosts for availability. Then run
+-- `zklua queue put --delay 5 /outbox-later letter` and `zklua queue take /outbox`.
+-- Each item moves in one transaction, so a crash or a lost reply neither loses nor repeats it.
+--
+-- Both queues must have the default dialect, and the target's `limit` is ignored. Only the data moves:
+-- the new item has no id, the default priority, and the default ACL of this client.
+local zk = require "zklua"
+
+local from, to = arg[1], arg[2]
+assert(to and from ~= to, "usage: zklua queue_forward.lua FROM TO, with the paths of two different queues")
+local c = assert(zk.connect())
+assert(c:ensure(to))
+
+---@param item zklua.Item
+---@return any ok, string|nil message
+local function move(item)
+  local ok, message, code, index = item:transaction()
+    :delete(item.path):create(to .. "/qn-", item.data, { sequential = true }):commit()
+  if code == "NONODE" and index == 2 then -- the target was deleted
+    assert(c:ensure(to))
+    return move(item)
+  end
+  return ok, message
+end
+
+-- Without `tries`, a failed move is retried for ever, and no item is dead-lettered.
+assert(c:queue(from):each(move, { tasks = 32 }))
