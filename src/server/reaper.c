@@ -10,7 +10,8 @@ enum {
     STEP_PAUSE_MS = 1, /* before the next one */
     EVENTS_MAX = 1024, /* watch events that end a step */
     CATCH_UP_MS = 16,  /* a late step makes up for at most this delay */
-    PENDING_PARTS = 8, /* uncommitted deletes get one part of the memory for pending writes */
+    PENDING_PARTS = 8, /* uncommitted deletes get at most one part of the pending memory */
+    PENDING_MIN = 256 * 1024,
     MINUTE_MS = 60000,
     MS_NS = 1000000
 };
@@ -95,8 +96,11 @@ void zkl_reap(struct zkl_server *server)
     if (now_ms < server->next_reap_ms) return;
     server->next_reap_ms = now_ms + STEP_PAUSE_MS;
     if (server->reap_list == NULL) begin_round(server);
-    /* The clients' writes do not count, or on a slow disk they would leave no room for deletes. */
-    uint64_t bytes_max = zkl_memory_pending_max(server) / PENDING_PARTS, events = 0;
+    /* The budget grows with the clients' pending writes. Deletes then keep pace on a slow disk, but
+     * take only about half of an overloaded quorum's time. */
+    uint64_t bytes_max = PENDING_MIN + server->prep.bytes - server->prep.reap_bytes, events = 0;
+    uint64_t share = zkl_memory_pending_max(server) / PENDING_PARTS;
+    if (bytes_max > share) bytes_max = share;
     uint64_t events_max = zkl_pressure_is_congested(server) ? 1 : EVENTS_MAX;
     for (int looked = 0; looked < LOOK_MAX; looked++) {
         if (server->prep.reap_bytes >= bytes_max || events >= events_max) return;
