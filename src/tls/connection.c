@@ -347,6 +347,12 @@ bool zkl_tls_is_for_address(const struct zkl_tls *tls, struct zkl_slice address)
     return matches;
 }
 
+OPENSSL_STACK *zkl_tls_verified_chain(const struct zkl_tls *tls)
+{
+    bool has_succeeded = tls->state == ZKL_TLS_OPEN || tls->state == ZKL_TLS_ENDED;
+    return has_succeeded ? (OPENSSL_STACK *)openssl.SSL_get0_verified_chain(tls->ssl) : NULL;
+}
+
 char *zkl_tls_reason(struct zkl_tls *tls)
 {
     return tls->reason;

@@ -28,6 +28,7 @@ struct zkl_tls_context {
     SSL_CTX *current;
     struct zkl_tls_options options; /* its strings are ours */
     struct version versions[3];     /* of ca, cert and key */
+    OPENSSL_STACK *peer_chains;
 };
 
 /* ---- What is asked for. */
@@ -217,7 +218,8 @@ struct zkl_tls_context *zkl_tls_context_new(const struct zkl_tls_options *option
         free(context);
         return NULL;
     }
-    bool ok = true;
+    context->peer_chains = openssl.OPENSSL_sk_new_null();
+    bool ok = context->peer_chains != NULL;
     context->options = *options;
     context->options.ca = copy(options->ca, &ok);
     context->options.ca_password = copy(options->ca_password, &ok);
@@ -238,6 +240,9 @@ void zkl_tls_context_free(struct zkl_tls_context *context)
 {
     if (context == NULL) return;
     openssl.SSL_CTX_free(context->current);
+    while (openssl.OPENSSL_sk_num(context->peer_chains) > 0)
+        zkl_tls_certificates_free(openssl.OPENSSL_sk_shift(context->peer_chains));
+    openssl.OPENSSL_sk_free(context->peer_chains);
     drop_secret(context->options.password);
     drop_secret(context->options.ca_password);
     free((void *)(uintptr_t)context->options.ca);
@@ -289,13 +294,20 @@ const struct zkl_tls_options *zkl_tls_context_options(const struct zkl_tls_conte
     return &context->options;
 }
 
-int64_t zkl_tls_expiry(const X509 *certificate)
+OPENSSL_STACK *zkl_tls_context_peer_chains(const struct zkl_tls_context *context)
+{
+    return context->peer_chains;
+}
+
+int64_t zkl_tls_seconds(const ASN1_TIME *time)
 {
     struct tm when;
-    if (certificate == NULL ||
-        openssl.ASN1_TIME_to_tm(openssl.X509_get0_notAfter(certificate), &when) != 1)
-        return 0;
-    return timegm(&when);
+    return time != NULL && openssl.ASN1_TIME_to_tm(time, &when) == 1 ? timegm(&when) : 0;
+}
+
+int64_t zkl_tls_expiry(const X509 *certificate)
+{
+    return certificate != NULL ? zkl_tls_seconds(openssl.X509_get0_notAfter(certificate)) : 0;
 }
 
 int64_t zkl_tls_context_expires(const struct zkl_tls_context *context)

@@ -8,6 +8,7 @@
  *   identity.c    chooses the certificate and key to present
  *   context.c     what many connections share
  *   connection.c  one of them
+ *   dates.c       the expiry dates that a server depends on
  *   hosts.c       compares a certificate with host names and addresses
  *   refusals.c    sentences about what is wrong with the other side
  *   review*.c     differences from Apache ZooKeeper, whose rules are in java_trust.c
@@ -29,6 +30,9 @@ const char *const *zkl_tls_context_hosts(const struct zkl_tls_context *context);
 const struct zkl_tls_options *zkl_tls_context_options(const struct zkl_tls_context *context);
 /* In seconds since 1970; 0: there is no certificate, or nobody can tell. */
 int64_t zkl_tls_expiry(const X509 *certificate);
+int64_t zkl_tls_seconds(const ASN1_TIME *time);
+/* The chains that zkl_tls_note_peer has kept, oldest first. A reload keeps them. */
+OPENSSL_STACK *zkl_tls_context_peer_chains(const struct zkl_tls_context *context);
 
 /* connection.c. Before there are connections, and other threads; false: out of memory. */
 bool zkl_tls_prepare(void);
@@ -37,6 +41,8 @@ const char *zkl_tls_peer(const struct zkl_tls *tls);
 /* Compares the peer's certificate with the expected hosts, and records if an address check is needed.
  * `is_mismatch`: OpenSSL has found that it is not for the name given to zkl_tls_new. */
 enum zkl_tls_match zkl_tls_match_peer(struct zkl_tls *tls, X509 *certificate, bool is_mismatch);
+/* The peer's chain, leaf first. NULL unless the handshake has succeeded with one. */
+OPENSSL_STACK *zkl_tls_verified_chain(const struct zkl_tls *tls);
 char *zkl_tls_reason(struct zkl_tls *tls);
 void zkl_tls_set_cause(struct zkl_tls *tls, const char *cause);
 
@@ -47,7 +53,6 @@ void zkl_tls_explain_flaw(X509 *certificate, int error, int purpose, bool is_ca,
 /* Whether the extendedKeyUsage, if there is one, names that purpose. */
 bool zkl_tls_has_extended_usage(X509 *certificate, int purpose);
 /* A subject or issuer for a message: printable, and cut off if it is long. */
-enum { ZKL_TLS_NAMES_SIZE = 160 };
 void zkl_tls_write_name(const X509_NAME *name, char text[ZKL_TLS_NAMES_SIZE]);
 /* Writes that the certificate is not valid for `expected`. */
 void zkl_tls_explain_hosts(const X509 *certificate, const char *expected, bool is_address,

@@ -63,6 +63,10 @@
     X(X509_STORE_CTX_init) X(X509_STORE_CTX_get0_param) X(X509_VERIFY_PARAM_set_auth_level) \
     X(X509_verify_cert) X(SSL_CTX_get_security_level) X(SSL_get1_supported_ciphers) \
     X(SSL_CIPHER_standard_name) X(SSL_CIPHER_get_kx_nid) \
+    /* expiry dates */ \
+    X(SSL_get0_verified_chain) X(X509_chain_up_ref) X(X509_STORE_get1_all_certs) X(X509_STORE_CTX_get0_store) \
+    X(X509_STORE_CTX_get1_certs) X(X509_STORE_CTX_get1_crls) X(X509_VERIFY_PARAM_get_flags) \
+    X(X509_CRL_get0_lastUpdate) X(X509_CRL_get0_nextUpdate) \
     /* hashes */ \
     X(EVP_Q_digest) \
     /* certificates */ \

@@ -26,6 +26,7 @@
 #define ZKLUA_TLS_H
 
 #include "zklua/base.h"
+#include "zklua/tls_dates.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -141,6 +142,13 @@ int64_t zkl_tls_expires(const struct zkl_tls *tls);
 
 /* When the certificate of this context expires, in seconds since 1970; 0: it has none. */
 int64_t zkl_tls_context_expires(const struct zkl_tls_context *context);
+
+/* Finds the dates of a server's port. `calling` is the context of a member's outgoing connections, or
+ * NULL. `now` is in seconds since 1970. Without memory, `dates` stays as it is. */
+void zkl_tls_find_dates(struct zkl_tls_context *accepting, struct zkl_tls_context *calling,
+                        int64_t now, struct zkl_tls_dates *dates);
+/* If the handshake has verified a peer, the dates include its CA and CRL from now on. */
+void zkl_tls_note_peer(struct zkl_tls_context *accepting, const struct zkl_tls *tls);
 
 #ifdef __cplusplus
 }
