@@ -54,8 +54,7 @@ struct zkl_host {
     struct zkl_status_socket *status_socket; /* NULL: there is none */
     struct zkl_auditor *auditor; /* NULL: no audit log */
     char user[128];              /* who runs this server, for it */
-    struct zkl_handshakes *handshakes; /* NULL: no TLS is served */
-    struct zkl_handshakes *quorum_handshakes; /* with other members, likewise */
+    struct zkl_handshakes *handshakes[ZKL_TLS_PORTS]; /* NULL: that port has no TLS */
     struct zkl_owners *owners;   /* NULL: sessions end by their timeouts alone */
     uv_check_t pump;
     uv_idle_t busy; /* active while work is left for the next turn: polling does not wait */

@@ -266,7 +266,7 @@ static bool join_ensemble(struct zkl_host *host)
         .every_address = host->options->quorum_at_every_address,
         .observer_master_port = host->options->ensemble->observer_master_port,
         .tls = host->options->quorum_tls,
-        .handshakes = host->quorum_handshakes,
+        .handshakes = host->handshakes[ZKL_TLS_QUORUM_PORT],
         .sasl = host->options->quorum_sasl.file != NULL ? &host->options->quorum_sasl : NULL,
     };
     host->members = zkl_members_new(&host->loop, &options);
@@ -332,12 +332,13 @@ static bool prepare_tls(struct zkl_host *host)
     const struct zkl_handshakes_options options = {
         .loop = &host->loop,
         .tls = host->options->tls,
+        .port = ZKL_TLS_CLIENT_PORT,
         .handshakes_max = host->options->handshakes_max,
         .on_step = zkl_host_shook_hands,
         .on_crowded = zkl_host_crowded,
     };
-    host->handshakes = zkl_handshakes_new(&options);
-    return host->handshakes != NULL;
+    host->handshakes[ZKL_TLS_CLIENT_PORT] = zkl_handshakes_new(&options);
+    return host->handshakes[ZKL_TLS_CLIENT_PORT] != NULL;
 }
 
 static bool prepare_quorum_tls(struct zkl_host *host)
@@ -347,12 +348,25 @@ static bool prepare_quorum_tls(struct zkl_host *host)
     const struct zkl_handshakes_options options = {
         .loop = &host->loop,
         .tls = &tls->options,
+        .port = ZKL_TLS_QUORUM_PORT,
         .calls = true,
         .on_step = zkl_line_shook_hands,
         .on_crowded = zkl_line_crowded,
     };
-    host->quorum_handshakes = zkl_handshakes_new(&options);
-    return host->quorum_handshakes != NULL;
+    host->handshakes[ZKL_TLS_QUORUM_PORT] = zkl_handshakes_new(&options);
+    return host->handshakes[ZKL_TLS_QUORUM_PORT] != NULL;
+}
+
+static bool prepare_admin_tls(struct zkl_host *host)
+{
+    const struct zkl_admin_options *admin = &host->options->admin;
+    struct zkl_handshakes_options options = { .loop = &host->loop, .port = ZKL_TLS_ADMIN_PORT };
+    for (size_t i = 0; i < admin->port_count; i++) {
+        if (admin->ports[i].tls.cert != NULL) options.tls = &admin->ports[i].tls;
+    }
+    if (options.tls == NULL) return true;
+    host->handshakes[ZKL_TLS_ADMIN_PORT] = zkl_handshakes_new(&options);
+    return host->handshakes[ZKL_TLS_ADMIN_PORT] != NULL;
 }
 
 static bool prepare_logins(const struct zkl_host *host)
@@ -415,7 +429,7 @@ static bool start(struct zkl_host *host)
     if (host->options->group_reads) zkl_group_access_unmask();
     /* These can block in a DNS lookup. Until signals are caught, one ends the process at once. */
     if (!zkl_host_bind(host) || !zkl_admin_open(host) || !prepare_tls(host) ||
-        !prepare_quorum_tls(host) || !prepare_logins(host)) {
+        !prepare_quorum_tls(host) || !prepare_admin_tls(host) || !prepare_logins(host)) {
         return false;
     }
     if (host->options->before_signals != NULL) host->options->before_signals(host->options);
@@ -500,8 +514,7 @@ int zkl_serve(const struct zkl_serve_options *options)
     }
     status = uv_loop_close(&host->loop);
     ZKL_ASSERT(status == 0); /* every handle was closed */
-    zkl_handshakes_free(host->handshakes);
-    zkl_handshakes_free(host->quorum_handshakes);
+    for (int i = 0; i < ZKL_TLS_PORTS; i++) zkl_handshakes_free(host->handshakes[i]);
     zkl_member_free(host->member);
     if (host->store != NULL) zkl_store_close(host->store);
     if (host->server != NULL) zkl_server_free(host->server);

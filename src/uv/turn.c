@@ -134,8 +134,9 @@ void zkl_host_finish_stop(struct zkl_host *host)
 {
     host->closed = true;
     zkl_host_close_all(host);
-    if (host->handshakes != NULL) zkl_handshakes_stop(host->handshakes);
-    if (host->quorum_handshakes != NULL) zkl_handshakes_stop(host->quorum_handshakes);
+    for (int i = 0; i < ZKL_TLS_PORTS; i++) {
+        if (host->handshakes[i] != NULL) zkl_handshakes_stop(host->handshakes[i]);
+    }
     if (host->owners != NULL) zkl_owners_close(host->owners);
     host->owners = NULL;
     leave_ensemble(host);
@@ -188,9 +189,8 @@ static void turn(struct zkl_host *host)
     bool works = true;
     if (zkl_host_has_server(host)) zkl_server_next_turn(host->server, clock);
     if (host->durable != NULL) works = zkl_durable_settle(host->durable, clock);
-    if (host->handshakes != NULL) zkl_handshakes_settle(host->handshakes, clock.wall_ms);
-    if (host->quorum_handshakes != NULL) {
-        zkl_handshakes_settle(host->quorum_handshakes, clock.wall_ms);
+    for (int i = 0; i < ZKL_TLS_PORTS; i++) {
+        if (host->handshakes[i] != NULL) zkl_handshakes_settle(host->handshakes[i], clock.wall_ms);
     }
     zkl_host_check_backlogs(host, clock);
     if (works && !host->stopping && zkl_host_has_server(host) &&
@@ -258,6 +258,10 @@ void zkl_host_pump(uv_check_t *check)
         next = zkl_earlier(next, idle_deadline(host, now_ms));
         if (host->active_list != NULL)
             next = zkl_earlier(next, zkl_active_list_deadline(host->active_list));
+        int64_t check_at_ms = (now_ms / ZKL_TLS_CHECK_MS + 1) * ZKL_TLS_CHECK_MS;
+        for (int i = 0; i < ZKL_TLS_PORTS; i++) {
+            if (host->handshakes[i] != NULL) next = zkl_earlier(next, check_at_ms);
+        }
     }
     if (host->durable != NULL) next = zkl_earlier(next, zkl_durable_deadline(host->durable));
     if (host->auditor != NULL && zkl_host_has_server(host))

@@ -34,6 +34,7 @@
 #ifndef ZKLUA_SERVER_H
 #define ZKLUA_SERVER_H
 
+#include "zklua/tls_dates.h"
 #include "zklua/wire.h"
 
 struct zkl_server;
@@ -389,6 +390,7 @@ struct zkl_report {
     uint32_t tls_handshakes;                        /* under way */
     uint64_t tls_exceeded; /* cut off or turned away because there were too many, ever */
     int64_t tls_expires;   /* our certificate, in seconds since 1970; 0: there is none */
+    struct zkl_tls_dates tls_dates[ZKL_TLS_PORTS];
     int64_t longest_turn_ms; /* of the event loop, recently */
     struct zkl_disk_health disk;
     /* Of a member of an ensemble. */

@@ -103,11 +103,21 @@ static void put_proposals(struct zkl_text *text)
     zkl_text_put(text, "\n");
 }
 
+/* Not in Apache. `doctor` reads it from `srvr`, which no whitelist disables. */
+static void put_expiring(struct zkl_text *text, const struct zkl_fact *fact)
+{
+    zkl_text_put(text, "Expiring: ");
+    zkl_text_put(text, fact->name);
+    zkl_text_named(text, " ", fact->number);
+    zkl_text_put(text, "\n");
+}
+
 static void say_srvr(struct zkl_text *text)
 {
     put_version(text);
     put_statistics(text);
     if (text->server->role == ZKL_LEADER) put_proposals(text);
+    zkl_text_tls_facts(text, put_expiring, true);
     put_disk(text);
 }
 

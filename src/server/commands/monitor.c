@@ -180,6 +180,28 @@ static void print_health(struct zkl_text *text, zkl_print_fact *print)
     if (report->disk.has_fsyncs) print_rows(text, print, ZKL_FACT_GAUGE, &fsync, 1);
 }
 
+#define NAMES(date) "tls_" date "_expires", "tls_" date "_expiring"
+static const char *const TLS_METRICS[ZKL_TLS_PORTS][ZKL_TLS_PARTS][2] = {
+    { { NAMES("client_port_certificate") },
+      { NAMES("client_port_ca") },
+      { NAMES("client_port_crl") } },
+    { { NAMES("quorum_certificate") }, { NAMES("quorum_ca") }, { NAMES("quorum_crl") } },
+    { { NAMES("admin_certificate") }, { NAMES("admin_ca") }, { NAMES("admin_crl") } },
+};
+
+void zkl_text_tls_facts(struct zkl_text *text, zkl_print_fact *print, bool only_near)
+{
+    for (int port = 0; port < ZKL_TLS_PORTS; port++) {
+        for (int part = 0; part < ZKL_TLS_PARTS; part++) {
+            const struct zkl_tls_date *date = &text->server->report.tls_dates[port].of[part];
+            const struct row rows[] = { { TLS_METRICS[port][part][0], date->expires },
+                                        { TLS_METRICS[port][part][1], date->is_near } };
+            if (only_near ? date->is_near : date->expires != 0)
+                print_rows(text, print, ZKL_FACT_GAUGE, rows, only_near ? 1 : 2);
+        }
+    }
+}
+
 void zkl_text_facts(struct zkl_text *text, zkl_print_fact *print)
 {
     static const char *const TOLD[] = { "node_created_watch_count", "node_deleted_watch_count",
@@ -209,6 +231,7 @@ void zkl_text_facts(struct zkl_text *text, zkl_print_fact *print)
     }
     zkl_text_quorum_facts(text, print);
     print_health(text, print);
+    zkl_text_tls_facts(text, print, false);
 }
 
 int64_t zkl_fact_quantile(const struct zkl_fact *fact, uint64_t of_thousand)

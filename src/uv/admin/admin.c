@@ -164,6 +164,8 @@ static bool respond(void *user, const struct zkl_question *question, struct zkl_
 {
     struct zkl_host *host = user;
     struct zkl_slice path = question->path;
+    if (question->tls != NULL)
+        zkl_handshakes_note_peer(host->handshakes[ZKL_TLS_ADMIN_PORT], question->tls);
     for (size_t i = 0; i < sizeof ROUTES / sizeof ROUTES[0]; i++) {
         const struct route *route = &ROUTES[i];
         if (route->topics != 0 && !(route->topics & question->topics)) continue;

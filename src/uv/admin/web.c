@@ -356,6 +356,7 @@ static bool answer(struct visitor *visitor, const struct zkl_http_request *reque
         .topics = visitor->port->topics,
         .may_change = posts && zkl_http_header(visitor->http, "origin").base == NULL,
         .credentials = read_credentials(visitor, subject),
+        .tls = visitor->tls,
         .download_count = visitor->port->web->download_count,
     };
     if (query != NULL) {

@@ -39,6 +39,7 @@ struct zkl_question {
     bool may_change;       /* it is a POST, and no browser sent it for another site */
     struct zkl_slice query; /* what follows '?' */
     struct zkl_http_credentials credentials;
+    const struct zkl_tls *tls; /* NULL: plaintext */
     size_t download_count; /* of all connections */
 };
 struct zkl_response {

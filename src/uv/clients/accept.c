@@ -93,7 +93,8 @@ static void begin(struct connection *connection, bool is_secure)
     connection->may_be_plain = !is_secure;
     bool both = host->options->tls_at_every_port && connection->socket.handle.type == UV_TCP;
     if (is_secure || both) {
-        connection->secure = zkl_secure_new(host->handshakes, connection, &peer);
+        connection->secure = zkl_secure_new(host->handshakes[ZKL_TLS_CLIENT_PORT], connection,
+                                            &peer);
         if (connection->secure == NULL) {
             zkl_host_cut(connection);
             return;

@@ -12,6 +12,7 @@
 #include "base/list.h"
 #include "uv/common/log.h"
 #include "uv/common/resource_error.h"
+#include "uv/common/tls_expiry.h"
 #include "uv/common/worker.h"
 
 enum {
@@ -21,8 +22,6 @@ enum {
 #define LOOK_NS UINT64_C(1000000000)
 #define WORK_NS                                                                                    \
     UINT64_C(10000000) /* the thread begins no more steps before it gives back what is done */
-#define DAY_MS INT64_C(86400000)
-#define EXPIRY_TOLD_S (30 * 86400)
 
 struct zkl_handshakes {
     struct zkl_handshakes_options options;
@@ -37,13 +36,16 @@ struct zkl_handshakes {
     uint32_t count;         /* that have begun */
     uint64_t exceeded;
     int64_t expires; /* the certificate, as last known */
-    int64_t day;     /* since 1970, of the last job that was to tell whether it expires soon */
+    struct zkl_tls_dates dates; /* likewise */
+    int64_t checked_ms;         /* the wall clock at the start of the last job */
     /* Host names, each with its NUL; an empty one is the last. NULL: `hosts` is current. */
     char *next_names;
     /* The thread's, while it has a job. */
     const char *hosts[ZKL_HANDSHAKES_HOSTS_MAX + 1]; /* the context points here */
     char *names;                                     /* and `hosts` here, or into the options */
-    bool tells_expiry;
+    bool checks_dates;
+    struct zkl_tls_dates found;
+    struct zkl_tls_expiry_log log;
     struct zkl_tls_context *context, *calling;
     uint64_t looked_ns;
     bool stepped_back;
@@ -68,28 +70,14 @@ struct zkl_secure {
 
 /* --- the thread ----------------------------------------------------------------------- */
 
-static void tell_expiry(const struct zkl_handshakes *all)
-{
-    char date[32];
-    struct tm when;
-    time_t expires = (time_t)zkl_tls_context_expires(all->context);
-    if (expires == 0 || expires - time(NULL) > EXPIRY_TOLD_S || gmtime_r(&expires, &when) == NULL)
-        return;
-    strftime(date, sizeof date, "%Y-%m-%d %H:%M UTC", &when);
-    bool is_over = expires <= time(NULL);
-    zkl_log(ZKL_LOG_WARNING,
-            "the certificate in %s %s on %s: %s no %s can connect with TLS; replace the file (no "
-            "restart is needed)",
-            all->options.tls->cert, is_over ? "expired" : "expires", date,
-            is_over ? "now" : "after that,", all->calling != NULL ? "member" : "client");
-}
-
 static void look_at_files(struct zkl_handshakes *all)
 {
     char message[ZKL_TLS_MESSAGE_SIZE];
     uint64_t now_ns = uv_hrtime();
-    if (now_ns - all->looked_ns < LOOK_NS && !all->tells_expiry) return;
-    all->looked_ns = now_ns;
+    /* The check of the dates must not keep the next handshake from seeing a new file. */
+    bool is_for_handshake = !zkl_list_empty(&all->taken) && now_ns - all->looked_ns >= LOOK_NS;
+    if (!is_for_handshake && !all->checks_dates) return;
+    if (is_for_handshake) all->looked_ns = now_ns;
     int64_t expired = zkl_tls_context_expires(all->context);
     if (!zkl_tls_context_refresh(all->context, message) ||
         (all->calling != NULL && !zkl_tls_context_refresh(all->calling, message))) {
@@ -97,10 +85,10 @@ static void look_at_files(struct zkl_handshakes *all)
                 message);
     } else if (zkl_tls_context_expires(all->context) != expired) {
         zkl_log(ZKL_LOG_INFO, "TLS: certificate reloaded");
-        all->tells_expiry = true;
     }
-    if (all->tells_expiry) tell_expiry(all);
-    all->tells_expiry = false;
+    int64_t now = all->checked_ms / 1000;
+    zkl_tls_find_dates(all->context, all->calling, now, &all->found);
+    zkl_tls_expiry_warn(&all->log, all->options.port, all->options.tls, &all->found, now);
 }
 
 static void step(struct zkl_secure *secure)
@@ -114,6 +102,7 @@ static void step(struct zkl_secure *secure)
     }
     zkl_tls_feed(secure->tls, (struct zkl_slice) { secure->heard, secure->heard_size });
     secure->first_size = zkl_tls_read(secure->tls, secure->first, sizeof secure->first);
+    zkl_tls_note_peer(secure->all->context, secure->tls);
 }
 
 /* Those who are served already go first where there are not enough CPUs: on Linux this is about the
@@ -198,6 +187,7 @@ struct zkl_handshakes *zkl_handshakes_new(const struct zkl_handshakes_options *o
     if (options->handshakes_max == 0) all->options.handshakes_max = ZKL_HANDSHAKES_MAX;
     all->looked_ns = uv_hrtime();
     all->expires = zkl_tls_context_expires(all->context);
+    zkl_tls_find_dates(all->context, all->calling, time(NULL), &all->dates);
     zkl_list_init(&all->asked);
     zkl_list_init(&all->taken);
     zkl_list_init(&all->silent);
@@ -303,12 +293,16 @@ static void adopt_hosts(struct zkl_handshakes *all)
 
 void zkl_handshakes_settle(struct zkl_handshakes *all, int64_t wall_ms)
 {
-    int64_t day = wall_ms / DAY_MS;
-    if (zkl_worker_take(&all->worker)) take_back(all);
-    if ((zkl_list_empty(&all->asked) && day == all->day) || !zkl_worker_free(&all->worker)) return;
+    bool is_due = wall_ms / ZKL_TLS_CHECK_MS != all->checked_ms / ZKL_TLS_CHECK_MS;
+    if (zkl_worker_take(&all->worker)) {
+        all->expires = zkl_tls_context_expires(all->context);
+        all->dates = all->found;
+        take_back(all);
+    }
+    if ((zkl_list_empty(&all->asked) && !is_due) || !zkl_worker_free(&all->worker)) return;
     if (all->next_names != NULL) adopt_hosts(all);
-    all->tells_expiry = day != all->day;
-    all->day = day;
+    all->checks_dates = is_due;
+    all->checked_ms = wall_ms;
     zkl_list_join(&all->taken, &all->asked);
     for (struct zkl_list *i = all->taken.next; i != &all->taken; i = i->next) {
         ZKL_LIST_ELEMENT(i, struct zkl_secure, link)->phase = TAKEN;
@@ -331,9 +325,15 @@ void zkl_handshakes_free(struct zkl_handshakes *all)
     free_all(all);
 }
 
+void zkl_handshakes_note_peer(struct zkl_handshakes *all, const struct zkl_tls *tls)
+{
+    if (zkl_worker_free(&all->worker)) zkl_tls_note_peer(all->context, tls);
+}
+
 void zkl_handshakes_report(struct zkl_handshakes *all, struct zkl_report *report)
 {
-    if (zkl_worker_free(&all->worker)) all->expires = zkl_tls_context_expires(all->context);
+    report->tls_dates[all->options.port] = all->dates;
+    if (all->options.port != ZKL_TLS_CLIENT_PORT) return;
     report->tls_handshakes = all->count;
     report->tls_exceeded = all->exceeded;
     report->tls_expires = all->expires;

@@ -5,8 +5,8 @@
  * other. From zkl_secure_ask until `on_step` a connection's TLS is the thread's: its socket is not
  * read, and it has no output. Once the handshake is over all of it is the loop's.
  *
- * The thread has the certificates, too. It looks whether their files have changed, at most each second while
- * clients come, and tells once a day that ours expires soon. */
+ * The thread has the certificates, too. Once a second it reloads the files that have changed, and
+ * checks their expiry dates. For the admin HTTP server, whose handshakes are in web.c, it does only that. */
 #ifndef ZKLUA_UV_SECURE_H
 #define ZKLUA_UV_SECURE_H
 
@@ -17,6 +17,7 @@
 
 #define ZKL_HANDSHAKES_MAX 1024      /* unless options say something else */
 #define ZKL_HANDSHAKE_READ_MAX 16384 /* bytes, in one step */
+#define ZKL_TLS_CHECK_MS 1000        /* the longest time between calls of zkl_handshakes_settle */
 
 struct zkl_handshakes; /* the thread, and all that it has to do */
 struct zkl_secure;     /* one connection */
@@ -24,6 +25,7 @@ struct zkl_secure;     /* one connection */
 struct zkl_handshakes_options {
     uv_loop_t *loop;
     const struct zkl_tls_options *tls;
+    enum zkl_tls_port port;
     bool calls; /* others as well, with the same files; they have to show a certificate */
     uint32_t
         handshakes_max; /* that have begun. For one more, that one is cut off whose peer has said nothing
@@ -47,6 +49,8 @@ void zkl_handshakes_allow(struct zkl_handshakes *handshakes, const struct zkl_sl
 /* No more steps. Connections may still be freed; then, when the loop has ended, this. */
 void zkl_handshakes_stop(struct zkl_handshakes *all);
 void zkl_handshakes_free(struct zkl_handshakes *all);
+/* zkl_tls_note_peer for a handshake that was made elsewhere. Skipped while the thread has a job. */
+void zkl_handshakes_note_peer(struct zkl_handshakes *all, const struct zkl_tls *tls);
 /* What four-letter words tell of TLS. */
 void zkl_handshakes_report(struct zkl_handshakes *all, struct zkl_report *report);
 

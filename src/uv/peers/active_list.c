@@ -74,7 +74,7 @@ static bool listen_at(struct zkl_active_list *list, int port, const char *addres
 static void drop_unusable_tls(struct zkl_active_list *list)
 {
     char *wanted = list->wanted[TLS_CLIENT];
-    if (wanted[0] == '\0' || list->host->handshakes != NULL) return;
+    if (wanted[0] == '\0' || list->host->handshakes[ZKL_TLS_CLIENT_PORT] != NULL) return;
     zkl_log(ZKL_LOG_ERROR,
             "cannot listen for TLS clients at %s%s, the address in the member list: this server "
             "was started without TLS for clients; set ssl.keyStore.location and secureClientPort, "
@@ -137,8 +137,9 @@ static void rebind(struct zkl_active_list *list, int64_t now_ms)
 static void allow_hosts(const struct zkl_host *host)
 {
     struct zkl_slice hosts[ZKL_HANDSHAKES_HOSTS_MAX];
-    if (host->quorum_handshakes == NULL) return;
-    zkl_handshakes_allow(host->quorum_handshakes, hosts, zkl_member_hosts(host->member, hosts));
+    if (host->handshakes[ZKL_TLS_QUORUM_PORT] == NULL) return;
+    zkl_handshakes_allow(host->handshakes[ZKL_TLS_QUORUM_PORT], hosts,
+                         zkl_member_hosts(host->member, hosts));
 }
 
 /* An operator may have edited the lines, and expect that to count. */

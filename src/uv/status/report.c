@@ -136,7 +136,6 @@ static void measure(struct zkl_host *host, int64_t now_ms, struct zkl_report *re
         .open_descriptors = count_descriptors(host),
         .open_descriptors_max = descriptor_limit(),
     };
-    if (host->handshakes != NULL) zkl_handshakes_report(host->handshakes, report);
     if (host->durable != NULL) zkl_durable_report(host->durable, store, now_ms, report);
     if (host->member != NULL && host->listeners != NULL)
         report->config_text = zkl_host_describe_config(host);
@@ -152,6 +151,9 @@ void zkl_host_report(struct zkl_host *host, int64_t now_ms)
     struct zkl_report report = host->measured;
     report.longest_turn_ms = zkl_turn_times_longest(&host->turn_times, now_ms);
     if (host->durable != NULL) zkl_durable_health(host->durable, now_ms, &report.disk);
+    for (int i = 0; i < ZKL_TLS_PORTS; i++) {
+        if (host->handshakes[i] != NULL) zkl_handshakes_report(host->handshakes[i], &report);
+    }
     if (host->member != NULL) report_quorum(host, &report);
     zkl_server_report(host->server, &report);
 }
