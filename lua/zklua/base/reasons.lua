@@ -15,4 +15,5 @@ return {
   RAN = "was already run by",
   OTHER_DIALECT = "is a contender in the dialect",
   SAME_DIALECT = "the same dialect in all clients",
+  MEMBER_TLS = "does not get through TLS", -- in the reply to `wait`: see src/ensemble/state/reasons.c
 }

@@ -597,6 +597,9 @@ describe("a finding that depends on a setting, version or role", function()
     { "answer", "all voters are reachable", "%-> all voters are connected on their election ports", function(list)
       leaderless(list, "LOOKING for a leader: 3 of 3 answer")
     end },
+    { "answer", "quorum TLS fails", "%-> read the server logs .* an expired certificate", function(list)
+      leaderless(list, "LOOKING for a leader: 1 of 3 answers: zk2:3888 does not get through TLS, see the log")
+    end },
     { "answer", "a read-only server beside a leader", "^now: serves reads only", function(list)
       list[1].mode = "read-only"
     end },

@@ -4,6 +4,7 @@ local core = require "zklua.core"
 local maxbuffer = require "zklua.cli.admin.doctor.maxbuffer"
 local member_lists = require "zklua.cli.admin.member_list"
 local members = require "zklua.session.members"
+local reasons = require "zklua.base.reasons"
 local versions = require "zklua.cli.admin.doctor.versions"
 local vitals = require "zklua.cli.admin.vitals"
 local when = require "zklua.cli.display.when"
@@ -180,7 +181,9 @@ end
 
 local function waiting_advice(ensemble, state, problem)
   local reachable, voters = problem:match("(%d+) of (%d+)")
-  if state ~= "LOOKING" then
+  if problem:find(reasons.MEMBER_TLS, 1, true) then
+    return "read the server logs for the cause of the TLS failure, such as an expired certificate, CA or CRL"
+  elseif state ~= "LOOKING" then
     return "check the server's log, whether its disk is full or slow, and that it can reach the other servers on "
       .. PORTS
   elseif not ensemble.is_led and count_own_causes(ensemble) > 0 then
