@@ -58,18 +58,44 @@ function Made:read(name)
   return files.read(self:file(name))
 end
 
---- One more authority: NAME.pem, NAME.key.
-function Made:authority(name)
+-- The files that `openssl ca` needs to sign as NAME.
+local function prepare_ca(self, name)
   self:write("index-" .. name, "")
   self:write("serial-" .. name, "1000\n")
   local config = CONFIG:format(self.directory, self.directory, self.directory, self.directory)
   self:write(name .. ".cnf", (config:gsub("NAME", name)))
+end
+
+--- One more authority: NAME.pem, NAME.key.
+function Made:authority(name)
+  prepare_ca(self, name)
   self:openssl(("req -x509 -config %s.cnf -extensions authority -newkey ec -pkeyopt ec_paramgen_curve:P-256 "
     .. "-nodes -keyout %s.key -out %s.pem -days 3650 -subj '/O=Specs/CN=%s'"):format(name, name, name, name))
 end
 
 local function moment(days)
-  return os.date("!%Y%m%d%H%M%SZ", os.time() + days * 86400)
+  return os.date("!%Y%m%d%H%M%SZ", os.time() + math.floor(days * 86400))
+end
+
+--- A CA with chosen dates: NAME.pem, NAME.key.
+---@param options table  from, to = days from now; by = its issuer (default: itself); renews = the CA whose subject and
+---  key it has
+function Made:dated_authority(name, options)
+  local by = options.by or name
+  prepare_ca(self, name)
+  local key = options.renews and "-key " .. self:write(name .. ".key", self:read(options.renews .. ".key"))
+    or ("-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout %s.key"):format(name)
+  self:openssl(("req -new -config ca.cnf %s -out %s.csr -subj /O=Specs/CN=%s")
+    :format(key, name, options.renews or name))
+  self:openssl(("ca -batch -config %s.cnf %s -keyfile %s.key -in %s.csr -notext -out %s.pem -extensions authority "
+    .. "-startdate %s -enddate %s"):format(by, options.by and "-cert " .. by .. ".pem" or "-selfsign", by, name, name,
+    moment(options.from), moment(options.to)))
+end
+
+--- A CRL of the CA `by`, as NAME.pem. `from` and `to` are days from now.
+function Made:crl(name, by, from, to)
+  self:openssl(("ca -config %s.cnf -cert %s.pem -keyfile %s.key -gencrl -out %s.pem -crl_lastupdate %s "
+    .. "-crl_nextupdate %s"):format(by, by, by, name, moment(from), moment(to)))
 end
 
 --- A certificate NAME.pem and its key NAME.key.

@@ -1,8 +1,12 @@
 --- When the certificate of a server expires. It is asked by the beginning of a handshake: so it does not matter who has
 --- signed it, whether clients have to show one, or whether its file is ours to read and for Java alone.
 local connect_string = require "zklua.session.connect_string"
+local reports = require "zklua.cli.admin.reports"
+local servers = require "zklua.session.servers"
 local small_file = require "zklua.cli.admin.small_file"
 local tls = require "zklua.session.tls"
+local words = require "zklua.cli.admin.words"
+local zoo_cfg = require "zklua.cli.admin.zoo_cfg"
 
 local M = {}
 
@@ -78,23 +82,49 @@ end
 
 local ANY = { ["*"] = true, ["0.0.0.0"] = true, ["::"] = true, ["[::]"] = true }
 
---- The same of the server that runs on a directory of this machine.
----@param directory zklua.admin.Files
----@return number|false|nil
-function M.of_directory(runtime, directory)
+-- Returns where this host reaches the TLS port of a directory's server. The port is false if there is none.
+local function secure_address(directory)
   local config, host, port = directory.config, nil, nil
   if config then
     host, port = config.secureClientPortAddress, config.secureClientPort
   else
     host, port = told(directory.where)
   end
-  port = port_of(port)
+  return ANY[host or "*"] and "127.0.0.1" or host:gsub("[%[%]]", ""), port_of(port)
+end
+
+--- The same of the server that runs on a directory of this machine.
+---@param directory zklua.admin.Files
+---@return number|false|nil
+function M.of_directory(runtime, directory)
+  local host, port = secure_address(directory)
   if port then
-    return M.shown(runtime, ANY[host or "*"] and "127.0.0.1" or host:gsub("[%[%]]", ""), port)
-  elseif config ~= nil then
+    return M.shown(runtime, host, port)
+  elseif directory.config ~= nil then
     return false
   end
   return nil -- nobody knows what it runs with
+end
+
+--- Asks the zklua server that runs on a directory for its near TLS dates. Returns false if there are none, and nil if
+--- it has a TLS port and does not answer, as for lack of a client certificate.
+---@param runtime table
+---@param directory zklua.admin.Files
+---@return zklua.admin.TlsDate[]|false|nil
+function M.expiring(runtime, directory)
+  local host, port = secure_address(directory)
+  if not (directory.runs_zklua or port and not directory.config) then
+    return false
+  end
+  local endpoint = directory.config and zoo_cfg.client_endpoint(directory.config)
+    or port and (host:find(":") and "tls:[%s]:%d" or "tls:%s:%d"):format(host, port)
+  local own = servers.options("tls", runtime.scheduler.machine) or {}
+  local text = endpoint and words.ask(runtime, endpoint, "srvr", SECONDS,
+    { cert = own.cert, key = own.key, password = own.password, verify = false }) -- a certificate rarely names 127.0.0.1
+  if not endpoint or port and not text then
+    return nil
+  end
+  return reports.srvr(text or "").expiring or false
 end
 
 return M

@@ -45,6 +45,9 @@ end
 ---@field warning string|nil     of a zklua member whose member list is outdated
 ---@field disk string|nil        of a zklua server with a bad disk: "slow", "stalled" or "hung"
 ---@field disk_reason string|nil
+---@field expiring zklua.admin.TlsDate[]|nil  of a zklua server: the near dates at which TLS stops working
+
+---@alias zklua.admin.TlsDate { port: string, part: string, expires: integer }
 
 --- Whether a server's version is known and is 3.0 to 3.4.
 ---@param version string|nil  as in `srvr`
@@ -66,13 +69,18 @@ function M.srvr(text)
   local values = pairs_of(text, "^(%a[%a ]*): *(.*)", { Mode = true })
   local keeper = text:match("^ClickHouse Keeper version: v?([%d.]+%d)")
   local disk, disk_reason = text:match("\nDisk: (%l+): ([^%c]+)")
+  local expiring
+  for port, part, expires in text:gmatch("\nExpiring: tls_([%l_]+)_(%l+)_expires (%d+)") do
+    expiring = expiring or {}
+    expiring[#expiring + 1] = #expires <= 11 and { port = port, part = part, expires = tonumber(expires) } or nil
+  end
   return {
     version = keeper or text:match("^Zookeeper version: ([%d.]+%d)"), keeper = keeper and true,
     zklua = text:match("^[^\n,]*%-zklua%-([%d.]+%d)"),
     mode = text:find("\nREAD-ONLY mode", 1, true) and "read-only" or values.Mode,
     zxid = (values.Zxid or -1) >= 0 and values.Zxid or nil, -- it is -1 before the first
     connections = values.Connections, received = values.Received, nodes = values["Node count"],
-    warning = text:match("\nWarning: ([^%c]+)"), disk = disk, disk_reason = disk_reason,
+    warning = text:match("\nWarning: ([^%c]+)"), disk = disk, disk_reason = disk_reason, expiring = expiring,
   }
 end
 

@@ -42,8 +42,9 @@ local function read_all(stream, size_max, deadline)
   return nil, ("the response is larger than %d MiB"):format(size_max / 2 ^ 20), "LIMIT"
 end
 
-local function ask(runtime, endpoint, word, deadline)
-  local way = require("zklua.session." .. connect_string.kind(endpoint)).transport(runtime, endpoint, {})
+local function ask(runtime, endpoint, word, deadline, tls)
+  local way = require("zklua.session." .. connect_string.kind(endpoint))
+    .transport(runtime, endpoint, { options = tls and { tls = tls } })
   local stream, message, code = way:connect(deadline, {})
   if not stream then
     return nil, message, code
@@ -67,10 +68,11 @@ end
 ---@param endpoint string  as connect_string.parse writes them: "zk1:2181", "local:/DIR"
 ---@param word string  "mntr"
 ---@param seconds number|nil  default: 5
+---@param tls table|nil  replaces the user's TLS options
 ---@return string|nil text, string|nil message, string|nil code, true|nil is_running
-function M.ask(runtime, endpoint, word, seconds)
+function M.ask(runtime, endpoint, word, seconds, tls)
   local deadline = runtime:now() + (seconds or SECONDS)
-  local text, message, code = ask(runtime, endpoint, word, deadline)
+  local text, message, code = ask(runtime, endpoint, word, deadline, tls)
   if not text then
     code = TELLING[code] and code or "NOTCONNECTED"
     return nil, ("%s: %s: %s"):format(code, endpoint, message), code

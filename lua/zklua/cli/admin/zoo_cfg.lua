@@ -146,22 +146,28 @@ function M.running_on(directory)
   end
 end
 
+-- Returns the parts of a server's own server.N entry, unless clientPort takes precedence.
+local function own_entry(config)
+  local id = not config.clientPort and (small_file(config.dataDir .. "/myid") or ""):match("%d+")
+  local line = id and config["server." .. id]
+  return line and core.split_member_line(line) or { client_host = "", client_port = "" }
+end
+
 --- Returns the plaintext client port of a server: clientPort, or that of its own server.N entry.
 ---@param config table<string, string>
 ---@return string|nil
 function M.client_port(config)
-  local id = not config.clientPort and (small_file(config.dataDir .. "/myid") or ""):match("%d+")
-  local line = id and config["server." .. id]
-  return config.clientPort or line and core.split_member_line(line).client_port:match("^%d+$") or nil
+  return config.clientPort or own_entry(config).client_port:match("^%d+$")
 end
 
---- Returns where this host reaches the server of a configuration, if it has clientPort.
+--- Returns where this host reaches the server of a configuration, if it has a plaintext client port.
 ---@param config table<string, string>
 ---@return string|nil
 function M.client_endpoint(config)
-  local host = config.clientPortAddress or "0.0.0.0"
+  local host = own_entry(config).client_host:match(".+") or config.clientPortAddress or "0.0.0.0"
+  local port = M.client_port(config) or ""
   host = host:find("^[%[:]*0?[0.:%]]*$") and "127.0.0.1" or host:find("^[^[].*:") and "[" .. host .. "]" or host
-  local endpoint = (config.clientPort or ""):find("^%d+$") and host .. ":" .. config.clientPort
+  local endpoint = port:find("^%d+$") and host .. ":" .. port
   return endpoint and connect_string.is_in_network(endpoint) and endpoint or nil
 end
 

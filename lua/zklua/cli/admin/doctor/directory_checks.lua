@@ -6,6 +6,7 @@ local limits = require "zklua.cli.admin.doctor.limits"
 local reports = require "zklua.cli.admin.reports"
 local shell_word = require "zklua.cli.display.shell_word"
 local maxbuffer = require "zklua.cli.admin.doctor.maxbuffer"
+local tls_expiry_check = require "zklua.cli.admin.doctor.tls_expiry_check"
 local when = require "zklua.cli.display.when"
 local zoo_cfg = require "zklua.cli.admin.zoo_cfg"
 
@@ -107,6 +108,7 @@ end
 
 return {
   certificate_check,
+  tls_expiry_check,
   {
     name = "space", fine = "the disk has enough free space",
     look = function(directory, tell)

@@ -3,6 +3,7 @@ local certificate_check = require "zklua.cli.admin.doctor.certificate_check"
 local disks = require "zklua.cli.admin.disks"
 local durations = require "zklua.cli.display.duration"
 local limits = require "zklua.cli.admin.doctor.limits"
+local tls_expiry_check = require "zklua.cli.admin.doctor.tls_expiry_check"
 local versions = require "zklua.cli.admin.doctor.versions"
 local when = require "zklua.cli.display.when"
 
@@ -68,6 +69,7 @@ end
 
 return {
   certificate_check,
+  tls_expiry_check,
   {
     name = "release", fine = "the ZooKeeper version is still maintained", needs = { "version" },
     look = function(server, tell)

@@ -45,6 +45,7 @@ local M = {}
 ---@field cons table[]|nil
 ---@field expires number|false|nil  when its certificate does, seconds since 1970; false: it speaks no TLS.
 ---  One that is "down" and has it does run, and the two do not trust each other
+---@field expiring zklua.admin.TlsDate[]|false  see reports.lua
 
 -- What a word says now; nil where it says nothing.
 local function ask(runtime, patient, word)
@@ -65,6 +66,7 @@ end
 
 local function admit(runtime, record, seen)
   local patient = { where = record.server, refused = {}, member = seen.member }
+  patient.expiring = seen.srvr and seen.srvr.expiring or false
   note_disk(patient, record)
   if seen.is_full then
     patient.problem, patient.fault = "closes connections immediately", "full"
@@ -111,6 +113,7 @@ local function look_again(runtime, patient, seen)
     patient.conflict, patient.failure = patient.conflict or record.conflict, patient.failure or seen.failure
     if seen.srvr then -- otherwise its disk may be why it has stopped serving
       note_disk(patient, record)
+      patient.expiring = seen.srvr.expiring or false
     end
     local text = wants_connections(patient) and ask(runtime, patient, "cons")
     patient.cons = text and reports.cons(text) or nil

@@ -94,6 +94,7 @@ local function look_at_files(sh, report, place, is_named, version)
   local directory, message, code = inspect_directory(sh, place, is_named and not report.skipped.start, version)
   if directory then
     directory.expires = is_named == true and certificates.of_directory(sh.runtime, directory)
+    directory.expiring = is_named == true and certificates.expiring(sh.runtime, directory)
     report:look(directory_checks, directory)
   end
   return directory and true, message, code

@@ -1,0 +1,217 @@
+-- The dates at which TLS stops working, as the log, the metrics and `doctor` announce them.
+local certificates = require "support.certificates"
+local core = require "zklua.core"
+local json = require "zklua.base.json"
+local program = require "support.program"
+local suspended = require "support.suspend"
+local talk = require "support.talk"
+local uv = require "luv"
+local zkserver = require "support.zkserver"
+
+local DAY, HOUR = 86400, 1 / 24
+
+describe("TLS expiry dates #once", function()
+  local made, server, began, ports
+
+  setup(function()
+    made, began = certificates.new(), os.time()
+    made:dated_authority("old", { from = -900, to = 9 })
+    made:dated_authority("renewed", { from = -1, to = 900, renews = "old" })
+    made:dated_authority("dead", { from = -900, to = -3 })
+    made:dated_authority("middle", { from = -900, to = 7, by = "ca" })
+    made:dated_authority("sub", { from = -1, to = 900, by = "ca" })
+    for name, by in pairs({ server = "ca", of_old = "old", of_middle = "middle", of_sub = "sub" }) do
+      made:issue(name, { hosts = "DNS:localhost", by = by, to = 365 })
+    end
+    made:issue("soon", { hosts = "DNS:localhost", from = -300, to = 5 })
+    made:issue("weekly", { hosts = "DNS:localhost", from = -1, to = 6 })
+    for name, dates in pairs({ late = { -24, 6 }, early = { -22, 8 }, over = { -31, -1 }, far = { -900, 31 },
+      hourly = { -HOUR / 6, HOUR * 0.9 }, daily = { -0.7, 0.3 } }) do
+      made:crl(name, "ca", dates[1], dates[2])
+    end
+    made:crl("old_crl", "old", -26, 4)
+    made:crl("sub_crl", "sub", -27, 3)
+  end)
+
+  teardown(function()
+    made:remove()
+  end)
+
+  after_each(function()
+    assert.equal(0, server:stop().code)
+    os.execute("rm -rf " .. made:file("data"))
+  end)
+
+  -- Replaces the file "keys" or "trust" with the named entries.
+  local function fill(file, names)
+    local text = names:gsub("(%S+) ?", function(name) return made:read(name .. ".pem") end)
+    local new = made:write("new", text .. (file == "keys" and made:read(names:match("%S+") .. ".key") or ""))
+    assert(uv.fs_chmod(new, tonumber("600", 8)))
+    assert(os.rename(new, made:file(file)))
+  end
+
+  local CONFIG = {
+    client_port = "clientPort=$1\nclientPortAddress=127.0.0.1\nsecureClientPort=$2\n"
+      .. "secureClientPortAddress=127.0.0.1\n",
+    admin = "clientPort=$1\nclientPortAddress=127.0.0.1\nadmin.enableServer=true\nadmin.serverAddress=127.0.0.1\n"
+      .. "admin.serverPort=$2\nadmin.forceHttps=true\nadmin.needClientAuth=true\n",
+    quorum = "standaloneEnabled=false\ninitLimit=10\nsyncLimit=5\nsslQuorum=true\n"
+      .. "server.1=localhost:$2:$3;127.0.0.1:$1\n",
+  }
+
+  local function serve(port, keys, trust, options)
+    options, ports = options or {}, { zkserver.unused_port(), zkserver.unused_port(), zkserver.unused_port() }
+    fill("keys", keys)
+    fill("trust", trust)
+    assert(uv.fs_mkdir(made:file("data"), tonumber("700", 8)))
+    made:write("data/myid", "1\n")
+    local prefix = port == "client_port" and "ssl" or "ssl.quorum"
+    local text = CONFIG[port]:gsub("%$(%d)", function(i) return ports[tonumber(i)] end)
+      .. ("tickTime=2000\ndataDir=%s\n4lw.commands.whitelist=%s\n%s.keyStore.location=%s\n%s.trustStore.location=%s\n")
+      :format(made:file("data"), options.words or "*", prefix, made:file("keys"), prefix, made:file("trust"))
+    server = zkserver.serve({ program.zklua(), "server", made:write("zoo.cfg", text) }, { env = options.env })
+    assert(zkserver.wait_for(30, function() return (server:four_letter("srvr") or ""):find("Mode: ") end))
+  end
+
+  -- Returns "NAME DAYS" for each date that is near.
+  local function near()
+    local mntr, list = server:four_letter("mntr"), {}
+    for name in mntr:gmatch("zk_tls_([%l_]+)_expiring\t1\n") do
+      local expires = tonumber(mntr:match("zk_tls_" .. name .. "_expires\t(%d+)"))
+      list[#list + 1] = ("%s %d"):format(name, math.floor((expires - began) / DAY + 0.5))
+    end
+    return table.concat(list, ", ")
+  end
+
+  local function becomes(expected, meanwhile)
+    zkserver.wait_for(30, function() return near() == expected or meanwhile and meanwhile() and false end)
+    assert.equal(expected, near())
+  end
+
+  local function ask(names, request)
+    local chain = made:write("peer", (names:gsub("(%S+) ?", function(name) return made:read(name .. ".pem") end)))
+    local tls = assert(core.tls({ verify = "unchecked", cert = chain, key = made:file(names:match("%S+") .. ".key") }))
+    local link = talk.open(ports[2], { tls = tls })
+    link:write(request or "ruok")
+    local answer = link:drain()
+    link:close()
+    return answer
+  end
+
+  local function with_certificate()
+    return { env = { ZKLUA_TLS_CA = made:file("ca.pem"), ZKLUA_TLS_CERT = made:file("server.pem"),
+      ZKLUA_TLS_KEY = made:file("server.key") } }
+  end
+
+  -- Returns the findings about TLS, without their dates, and the exit status.
+  local function doctor(where, options)
+    local result, list = program.run({ program.zklua(), "doctor", "--json", "-q", where }, options), {}
+    for line in result.stdout:gmatch("[^\n]+") do
+      local finding = json.decode(line)
+      if finding.check == "tls" or finding.check == "certificate" then
+        list[#list + 1] = finding.severity .. " " .. finding.what:match("^(.-) on %d")
+      end
+    end
+    return table.concat(list, ", "), result.code
+  end
+
+  for _, case in ipairs({
+    { "the members' certificate", "quorum", "soon", "ca", "quorum_certificate 5", "certificate in %S+keys .* member" },
+    { "the members' CA", "quorum", "of_old", "ca old", "quorum_ca 9", "CN=old,O=Specs in %S+trust expires" },
+    { "the members' CRL", "quorum", "server", "ca late", "quorum_crl 6", "%(CRL%) of CN=ca,O=Specs in %S+trust" },
+    { "the HTTPS certificate", "admin", "soon", "ca", "admin_certificate 5", "no admin HTTP client can" },
+    { "an intermediate CA", "client_port", "of_middle middle", "ca", "client_port_ca 7", "CN=middle%S+ in %S+keys" },
+    { "the clients' only CA, and its CRL", "client_port", "server", "dead old old_crl",
+      "client_port_ca 9, client_port_crl 4", "CA certificate CN=old" },
+    { "a CRL that has expired", "client_port", "server", "ca over", "client_port_crl -1", "trust expired on" },
+    { "a new CRL with less than an hour", "client_port", "server", "ca hourly", "client_port_crl 0", "%(CRL%)" },
+    { "unused roots and their CRLs", "client_port", "server", "dead old ca old_crl", "" },
+    { "an unused entry of the key store", "client_port", "server dead", "ca", "" },
+    { "a CA beside its renewal", "quorum", "of_old old", "old renewed", "" },
+    { "CRLs beside a newer one", "client_port", "server", "ca over early late", "" },
+    { "the CRL of a root that has issued no leaf", "quorum", "of_sub sub", "ca over", "" },
+    { "a CRL with more than a quarter left", "client_port", "server", "ca daily", "" },
+    { "a CRL with more than 30 days left", "client_port", "server", "ca far", "" },
+    { "a new certificate for a week", "quorum", "weekly", "ca", "" },
+  }) do
+    it((case[6] and "include " or "leave out ") .. case[1], function()
+      serve(case[2], case[3], case[4])
+      assert.equal(case[5], near())
+      if case[6] then
+        server:logs(case[6])
+      else
+        assert.not_matches("Expiring", server:four_letter("srvr"))
+      end
+    end)
+  end
+
+  for port in pairs(CONFIG) do
+    it("are cleared by a rotation without a handshake: " .. port, function()
+      serve(port, "soon", "ca late")
+      assert.equal(("%s_certificate 5, %s_crl 6"):format(port, port), near())
+      fill("keys", "server")
+      fill("trust", "ca late early")
+      becomes("")
+    end)
+  end
+
+  it("include what a client has used, across reloads, until it is renewed", function()
+    serve("client_port", "server", "ca old sub_crl")
+    assert.equal("", near())
+    assert.equal("imok", ask("of_old"))
+    for _ = 1, 70 do -- one issuer takes one place
+      assert.equal("imok", ask("of_sub sub"))
+    end
+    assert.equal("imok", ask("of_middle middle")) -- the client's own intermediate CA does not count
+    fill("trust", "ca old old_crl sub_crl")
+    becomes("client_port_ca 9, client_port_crl 3")
+    fill("trust", "ca old renewed old_crl")
+    becomes("client_port_crl 4")
+  end)
+
+  it("include the CA of an HTTPS client", function()
+    serve("admin", "server", "ca old")
+    assert.equal("", near())
+    becomes("admin_ca 9", function() ask("of_old", "GET /live HTTP/1.0\r\n\r\n") end)
+  end)
+
+  it("leave out the CA that the server has moved away from", function()
+    serve("client_port", "of_old", "ca old")
+    assert.equal("imok", ask("of_old"))
+    assert.equal("client_port_ca 9", near())
+    fill("keys", "server")
+    becomes("")
+  end)
+
+  it("are logged by an idle server when they come near, and when they pass", function()
+    local suspend = suspended(made.directory)
+    serve("client_port", "server", "ca daily", { env = suspend.env })
+    suspend:set(DAY / 10)
+    server:logs("%(CRL%) of %S+ in %S+ expires on")
+    suspend:set(DAY / 3)
+    server:logs("%(CRL%) of %S+ in %S+ expired on")
+  end)
+
+  it("are found by doctor with the default whitelist, also from the data directory", function()
+    serve("quorum", "soon", "ca hourly", { words = "srvr" })
+    local expected = { "now a revocation list (CRL) of the quorum ports expires, "
+      .. "soon the TLS certificate of the quorum ports expires", 1 }
+    assert.same(expected, { doctor(server.connect_string) })
+    assert.same(expected, { doctor(made:file("data")) })
+  end)
+
+  it("are found once by doctor, from the directory of a server that has only TLS", function()
+    fill("keys", "soon")
+    fill("trust", "ca late")
+    server = zkserver.serve({ program.zklua(), "server", "--data", made:file("data"), "--listen", "tls:127.0.0.1:"
+      .. zkserver.unused_port(), "--cert", made:file("keys"), "--key", made:file("keys"), "--ca", made:file("trust") })
+    assert.same({ "soon TLS certificate expires, soon a revocation list (CRL) of the client port expires", 1 },
+      { doctor(made:file("data"), with_certificate()) })
+  end)
+
+  it("are among the causes that a rejected client prints", function()
+    serve("client_port", "server", "ca over")
+    local result = program.run({ program.zklua(), "-s", "tls:localhost:" .. ports[2], "status" }, with_certificate())
+    assert.matches("revocation list (CRL)", result.stdout .. result.stderr, 1, true)
+  end)
+end)
