@@ -81,6 +81,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of memoryLimitInMb."
           description: "At 87.5%, writes that add data are refused. Run `zklua du` to find large subtrees, or raise the limit."
+      - alert: ZooKeeperTlsExpiry
+        expr: label_replace({__name__=~"tls_.+_expiring", job="zookeeper"} == 1, "what", "$1", "__name__", "tls_(.+)_expiring")
+        labels: { severity: warning }
+        annotations:
+          summary: "TLS on {{ $labels.instance }}: {{ $labels.what }} expires soon or has expired."
+          description: Renew that certificate, CA or revocation list (CRL). The server log names its file and date.
 
   - name: clients
     rules:

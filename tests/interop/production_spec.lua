@@ -31,7 +31,7 @@ local function alerted_metrics(text)
     names[#names + 1] = name
   end
   for expression in files.read("docs/metrics/alerts.yml"):gmatch("\n +expr: ([^\n]+)") do
-    for name in expression:gmatch("%l+_[%l_]+") do
+    for name in expression:gsub('"[^"]*"', ""):gsub("[%l_]+[(=]", ""):gmatch("%l+_[%l_]+") do
       names[#names + 1] = name
     end
   end

@@ -101,3 +101,25 @@ tests:
             exp_annotations:
               summary: web3 of shop lost its locks because a session expired.
               description: Look for pauses of the client or the servers.
+
+  - name: two TLS dates come near on one server, and one is renewed
+    interval: 1m
+    input_series:
+      - { series: 'tls_client_port_certificate_expiring{job="zookeeper",instance="zk1"}', values: 0x15 }
+      - { series: 'tls_client_port_crl_expiring{job="zookeeper",instance="zk1"}', values: 0x4 1x4 0x5 }
+      - { series: 'tls_quorum_certificate_expiring{job="zookeeper",instance="zk1"}', values: 0x4 1x10 }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: ZooKeeperTlsExpiry }
+      - eval_time: 7m
+        alertname: ZooKeeperTlsExpiry
+        exp_alerts:
+          - exp_labels: { severity: warning, job: zookeeper, instance: zk1, what: client_port_crl }
+            exp_annotations:
+              summary: "TLS on zk1: client_port_crl expires soon or has expired."
+              description: Renew that certificate, CA or revocation list (CRL). The server log names its file and date.
+          - &quorum
+            exp_labels: { severity: warning, job: zookeeper, instance: zk1, what: quorum_certificate }
+            exp_annotations:
+              summary: "TLS on zk1: quorum_certificate expires soon or has expired."
+              description: Renew that certificate, CA or revocation list (CRL). The server log names its file and date.
+      - { eval_time: 12m, alertname: ZooKeeperTlsExpiry, exp_alerts: [*quorum] }
