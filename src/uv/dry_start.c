@@ -181,7 +181,7 @@ static void check_quorum_tls(const struct zkl_serve_options *options,
         add_finding(&review, name != NULL ? "info" : "warning",
                     name != NULL ? "the certificates of other members were not checked. Each must "
                                    "be for the host of a server.N entry, which Apache ZooKeeper "
-                                   "3.9 checks only with fips-mode=false"
+                                   "3.9.0 to 3.9.5 check only with fips-mode=false"
                                  : "the host in this member's certificate was not checked, because "
                                    "its server.N entry has a wildcard address. It must be the host "
                                    "that the other members' entries name",
