@@ -34,7 +34,7 @@
 #ifndef ZKLUA_SERVER_H
 #define ZKLUA_SERVER_H
 
-#include "zklua/tls_dates.h"
+#include "base/tls_dates.h"
 #include "zklua/wire.h"
 
 struct zkl_server;

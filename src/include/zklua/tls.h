@@ -25,8 +25,8 @@
 #ifndef ZKLUA_TLS_H
 #define ZKLUA_TLS_H
 
+#include "base/tls_dates.h"
 #include "zklua/base.h"
-#include "zklua/tls_dates.h"
 
 #ifdef __cplusplus
 extern "C" {
