@@ -60,8 +60,8 @@ describe("the files of the audit log", function()
         all:create(("/%d-%d-%s"):format(i, j, ("l"):rep(900)), "")
       end
       assert(all:commit())
+      waits_for(("znode=/%d-90-"):format(i)) -- a backlog is written in pieces of 64 KiB, and only one fits a file
     end
-    waits_for("znode=/15-90-")
     server:stop()
     waits_for("operation=serverStop\tresult=invoked\n")
     local size, files = 0, 0
