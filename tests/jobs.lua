@@ -162,7 +162,7 @@ local FILES = {
   { "c/uv", "*", "core sanitize threads" },
   { "c/uv", "listen serve", "core system sanitize threads" },
   { "c/uv", "snapshot_access", "core system sanitize threads", "sasl" },
-  { "c/uv", "metrics mounts secure", "system sanitize threads", "utilities" },
+  { "c/uv", "metrics mounts secure tls_expiry", "system sanitize threads", "utilities" },
   { "c/uv", "https line member_addresses", "system threads", "utilities" },
   { "c/uv", "durable_member", "core apache sanitize threads" },
   { "c/uv", "calls", "system threads", "sasl utilities" },

@@ -10,7 +10,7 @@ local zkserver = require "support.zkserver"
 
 local DAY, HOUR = 86400, 1 / 24
 
-describe("TLS expiry dates #once", function()
+describe("TLS expiry dates", function()
   local made, server, began, ports
 
   setup(function()
