@@ -214,6 +214,21 @@ describe("a fleet of queue workers", function()
     end)
   end
 
+  it("indexes the items of the next hour in short steps", function()
+    fill(10, { delay = 1800 })
+    add_workers(1)
+    local items = workers[1].globals.require("zklua.recipes.queue.items")
+    local read, at, longest, total = items.read, {}, 0, 0
+    function items.read(...)
+      at[world.time], total = (at[world.time] or 0) + 1, total + 1
+      longest = math.max(longest, at[world.time])
+      return read(...)
+    end
+    run(70)
+    assert.equal(1000, total)
+    at_most(256, longest)
+  end)
+
   it("starts the items of the next hour on time without another listing, and skips a removed one", function()
     start("producer", function(zk)
       local queue = assert(zk.connect()):queue("/q")
