@@ -11,7 +11,7 @@ enum {
     EVENTS_MAX = 1024, /* watch events that end a step */
     CATCH_UP_MS = 16,  /* a late step makes up for at most this delay */
     PENDING_PARTS = 8, /* uncommitted deletes get at most one part of the pending memory */
-    PENDING_MIN = 256 * 1024,
+    PENDING_MIN = 32 * 1024,
     MINUTE_MS = 60000,
     MS_NS = 1000000
 };
@@ -96,11 +96,10 @@ void zkl_reap(struct zkl_server *server)
     if (now_ms < server->next_reap_ms) return;
     server->next_reap_ms = now_ms + STEP_PAUSE_MS;
     if (server->reap_list == NULL) begin_round(server);
-    /* The budget grows with the clients' pending writes. Deletes then keep pace on a slow disk, but
-     * take only about half of an overloaded quorum's time. */
-    uint64_t bytes_max = PENDING_MIN + server->prep.bytes - server->prep.reap_bytes, events = 0;
-    uint64_t share = zkl_memory_pending_max(server) / PENDING_PARTS;
-    if (bytes_max > share) bytes_max = share;
+    /* Beyond the budget, a step deletes one node. The budget grows with the clients' pending writes,
+     * so deletes keep pace on a slow disk, but take about half of an overloaded quorum's time. */
+    uint64_t budget = PENDING_MIN + server->prep.bytes - server->prep.reap_bytes, events = 0;
+    uint64_t bytes_max = zkl_memory_pending_max(server) / PENDING_PARTS;
     uint64_t events_max = zkl_pressure_is_congested(server) ? 1 : EVENTS_MAX;
     for (int looked = 0; looked < LOOK_MAX; looked++) {
         if (server->prep.reap_bytes >= bytes_max || events >= events_max) return;
@@ -112,9 +111,8 @@ void zkl_reap(struct zkl_server *server)
         }
         if (!is_due(server, node) || !reap(server, node, &events)) continue;
         int64_t next_ms = schedule_next(server);
-        if (next_ms <= now_ms) continue;
-        server->next_reap_ms = next_ms;
-        return;
+        if (next_ms > now_ms) server->next_reap_ms = next_ms;
+        if (next_ms > now_ms || server->prep.reap_bytes >= budget) return;
     }
 }
 

@@ -231,6 +231,12 @@ describe("the reaper", function()
     return #world:log()
   end
 
+  --- Raises the budget for uncommitted deletes.
+  local function add_pending_write(world)
+    world:made(create("/large", { data = ("x"):rep(1000000) }))
+    world:log()
+  end
+
   -- Apache ZooKeeper also treats 45000 as one per millisecond.
   for rate, expected in pairs({ [10000] = 10, [45000] = 60, [60000] = 60, [100000] = 100, [250000] = 250 }) do
     it(("deletes %d nodes in 60 ms with maxPerMinute=%d"):format(expected, rate), function()
@@ -242,8 +248,8 @@ describe("the reaper", function()
 
   it("deletes 15 nodes per millisecond by default, also if its ticks are late", function()
     local world = with_expired(600, {})
+    add_pending_write(world)
     assert.is_near(150, tick(world, 10, 1), 1)
-    world.core:commit()
     assert.is_near(300, tick(world, 2, 10), 1)
     world:free()
   end)
@@ -251,8 +257,8 @@ describe("the reaper", function()
   it("does not make up for a long pause, and takes small steps at any rate", function()
     for rate, expected in pairs({ [10000] = 3, [0x7fffffff] = 256 }) do
       local world = with_expired(600, { reap_per_minute = rate })
+      add_pending_write(world)
       tick(world, 1, 1)
-      world.core:commit()
       assert.are.equal(expected, tick(world, 1, 30000))
       world:free()
     end
@@ -266,15 +272,18 @@ describe("the reaper", function()
     world:free()
   end)
 
-  it("limits its uncommitted deletes to 256 KiB more than the clients' writes, and to 2 MiB", function()
+  it("deletes one node per step while its uncommitted deletes exceed the clients' writes by 32 KiB", function()
+    local world = with_expired(200, {}, "/" .. ("t"):rep(2000))
+    tick(world, 3, 1)
+    assert.are.equal(10, tick(world, 10, 1))
+    add_pending_write(world)
+    assert.is_true(tick(world, 1, 1) >= 15)
+    world:free()
+  end)
+
+  it("limits its uncommitted deletes to 2 MiB", function()
     local world = with_expired(60, {}, "/" .. ("t"):rep(50000))
     local count = tick(world, 100, 1)
-    assert.is_true(count >= 3 and count <= 6, count)
-    for i = 1, 4 do
-      world:made(create("/large" .. i, { data = ("x"):rep(1000000) }))
-    end
-    world:log()
-    count = count + tick(world, 100, 1)
     assert.is_true(count >= 20 and count <= 42, count)
     assert.are.equal(60 - count, #pass(world, 100))
     world:free()
