@@ -214,20 +214,44 @@ describe("a fleet of queue workers", function()
     end)
   end
 
-  it("indexes the items of the next hour in short steps", function()
-    fill(10, { delay = 1800 })
-    add_workers(1)
+  it("parses only the next delayed items before it starts one", function()
+    for i = 1, 6 do
+      fill(2, { delay = 1800 - i })
+    end
+    produce(1, 0, function() return { delay = 10 } end)
+    add_workers(1, 0.1, 1)
     local items = workers[1].globals.require("zklua.recipes.queue.items")
-    local read, at, longest, total = items.read, {}, 0, 0
+    local read, parsed = items.read, 0
     function items.read(...)
-      at[world.time], total = (at[world.time] or 0) + 1, total + 1
-      longest = math.max(longest, at[world.time])
+      parsed = parsed + 1
       return read(...)
     end
-    run(70)
-    assert.equal(1000, total)
-    at_most(256, longest)
+    run(10)
+    assert.equal(1, #handled)
+    at_most(550, parsed)
   end)
+
+  for _, batch in ipairs({ 100, 600 }) do
+    it(("starts 600 delayed items in time, of which %d share a due time"):format(batch), function()
+      start("producer", function(zk)
+        local queue, list = assert(zk.connect()):queue("/q"), {}
+        for delay = 20, 12000 / batch, 20 do
+          for i = 1, batch do
+            list[i] = tostring(delay)
+          end
+          put_at[list[1]] = world.time + delay
+          assert(queue:put_all(list, { delay = delay }))
+        end
+      end, 30)
+      run(0.5)
+      add_workers(1)
+      run(130)
+      assert.equal(600, #handled)
+      for i = 1, 600, batch do
+        assert.is_near(0.025, handled[i].delay, 0.026)
+      end
+    end)
+  end
 
   it("starts the items of the next hour on time without another listing, and skips a removed one", function()
     start("producer", function(zk)
