@@ -12,6 +12,8 @@ enum {
     CATCH_UP_MS = 16,  /* a late step makes up for at most this delay */
     PENDING_PARTS = 8, /* uncommitted deletes get at most one part of the pending memory */
     PENDING_MIN = 32 * 1024,
+    RATE_MIN = 10000, /* deletes per minute, unless the rate is set; Apache ZooKeeper's default */
+    RATE_MAX = 900000,
     MINUTE_MS = 60000,
     MS_NS = 1000000
 };
@@ -25,6 +27,7 @@ static bool is_older(const struct zkl_server *server, const struct zkl_node *nod
 static bool is_due(const struct zkl_server *server, const struct zkl_node *node)
 {
     if (zkl_node_children_count(node) > 0) return false;
+    if (node->czxid > server->reap_zxid && node->czxid <= server->zxid) return false;
     int64_t owner = node->extra->owner;
     if (owner == ZKL_OWNER_CONTAINER) {
         int32_t unused_ms = server->options.container_unused_ms;
@@ -47,7 +50,7 @@ static bool reap(struct zkl_server *server, const struct zkl_node *node, uint64_
     return zkl_prep_delete_container(server, path) == ZKL_OK;
 }
 
-/* The cursor moves behind the next node, which is given; NULL: the round is over. */
+/* The cursor moves behind the next node, which is given; NULL: the pass is over. */
 static struct zkl_node *advance(struct zkl_server *server)
 {
     struct zkl_tree *tree = &server->tree;
@@ -66,20 +69,35 @@ static struct zkl_node *advance(struct zkl_server *server)
     return zkl_owned_node(next);
 }
 
-static void begin_round(struct zkl_server *server)
+static void begin_pass(struct zkl_server *server, int64_t per_minute)
 {
+    server->reap_per_minute = per_minute;
     server->reap_list = &server->tree.containers;
     zkl_list_init(&server->reap_cursor);
     zkl_list_push(server->reap_list->next, &server->reap_cursor); /* at the front */
+}
+
+/* Unless the rate is set, a first pass counts the nodes that are due. */
+static void begin_round(struct zkl_server *server)
+{
+    begin_pass(server, server->options.reap_per_minute);
     server->reap_round_ms = server->clock.now_ms;
-    server->reap_due_ns = 0;
+    server->reap_zxid = server->zxid;
+    server->reap_due_ns = server->reap_count = 0;
+}
+
+/* More than RATE_MIN can delete is spread over half the interval: a burst would flood watchers. */
+static int64_t needed_rate(const struct zkl_server *server)
+{
+    int64_t rate = server->reap_count * MINUTE_MS / server->options.reap_interval_ms;
+    return rate <= RATE_MIN ? RATE_MIN : 2 * rate < RATE_MAX ? 2 * rate : RATE_MAX;
 }
 
 /* Schedules the next delete, and returns its time. A spacing above 1 ms is rounded down to whole
  * milliseconds, as in Apache ZooKeeper. */
 static int64_t schedule_next(struct zkl_server *server)
 {
-    int64_t spacing_ns = (int64_t)MINUTE_MS * MS_NS / server->options.reap_per_minute;
+    int64_t spacing_ns = (int64_t)MINUTE_MS * MS_NS / server->reap_per_minute;
     if (spacing_ns > MS_NS) spacing_ns -= spacing_ns % MS_NS;
     int64_t earliest_ns = (server->clock.now_ms - server->reap_round_ms - CATCH_UP_MS) * MS_NS;
     if (server->reap_due_ns < earliest_ns) server->reap_due_ns = earliest_ns;
@@ -104,6 +122,13 @@ void zkl_reap(struct zkl_server *server)
     for (int looked = 0; looked < LOOK_MAX; looked++) {
         if (server->prep.reap_bytes >= bytes_max || events >= events_max) return;
         const struct zkl_node *node = advance(server);
+        if (server->reap_per_minute == 0 && (node != NULL || server->reap_count > 0)) {
+            if (node != NULL)
+                server->reap_count += is_due(server, node);
+            else
+                begin_pass(server, needed_rate(server));
+            continue;
+        }
         if (node == NULL) {
             server->next_reap_ms = server->reap_round_ms + server->options.reap_interval_ms;
             if (server->next_reap_ms <= now_ms) server->next_reap_ms = now_ms + STEP_PAUSE_MS;

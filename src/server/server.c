@@ -8,7 +8,7 @@
 #include "server/transactions/prepare.h"
 
 enum { TICKS_MIN = 2, TICKS_MAX = 20, OUTSTANDING_MAX = 1000, SLOW_REQUEST_MS = 1000 };
-enum { REAP_INTERVAL_MS = 60000, REAP_PER_MINUTE = 900000 };
+enum { REAP_INTERVAL_MS = 60000 };
 enum { TRACE_MASK = 306 }; /* what `gtmk` says before anybody has set another */
 
 /* --- options ------------------------------------------------------------------ */
@@ -70,7 +70,6 @@ static void fill_in_defaults(struct zkl_server_options *options)
     default_i32(&options->session_timeout_min_ms, ticks(options, TICKS_MIN));
     default_i32(&options->session_timeout_max_ms, ticks(options, TICKS_MAX));
     default_i32(&options->reap_interval_ms, REAP_INTERVAL_MS);
-    default_i32(&options->reap_per_minute, REAP_PER_MINUTE);
     default_i32(&options->slow_request_ms, SLOW_REQUEST_MS);
     if (options->frame_size_max == 0) options->frame_size_max = ZKL_REQUEST_SIZE_MAX_DEFAULT;
     if (options->multi_read_max < options->frame_size_max)

@@ -189,6 +189,9 @@ struct zkl_server {
         int64_t began_ms;
     } expiring;
     int64_t last_tick_ms, next_reap_ms, reap_round_ms;
+    int64_t reap_zxid;              /* nodes that are created later wait for the next round */
+    int64_t reap_count;             /* of the nodes that were due when the round began */
+    int64_t reap_per_minute;        /* of this round; 0: it is still counting */
     int64_t reap_due_ns;            /* time of the next delete, from reap_round_ms */
     struct zkl_list *reap_list;     /* reaper.c: the tree's list it is in; NULL: in none */
     struct zkl_list reap_cursor;    /* stands in that list behind what was looked at */

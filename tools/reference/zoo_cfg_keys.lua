@@ -118,7 +118,9 @@ M.APPLIED = {
     { "znode.container.checkIntervalMs",
       "Milliseconds between checks for empty container nodes and expired TTL nodes." },
     { "znode.container.maxPerMinute", "Maximum number of such nodes deleted per minute. Below 60,000, the pause "
-      .. "between deletes is rounded down to whole milliseconds.", default = "`900000`; Apache's is %s" },
+      .. "between deletes is rounded down to whole milliseconds. If it is unset and a check finds more than 10,000 a "
+      .. "minute, zklua deletes them within half the check interval, at up to 900,000 a minute.",
+      default = "unset; Apache's is %s" },
     { "znode.container.maxNeverUsedIntervalMs", "Delete a container that never had a child after this many "
       .. "milliseconds; 0 means never. The longest interval is 24 days." },
   } },

@@ -122,7 +122,7 @@ struct zkl_server_options {
     bool local_sessions;            /* localSessionsEnabled: as a leader, it accepts writes of
                                        sessions that only a learner knows */
     int32_t reap_interval_ms;       /* 60000: znode.container.checkIntervalMs */
-    int32_t reap_per_minute;        /* 900000: znode.container.maxPerMinute */
+    int32_t reap_per_minute;        /* 0, as needed: znode.container.maxPerMinute */
     int32_t container_unused_ms;    /* 0, never: znode.container.maxNeverUsedIntervalMs */
     size_t history_max;             /* 0: none. Bytes of transactions kept for learners; beside
                                        memory_max */

@@ -89,7 +89,7 @@ const struct zkl_cfg_key zkl_cfg_keys[] = {
     { "reconfigEnabled", "false", SWITCH(reconfig_enabled, STRICT), .flags = FILE_ONLY },
     { "znode.container.checkIntervalMs", "60000", NUMBER(reap_interval_ms, 1),
       .syntax = DECODED_INT, .below = USE_DEFAULT, .flags = BARE_PROPERTY },
-    /* Apache's default, with which preflight compares a value. server/server.c has zklua's. */
+    /* Apache's default, with which preflight compares a value. server/reaper.c has zklua's. */
     { "znode.container.maxPerMinute", "10000", NUMBER(reap_per_minute, 1), UNSET(0),
       .syntax = DECODED_INT, .below = USE_DEFAULT, .flags = BARE_PROPERTY },
     { "znode.container.maxNeverUsedIntervalMs", "0", NUMBER(container_unused_ms, 0),

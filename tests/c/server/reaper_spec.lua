@@ -217,7 +217,7 @@ describe("the reaper", function()
     for i = 1, count do
       world:made(ttl((prefix or "/t") .. i, 1))
     end
-    pass(world, 59999)
+    pass(world, (options.reap_interval or 60000) - 1)
     return world
   end
 
@@ -246,8 +246,33 @@ describe("the reaper", function()
     end)
   end
 
-  it("deletes 15 nodes per millisecond by default, also if its ticks are late", function()
-    local world = with_expired(600, {})
+  -- The first is Apache ZooKeeper's rate; the second takes half the interval; the third is the highest.
+  for interval, expected in pairs({ [4000] = 5, [400] = 90, [20] = 450 }) do
+    it(("deletes %d of 600 nodes in 30 ms by default, with checkIntervalMs=%d"):format(expected, interval), function()
+      local world = with_expired(600, { reap_interval = interval })
+      for i = 1, 300 do -- these are not due, and do not count
+        world:made(ttl("/live" .. i, 10 ^ 9))
+      end
+      world.core:commit()
+      pass(world, 8)
+      assert.is_near(expected, #pass(world, 30), 1)
+      world:free()
+    end)
+  end
+
+  it("ends a round although containers are emptied faster than it deletes them", function()
+    local world = new({ reap_interval = 100, reap_per_minute = 6000 })
+    world:made(ttl("/t", 1))
+    for i = 1, 100 do
+      world:made(container("/c" .. i), create("/c" .. i .. "/a"), delete("/c" .. i .. "/a"))
+      pass(world, 5)
+    end
+    assert.is_nil(world.core:node("/t"))
+    world:free()
+  end)
+
+  it("keeps its rate if its ticks are late", function()
+    local world = with_expired(600, { reap_per_minute = 900000 })
     add_pending_write(world)
     assert.is_near(150, tick(world, 10, 1), 1)
     assert.is_near(300, tick(world, 2, 10), 1)
@@ -265,7 +290,7 @@ describe("the reaper", function()
   end)
 
   it("continues while clients use all of globalOutstandingLimit", function()
-    local world = with_expired(50, { outstanding_max = 3 })
+    local world = with_expired(50, { outstanding_max = 3, reap_per_minute = 900000 })
     world:made(create("/a"), create("/b"), create("/c"))
     world:log()
     assert.are.equal(50, tick(world, 10, 1))
@@ -273,7 +298,7 @@ describe("the reaper", function()
   end)
 
   it("deletes one node per step while its uncommitted deletes exceed the clients' writes by 32 KiB", function()
-    local world = with_expired(200, {}, "/" .. ("t"):rep(2000))
+    local world = with_expired(200, { reap_per_minute = 900000 }, "/" .. ("t"):rep(2000))
     tick(world, 3, 1)
     assert.are.equal(10, tick(world, 10, 1))
     add_pending_write(world)
@@ -282,7 +307,7 @@ describe("the reaper", function()
   end)
 
   it("limits its uncommitted deletes to 2 MiB", function()
-    local world = with_expired(60, {}, "/" .. ("t"):rep(50000))
+    local world = with_expired(60, { reap_per_minute = 900000 }, "/" .. ("t"):rep(50000))
     local count = tick(world, 100, 1)
     assert.is_true(count >= 20 and count <= 42, count)
     assert.are.equal(60 - count, #pass(world, 100))
@@ -290,7 +315,7 @@ describe("the reaper", function()
   end)
 
   it("ends a step after 1024 watch events", function()
-    local h = host.new({ ttl_nodes = true, reap_interval = 100 })
+    local h = host.new({ ttl_nodes = true, reap_interval = 100, reap_per_minute = 900000 })
     local c = h:attach()
     for i = 1, 15 do
       c:send("ttl", { path = "/t" .. i, data = "", acl = host.OPEN_ACL, flags = 5, ttl_ms = 1 })
