@@ -130,7 +130,7 @@ return {
           .. "of Java clients with the default jute.maxbuffer"):format(when.count(parent.children),
           when.size(parent.list), fails and "over" or "close to"),
           "delete the children that are no longer needed; until then, raise jute.maxbuffer on the clients. If they "
-          .. "are empty lock paths, raise znode.container.maxPerMinute or lower znode.container.checkIntervalMs "
+          .. "are empty lock paths, raise znode.container.maxPerMinute and lower znode.container.checkIntervalMs "
           .. "(JVM flags in Apache ZooKeeper)", parent.path
       end)
     end,
