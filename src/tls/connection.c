@@ -99,6 +99,12 @@ static BIO *new_socket(struct zkl_tls *tls)
     return bio;
 }
 
+/* OpenSSL 4 rejects the syntax of some names that resolve, such as "a". */
+static int is_host(const char *name, size_t size)
+{
+    return name != NULL && size > 0;
+}
+
 /* ---- Making and ending. */
 
 /* Sends the name, and has it checked. */
@@ -116,6 +122,7 @@ static bool expect(struct zkl_tls *tls, const char *peer, bool is_checked)
         openssl.SSL_ctrl(tls->ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
                          tls->peer);
         openssl.X509_VERIFY_PARAM_set_hostflags(checks, tls->host_flags);
+        if (openssl.set_host_syntax != NULL) openssl.set_host_syntax(checks, is_host);
         if (is_checked && openssl.X509_VERIFY_PARAM_set1_host(checks, tls->peer, 0) != 1)
             return false;
     }

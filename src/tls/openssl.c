@@ -18,22 +18,6 @@ static const struct {
 #undef X
 };
 
-/* OpenSSL 4 refuses to verify some host names that resolve, such as "a". These turn off that syntax
- * check; the certificate must still match the name. */
-static void (*set_host_syntax)(X509_VERIFY_PARAM *, int (*)(const char *, size_t));
-static __typeof__(X509_VERIFY_PARAM_set1_host) *set_host;
-
-static int is_host(const char *name, size_t size)
-{
-    return name != NULL && size > 0;
-}
-
-static int set_any_host(X509_VERIFY_PARAM *checks, const char *name, size_t size)
-{
-    set_host_syntax(checks, is_host);
-    return set_host(checks, name, size);
-}
-
 enum { REASON_SIZE = 200 };
 
 static void *open_version(enum zkl_library version, char why[REASON_SIZE])
@@ -72,9 +56,7 @@ bool zkl_openssl_load(char *message, size_t size)
         memcpy((char *)&openssl + symbols[i].offset, &address, sizeof(address));
     }
     void *optional = dlsym(library, "X509_VERIFY_PARAM_set1_host_input_validation");
-    memcpy((void *)&set_host_syntax, &optional, sizeof(optional));
-    set_host = openssl.X509_VERIFY_PARAM_set1_host;
-    if (optional != NULL) openssl.X509_VERIFY_PARAM_set1_host = set_any_host;
+    memcpy((void *)&openssl.set_host_syntax, &optional, sizeof(optional));
     /* The host may end while connections still live, and may use OpenSSL itself. */
     if (openssl.OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL) != 1) {
         snprintf(message, size, "cannot initialize OpenSSL: check openssl.cnf");

@@ -90,6 +90,7 @@ struct zkl_openssl {
 #define X(name) __typeof__(name) *name;
     ZKL_OPENSSL(X)
 #undef X
+    void (*set_host_syntax)(X509_VERIFY_PARAM *, int (*)(const char *, size_t)); /* NULL before 4 */
 };
 extern struct zkl_openssl openssl __attribute__((visibility("hidden")));
 

@@ -328,45 +328,29 @@ static bool make_server(struct zkl_host *host)
 /* Before there is a thread for the disk. */
 static bool prepare_tls(struct zkl_host *host)
 {
-    if (host->options->tls == NULL) return true;
-    const struct zkl_handshakes_options options = {
-        .loop = &host->loop,
-        .tls = host->options->tls,
-        .port = ZKL_TLS_CLIENT_PORT,
-        .handshakes_max = host->options->handshakes_max,
-        .on_step = zkl_host_shook_hands,
-        .on_crowded = zkl_host_crowded,
+    const struct zkl_serve_options *options = host->options;
+    struct zkl_handshakes_options ports[ZKL_TLS_PORTS] = {
+        [ZKL_TLS_CLIENT_PORT] = { .tls = options->tls,
+                                  .handshakes_max = options->handshakes_max,
+                                  .on_step = zkl_host_shook_hands,
+                                  .on_crowded = zkl_host_crowded },
+        [ZKL_TLS_QUORUM_PORT] = { .calls = true,
+                                  .on_step = zkl_line_shook_hands,
+                                  .on_crowded = zkl_line_crowded },
     };
-    host->handshakes[ZKL_TLS_CLIENT_PORT] = zkl_handshakes_new(&options);
-    return host->handshakes[ZKL_TLS_CLIENT_PORT] != NULL;
-}
-
-static bool prepare_quorum_tls(struct zkl_host *host)
-{
-    const struct zkl_quorum_tls *tls = host->options->quorum_tls;
-    if (tls == NULL) return true;
-    const struct zkl_handshakes_options options = {
-        .loop = &host->loop,
-        .tls = &tls->options,
-        .port = ZKL_TLS_QUORUM_PORT,
-        .calls = true,
-        .on_step = zkl_line_shook_hands,
-        .on_crowded = zkl_line_crowded,
-    };
-    host->handshakes[ZKL_TLS_QUORUM_PORT] = zkl_handshakes_new(&options);
-    return host->handshakes[ZKL_TLS_QUORUM_PORT] != NULL;
-}
-
-static bool prepare_admin_tls(struct zkl_host *host)
-{
-    const struct zkl_admin_options *admin = &host->options->admin;
-    struct zkl_handshakes_options options = { .loop = &host->loop, .port = ZKL_TLS_ADMIN_PORT };
-    for (size_t i = 0; i < admin->port_count; i++) {
-        if (admin->ports[i].tls.cert != NULL) options.tls = &admin->ports[i].tls;
+    if (options->quorum_tls != NULL) ports[ZKL_TLS_QUORUM_PORT].tls = &options->quorum_tls->options;
+    for (size_t i = 0; i < options->admin.port_count; i++) {
+        const struct zkl_tls_options *tls = &options->admin.ports[i].tls;
+        if (tls->cert != NULL) ports[ZKL_TLS_ADMIN_PORT].tls = tls;
     }
-    if (options.tls == NULL) return true;
-    host->handshakes[ZKL_TLS_ADMIN_PORT] = zkl_handshakes_new(&options);
-    return host->handshakes[ZKL_TLS_ADMIN_PORT] != NULL;
+    for (enum zkl_tls_port port = 0; port < ZKL_TLS_PORTS; port++) {
+        if (ports[port].tls == NULL) continue;
+        ports[port].loop = &host->loop;
+        ports[port].port = port;
+        host->handshakes[port] = zkl_handshakes_new(&ports[port]);
+        if (host->handshakes[port] == NULL) return false;
+    }
+    return true;
 }
 
 static bool prepare_logins(const struct zkl_host *host)
@@ -429,7 +413,7 @@ static bool start(struct zkl_host *host)
     if (host->options->group_reads) zkl_group_access_unmask();
     /* These can block in a DNS lookup. Until signals are caught, one ends the process at once. */
     if (!zkl_host_bind(host) || !zkl_admin_open(host) || !prepare_tls(host) ||
-        !prepare_quorum_tls(host) || !prepare_admin_tls(host) || !prepare_logins(host)) {
+        !prepare_logins(host)) {
         return false;
     }
     if (host->options->before_signals != NULL) host->options->before_signals(host->options);
