@@ -28,6 +28,7 @@ struct zkl_tls_context {
     SSL_CTX *current;
     struct zkl_tls_options options; /* its strings are ours */
     struct version versions[3];     /* of ca, cert and key */
+    time_t failed_at;               /* of the last reload; 0: it succeeded */
     OPENSSL_STACK *peer_chains;
 };
 
@@ -200,6 +201,7 @@ static bool look(struct zkl_tls_context *context)
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         struct stat about;
         if (names[i] == NULL || stat(names[i], &about) != 0) continue;
+        if (S_ISFIFO(about.st_mode)) context->failed_at = 0; /* a retry would wait for a writer */
         struct version *old = &context->versions[i];
         changed = changed || old->device != about.st_dev || old->number != about.st_ino ||
                   old->size != about.st_size || old->changed.tv_sec != about.st_ctim.tv_sec ||
@@ -254,9 +256,13 @@ void zkl_tls_context_free(struct zkl_tls_context *context)
 
 bool zkl_tls_context_refresh(struct zkl_tls_context *context, char *message)
 {
-    if (!look(context)) return true;
+    enum { RETRY_S = 2 };
+    bool has_changed = look(context);
+    bool retries = context->failed_at != 0 && context->failed_at / RETRY_S != time(NULL) / RETRY_S;
+    if (!has_changed && !retries) return true;
     SSL_CTX *fresh = build(&context->options, message);
-    if (fresh == NULL) return false;
+    context->failed_at = fresh == NULL ? time(NULL) : 0;
+    if (fresh == NULL) return !has_changed;
     openssl.SSL_CTX_free(context->current); /* connections keep theirs */
     context->current = fresh;
     return true;

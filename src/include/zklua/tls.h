@@ -76,7 +76,8 @@ struct zkl_tls_context *zkl_tls_context_new(const struct zkl_tls_options *option
 void zkl_tls_context_free(struct zkl_tls_context *context);
 
 /* Reads the files anew if one of them has changed, which costs a stat of each. False: what is there now
- * cannot be used, `message` says why, and new connections go on with what was read before. */
+ * cannot be used, `message` says why, and new connections go on with what was read before. Later calls
+ * retry that every two seconds, and do not report the failure again. */
 bool zkl_tls_context_refresh(struct zkl_tls_context *context, char *message);
 
 /* A connection. `peer` is the name or address that the other side's certificate has to be for; a client sends it
@@ -147,7 +148,7 @@ int64_t zkl_tls_context_expires(const struct zkl_tls_context *context);
  * NULL. `now` is in seconds since 1970. Without memory, `dates` stays as it is. */
 void zkl_tls_find_dates(struct zkl_tls_context *accepting, struct zkl_tls_context *calling,
                         int64_t now, struct zkl_tls_dates *dates);
-/* If the handshake has verified a peer, the dates include its CA and CRL from now on. */
+/* If the handshake has verified a peer, or failed on a date, its CA and CRL count from now on. */
 void zkl_tls_note_peer(struct zkl_tls_context *accepting, const struct zkl_tls *tls);
 
 #ifdef __cplusplus
