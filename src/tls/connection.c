@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "tls/internal.h"
 
@@ -356,8 +357,17 @@ bool zkl_tls_is_for_address(const struct zkl_tls *tls, struct zkl_slice address)
 
 OPENSSL_STACK *zkl_tls_verified_chain(const struct zkl_tls *tls)
 {
-    bool has_succeeded = tls->state == ZKL_TLS_OPEN || tls->state == ZKL_TLS_ENDED;
-    return has_succeeded ? (OPENSSL_STACK *)openssl.SSL_get0_verified_chain(tls->ssl) : NULL;
+    OPENSSL_STACK *chain = (OPENSSL_STACK *)openssl.SSL_get0_verified_chain(tls->ssl);
+    long error = openssl.SSL_get_verify_result(tls->ssl);
+    if (tls->state == ZKL_TLS_OPEN || tls->state == ZKL_TLS_ENDED) return chain;
+    bool ok = (error == X509_V_ERR_CRL_HAS_EXPIRED || error == X509_V_ERR_CERT_HAS_EXPIRED) &&
+              zkl_tls_expiry(openssl.OPENSSL_sk_value(chain, 0)) > time(NULL);
+    for (int i = 1; ok && i < openssl.OPENSSL_sk_num(chain); i++) { /* OpenSSL did not get so far */
+        EVP_PKEY *key = openssl.X509_get0_pubkey(openssl.OPENSSL_sk_value(chain, i));
+        ok = openssl.X509_verify(openssl.OPENSSL_sk_value(chain, i - 1), key) == 1;
+    }
+    openssl.ERR_clear_error();
+    return ok ? chain : NULL;
 }
 
 char *zkl_tls_reason(struct zkl_tls *tls)

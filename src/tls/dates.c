@@ -35,9 +35,10 @@ static void add_certificate(struct search *search, enum zkl_tls_part part, const
              openssl.X509_get_subject_name(certificate), is_in_trust_store);
 }
 
-/* OpenSSL uses any CRL of the issuer that is still valid. One without an end never expires. */
-static void add_crl(struct search *search, const X509_NAME *issuer)
+/* OpenSSL uses any CRL of the CA's key that is still valid. One without an end never expires. */
+static void add_crl(struct search *search, const X509 *ca)
 {
+    const X509_NAME *issuer = openssl.X509_get_subject_name(ca);
     X509_VERIFY_PARAM *checks = openssl.X509_STORE_CTX_get0_param(search->store);
     if ((openssl.X509_VERIFY_PARAM_get_flags(checks) & X509_V_FLAG_CRL_CHECK) == 0) return;
     OPENSSL_STACK *lists = (void *)openssl.X509_STORE_CTX_get1_crls(search->store, issuer);
@@ -46,10 +47,13 @@ static void add_crl(struct search *search, const X509_NAME *issuer)
     for (X509_CRL *list; (list = openssl.OPENSSL_sk_shift(lists)) != NULL;) {
         const ASN1_TIME *end = openssl.X509_CRL_get0_nextUpdate(list);
         int64_t expires = end != NULL ? zkl_tls_seconds(end) : INT64_MAX;
-        if (expires > last) {
+        AUTHORITY_KEYID *key = openssl.X509_CRL_get_ext_d2i(list, NID_authority_key_identifier,
+                                                            NULL, NULL);
+        if (expires > last && openssl.X509_check_akid(ca, key) == X509_V_OK) {
             last = expires;
             from = openssl.X509_CRL_get0_lastUpdate(list);
         }
+        openssl.AUTHORITY_KEYID_free(key);
         openssl.X509_CRL_free(list); /* the store keeps its reference */
     }
     openssl.OPENSSL_sk_free(lists);
@@ -101,16 +105,21 @@ static bool is_root(X509 *certificate)
 static void add_chain(struct search *search, X509 *leaf, const OPENSSL_STACK *chain,
                       enum owner owner)
 {
-    X509 *at = leaf;
+    X509 *at = leaf, *issuer = NULL;
+    int64_t issued = zkl_tls_seconds(openssl.X509_get0_notBefore(leaf));
     for (int i = 0; i < ZKL_TLS_CHAIN_MAX && at != NULL && (owner == PEER || !is_root(at)); i++) {
         X509 *trusted = longest_trusted(search, at);
         at = longest_lived(chain, at);
         if (trusted != NULL && (owner != OWN || at == NULL || is_root(trusted))) at = trusted;
-        if (at != NULL && (owner != PEER || at == trusted))
-            add_certificate(search, ZKL_TLS_CA, at, at == trusted);
+        if (i == 0) issuer = at;
+        /* A chain can end in a leftover, such as a cross-certificate, that this leaf never needed. */
+        if (at != trusted && owner != PEER &&
+            (zkl_tls_expiry(at) > issued || (i == 0 && !is_root(at))))
+            add_certificate(search, ZKL_TLS_CA, at, false);
         if (trusted == NULL) continue;
         search->is_store_used = true;
-        add_crl(search, openssl.X509_get_issuer_name(leaf));
+        add_certificate(search, ZKL_TLS_CA, trusted, true);
+        add_crl(search, issuer);
         if (owner != OWN) return;
     }
 }
@@ -149,7 +158,7 @@ void zkl_tls_find_dates(struct zkl_tls_context *accepting, struct zkl_tls_contex
         X509 *last = search.is_store_used ? NULL : longest_trusted(&search, NULL);
         if (last != NULL) {
             add_certificate(&search, ZKL_TLS_CA, last, true);
-            add_crl(&search, openssl.X509_get_subject_name(last));
+            add_crl(&search, last);
         }
         *dates = search.dates;
     }
@@ -157,15 +166,13 @@ void zkl_tls_find_dates(struct zkl_tls_context *accepting, struct zkl_tls_contex
     openssl.ERR_clear_error();
 }
 
-/* One chain for each issuer is enough. That of the server's own certificate is not kept, so that a
- * rotation to another CA ends the warning. */
+/* One chain for each issuer is enough. */
 void zkl_tls_note_peer(struct zkl_tls_context *accepting, const struct zkl_tls *tls)
 {
     OPENSSL_STACK *peers = zkl_tls_context_peer_chains(accepting);
     void *chain = zkl_tls_verified_chain(tls);
     X509 *issuer = openssl.OPENSSL_sk_value(chain, openssl.OPENSSL_sk_num(chain) > 1);
-    X509 *own = openssl.SSL_CTX_get0_certificate(zkl_tls_context_current(accepting));
-    if (issuer == NULL || has_issued(issuer, own) || !has_issued(issuer, leaf_of(chain))) return;
+    if (issuer == NULL || !has_issued(issuer, leaf_of(chain))) return;
     for (int i = 0; i < openssl.OPENSSL_sk_num(peers); i++) {
         if (has_issued(issuer, leaf_of(openssl.OPENSSL_sk_value(peers, i))))
             zkl_tls_certificates_free(openssl.OPENSSL_sk_delete(peers, i--));

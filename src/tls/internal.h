@@ -41,7 +41,7 @@ const char *zkl_tls_peer(const struct zkl_tls *tls);
 /* Compares the peer's certificate with the expected hosts, and records if an address check is needed.
  * `is_mismatch`: OpenSSL has found that it is not for the name given to zkl_tls_new. */
 enum zkl_tls_match zkl_tls_match_peer(struct zkl_tls *tls, X509 *certificate, bool is_mismatch);
-/* The peer's chain, leaf first. NULL unless the handshake has succeeded with one. */
+/* The peer's chain, leaf first. NULL unless the handshake has verified it, or failed on a date. */
 OPENSSL_STACK *zkl_tls_verified_chain(const struct zkl_tls *tls);
 char *zkl_tls_reason(struct zkl_tls *tls);
 void zkl_tls_set_cause(struct zkl_tls *tls, const char *cause);

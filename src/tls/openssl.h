@@ -66,7 +66,8 @@
     /* expiry dates */ \
     X(SSL_get0_verified_chain) X(X509_chain_up_ref) X(X509_STORE_get1_all_certs) X(X509_STORE_CTX_get0_store) \
     X(X509_STORE_CTX_get1_certs) X(X509_STORE_CTX_get1_crls) X(X509_VERIFY_PARAM_get_flags) \
-    X(X509_CRL_get0_lastUpdate) X(X509_CRL_get0_nextUpdate) \
+    X(X509_CRL_get0_lastUpdate) X(X509_CRL_get0_nextUpdate) X(X509_CRL_get_ext_d2i) X(X509_check_akid) \
+    X(AUTHORITY_KEYID_free) X(X509_verify) \
     /* hashes */ \
     X(EVP_Q_digest) \
     /* certificates */ \
