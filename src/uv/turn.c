@@ -190,7 +190,9 @@ static void turn(struct zkl_host *host)
     if (zkl_host_has_server(host)) zkl_server_next_turn(host->server, clock);
     if (host->durable != NULL) works = zkl_durable_settle(host->durable, clock);
     for (int i = 0; i < ZKL_TLS_PORTS; i++) {
-        if (host->handshakes[i] != NULL) zkl_handshakes_settle(host->handshakes[i], clock.wall_ms);
+        bool has_new_date = host->handshakes[i] != NULL &&
+                            zkl_handshakes_settle(host->handshakes[i], clock.wall_ms);
+        if (has_new_date && i == ZKL_TLS_ADMIN_PORT) zkl_web_refresh_tls(host->web);
     }
     zkl_host_check_backlogs(host, clock);
     if (works && !host->stopping && zkl_host_has_server(host) &&

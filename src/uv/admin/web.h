@@ -74,5 +74,7 @@ struct zkl_web *zkl_web_new(const struct zkl_web_options *options, struct zkl_li
 void zkl_web_close(struct zkl_web *web);
 /* "127.0.0.1:8080, 127.0.0.1:7000", as they are bound; of ZKL_ADDRESSES_TEXT_MAX. */
 void zkl_web_describe(const struct zkl_web *web, char *text, size_t size);
+/* Reloads the TLS files if they have changed. */
+void zkl_web_refresh_tls(struct zkl_web *web);
 
 #endif

@@ -6,14 +6,13 @@
 
 #include "uv/common/log.h"
 
-struct zkl_tls *zkl_web_tls_accept(struct zkl_tls_context *context)
+void zkl_web_tls_refresh(struct zkl_tls_context *context)
 {
     char message[ZKL_TLS_MESSAGE_SIZE];
     if (!zkl_tls_context_refresh(context, message)) {
         zkl_log(ZKL_LOG_WARNING, "HTTPS: cannot load the new files, still using the old ones: %s",
                 message);
     }
-    return zkl_tls_new(context, NULL);
 }
 
 static void on_sent(uv_write_t *request, int status)

@@ -8,8 +8,8 @@
 #include "http/http.h"
 #include "zklua/tls.h"
 
-/* Starts a connection, with the current content of the certificate files. NULL: out of memory. */
-struct zkl_tls *zkl_web_tls_accept(struct zkl_tls_context *context);
+/* Reloads the files if they have changed, and logs a failure. */
+void zkl_web_tls_refresh(struct zkl_tls_context *context);
 /* Decrypts `records` into `http`, and sends what the handshake answers. `*refused` gets the status
  * of zkl_http_feed. Returns false if the connection must be closed. */
 bool zkl_web_tls_receive(struct zkl_tls *tls, uv_stream_t *stream, struct zkl_slice records,

@@ -17,7 +17,8 @@
 
 enum {
     FIRST_MAX = 256, /* plain bytes right behind a handshake; the others wait where they are */
-    NICE = 5
+    NICE = 5,
+    STOP_MS = 2000
 };
 #define LOOK_NS UINT64_C(1000000000)
 #define WORK_NS                                                                                    \
@@ -27,7 +28,7 @@ struct zkl_handshakes {
     struct zkl_handshakes_options options;
     struct zkl_worker worker;
     uv_async_t done; /* wakes the loop */
-    bool stopped;
+    bool stopped, is_hung;
     /* Handshakes, by whose turn it is. */
     struct zkl_list asked; /* the thread's, when it is free; newest first, members oldest first */
     struct zkl_list taken; /* the thread has them, and has done the first `done_count` */
@@ -44,7 +45,7 @@ struct zkl_handshakes {
     const char *hosts[ZKL_HANDSHAKES_HOSTS_MAX + 1]; /* the context points here */
     char *names;                                     /* and `hosts` here, or into the options */
     bool checks_dates;
-    struct zkl_tls_dates found;
+    struct zkl_tls_dates next_dates;
     struct zkl_tls_expiry_log log;
     struct zkl_tls_context *context, *calling;
     uint64_t looked_ns;
@@ -81,14 +82,15 @@ static void look_at_files(struct zkl_handshakes *all)
     int64_t expired = zkl_tls_context_expires(all->context);
     if (!zkl_tls_context_refresh(all->context, message) ||
         (all->calling != NULL && !zkl_tls_context_refresh(all->calling, message))) {
-        zkl_log(ZKL_LOG_WARNING, "cannot load the new TLS files, still using the old ones: %s",
-                message);
+        if (all->options.port != ZKL_TLS_ADMIN_PORT) /* web_tls.c logs its own */
+            zkl_log(ZKL_LOG_WARNING, "cannot load the new TLS files, still using the old ones: %s",
+                    message);
     } else if (zkl_tls_context_expires(all->context) != expired) {
         zkl_log(ZKL_LOG_INFO, "TLS: certificate reloaded");
     }
     int64_t now = all->checked_ms / 1000;
-    zkl_tls_find_dates(all->context, all->calling, now, &all->found);
-    zkl_tls_expiry_warn(&all->log, all->options.port, all->options.tls, &all->found, now);
+    zkl_tls_find_dates(all->context, all->calling, now, &all->next_dates);
+    zkl_tls_expiry_warn(&all->log, all->options.port, all->options.tls, &all->next_dates, now);
 }
 
 static void step(struct zkl_secure *secure)
@@ -102,7 +104,8 @@ static void step(struct zkl_secure *secure)
     }
     zkl_tls_feed(secure->tls, (struct zkl_slice) { secure->heard, secure->heard_size });
     secure->first_size = zkl_tls_read(secure->tls, secure->first, sizeof secure->first);
-    zkl_tls_note_peer(secure->all->context, secure->tls);
+    /* Each member reports its own chain. */
+    if (secure->all->calling == NULL) zkl_tls_note_peer(secure->all->context, secure->tls);
 }
 
 /* Those who are served already go first where there are not enough CPUs: on Linux this is about the
@@ -291,15 +294,19 @@ static void adopt_hosts(struct zkl_handshakes *all)
     all->hosts[count] = NULL;
 }
 
-void zkl_handshakes_settle(struct zkl_handshakes *all, int64_t wall_ms)
+bool zkl_handshakes_settle(struct zkl_handshakes *all, int64_t wall_ms)
 {
     bool is_due = wall_ms / ZKL_TLS_CHECK_MS != all->checked_ms / ZKL_TLS_CHECK_MS;
+    bool has_new_date = false;
     if (zkl_worker_take(&all->worker)) {
+        for (int i = 0; i < ZKL_TLS_PARTS; i++)
+            has_new_date |= all->dates.of[i].expires != all->next_dates.of[i].expires;
         all->expires = zkl_tls_context_expires(all->context);
-        all->dates = all->found;
+        all->dates = all->next_dates;
         take_back(all);
     }
-    if ((zkl_list_empty(&all->asked) && !is_due) || !zkl_worker_free(&all->worker)) return;
+    if ((zkl_list_empty(&all->asked) && !is_due) || !zkl_worker_free(&all->worker))
+        return has_new_date;
     if (all->next_names != NULL) adopt_hosts(all);
     all->checks_dates = is_due;
     all->checked_ms = wall_ms;
@@ -308,20 +315,26 @@ void zkl_handshakes_settle(struct zkl_handshakes *all, int64_t wall_ms)
         ZKL_LIST_ELEMENT(i, struct zkl_secure, link)->phase = TAKEN;
     }
     zkl_worker_ask(&all->worker, work, all);
+    return has_new_date;
 }
 
 void zkl_handshakes_stop(struct zkl_handshakes *all)
 {
     if (all->stopped) return;
     all->stopped = true;
-    zkl_worker_stop(&all->worker);
-    take_back(all);
+    all->is_hung = !zkl_worker_stop_within(&all->worker, STOP_MS);
+    if (all->is_hung)
+        zkl_log(ZKL_LOG_WARNING, "the TLS thread does not respond; check the file system of the "
+                                 "key store and the trust store");
+    else
+        take_back(all);
     uv_close((uv_handle_t *)&all->done, NULL);
 }
 
 void zkl_handshakes_free(struct zkl_handshakes *all)
 {
-    ZKL_ASSERT(all == NULL || (all->stopped && all->count == 0));
+    if (all == NULL || all->is_hung) return;
+    ZKL_ASSERT(all->stopped && all->count == 0);
     free_all(all);
 }
 

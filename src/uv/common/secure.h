@@ -39,8 +39,9 @@ struct zkl_tls_options zkl_secure_calling_options(const struct zkl_tls_options *
 
 /* NULL: the log has said why. Before there are other threads. */
 struct zkl_handshakes *zkl_handshakes_new(const struct zkl_handshakes_options *options);
-/* Once a turn: tells of steps that are done, and gives the thread the next ones. */
-void zkl_handshakes_settle(struct zkl_handshakes *all, int64_t wall_ms);
+/* Once a turn: tells of steps that are done, and gives the thread the next ones.
+ * Returns whether an expiry date has changed. */
+bool zkl_handshakes_settle(struct zkl_handshakes *all, int64_t wall_ms);
 /* Replaces the hosts whose certificates are accepted, if `hosts` of the options restricts them. The
  * names are copied. Handshakes that are complete are not checked again. */
 #define ZKL_HANDSHAKES_HOSTS_MAX 508 /* two member lists */

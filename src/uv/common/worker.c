@@ -24,7 +24,7 @@ static void work(void *argument)
             uv_mutex_lock(&worker->mutex);
             worker->work = ZKL_WORK_DONE;
             uv_cond_signal(&worker->asked);
-            uv_async_send(worker->done);
+            if (worker->done != NULL) uv_async_send(worker->done);
         } else if (worker->quit) {
             break;
         } else {
@@ -63,6 +63,17 @@ void zkl_worker_stop(struct zkl_worker *worker)
     uv_thread_join(&worker->thread);
     uv_cond_destroy(&worker->asked);
     uv_mutex_destroy(&worker->mutex);
+}
+
+bool zkl_worker_stop_within(struct zkl_worker *worker, int wait_ms)
+{
+    zkl_worker_wait(worker, wait_ms);
+    uv_mutex_lock(&worker->mutex);
+    bool is_done = worker->work != ZKL_WORK_ASKED;
+    worker->done = NULL;
+    uv_mutex_unlock(&worker->mutex);
+    if (is_done) zkl_worker_stop(worker);
+    return is_done;
 }
 
 bool zkl_worker_free(struct zkl_worker *worker)

@@ -32,6 +32,8 @@ void zkl_worker_block_signals(sigset_t *before);
 int zkl_worker_start(struct zkl_worker *worker, uv_async_t *done);
 /* What is under way is finished first. */
 void zkl_worker_stop(struct zkl_worker *worker);
+/* false: the job is still running. Its memory and the worker must stay, but `done` may be closed. */
+bool zkl_worker_stop_within(struct zkl_worker *worker, int wait_ms);
 
 /* Whether a job may be asked for: none is under way or waits to be taken. */
 bool zkl_worker_free(struct zkl_worker *worker);
