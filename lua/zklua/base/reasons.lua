@@ -15,5 +15,6 @@ return {
   RAN = "was already run by",
   OTHER_DIALECT = "is a contender in the dialect",
   SAME_DIALECT = "the same dialect in all clients",
+  TLS_EXPIRED = "peer rejected our certificate: it has expired", -- see src/tls/refusals.c
   MEMBER_TLS = "does not get through TLS", -- in the reply to `wait`: see src/ensemble/state/reasons.c
 }

@@ -1,6 +1,7 @@
 --- When the certificate of a server expires. It is asked by the beginning of a handshake: so it does not matter who has
 --- signed it, whether clients have to show one, or whether its file is ours to read and for Java alone.
 local connect_string = require "zklua.session.connect_string"
+local reasons = require "zklua.base.reasons"
 local reports = require "zklua.cli.admin.reports"
 local servers = require "zklua.session.servers"
 local small_file = require "zklua.cli.admin.small_file"
@@ -107,10 +108,10 @@ function M.of_directory(runtime, directory)
 end
 
 --- Asks the zklua server that runs on a directory for its near TLS dates. Returns false if there are none, and nil if
---- it has a TLS port and does not answer, as for lack of a client certificate.
+--- it has a TLS port and does not answer or serve, as for lack of a client certificate.
 ---@param runtime table
 ---@param directory zklua.admin.Files
----@return zklua.admin.TlsDate[]|false|nil
+---@return zklua.admin.TlsDate[]|{ is_rejected: true }|false|nil
 function M.expiring(runtime, directory)
   local host, port = secure_address(directory)
   if not (directory.runs_zklua or port and not directory.config) then
@@ -118,10 +119,15 @@ function M.expiring(runtime, directory)
   end
   local endpoint = directory.config and zoo_cfg.client_endpoint(directory.config)
     or port and (host:find(":") and "tls:[%s]:%d" or "tls:%s:%d"):format(host, port)
+  if not endpoint then
+    return nil
+  end
   local own = servers.options("tls", runtime.scheduler.machine) or {}
-  local text = endpoint and words.ask(runtime, endpoint, "srvr", SECONDS,
+  local text, message = words.ask(runtime, endpoint, "srvr", SECONDS,
     { cert = own.cert, key = own.key, password = own.password, verify = false }) -- a certificate rarely names 127.0.0.1
-  if not endpoint or port and not text then
+  if (message or ""):find(reasons.TLS_EXPIRED, 1, true) then
+    return { is_rejected = true }
+  elseif (port or directory.config.sslQuorum == "true") and not reports.srvr(text or "").mode then
     return nil
   end
   return reports.srvr(text or "").expiring or false

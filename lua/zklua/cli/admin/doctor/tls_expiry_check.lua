@@ -17,9 +17,13 @@ local PARTS = {
 
 return {
   name = "tls", fine = "no certificate, CA or CRL in use is about to expire", needs = { "expiring" },
-  ---@param subject { expiring: zklua.admin.TlsDate[], expires: number|false|nil }
+  ---@param subject { expiring: zklua.admin.TlsDate[]|{ is_rejected: true }, expires: number|false|nil }
   ---@param tell fun(severity: string, what: string, advice: string)
   look = function(subject, tell)
+    if subject.expiring.is_rejected then
+      tell("now", "the server rejects doctor's client certificate: it has expired, or a CA certificate or CRL has",
+        "renew the one that the server log names")
+    end
     for _, date in ipairs(subject.expiring) do
       local port, part, left = PORTS[date.port], PARTS[date.part], date.expires - os.time()
       -- The check "certificate" reports the one that the client port has presented.
@@ -27,7 +31,7 @@ return {
       if port and part and not is_reported then
         tell(left < limits.EXPIRES_NOW and "now" or "soon", ("%s of %s %s on %s: %s%s cannot connect"):format(part[1],
           port[1], left < 0 and "expired" or "expires", os.date("!%Y-%m-%d %H:%M UTC", date.expires),
-          left < 0 and "" or "after that, ", port[2]),
+          left < 0 and "" or "after that, ", port[2] .. (date.part == "certificate" and "" or " that depend on it")),
           part[2] .. "; the server log names the entry and its file, and no restart is needed")
       end
     end
