@@ -29,6 +29,8 @@ countryName = optional
 organizationName = optional
 organizationalUnitName = optional
 commonName = optional
+[crl]
+authorityKeyIdentifier = keyid
 [req]
 distinguished_name = none
 [none]
@@ -79,14 +81,14 @@ end
 
 --- A CA with chosen dates: NAME.pem, NAME.key.
 ---@param options table  from, to = days from now; by = its issuer (default: itself); renews = the CA whose subject and
----  key it has
+---  key it has; subject = the CA whose subject alone it has
 function Made:dated_authority(name, options)
   local by = options.by or name
   prepare_ca(self, name)
   local key = options.renews and "-key " .. self:write(name .. ".key", self:read(options.renews .. ".key"))
     or ("-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout %s.key"):format(name)
   self:openssl(("req -new -config ca.cnf %s -out %s.csr -subj /O=Specs/CN=%s")
-    :format(key, name, options.renews or name))
+    :format(key, name, options.renews or options.subject or name))
   self:openssl(("ca -batch -config %s.cnf %s -keyfile %s.key -in %s.csr -notext -out %s.pem -extensions authority "
     .. "-startdate %s -enddate %s"):format(by, options.by and "-cert " .. by .. ".pem" or "-selfsign", by, name, name,
     moment(options.from), moment(options.to)))
@@ -95,7 +97,7 @@ end
 --- A CRL of the CA `by`, as NAME.pem. `from` and `to` are days from now.
 function Made:crl(name, by, from, to)
   self:openssl(("ca -config %s.cnf -cert %s.pem -keyfile %s.key -gencrl -out %s.pem -crl_lastupdate %s "
-    .. "-crl_nextupdate %s"):format(by, by, by, name, moment(from), moment(to)))
+    .. "-crl_nextupdate %s -crlexts crl"):format(by, by, by, name, moment(from), moment(to)))
 end
 
 --- A certificate NAME.pem and its key NAME.key.

@@ -4,11 +4,13 @@ local uv = require("luv")
 local write = require("support.file").write
 
 local SOURCE = [[
+#define _LARGEFILE64_SOURCE
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 static int is_held(const char *hold, const char *name) {
@@ -55,6 +57,10 @@ ssize_t pwrite64(int file, const void *bytes, size_t size, off_t offset) {
     return syscall(SYS_pwrite64, file, bytes, size, offset);
 }
 ssize_t pwrite(int file, const void *bytes, size_t size, off_t offset) { return pwrite64(file, bytes, size, offset); }
+int stat64(const char *name, struct stat64 *about) {
+    wait_for_it("stat calls");
+    return fstatat64(AT_FDCWD, name, about, 0);
+}
 DIR *opendir(const char *name) {
     if (strstr(name, "version-2") != NULL) wait_for_it("listings");
     int file = open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -68,7 +74,7 @@ local SlowDisk = {}
 SlowDisk.__index = SlowDisk
 
 ---@param part string|nil  only files whose path contains this. Instead of syncs: "listings" of version-2, or, with
----  the exact name of a file, its write() calls; with "*snapshot.", the writes of snapshots
+---  the exact name of a file, its write() calls; with "*snapshot.", the writes of snapshots; or all "stat calls"
 function SlowDisk:hold(part)
   assert(os.rename(write(self.file .. ".new", part or ""), self.file))
 end

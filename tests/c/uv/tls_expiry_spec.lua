@@ -3,6 +3,7 @@ local certificates = require "support.certificates"
 local core = require "zklua.core"
 local json = require "zklua.base.json"
 local program = require "support.program"
+local slow_disk = require "support.slow_disk"
 local suspended = require "support.suspend"
 local talk = require "support.talk"
 local uv = require "luv"
@@ -20,7 +21,12 @@ describe("TLS expiry dates", function()
     made:dated_authority("dead", { from = -900, to = -3 })
     made:dated_authority("middle", { from = -900, to = 7, by = "ca" })
     made:dated_authority("sub", { from = -1, to = 900, by = "ca" })
-    for name, by in pairs({ server = "ca", of_old = "old", of_middle = "middle", of_sub = "sub" }) do
+    made:dated_authority("middle_renewed", { from = -1, to = 900, by = "ca", renews = "middle" })
+    made:dated_authority("below_old", { from = -1, to = 900, by = "old" })
+    made:dated_authority("ca_cross", { from = -900, to = -3, by = "dead", renews = "ca" })
+    made:dated_authority("rekeyed", { from = -1, to = 900, subject = "ca" })
+    for name, by in pairs({ server = "ca", of_old = "old", of_middle = "middle", of_sub = "sub", of_dead = "dead",
+      of_below = "below_old" }) do
       made:issue(name, { hosts = "DNS:localhost", by = by, to = 365 })
     end
     made:issue("soon", { hosts = "DNS:localhost", from = -300, to = 5 })
@@ -29,6 +35,7 @@ describe("TLS expiry dates", function()
       hourly = { -HOUR / 6, HOUR * 0.9 }, daily = { -0.7, 0.3 } }) do
       made:crl(name, "ca", dates[1], dates[2])
     end
+    made:crl("rekeyed_crl", "rekeyed", -1, 300)
     made:crl("old_crl", "old", -26, 4)
     made:crl("sub_crl", "sub", -27, 3)
   end)
@@ -109,7 +116,7 @@ describe("TLS expiry dates", function()
     for line in result.stdout:gmatch("[^\n]+") do
       local finding = json.decode(line)
       if finding.check == "tls" or finding.check == "certificate" then
-        list[#list + 1] = finding.severity .. " " .. finding.what:match("^(.-) on %d")
+        list[#list + 1] = finding.severity .. " " .. finding.what:gsub(" on %d.*", ""):match("[^:]+")
       end
     end
     return table.concat(list, ", "), result.code
@@ -125,6 +132,15 @@ describe("TLS expiry dates", function()
       "client_port_ca 9, client_port_crl 4", "CA certificate CN=old" },
     { "a CRL that has expired", "client_port", "server", "ca over", "client_port_crl -1", "trust expired on" },
     { "a new CRL with less than an hour", "client_port", "server", "ca hourly", "client_port_crl 0", "%(CRL%)" },
+    { "a CRL beside that of the CA's next key", "client_port", "server", "ca rekeyed late rekeyed_crl",
+      "client_port_crl 6", "%(CRL%)" },
+    { "a stale CA in the trust store", "client_port", "of_middle middle_renewed", "ca middle", "client_port_ca 7",
+      "CN=middle%S+ in %S+trust" },
+    { "a stale CA in the key store", "client_port", "of_middle middle", "ca middle_renewed", "client_port_ca 7",
+      "CN=middle%S+ in %S+keys" },
+    { "the root that clients may need", "client_port", "of_below", "below_old old", "client_port_ca 9", "CN=old" },
+    { "a root above the CA that the members trust", "quorum", "of_below", "below_old old", "" },
+    { "a cross-certificate that expired long ago", "client_port", "of_sub sub ca_cross", "renewed", "" },
     { "unused roots and their CRLs", "client_port", "server", "dead old ca old_crl", "" },
     { "an unused entry of the key store", "client_port", "server dead", "ca", "" },
     { "a CA beside its renewal", "quorum", "of_old old", "old renewed", "" },
@@ -175,11 +191,59 @@ describe("TLS expiry dates", function()
     becomes("admin_ca 9", function() ask("of_old", "GET /live HTTP/1.0\r\n\r\n") end)
   end)
 
-  it("leave out the CA that the server has moved away from", function()
+  for peer, case in pairs({ server = { "ca over", "client_port_crl -1" }, of_dead = { "dead", "client_port_ca -3" } }) do
+    it("include what has locked a client out since before the start: " .. case[2], function()
+      serve("client_port", "of_old", "renewed " .. case[1])
+      assert.equal("", near())
+      pcall(ask, peer)
+      becomes(case[2])
+    end)
+  end
+
+  it("prefer a near date to an earlier one that is not near", function()
+    serve("client_port", "server", "ca daily renewed old_crl")
+    assert.equal("imok", ask("of_old"))
+    becomes("client_port_crl 4")
+  end)
+
+  it("are cleared by a rotation whose first reload has failed", function()
+    serve("client_port", "soon", "ca")
+    assert(uv.fs_mkdir(made:file("data/mount"), tonumber("700", 8)))
+    assert(uv.fs_symlink(made:write("data/mount/ca", made:read("ca.pem") .. made:read("late.pem")), made:file("link")))
+    assert(os.rename(made:file("link"), made:file("trust")))
+    becomes("client_port_certificate 5, client_port_crl 6")
+    assert(os.rename(made:file("data/mount"), made:file("data/away")))
+    fill("keys", "server")
+    server:logs("cannot load the new TLS files")
+    assert(os.rename(made:file("data/away"), made:file("data/mount")))
+    becomes("client_port_crl 6")
+  end)
+
+  it("are those of the files that the HTTPS port uses", function()
+    serve("admin", "soon", "dead")
+    fill("trust", "ca")
+    fill("keys", "server")
+    becomes("")
+    made:write("keys", "no longer usable")
+    assert.matches(" 200 ", ask("server", "GET /live HTTP/1.0\r\n\r\n"))
+  end)
+
+  it("do not keep the server from stopping while the file system hangs", function()
+    local disk = slow_disk(made.directory)
+    server = zkserver.serve({ program.zklua(), "server", "--memory", "--listen", "tls:127.0.0.1:0",
+      "--cert", made:file("server.pem"), "--key", made:file("server.key") }, { env = disk.env })
+    disk:hold("stat calls")
+    assert(zkserver.wait_for(30, function() return disk:reached() end))
+    assert.matches("the TLS thread does not respond", server:stop().stderr)
+  end)
+
+  it("include the clients' CA after the server has moved to another, until it is removed", function()
     serve("client_port", "of_old", "ca old")
     assert.equal("imok", ask("of_old"))
-    assert.equal("client_port_ca 9", near())
+    fill("keys", "soon")
+    becomes("client_port_certificate 5, client_port_ca 9")
     fill("keys", "server")
+    fill("trust", "ca")
     becomes("")
   end)
 
@@ -206,6 +270,11 @@ describe("TLS expiry dates", function()
     server = zkserver.serve({ program.zklua(), "server", "--data", made:file("data"), "--listen", "tls:127.0.0.1:"
       .. zkserver.unused_port(), "--cert", made:file("keys"), "--key", made:file("keys"), "--ca", made:file("trust") })
     assert.same({ "soon TLS certificate expires, soon a revocation list (CRL) of the client port expires", 1 },
+      { doctor(made:file("data"), with_certificate()) })
+    fill("keys", "server")
+    fill("trust", "ca over")
+    server:logs("trust expired on")
+    assert.same({ "now the server rejects doctor's client certificate", 1 },
       { doctor(made:file("data"), with_certificate()) })
   end)
 
