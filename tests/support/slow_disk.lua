@@ -4,7 +4,6 @@ local uv = require("luv")
 local write = require("support.file").write
 
 local SOURCE = [[
-#define _LARGEFILE64_SOURCE
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -57,9 +56,9 @@ ssize_t pwrite64(int file, const void *bytes, size_t size, off_t offset) {
     return syscall(SYS_pwrite64, file, bytes, size, offset);
 }
 ssize_t pwrite(int file, const void *bytes, size_t size, off_t offset) { return pwrite64(file, bytes, size, offset); }
-int stat64(const char *name, struct stat64 *about) {
+int stat(const char *name, struct stat *about) {
     wait_for_it("stat calls");
-    return fstatat64(AT_FDCWD, name, about, 0);
+    return fstatat(AT_FDCWD, name, about, 0);
 }
 DIR *opendir(const char *name) {
     if (strstr(name, "version-2") != NULL) wait_for_it("listings");

@@ -191,7 +191,8 @@ describe("TLS expiry dates", function()
     becomes("admin_ca 9", function() ask("of_old", "GET /live HTTP/1.0\r\n\r\n") end)
   end)
 
-  for peer, case in pairs({ server = { "ca over", "client_port_crl -1" }, of_dead = { "dead", "client_port_ca -3" } }) do
+  for peer, case in pairs({ server = { "ca over", "client_port_crl -1" },
+    of_dead = { "dead", "client_port_ca -3" } }) do
     it("include what has locked a client out since before the start: " .. case[2], function()
       serve("client_port", "of_old", "renewed " .. case[1])
       assert.equal("", near())
