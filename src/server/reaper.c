@@ -21,13 +21,15 @@ enum {
 /* The node's time comes from a leader or a file and can be any number, so it is only compared. */
 static bool is_older(const struct zkl_server *server, const struct zkl_node *node, int64_t age_ms)
 {
-    return node->mtime_ms < server->clock.wall_ms - age_ms;
+    int64_t began_ms = server->clock.wall_ms - (server->clock.now_ms - server->reap_round_ms);
+    return node->mtime_ms < began_ms - age_ms;
 }
 
+/* Only what was due when the round began, so that the round ends and its rate is enough. */
 static bool is_due(const struct zkl_server *server, const struct zkl_node *node)
 {
     if (zkl_node_children_count(node) > 0) return false;
-    if (node->czxid > server->reap_zxid && node->czxid <= server->zxid) return false;
+    if (node->extra->pzxid > server->reap_zxid && node->extra->pzxid <= server->zxid) return false;
     int64_t owner = node->extra->owner;
     if (owner == ZKL_OWNER_CONTAINER) {
         int32_t unused_ms = server->options.container_unused_ms;

@@ -189,7 +189,7 @@ struct zkl_server {
         int64_t began_ms;
     } expiring;
     int64_t last_tick_ms, next_reap_ms, reap_round_ms;
-    int64_t reap_zxid;              /* nodes that are created later wait for the next round */
+    int64_t reap_zxid;              /* when the round began */
     int64_t reap_count;             /* of the nodes that were due when the round began */
     int64_t reap_per_minute;        /* of this round; 0: it is still counting */
     int64_t reap_due_ns;            /* time of the next delete, from reap_round_ms */

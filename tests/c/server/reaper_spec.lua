@@ -271,6 +271,28 @@ describe("the reaper", function()
     world:free()
   end)
 
+  it("keeps pace with nodes that become due after it has counted", function()
+    for _, is_ttl in ipairs({ true, false }) do
+      local world = new({ reap_interval = 100 })
+      for i = 1, 400 do
+        if is_ttl then
+          world:made(ttl("/n" .. i, 90 + i))
+        else
+          world:made(container("/n" .. i), create("/n" .. i .. "/a"))
+        end
+      end
+      pass(world, 90)
+      for i = 1, 600 do
+        if not is_ttl and i <= 400 then
+          world:made(delete("/n" .. i .. "/a"))
+        end
+        pass(world, 1)
+      end
+      assert.is_nil(world.core:node("/n400"))
+      world:free()
+    end
+  end)
+
   it("keeps its rate if its ticks are late", function()
     local world = with_expired(600, { reap_per_minute = 900000 })
     add_pending_write(world)
