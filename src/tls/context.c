@@ -29,6 +29,8 @@ struct zkl_tls_context {
     struct zkl_tls_options options; /* its strings are ours */
     struct version versions[3];     /* of ca, cert and key */
     time_t failed_at;               /* of the last reload; 0: it succeeded */
+    int retry_s;
+    char failure[ZKL_TLS_MESSAGE_SIZE];
     OPENSSL_STACK *peer_chains;
 };
 
@@ -256,13 +258,20 @@ void zkl_tls_context_free(struct zkl_tls_context *context)
 
 bool zkl_tls_context_refresh(struct zkl_tls_context *context, char *message)
 {
-    enum { RETRY_S = 2 };
+    enum { RETRY_MAX_S = 32 };
     bool has_changed = look(context);
-    bool retries = context->failed_at != 0 && context->failed_at / RETRY_S != time(NULL) / RETRY_S;
+    bool retries = context->failed_at != 0 &&
+                   llabs(time(NULL) - context->failed_at) >= context->retry_s;
     if (!has_changed && !retries) return true;
     SSL_CTX *fresh = build(&context->options, message);
     context->failed_at = fresh == NULL ? time(NULL) : 0;
-    if (fresh == NULL) return !has_changed;
+    if (has_changed || context->retry_s < RETRY_MAX_S)
+        context->retry_s = has_changed ? 1 : 2 * context->retry_s;
+    if (fresh == NULL) {
+        bool is_reported = !has_changed && strcmp(context->failure, message) == 0;
+        snprintf(context->failure, sizeof context->failure, "%s", message);
+        return is_reported;
+    }
     openssl.SSL_CTX_free(context->current); /* connections keep theirs */
     context->current = fresh;
     return true;

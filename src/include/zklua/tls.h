@@ -77,7 +77,7 @@ void zkl_tls_context_free(struct zkl_tls_context *context);
 
 /* Reads the files anew if one of them has changed, which costs a stat of each. False: what is there now
  * cannot be used, `message` says why, and new connections go on with what was read before. Later calls
- * retry that every two seconds, and do not report the failure again. */
+ * retry that with a backoff, and report only a new cause. */
 bool zkl_tls_context_refresh(struct zkl_tls_context *context, char *message);
 
 /* A connection. `peer` is the name or address that the other side's certificate has to be for; a client sends it

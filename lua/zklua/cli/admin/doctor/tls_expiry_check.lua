@@ -22,7 +22,7 @@ return {
   look = function(subject, tell)
     if subject.expiring.is_rejected then
       tell("now", "the server rejects doctor's client certificate: it has expired, or a CA certificate or CRL has",
-        "renew the one that the server log names")
+        "check the certificate in ZKLUA_TLS_CERT, then renew the CA or CRL that the server log names")
     end
     for _, date in ipairs(subject.expiring) do
       local port, part, left = PORTS[date.port], PARTS[date.part], date.expires - os.time()
