@@ -412,12 +412,14 @@ function listing:item_stems() end
 ---@param count integer
 ---@param ranks table<string, integer>  by the stems of `item_stems`; from 0
 ---@param now number  milliseconds since 1970
----@param from number|nil  only items with a due time from then on, which is also their key and order
+---@param horizon number|nil  the latest due time in `delayed`; default: `now`
 ---@return string[] irregular  in no order
 ---@return string[] first  in order
 ---@return integer[] keys  of `first`: rank * 2147483647 + number
----@return number|nil due  the earliest due time after `now`
-function listing:first_items(count, ranks, now, from) end
+---@return number|nil due  the earliest due time after `horizon`
+---@return string[] delayed  the first `count` items that become due after `now`, by due time
+---@return number[] times  of `delayed`
+function listing:first_items(count, ranks, now, horizon) end
 
 --- A client session. In a forked child, every method of the parent's clients raises an error. Garbage collection frees
 --- a client without sending anything.

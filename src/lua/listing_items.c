@@ -83,8 +83,9 @@ int zkl_method_first_items(lua_State *L)
 {
     const struct listing *listing = zkl_check_listing(L, 1);
     luaL_checktype(L, 3, LUA_TTABLE);
-    lua_Number now = luaL_checknumber(L, 4), from = luaL_optnumber(L, 5, (lua_Number)NO_TIME);
-    struct selection first = zkl_selection_new(L, listing, 1);
+    lua_Number now = luaL_checknumber(L, 4), horizon = luaL_optnumber(L, 5, now);
+    struct selection first = zkl_selection_new(L, listing, 1), delayed = { 0 };
+    if (horizon > now) delayed = zkl_selection_new(L, listing, 1);
     struct stem stem = { .size = SIZE_MAX };
     int64_t rank = -1, soonest_due = INT64_MAX;
     int count = 0;
@@ -98,14 +99,21 @@ int zkl_method_first_items(lua_State *L)
             push_name(L, &entry);
             lua_rawseti(L, -2, ++count);
         } else if (due == NO_TIME || (lua_Number)due <= now) {
-            entry.sequence = from >= 0 ? due : entry.sequence + rank * INT32_MAX;
-            if ((lua_Number)due >= from) zkl_selection_offer(&first, &entry);
+            entry.sequence += rank * INT32_MAX;
+            zkl_selection_offer(&first, &entry);
+        } else if ((lua_Number)due <= horizon) {
+            entry.sequence = due;
+            zkl_selection_offer(&delayed, &entry);
         } else if (due < soonest_due) {
             soonest_due = due;
         }
     }
     zkl_selection_push(L, &first);
-    if (soonest_due == INT64_MAX) return 3;
-    lua_pushnumber(L, (lua_Number)soonest_due);
-    return 4;
+    if (soonest_due == INT64_MAX) {
+        lua_pushnil(L);
+    } else {
+        lua_pushnumber(L, (lua_Number)soonest_due);
+    }
+    zkl_selection_push(L, &delayed);
+    return 6;
 }

@@ -48,7 +48,8 @@ describe("a listing", function()
       assert.same({ sorted(irregular), { ... }, due }, { sorted(others), first, soonest })
     end
     assert.same({ 3, 2147483648 }, (select(3, listing:first_items(2, { u = 0, q = 1 }, 0))))
-    assert.same({ 11, 12 }, (select(3, listing:first_items(9, { u = 0, q = 1 }, 12, 11))))
+    assert.same({ 12, { "|0000000000a|u0000000004", "q|0000000000B|0000000000" }, { 10, 11 } },
+      { select(4, listing:first_items(9, { u = 0, q = 1 }, 9, 11)) })
     check(0, 0, 10)
     check(2, 9.5, 10, "u0000000003", "q0000000001")
     check(2, 10, 11, "u0000000003", "|0000000000a|u0000000004")

@@ -214,7 +214,7 @@ describe("a fleet of queue workers", function()
     end)
   end
 
-  it("parses only the next delayed items before it starts one", function()
+  it("parses no other delayed item before it starts one", function()
     for i = 1, 6 do
       fill(2, { delay = 1800 - i })
     end
@@ -228,7 +228,7 @@ describe("a fleet of queue workers", function()
     end
     run(10)
     assert.equal(1, #handled)
-    at_most(550, parsed)
+    at_most(20, parsed)
   end)
 
   for _, batch in ipairs({ 100, 600 }) do

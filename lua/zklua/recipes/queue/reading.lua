@@ -8,7 +8,6 @@ local items = require "zklua.recipes.queue.items"
 local retry = require "zklua.contender.retry"
 
 local WITHOUT_WORKERS = { prefix = "_c_", containing = "-worker", others = true }
-local NEAR = 5e3 -- milliseconds
 
 local reading = {}
 
@@ -20,17 +19,9 @@ local reading = {}
 ---@field czxids table<string, number>  of the items below an exhausted counter, where names repeat
 ---@field has_times boolean|nil  an item has a due time
 ---@field now number|nil  the server's time, if it was needed
----@field soonest number|nil  the next due time, without those of `unindexed`
----@field unindexed zklua.QueueUnindexed|nil
-
---- Delayed items that are still only in the listing. Times are the server's.
----@class zklua.QueueUnindexed
----@field listing zklua.core.Listing
----@field ranks table<string, integer>
----@field due number  of the first
----@field horizon number  later items do not belong to them
----@field step_at number  when the next ones are to be indexed
----@field deleted table<string, true>  since the listing
+---@field delayed string[]  the items that become due within `ahead`, by due time. Irregular ones are in `names`
+---@field times number[]  of `delayed`
+---@field soonest number|nil  the next due time after those
 
 --- The names of the claims and tickets in a listing of their parent.
 ---@param list zklua.QueueList
@@ -87,7 +78,6 @@ local function read_irregular(place, scan, irregular, time)
 end
 
 --- Finds the first `count` items that are due, or will be within `ahead` milliseconds. With 0 it only counts.
---- Those beyond NEAR are left `unindexed`, because most feeds of a busy queue end before they are due.
 ---@param place zklua.QueuePlace
 ---@param listing zklua.core.Listing|nil
 ---@param count integer
@@ -95,7 +85,7 @@ end
 ---@param ahead number|nil
 ---@return zklua.QueueScan|nil, string|nil message, string|nil code
 function reading.scan(place, listing, count, deadline, ahead)
-  local scan, stems = { names = {}, total = 0, czxids = {} }, nil
+  local scan, stems = { names = {}, delayed = {}, times = {}, total = 0, czxids = {} }, nil
   if not listing then
     return scan
   end
@@ -106,10 +96,8 @@ function reading.scan(place, listing, count, deadline, ahead)
       scan.now, message, code = clock.now(place.client, deadline)
     end
     local time = scan.now and scan.now + (ahead or 0) or 0
-    local irregular, names, _, soonest = listing:first_items(count, ranks, math.min(time, (scan.now or 0) + NEAR))
-    scan.unindexed = soonest and soonest <= time and { listing = listing, ranks = ranks, due = soonest, horizon = time,
-      step_at = soonest - NEAR / 2, deleted = {} } or nil
-    scan.names, scan.soonest, scan.total = names, not scan.unindexed and soonest or nil, listing:count()
+    local irregular, names, _, soonest, delayed, times = listing:first_items(count, ranks, scan.now or 0, time)
+    scan.names, scan.delayed, scan.times, scan.soonest, scan.total = names, delayed, times, soonest, listing:count()
     if not code then
       due, message, code = read_irregular(place, scan, irregular, time)
     end
