@@ -57,12 +57,7 @@ describe("with znode.container.maxNeverUsedIntervalMs,", function()
       local path = top .. "/queue"
       assert(c:create(top))
       local consumer = zk.spawn(function() return assert(c:queue(path, options):take()).data end)
-      local first
-      patience.eventually(zk, function()
-        local stat = observer:exists(path)
-        first = first or stat
-        return first and (not stat or stat.czxid ~= first.czxid)
-      end)
+      patience.eventually(zk, function() return observer:exists(top).cversion >= 2 end) -- created, then deleted
       assert(observer:queue(path, options):put("job"))
       assert.same({ true, "job" }, { consumer:wait() })
     end)
