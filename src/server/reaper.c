@@ -6,7 +6,8 @@
 #include "server/transactions/prepare.h"
 
 enum {
-    LOOK_MAX = 256,    /* nodes in one step */
+    LOOK_MAX = 2048,   /* nodes in one step */
+    DELETES_MAX = 256, /* of which it deletes at most these */
     STEP_PAUSE_MS = 1, /* before the next one */
     EVENTS_MAX = 1024, /* watch events that end a step */
     CATCH_UP_MS = 16,  /* a late step makes up for at most this delay */
@@ -25,7 +26,8 @@ static bool is_older(const struct zkl_server *server, const struct zkl_node *nod
     return node->mtime_ms < began_ms - age_ms;
 }
 
-/* Only what was due when the round began, so that the round ends and its rate is enough. */
+/* Only what was due when the round began, so that the round ends and its rate is enough. A pzxid
+ * beyond the server's zxid can only come from a snapshot, and is no recent change. */
 static bool is_due(const struct zkl_server *server, const struct zkl_node *node)
 {
     if (zkl_node_children_count(node) > 0) return false;
@@ -121,7 +123,7 @@ void zkl_reap(struct zkl_server *server)
     uint64_t budget = PENDING_MIN + server->prep.bytes - server->prep.reap_bytes, events = 0;
     uint64_t bytes_max = zkl_memory_pending_max(server) / PENDING_PARTS;
     uint64_t events_max = zkl_pressure_is_congested(server) ? 1 : EVENTS_MAX;
-    for (int looked = 0; looked < LOOK_MAX; looked++) {
+    for (int looked = 0, deleted = 0; looked < LOOK_MAX && deleted < DELETES_MAX; looked++) {
         if (server->prep.reap_bytes >= bytes_max || events >= events_max) return;
         const struct zkl_node *node = advance(server);
         if (server->reap_per_minute == 0 && (node != NULL || server->reap_count > 0)) {
@@ -137,6 +139,7 @@ void zkl_reap(struct zkl_server *server)
             return;
         }
         if (!is_due(server, node) || !reap(server, node, &events)) continue;
+        deleted++;
         int64_t next_ms = schedule_next(server);
         if (next_ms > now_ms) server->next_reap_ms = next_ms;
         if (next_ms > now_ms || server->prep.reap_bytes >= budget) return;

@@ -260,6 +260,17 @@ describe("the reaper", function()
     end)
   end
 
+  it("deletes an expired node behind 2000 live ones in a few steps", function()
+    local world = new({ reap_interval = 100 })
+    for i = 1, 2000 do
+      world:made(ttl("/live" .. i, 10 ^ 9))
+    end
+    world:made(ttl("/t", 1))
+    pass(world, 99)
+    assert.are.same({ "/t" }, pass(world, 5))
+    world:free()
+  end)
+
   it("ends a round although containers are emptied faster than it deletes them", function()
     local world = new({ reap_interval = 100, reap_per_minute = 6000 })
     world:made(ttl("/t", 1))
