@@ -5,8 +5,11 @@
 
 enum { PEER_CHAINS_MAX = 64 };
 
-/* Whose chain it is. Only with OWN is it verified against a trust store that is unknown here. */
-enum owner { OWN, OWN_AS_MEMBER, PEER };
+enum owner {
+    OWN,           /* clients verify the chain, and their trust stores are unknown */
+    OWN_AS_MEMBER, /* members verify it, presumably with a trust store like this server's */
+    PEER           /* this server verifies it */
+};
 
 struct search {
     X509_STORE_CTX *store;
@@ -35,7 +38,7 @@ static void add_certificate(struct search *search, enum zkl_tls_part part, const
              openssl.X509_get_subject_name(certificate), is_in_trust_store);
 }
 
-/* OpenSSL uses any CRL of the CA's key that is still valid. One without an end never expires. */
+/* OpenSSL uses any CRL of the CA's key that is valid now. One without an end never expires. */
 static void add_crl(struct search *search, const X509 *ca)
 {
     const X509_NAME *issuer = openssl.X509_get_subject_name(ca);
@@ -45,13 +48,15 @@ static void add_crl(struct search *search, const X509 *ca)
     const ASN1_TIME *from = NULL;
     int64_t last = 0;
     for (X509_CRL *list; (list = openssl.OPENSSL_sk_shift(lists)) != NULL;) {
+        const ASN1_TIME *start = openssl.X509_CRL_get0_lastUpdate(list);
         const ASN1_TIME *end = openssl.X509_CRL_get0_nextUpdate(list);
         int64_t expires = end != NULL ? zkl_tls_seconds(end) : INT64_MAX;
         AUTHORITY_KEYID *key = openssl.X509_CRL_get_ext_d2i(list, NID_authority_key_identifier,
                                                             NULL, NULL);
-        if (expires > last && openssl.X509_check_akid(ca, key) == X509_V_OK) {
+        if (expires > last && zkl_tls_seconds(start) <= search->now &&
+            openssl.X509_check_akid(ca, key) == X509_V_OK) {
             last = expires;
-            from = openssl.X509_CRL_get0_lastUpdate(list);
+            from = start;
         }
         openssl.AUTHORITY_KEYID_free(key);
         openssl.X509_CRL_free(list); /* the store keeps its reference */
@@ -70,13 +75,15 @@ static X509 *leaf_of(const OPENSSL_STACK *chain)
     return openssl.OPENSSL_sk_value(chain, 0);
 }
 
-/* Returns the entry that expires last: of all, or of the issuers of `issued`. */
-static X509 *longest_lived(const OPENSSL_STACK *list, X509 *issued)
+/* Returns the entry that expires last: of all, or of the issuers of `issued`. An entry that is not
+ * valid yet replaces none. */
+static X509 *longest_lived(const OPENSSL_STACK *list, X509 *issued, int64_t now)
 {
     X509 *best = NULL;
     for (int i = 0; i < openssl.OPENSSL_sk_num(list); i++) {
         X509 *next = openssl.OPENSSL_sk_value(list, i);
         if (issued != NULL && !has_issued(next, issued)) continue;
+        if (zkl_tls_seconds(openssl.X509_get0_notBefore(next)) > now) continue;
         if (zkl_tls_expiry(next) > zkl_tls_expiry(best)) best = next;
     }
     return best;
@@ -90,7 +97,7 @@ static X509 *longest_trusted(struct search *search, X509 *issued)
                      ? openssl.X509_STORE_CTX_get1_certs(store,
                                                          openssl.X509_get_issuer_name(issued))
                      : openssl.X509_STORE_get1_all_certs(openssl.X509_STORE_CTX_get0_store(store));
-    X509 *best = longest_lived(list, issued);
+    X509 *best = longest_lived(list, issued, search->now);
     zkl_tls_certificates_free(list);
     return best;
 }
@@ -109,7 +116,7 @@ static void add_chain(struct search *search, X509 *leaf, const OPENSSL_STACK *ch
     int64_t issued = zkl_tls_seconds(openssl.X509_get0_notBefore(leaf));
     for (int i = 0; i < ZKL_TLS_CHAIN_MAX && at != NULL && (owner == PEER || !is_root(at)); i++) {
         X509 *trusted = longest_trusted(search, at);
-        at = longest_lived(chain, at);
+        at = longest_lived(chain, at, search->now);
         if (trusted != NULL && (owner != OWN || at == NULL || is_root(trusted))) at = trusted;
         if (i == 0) issuer = at;
         /* A chain can end in a leftover, such as a cross-certificate, that this leaf never needed. */
