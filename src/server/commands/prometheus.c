@@ -53,15 +53,24 @@ static void put_summary(struct zkl_text *text, const struct zkl_fact *fact)
 
 /* As in Apache ZooKeeper, a server that does not serve has no gauges. An alert on that
  * must also fire in read-only mode. */
+static bool has_gauges(const struct zkl_server *server)
+{
+    return zkl_lets_clients_in(server) && server->role != ZKL_READ_ONLY;
+}
+
+static void put_gauge(struct zkl_text *text, const struct zkl_fact *fact)
+{
+    put_type(text, fact->name, " gauge\n");
+    put_sample(text, fact->name, " ", fact->number);
+}
+
 static void put_fact(struct zkl_text *text, const struct zkl_fact *fact)
 {
-    bool serves = zkl_lets_clients_in(text->server) && text->server->role != ZKL_READ_ONLY;
+    bool serves = has_gauges(text->server);
     switch (fact->kind) {
     case ZKL_FACT_TEXT: break;
     case ZKL_FACT_GAUGE:
-        if (!serves) break;
-        put_type(text, fact->name, " gauge\n");
-        put_sample(text, fact->name, " ", fact->number);
+        if (serves) put_gauge(text, fact);
         break;
     case ZKL_FACT_COUNTER:
         put_type(text, fact->name, " counter\n");
@@ -86,5 +95,7 @@ int zkl_server_metrics(struct zkl_server *server, struct zkl_clock clock, struct
     server->clock = clock;
     struct zkl_text text = zkl_text_into(server, page);
     zkl_text_facts(&text, put_fact);
+    /* An expired date may be why it does not serve, so that alert must keep firing. */
+    if (!has_gauges(server)) zkl_text_tls_facts(&text, put_gauge, false);
     return text.starved ? ZKL_E_NOMEM : ZKL_OK;
 }
