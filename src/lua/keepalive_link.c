@@ -223,7 +223,8 @@ static void finish_dial(struct zkl_keepalive_link *link, int64_t now_ms)
     link->stage = SECURING;
     if (access->tls == NULL) return;
     char message[ZKL_TLS_MESSAGE_SIZE];
-    (void)zkl_tls_context_refresh(access->tls, message); /* or the files that were loaded before */
+    /* or the files that were loaded before */
+    (void)zkl_tls_context_refresh(access->tls, false, message);
     const char *peer = access->server_name ? access->server_name : link->host;
     link->tls = zkl_tls_new(access->tls, peer);
     if (link->tls == NULL) fail(link, zkl_tls_new_error(peer), now_ms);

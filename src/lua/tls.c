@@ -80,7 +80,7 @@ static int context_gc(lua_State *L)
 static int context_refresh(lua_State *L)
 {
     char message[ZKL_TLS_MESSAGE_SIZE];
-    bool ok = zkl_tls_context_refresh(check_context(L), message);
+    bool ok = zkl_tls_context_refresh(check_context(L), false, message);
     lua_pushboolean(L, ok);
     if (ok) return 1;
     lua_pushstring(L, message);

@@ -195,7 +195,7 @@ static SSL_CTX *build(const struct zkl_tls_options *options, char *message)
     return current;
 }
 
-/* True when one of the files is another than it was. */
+/* True when one of the files is another than it was. A FIFO among them cancels the retries. */
 static bool look(struct zkl_tls_context *context)
 {
     const char *names[] = { context->options.ca, context->options.cert, context->options.key };
@@ -256,17 +256,17 @@ void zkl_tls_context_free(struct zkl_tls_context *context)
     free(context);
 }
 
-bool zkl_tls_context_refresh(struct zkl_tls_context *context, char *message)
+bool zkl_tls_context_refresh(struct zkl_tls_context *context, bool may_retry, char *message)
 {
-    enum { RETRY_MAX_S = 32 };
+    enum { RETRY_MAX_S = 31 };
     bool has_changed = look(context);
-    bool retries = context->failed_at != 0 &&
+    bool retries = may_retry && context->failed_at != 0 &&
                    llabs(time(NULL) - context->failed_at) >= context->retry_s;
     if (!has_changed && !retries) return true;
     SSL_CTX *fresh = build(&context->options, message);
     context->failed_at = fresh == NULL ? time(NULL) : 0;
     if (has_changed || context->retry_s < RETRY_MAX_S)
-        context->retry_s = has_changed ? 1 : 2 * context->retry_s;
+        context->retry_s = has_changed ? 0 : 2 * context->retry_s + 1;
     if (fresh == NULL) {
         bool is_reported = !has_changed && strcmp(context->failure, message) == 0;
         snprintf(context->failure, sizeof context->failure, "%s", message);

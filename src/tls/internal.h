@@ -27,7 +27,6 @@ bool zkl_tls_context_checks(const struct zkl_tls_context *context);
 /* What OpenSSL is told about names in certificates. */
 unsigned zkl_tls_context_host_flags(const struct zkl_tls_context *context);
 const char *const *zkl_tls_context_hosts(const struct zkl_tls_context *context);
-const struct zkl_tls_options *zkl_tls_context_options(const struct zkl_tls_context *context);
 /* In seconds since 1970; 0: there is no certificate, or nobody can tell. */
 int64_t zkl_tls_expiry(const X509 *certificate);
 int64_t zkl_tls_seconds(const ASN1_TIME *time);

@@ -77,8 +77,10 @@ void zkl_tls_context_free(struct zkl_tls_context *context);
 
 /* Reads the files anew if one of them has changed, which costs a stat of each. False: what is there now
  * cannot be used, `message` says why, and new connections go on with what was read before. Later calls
- * retry that with a backoff, and report only a new cause. */
-bool zkl_tls_context_refresh(struct zkl_tls_context *context, char *message);
+ * with `may_retry` repeat that reload with a backoff, and return false only for a new cause. */
+bool zkl_tls_context_refresh(struct zkl_tls_context *context, bool may_retry, char *message);
+/* The context's own copy of its options. */
+const struct zkl_tls_options *zkl_tls_context_options(const struct zkl_tls_context *context);
 
 /* A connection. `peer` is the name or address that the other side's certificate has to be for; a client sends it
  * as well (SNI). NULL: any will do. Out of memory, or an empty name: NULL. */

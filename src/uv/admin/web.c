@@ -406,7 +406,7 @@ static bool receive(struct visitor *visitor, struct zkl_slice bytes)
     const struct port *port = visitor->port;
     if (!visitor->has_spoken && port->tls != NULL &&
         (!port->takes_plain || bytes.base[0] == TLS_HANDSHAKE)) {
-        zkl_web_tls_refresh(port->tls);
+        zkl_web_tls_refresh(port->tls, false);
         visitor->tls = zkl_tls_new(port->tls, NULL);
         if (visitor->tls == NULL) return false;
     }
@@ -595,7 +595,7 @@ struct zkl_web *zkl_web_new(const struct zkl_web_options *options, struct zkl_li
 void zkl_web_refresh_tls(struct zkl_web *web)
 {
     for (size_t i = 0; i < web->port_count; i++) {
-        if (web->ports[i].tls != NULL) zkl_web_tls_refresh(web->ports[i].tls);
+        if (web->ports[i].tls != NULL) zkl_web_tls_refresh(web->ports[i].tls, true);
     }
 }
 

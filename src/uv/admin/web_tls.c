@@ -6,10 +6,10 @@
 
 #include "uv/common/log.h"
 
-void zkl_web_tls_refresh(struct zkl_tls_context *context)
+void zkl_web_tls_refresh(struct zkl_tls_context *context, bool may_retry)
 {
     char message[ZKL_TLS_MESSAGE_SIZE];
-    if (!zkl_tls_context_refresh(context, message)) {
+    if (!zkl_tls_context_refresh(context, may_retry, message)) {
         zkl_log(ZKL_LOG_WARNING, "HTTPS: cannot load the new files, still using the old ones: %s",
                 message);
     }

@@ -8,8 +8,9 @@
 #include "http/http.h"
 #include "zklua/tls.h"
 
-/* Reloads the files if they have changed, and logs a failure. */
-void zkl_web_tls_refresh(struct zkl_tls_context *context);
+/* Reloads the files if they have changed, and logs a failure. A reload blocks the event loop, so retry
+ * only files that the TLS thread has loaded. */
+void zkl_web_tls_refresh(struct zkl_tls_context *context, bool may_retry);
 /* Decrypts `records` into `http`, and sends what the handshake answers. `*refused` gets the status
  * of zkl_http_feed. Returns false if the connection must be closed. */
 bool zkl_web_tls_receive(struct zkl_tls *tls, uv_stream_t *stream, struct zkl_slice records,

@@ -80,11 +80,10 @@ static void look_at_files(struct zkl_handshakes *all)
     if (!is_for_handshake && !all->checks_dates) return;
     if (is_for_handshake) all->looked_ns = now_ns;
     int64_t expired = zkl_tls_context_expires(all->context);
-    if (!zkl_tls_context_refresh(all->context, message) ||
-        (all->calling != NULL && !zkl_tls_context_refresh(all->calling, message))) {
-        if (all->options.port != ZKL_TLS_ADMIN_PORT) /* web_tls.c logs its own */
-            zkl_log(ZKL_LOG_WARNING, "cannot load the new TLS files, still using the old ones: %s",
-                    message);
+    if (!zkl_tls_context_refresh(all->context, true, message) ||
+        (all->calling != NULL && !zkl_tls_context_refresh(all->calling, true, message))) {
+        zkl_log(ZKL_LOG_WARNING, "cannot load the new TLS files, still using the old ones: %s",
+                message);
     } else if (zkl_tls_context_expires(all->context) != expired) {
         zkl_log(ZKL_LOG_INFO, "TLS: certificate reloaded");
     }
@@ -187,6 +186,8 @@ struct zkl_handshakes *zkl_handshakes_new(const struct zkl_handshakes_options *o
         return NULL;
     }
     all->options = *options;
+    /* An abandoned thread outlives the caller's options. */
+    all->options.tls = zkl_tls_context_options(all->context);
     if (options->handshakes_max == 0) all->options.handshakes_max = ZKL_HANDSHAKES_MAX;
     all->looked_ns = uv_hrtime();
     all->expires = zkl_tls_context_expires(all->context);

@@ -47,7 +47,8 @@ bool zkl_handshakes_settle(struct zkl_handshakes *all, int64_t wall_ms);
 #define ZKL_HANDSHAKES_HOSTS_MAX 508 /* two member lists */
 void zkl_handshakes_allow(struct zkl_handshakes *handshakes, const struct zkl_slice *hosts,
                           size_t count);
-/* No more steps. Connections may still be freed; then, when the loop has ended, this. */
+/* No more steps. Connections may still be freed; then, when the loop has ended, this. If the thread
+ * is still busy after 2 s, as on a hung file system, it is abandoned and its memory is not freed. */
 void zkl_handshakes_stop(struct zkl_handshakes *all);
 void zkl_handshakes_free(struct zkl_handshakes *all);
 /* zkl_tls_note_peer for a handshake that was made elsewhere. Skipped while the thread has a job. */
