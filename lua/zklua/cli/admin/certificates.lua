@@ -1,5 +1,6 @@
 --- When the certificate of a server expires. It is asked by the beginning of a handshake: so it does not matter who has
 --- signed it, whether clients have to show one, or whether its file is ours to read and for Java alone.
+--- The other TLS dates come from a zklua server's reply to `srvr`.
 local connect_string = require "zklua.session.connect_string"
 local reasons = require "zklua.base.reasons"
 local reports = require "zklua.cli.admin.reports"
@@ -74,11 +75,10 @@ function M.of_server(runtime, endpoint, conf)
   return M.shown(runtime, host, port)
 end
 
--- Host and port with TLS that the `zklua server` of a directory was told in its command line.
-local function told(directory)
+-- The command line of the `zklua server` of a directory, or "".
+local function command_line(directory)
   local pid = (small_file(directory .. "/version-2/zklua.lock") or ""):match("^%S+ (%d+)")
-  local line = pid and small_file("/proc/" .. pid .. "/cmdline") or ""
-  return line:match("%z%-%-listen%z[^%z]-tls:([^%z,]+):(%d+)")
+  return pid and small_file("/proc/" .. pid .. "/cmdline") or ""
 end
 
 local ANY = { ["*"] = true, ["0.0.0.0"] = true, ["::"] = true, ["[::]"] = true }
@@ -89,7 +89,7 @@ local function secure_address(directory)
   if config then
     host, port = config.secureClientPortAddress, config.secureClientPort
   else
-    host, port = told(directory.where)
+    host, port = command_line(directory.where):match("%z%-%-listen%z[^%z]-tls:([^%z,]+):(%d+)")
   end
   return ANY[host or "*"] and "127.0.0.1" or host:gsub("[%[%]]", ""), port_of(port)
 end
@@ -107,8 +107,15 @@ function M.of_directory(runtime, directory)
   return nil -- nobody knows what it runs with
 end
 
---- Asks the zklua server that runs on a directory for its near TLS dates. Returns false if there are none, and nil if
---- it has a TLS port and does not answer or serve, as for lack of a client certificate.
+local function requires_certificate(directory)
+  if directory.config then
+    return (directory.config["ssl.clientAuth"] or "need"):lower() == "need"
+  end
+  return command_line(directory.where):find("%z%-%-ca%z") ~= nil
+end
+
+--- Asks the zklua server that runs on a directory for its near TLS dates. Returns false if it has no TLS port, and nil
+--- if it does not answer or serve, or requires a client certificate and there is none.
 ---@param runtime table
 ---@param directory zklua.admin.Files
 ---@return zklua.admin.TlsDate[]|{ is_rejected: true }|false|nil
@@ -119,18 +126,19 @@ function M.expiring(runtime, directory)
   end
   local endpoint = directory.config and zoo_cfg.client_endpoint(directory.config)
     or port and (host:find(":") and "tls:[%s]:%d" or "tls:%s:%d"):format(host, port)
-  if not endpoint then
+  local own = servers.options("tls", runtime.scheduler.machine) or {}
+  if not endpoint or connect_string.is_secure(endpoint) and not own.cert and requires_certificate(directory) then
     return nil
   end
-  local own = servers.options("tls", runtime.scheduler.machine) or {}
   local text, message = words.ask(runtime, endpoint, "srvr", SECONDS,
     { cert = own.cert, key = own.key, password = own.password, verify = false }) -- a certificate rarely names 127.0.0.1
+  local srvr = reports.srvr(text or "")
   if (message or ""):find(reasons.TLS_EXPIRED, 1, true) then
     return { is_rejected = true }
-  elseif (port or directory.config.sslQuorum == "true") and not reports.srvr(text or "").mode then
-    return nil
+  elseif port or directory.config.sslQuorum == "true" then
+    return srvr.mode and (srvr.expiring or {})
   end
-  return reports.srvr(text or "").expiring or false
+  return srvr.expiring or false
 end
 
 return M

@@ -16,12 +16,12 @@ local PARTS = {
 }
 
 return {
-  name = "tls", fine = "no certificate, CA or CRL in use is about to expire", needs = { "expiring" },
+  name = "tls", fine = "no other certificate, CA or CRL in use is about to expire", needs = { "expiring" },
   ---@param subject { expiring: zklua.admin.TlsDate[]|{ is_rejected: true }, expires: number|false|nil }
   ---@param tell fun(severity: string, what: string, advice: string)
   look = function(subject, tell)
     if subject.expiring.is_rejected then
-      tell("now", "the server rejects doctor's client certificate: it has expired, or a CA certificate or CRL has",
+      tell("now", "the server rejects doctor's client certificate: it, a CA certificate or a CRL has expired",
         "check the certificate in ZKLUA_TLS_CERT, then renew the CA or CRL that the server log names")
     end
     for _, date in ipairs(subject.expiring) do

@@ -64,9 +64,16 @@ local function note_disk(patient, record)
   patient.has_slow_disk, patient.has_stall = record.disk == "slow", record.disk == "stalled" or record.disk == "hung"
 end
 
+-- Returns the near TLS dates, or false if the server is not known to check any.
+local function near_dates(seen)
+  local mntr = seen.mntr or {}
+  local has_dates = mntr.tls_client_port_certificate_expires or mntr.tls_quorum_certificate_expires
+    or mntr.tls_admin_certificate_expires
+  return seen.srvr and seen.srvr.expiring or has_dates and {} or false
+end
+
 local function admit(runtime, record, seen)
-  local patient = { where = record.server, refused = {}, member = seen.member }
-  patient.expiring = seen.srvr and seen.srvr.expiring or false
+  local patient = { where = record.server, refused = {}, member = seen.member, expiring = near_dates(seen) }
   note_disk(patient, record)
   if seen.is_full then
     patient.problem, patient.fault = "closes connections immediately", "full"
@@ -113,7 +120,7 @@ local function look_again(runtime, patient, seen)
     patient.conflict, patient.failure = patient.conflict or record.conflict, patient.failure or seen.failure
     if seen.srvr then -- otherwise its disk may be why it has stopped serving
       note_disk(patient, record)
-      patient.expiring = seen.srvr.expiring or false
+      patient.expiring = near_dates(seen)
     end
     local text = wants_connections(patient) and ask(runtime, patient, "cons")
     patient.cons = text and reports.cons(text) or nil
