@@ -18,6 +18,7 @@ describe("TLS expiry dates", function()
     made, began = certificates.new(), os.time()
     made:dated_authority("old", { from = -900, to = 9 })
     made:dated_authority("renewed", { from = -1, to = 900, renews = "old" })
+    made:dated_authority("next_year", { from = 300, to = 900, renews = "old" })
     made:dated_authority("dead", { from = -900, to = -3 })
     made:dated_authority("middle", { from = -900, to = 7, by = "ca" })
     made:dated_authority("sub", { from = -1, to = 900, by = "ca" })
@@ -32,7 +33,7 @@ describe("TLS expiry dates", function()
     made:issue("soon", { hosts = "DNS:localhost", from = -300, to = 5 })
     made:issue("weekly", { hosts = "DNS:localhost", from = -1, to = 6 })
     for name, dates in pairs({ late = { -24, 6 }, early = { -22, 8 }, over = { -31, -1 }, far = { -900, 31 },
-      hourly = { -HOUR / 6, HOUR * 0.9 }, daily = { -0.7, 0.3 } }) do
+      future = { 8, 38 }, hourly = { -HOUR / 6, HOUR * 0.9 }, daily = { -0.7, 0.3 } }) do
       made:crl(name, "ca", dates[1], dates[2])
     end
     made:crl("rekeyed_crl", "rekeyed", -1, 300)
@@ -134,6 +135,9 @@ describe("TLS expiry dates", function()
     { "a new CRL with less than an hour", "client_port", "server", "ca hourly", "client_port_crl 0", "%(CRL%)" },
     { "a CRL beside that of the CA's next key", "client_port", "server", "ca rekeyed late rekeyed_crl",
       "client_port_crl 6", "%(CRL%)" },
+    { "a CRL beside one that is not valid yet", "client_port", "server", "ca late future", "client_port_crl 6",
+      "%(CRL%)" },
+    { "a CA beside a renewal that is not valid yet", "quorum", "of_old", "old next_year", "quorum_ca 9", "CN=old" },
     { "a stale CA in the trust store", "client_port", "of_middle middle_renewed", "ca middle", "client_port_ca 7",
       "CN=middle%S+ in %S+trust" },
     { "a stale CA in the key store", "client_port", "of_middle middle", "ca middle_renewed", "client_port_ca 7",
@@ -229,7 +233,12 @@ describe("TLS expiry dates", function()
     fill("keys", "server")
     becomes("")
     made:write("keys", "no longer usable")
+    server:logs("cannot load the new")
     assert.matches(" 200 ", ask("server", "GET /live HTTP/1.0\r\n\r\n"))
+    assert(os.remove(made:file("keys"))) -- only a retry meets this, and none may block the event loop
+    server:logs("No such file")
+    assert.matches(" 200 ", ask("server", "GET /live HTTP/1.0\r\n\r\n"))
+    assert.not_matches("HTTPS: [^\n]*No such file", server:stop().stderr)
   end)
 
   it("do not keep the server from stopping while the file system hangs", function()
@@ -260,6 +269,23 @@ describe("TLS expiry dates", function()
     server:logs("%(CRL%) of %S+ in %S+ expired on")
   end)
 
+  it("stay in /metrics while a member has no quorum", function()
+    serve("quorum", "soon", "ca")
+    assert.equal(0, server:stop().code)
+    local port = zkserver.unused_port()
+    server.process = program.start({ program.zklua(), "server", made:write("zoo.cfg", made:read("zoo.cfg")
+      .. ("server.2=localhost:%d:%d\n"):format(zkserver.unused_port(), zkserver.unused_port())
+      .. "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider\n"
+      .. "metricsProvider.httpHost=127.0.0.1\nmetricsProvider.httpPort=" .. port .. "\n") })
+    server:logs("LOOKING")
+    local link = talk.open(port)
+    link:write("GET /metrics HTTP/1.0\r\n\r\n")
+    local page = link:drain()
+    link:close()
+    assert.not_matches("znode_count", page)
+    assert.matches("\ntls_quorum_certificate_expiring 1\n", page)
+  end)
+
   it("are found by doctor with the default whitelist, also from the data directory", function()
     serve("quorum", "soon", "ca hourly", { words = "srvr" })
     local expected = { "now a revocation list (CRL) of the quorum ports expires, "
@@ -280,6 +306,23 @@ describe("TLS expiry dates", function()
     server:logs("trust expired on")
     assert.same({ "now the server rejects doctor's client certificate", 1 },
       { doctor(made:file("data"), with_certificate()) })
+  end)
+
+  for _, port in ipairs({ "client_port", "quorum" }) do
+    it("are among the checks that doctor has passed: " .. port, function()
+      serve(port, "server", "ca")
+      for _, where in ipairs({ server.connect_string, made:file("data") }) do
+        assert.matches("\nok [^\n]*%(tls%)", program.run({ program.zklua(), "doctor", "-v", where }).stdout)
+      end
+    end)
+  end
+
+  it("are not asked for by doctor where the server would reject it and log that", function()
+    server = zkserver.serve({ program.zklua(), "server", "--data", made:file("data"), "--listen", "tls:127.0.0.1:"
+      .. zkserver.unused_port(), "--cert", made:file("server.pem"), "--key", made:file("server.key"),
+      "--ca", made:file("ca.pem") })
+    assert.equal("", (doctor(made:file("data"))))
+    assert.not_matches("rejected", server:stop().stderr)
   end)
 
   it("are among the causes that a rejected client prints", function()
