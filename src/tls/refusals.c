@@ -254,7 +254,7 @@ static const char *told(int alert)
         return "peer rejected our certificate: it was revoked";
     case SSL3_AD_CERTIFICATE_EXPIRED:
         return "peer rejected our certificate: it has expired, or a CA certificate or the peer's "
-               "revocation list (CRL) has; check the peer's log and clock";
+               "revocation list (CRL) has expired; check the peer's log and clock";
     case SSL3_AD_CERTIFICATE_UNKNOWN:
         return "peer rejected our certificate";
     case TLS1_AD_UNKNOWN_CA:

@@ -38,7 +38,7 @@ void zkl_tls_expiry_warn(struct zkl_tls_expiry_log *log, enum zkl_tls_port port,
         const struct zkl_tls_date *date = &dates->of[part];
         int64_t last = log->warned[part].at;
         bool is_over = date->expires <= now;
-        /* These two certificates get the longest notice, whatever their lifetime, as in 1.0. */
+        /* These two certificates get the longest notice, whatever their lifetime. */
         bool is_near = part == ZKL_TLS_CERTIFICATE && port != ZKL_TLS_ADMIN_PORT
                            ? date->expires != 0 && date->expires - now <= ZKL_TLS_NOTICE_MAX_S
                            : date->is_near;

@@ -50,7 +50,8 @@ static void tell_of_tls(const struct zkl_line *line, const char *why)
     snprintf(
         text, sizeof text,
         "%s; each member needs a certificate for the host in its server.N entry, issued by a CA "
-        "in the other members' ssl.quorum.trustStore.location",
+        "in the other members' ssl.quorum.trustStore.location. Apache ZooKeeper 3.9.6 needs both "
+        "the host's name and its IP address in it, or fips-mode=false",
         why);
     zkl_line_tell(line, text);
 }

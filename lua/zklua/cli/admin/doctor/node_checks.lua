@@ -130,8 +130,8 @@ return {
           .. "of Java clients with the default jute.maxbuffer"):format(when.count(parent.children),
           when.size(parent.list), fails and "over" or "close to"),
           "delete the children that are no longer needed; until then, raise jute.maxbuffer on the clients. If they "
-          .. "are empty lock paths, raise znode.container.maxPerMinute and lower znode.container.checkIntervalMs "
-          .. "(JVM flags in Apache ZooKeeper)", parent.path
+          .. "are empty lock paths, lower znode.container.checkIntervalMs, and raise znode.container.maxPerMinute on "
+          .. "Apache ZooKeeper (both are JVM flags there) or leave it unset on zklua server", parent.path
       end)
     end,
   },
