@@ -417,8 +417,7 @@ function listing:item_stems() end
 ---@return string[] first  in order
 ---@return integer[] keys  of `first`: rank * 2147483647 + number
 ---@return number|nil due  the earliest due time after `horizon`
----@return string[] delayed  the first `count` items that become due after `now`, by due time
----@return number[] times  of `delayed`
+---@return (fun(): string?, number?)|nil delayed  iterates over the names and due times after `now`, earliest first
 function listing:first_items(count, ranks, now, horizon) end
 
 --- A client session. In a forked child, every method of the parent's clients raises an error. Garbage collection frees

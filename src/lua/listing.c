@@ -293,17 +293,23 @@ void zkl_selection_offer(struct selection *s, const struct entry *entry)
     }
 }
 
+void zkl_selection_pop(lua_State *L, struct selection *s)
+{
+    push_name(L, &s->heap[0]);
+    lua_pushinteger(L, s->heap[0].sequence);
+    s->count--;
+    replace_worst(s, s->heap[s->count]);
+}
+
 void zkl_selection_push(lua_State *L, struct selection *s)
 {
     lua_createtable(L, (int)s->count, 0);
     lua_createtable(L, (int)s->count, 0);
     while (s->count > 0) {
-        push_name(L, &s->heap[0]);
-        lua_rawseti(L, -3, (int)s->count);
-        lua_pushinteger(L, s->heap[0].sequence);
-        lua_rawseti(L, -2, (int)s->count);
-        s->count--;
-        replace_worst(s, s->heap[s->count]);
+        int at = (int)s->count;
+        zkl_selection_pop(L, s);
+        lua_rawseti(L, -3, at);
+        lua_rawseti(L, -3, at);
     }
 }
 

@@ -79,13 +79,40 @@ static int64_t rank_of(lua_State *L, const struct stem *stem)
     return rank;
 }
 
+static int next_delayed(lua_State *L)
+{
+    struct selection *delayed = lua_touserdata(L, lua_upvalueindex(1));
+    if (delayed->count == 0) return 0;
+    zkl_selection_pop(L, delayed);
+    return 2;
+}
+
+/* Pushes an iterator with a copy of the heap and its names, so that the listing can be released. */
+static void push_delayed(lua_State *L, const struct selection *delayed)
+{
+    size_t size = sizeof *delayed;
+    for (size_t i = 0; i < delayed->count; i++)
+        size += sizeof(struct entry) + delayed->heap[i].size;
+    struct selection *copy = zkl_new_userdata(L, size);
+    *copy = *delayed;
+    copy->heap = (struct entry *)(copy + 1);
+    uint8_t *names = (uint8_t *)(copy->heap + copy->count);
+    for (size_t i = 0; i < copy->count; i++) {
+        copy->heap[i] = delayed->heap[i];
+        copy->heap[i].name = memcpy(names, delayed->heap[i].name, delayed->heap[i].size);
+        names += delayed->heap[i].size;
+    }
+    lua_pushcclosure(L, next_delayed, 1);
+}
+
 int zkl_method_first_items(lua_State *L)
 {
     const struct listing *listing = zkl_check_listing(L, 1);
     luaL_checktype(L, 3, LUA_TTABLE);
     lua_Number now = luaL_checknumber(L, 4), horizon = luaL_optnumber(L, 5, now);
-    struct selection first = zkl_selection_new(L, listing, 1), delayed = { 0 };
-    if (horizon > now) delayed = zkl_selection_new(L, listing, 1);
+    struct selection first = zkl_selection_new(L, listing, 1);
+    /* It drops no entry, and has the earliest at its root. */
+    struct selection delayed = { .wanted = listing->count, .direction = -1 };
     struct stem stem = { .size = SIZE_MAX };
     int64_t rank = -1, soonest_due = INT64_MAX;
     int count = 0;
@@ -102,6 +129,10 @@ int zkl_method_first_items(lua_State *L)
             entry.sequence += rank * INT32_MAX;
             zkl_selection_offer(&first, &entry);
         } else if ((lua_Number)due <= horizon) {
+            if (delayed.heap == NULL) {
+                delayed.heap = zkl_new_userdata(L, (listing->count - i) * sizeof entry);
+                lua_insert(L, -2);
+            }
             entry.sequence = due;
             zkl_selection_offer(&delayed, &entry);
         } else if (due < soonest_due) {
@@ -114,6 +145,7 @@ int zkl_method_first_items(lua_State *L)
     } else {
         lua_pushnumber(L, (lua_Number)soonest_due);
     }
-    zkl_selection_push(L, &delayed);
-    return 6;
+    if (delayed.count == 0) return 4;
+    push_delayed(L, &delayed);
+    return 5;
 }

@@ -48,12 +48,14 @@ describe("a listing", function()
       assert.same({ sorted(irregular), { ... }, due }, { sorted(others), first, soonest })
     end
     assert.same({ 3, 2147483648 }, (select(3, listing:first_items(2, { u = 0, q = 1 }, 0))))
-    assert.same({ 12, { "|0000000000a|u0000000004", "q|0000000000B|0000000000" }, { 10, 11 } },
-      { select(4, listing:first_items(9, { u = 0, q = 1 }, 9, 11)) })
+    local beyond, delayed = select(4, listing:first_items(1, { u = 0, q = 1 }, 9, 11))
     check(0, 0, 10)
     check(2, 9.5, 10, "u0000000003", "q0000000001")
     check(2, 10, 11, "u0000000003", "|0000000000a|u0000000004")
     check(4, 12, nil, "u0000000003", "|0000000000a|u0000000004", "|0000000000C|u0000000005", "q|0000000000B|0000000000")
+    listing:release()
+    assert.same({ 12, { "|0000000000a|u0000000004", 10 }, { "q|0000000000B|0000000000", 11 }, {} },
+      { beyond, { delayed() }, { delayed() }, { delayed() } })
   end)
 
   it("is read for several nodes in one request", function()

@@ -19,8 +19,7 @@ local reading = {}
 ---@field czxids table<string, number>  of the items below an exhausted counter, where names repeat
 ---@field has_times boolean|nil  an item has a due time
 ---@field now number|nil  the server's time, if it was needed
----@field delayed string[]  the items that become due within `ahead`, by due time. Irregular ones are in `names`
----@field times number[]  of `delayed`
+---@field delayed (fun(): string?, number?)|nil  the items that become due within `ahead`; irregular ones are in `names`
 ---@field soonest number|nil  the next due time after those
 
 --- The names of the claims and tickets in a listing of their parent.
@@ -85,7 +84,7 @@ end
 ---@param ahead number|nil
 ---@return zklua.QueueScan|nil, string|nil message, string|nil code
 function reading.scan(place, listing, count, deadline, ahead)
-  local scan, stems = { names = {}, delayed = {}, times = {}, total = 0, czxids = {} }, nil
+  local scan, stems = { names = {}, total = 0, czxids = {} }, nil
   if not listing then
     return scan
   end
@@ -96,8 +95,8 @@ function reading.scan(place, listing, count, deadline, ahead)
       scan.now, message, code = clock.now(place.client, deadline)
     end
     local time = scan.now and scan.now + (ahead or 0) or 0
-    local irregular, names, _, soonest, delayed, times = listing:first_items(count, ranks, scan.now or 0, time)
-    scan.names, scan.delayed, scan.times, scan.soonest, scan.total = names, delayed, times, soonest, listing:count()
+    local irregular, names, _, soonest, delayed = listing:first_items(count, ranks, scan.now or 0, time)
+    scan.names, scan.delayed, scan.soonest, scan.total = names, delayed, soonest, listing:count()
     if not code then
       due, message, code = read_irregular(place, scan, irregular, time)
     end
