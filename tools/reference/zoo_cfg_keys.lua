@@ -170,8 +170,7 @@ M.APPLIED = {
     { "readonlymode.enabled", "Serve [read-only clients](../operating/read-only-mode.md) while there is no leader. "
       .. "The member disconnects all other clients, and rejects closing a resumed session with `NOTREADONLY`. "
       .. "`srvr` and `mntr` report `read-only`, `/live` returns 200, and `/metrics` has no gauges except TLS "
-      .. "dates. A standalone "
-      .. "server is never read-only."
+      .. "dates. A standalone server is never read-only."
       .. " `/ready` returns 503, so read-only clients in Kubernetes need a service with `publishNotReadyAddresses`."
       .. " The quorum may expire a resumed session. A member that has not yet recognized a foreign disk serves that"
       .. " disk's data." },
