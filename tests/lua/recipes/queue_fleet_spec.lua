@@ -274,6 +274,32 @@ describe("a fleet of queue workers", function()
     at_most(0.05, longest_delay())
   end)
 
+  it("does not wake at the due times of removed items", function()
+    start("producer", function(zk)
+      local queue, paths = assert(zk.connect()):queue("/q"), {}
+      for i = 1, 15 do
+        paths[i] = assert(queue:put("removed", { delay = 10 + i }))
+      end
+      zk.sleep(3)
+      for i = #paths, 1, -1 do
+        assert(queue:remove(paths[i]))
+        zk.sleep(0.1)
+      end
+    end, 30)
+    run(0.5)
+    add_workers(1)
+    produce(1, 0) -- after its events, the worker has persistent watches
+    run(8)
+    local View = workers[1].globals.require("zklua.recipes.queue.view")
+    local follow, wakes = View.follow, 0
+    function View.follow(...)
+      wakes = wakes + 1
+      return follow(...)
+    end
+    run(20)
+    assert.same({ 1, 0 }, { #handled, wakes })
+  end)
+
   describe("with a long backlog #heavy", function()
     local function operate(fn)
       local operator = start("operator " .. world.time, function(zk)
