@@ -293,12 +293,12 @@ void zkl_selection_offer(struct selection *s, const struct entry *entry)
     }
 }
 
-void zkl_selection_pop(lua_State *L, struct selection *s)
+struct entry zkl_selection_pop(struct selection *s)
 {
-    push_name(L, &s->heap[0]);
-    lua_pushinteger(L, s->heap[0].sequence);
+    struct entry worst = s->heap[0];
     s->count--;
     replace_worst(s, s->heap[s->count]);
+    return worst;
 }
 
 void zkl_selection_push(lua_State *L, struct selection *s)
@@ -306,10 +306,11 @@ void zkl_selection_push(lua_State *L, struct selection *s)
     lua_createtable(L, (int)s->count, 0);
     lua_createtable(L, (int)s->count, 0);
     while (s->count > 0) {
-        int at = (int)s->count;
-        zkl_selection_pop(L, s);
-        lua_rawseti(L, -3, at);
-        lua_rawseti(L, -3, at);
+        struct entry entry = zkl_selection_pop(s);
+        push_name(L, &entry);
+        lua_rawseti(L, -3, (int)s->count + 1);
+        lua_pushinteger(L, entry.sequence);
+        lua_rawseti(L, -2, (int)s->count + 1);
     }
 }
 

@@ -46,8 +46,8 @@ struct selection {
 struct selection zkl_selection_new(lua_State *L, const struct listing *listing, int direction);
 /* Keeps a copy of the entry if it is among the best. */
 void zkl_selection_offer(struct selection *s, const struct entry *entry);
-/* Removes the worst entry, and pushes its name and number. */
-void zkl_selection_pop(lua_State *L, struct selection *s);
+/* Removes and returns the worst entry. There must be one. */
+struct entry zkl_selection_pop(struct selection *s);
 /* Empties the selection into two lists, best first: the names and their numbers. */
 void zkl_selection_push(lua_State *L, struct selection *s);
 

@@ -83,7 +83,9 @@ static int next_delayed(lua_State *L)
 {
     struct selection *delayed = lua_touserdata(L, lua_upvalueindex(1));
     if (delayed->count == 0) return 0;
-    zkl_selection_pop(L, delayed);
+    struct entry entry = zkl_selection_pop(delayed);
+    push_name(L, &entry);
+    lua_pushnumber(L, (lua_Number)entry.sequence);
     return 2;
 }
 

@@ -274,6 +274,23 @@ describe("a fleet of queue workers", function()
     at_most(0.05, longest_delay())
   end)
 
+  it("does not list the queue for a removed item that both the listing and an event have shown", function()
+    produce(1, 0, function() return { delay = 10 } end)
+    add_workers(1)
+    local Feed, path = workers[1].globals.require("zklua.recipes.queue.feed"), nil
+    local listen = Feed.listen
+    function Feed.listen(feed, parent, limit)
+      listen(feed, parent, limit)
+      path = path or parent == "items" and assert(feed.place.client:queue("/q"):put("removed", { delay = 20 }))
+    end
+    produce(1, 0) -- after its events, the worker has persistent watches
+    run(2)
+    start("operator", function(zk) assert(assert(zk.connect()):queue("/q"):remove(path)) end, 30)
+    run(12)
+    assert.equal(0, (select(2, measure(20))))
+    assert.equal(2, #handled)
+  end)
+
   it("does not wake at the due times of removed items", function()
     start("producer", function(zk)
       local queue, paths = assert(zk.connect()):queue("/q"), {}
