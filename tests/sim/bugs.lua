@@ -218,7 +218,7 @@ function Held:_lose_because(reason)
     name = "taken-early", trial = "queue", from = 12,
     what = "a delayed item is taken before it is due",
     { file = "lua/zklua/recipes/queue/reading.lua",
-      from = "scan.now + (ahead or 0)", to = "scan.now + (ahead or 500)" },
+      from = "ranks, scan.now or 0,", to = "ranks, (scan.now or 0) + (ahead and 0 or 500)," },
   },
   {
     name = "clock-ahead", trial = "queue", from = 27,
