@@ -227,7 +227,7 @@ describe("a command under a lock #once", function()
     local shell = terminal.start({ "bash", "--norc", "--noprofile", "-i" }, { env = { PS1 = "> ",
       ZKLUA_SERVER = server.connect_string, HISTFILE = "/dev/null", Z = ZKLUA, P = path } })
     shell:shows(">")
-    shell:type('$Z lock $P -- sh -c \'read a; echo "got $a"; exec sleep 99\'\n')
+    shell:type('$Z lock $P -- sh -c \'while read a; do echo "got $a"; done\'\n')
     shell:type("this\n")
     shell:shows("got this")
     shell:type("\26") -- Ctrl-Z
@@ -235,7 +235,8 @@ describe("a command under a lock #once", function()
     shell:type("$Z lock -n $P -- true 2>&- ; echo busy $?\n")
     shell:shows("busy 75")
     shell:type("fg\n")
-    shell:shows("fg\n.*sleep 99")
+    shell:type("more\n")
+    shell:shows("got more") -- bash prints the job's line before it hands over the terminal
     shell:type("\3") -- Ctrl-C
     shell:shows("%^C")
     shell:type("echo ended $?\n")
