@@ -175,7 +175,13 @@ local function new(options, outer)
   local function enter()
     waits.turning = true
     if scheduler.stall_after then
-      turned_at = now()
+      local time = now()
+      -- The timer is far too late: another library's callback has blocked, or the process was suspended.
+      if armed_for and time - rings_at > scheduler.stall_after and waits.deadline() then
+        turned_at = math.max(turned_at, rings_at) -- what was reported is not told twice
+        check_stall(nil)
+      end
+      turned_at = time
     end
   end
   scheduler._enter, scheduler._leave = enter, finish
@@ -206,13 +212,8 @@ local function new(options, outer)
   end
 
   function on_timer()
-    armed_for = nil
-    -- A timer that comes far too late: a callback that is not ours, or a suspended machine.
-    if scheduler.stall_after and waits.deadline() then
-      turned_at = math.max(turned_at, rings_at) -- what was reported is not told twice
-      check_stall(nil)
-    end
     enter()
+    armed_for = nil
     waits.expire(now())
     arm()
     finish()

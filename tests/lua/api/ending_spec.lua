@@ -21,11 +21,18 @@ local ENDINGS = {
       require("luv").sleep(3050)
       c:close()]], says = "^zklua: the program blocked the event loop for [3-9]%.%d s[^\n]*; sessions send no "
         .. "heartbeats[^\n]*\n$" },
+  { "blocked in a callback of luv while its session expired", [[
+      c:close()
+      c = assert(zk.connect(nil, { session_timeout = 2, timeout = 25 }))
+      local uv, blocked = require("luv"), false
+      uv.new_timer():start(0, 0, function() uv.sleep(3050) blocked = true end)
+      repeat zk.sleep(0.1) until blocked
+      c:close()]], says = "zklua: the program blocked the event loop for " },
   { "was suspended while it slept", [[
       c:close()
       c = assert(zk.connect(nil, { session_timeout = 2, timeout = 25 }))
       local pid = ("%d"):format(require("luv").os_getpid())
-      assert(zk.run({ "sh", "-c", "kill -STOP $0; sleep 3; kill -CONT $0", pid }))
+      assert(zk.run({ "sh", "-c", "sleep 0.2; kill -STOP $0; sleep 3; kill -CONT $0", pid }))
       zk.sleep(0.1)
       c:close()]], says = ", or the process was suspended; sessions send no heartbeats" },
   { "closes with everything open", [[
