@@ -4,6 +4,7 @@ local sorted_keys = require("zklua.base.sorted_keys")
 local results = {}
 
 local LOG_LINES = 40 -- shown of a failed task's log
+local RECAP_DETAILS, RECAP_LINES = 5, 40 -- repeated in the summary: of one failure, and in all
 local SLOWEST = 10
 local PROGRESS = 60 -- seconds between two lines of progress
 
@@ -24,6 +25,7 @@ local PROGRESS = 60 -- seconds between two lines of progress
 ---@field not_run table<string, string[]>  by reason
 ---@field cases table<string, integer>     by task name, the most cases that one job ran
 ---@field times { seconds: number, line: string }[]
+---@field recap string[]                   the first lines of each failure
 ---@field failed string[]                  a command that repeats each failed task
 ---@field unpassed table<string, string[]>  the tasks that have not passed yet, as in a testing.Record
 ---@field kept_run string|nil             the command of an earlier run whose record this run does not replace
@@ -37,7 +39,7 @@ Results.__index = Results
 function results.new(options, allowed_skips, tasks)
   local self = setmetatable({ options = options, allowed_skips = allowed_skips, started = os.time(), jobs = {},
     skips = {}, not_run = {}, cases = {}, times = {}, failed = {}, progress_at = os.time() + PROGRESS,
-    left = #tasks, unpassed = {} }, Results)
+    left = #tasks, unpassed = {}, recap = {} }, Results)
   for _, task in ipairs(tasks) do
     self.unpassed[task.key] = task.job ~= "build" and (task.patterns or {}) or nil -- a build follows from its users
     self:counts(task.job).left = self:counts(task.job).left + 1
@@ -59,8 +61,10 @@ end
 function Results:fail(job, what, details)
   self:counts(job).failed = self:counts(job).failed + 1
   print(("FAILED  %s: %s"):format(job, what))
-  for _, line in ipairs(details or {}) do
+  table.insert(self.recap, ("  %s: %s"):format(job, what))
+  for i, line in ipairs(details or {}) do
     print("        " .. line)
+    self.recap[#self.recap + 1] = i <= RECAP_DETAILS and "    " .. line or nil
   end
 end
 
@@ -150,9 +154,11 @@ end
 ---@param status integer
 ---@return integer, string|nil
 function Results:read_nested(task, lines, status)
-  local passed, failed
+  local passed, failed, in_recap
   for _, line in ipairs(lines) do
     print("      | " .. line)
+    self.recap[#self.recap + 1] = in_recap and line:match("^  .*") or nil
+    in_recap = line == "the first failures, in brief:" or in_recap and line:find("^  ")
     if not passed then
       passed, failed = line:match("^(%d+) passed, (%d+) failed, %d+ skipped$")
     end
@@ -242,6 +248,9 @@ function Results:finish()
   for _, reason in ipairs(sorted_keys(self.not_run)) do
     table.sort(self.not_run[reason])
     print(("did not run, because %s:\n  %s"):format(reason, table.concat(self.not_run[reason], "\n  ")))
+  end
+  if self.recap[1] then -- a CI service may keep only the end of the output
+    print("the first failures, in brief:\n" .. table.concat(self.recap, "\n", 1, math.min(#self.recap, RECAP_LINES)))
   end
   if self.failed[1] then
     print("to repeat what failed:\n  " .. table.concat(self.failed, "\n  "))
