@@ -122,7 +122,9 @@ describe("the processes of a command under a lock #once", function()
         uv.kill(pid, "sigstop")
       end
       proxy:pause()
-      local is_killed = zkserver.wait_for(30, function() return not lives(command) end)
+      local is_killed = zkserver.wait_for(30, function() -- a running guard logs the kill, and then reaps the command
+        return state_of(command) == nil or alone ~= "guard" and not lives(command)
+      end)
       proxy:resume()
       for _, pid in pairs(others) do
         uv.kill(pid, "sigcont")
