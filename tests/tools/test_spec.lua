@@ -255,6 +255,12 @@ describe("tools/test", function()
     end)
   end
 
+  it("repeats the end of a failed check's log in the summary", function()
+    define('{ "a", "*", "core" }, { "b", "two", "system" }', '{ name = "count", checks = { seq = "seq 60; false" } }')
+    assert.matches("in brief:\n  count: seq [^\n]*\n    56\n.*    60\nto repeat",
+      ends(tree:run("tools/test --job count"), 1, "1 passed, 1 failed, 0 skipped"))
+  end)
+
   it("prints a syntax error", function()
     tree:write("a/one_spec.lua", "it(")
     assert.matches("one_spec.lua:1: unexpected symbol",

@@ -58,13 +58,14 @@ end
 ---@param job string
 ---@param what string
 ---@param details string[]|nil
-function Results:fail(job, what, details)
+---@param is_log boolean|nil  the details are the end of a log, so the last ones give the cause
+function Results:fail(job, what, details, is_log)
   self:counts(job).failed = self:counts(job).failed + 1
   print(("FAILED  %s: %s"):format(job, what))
   table.insert(self.recap, ("  %s: %s"):format(job, what))
   for i, line in ipairs(details or {}) do
     print("        " .. line)
-    self.recap[#self.recap + 1] = i <= RECAP_DETAILS and "    " .. line or nil
+    self.recap[#self.recap + 1] = (is_log and #details - i + 1 or i) <= RECAP_DETAILS and "    " .. line or nil
   end
 end
 
@@ -196,7 +197,7 @@ function Results:add(task, outcome)
     if outcome.stopped or problem then
       self:fail(task.job, ("%s %s; see %s"):format(task.name,
         outcome.stopped and "was stopped, because " .. outcome.stopped or problem, task.log),
-        table.move(lines, math.max(1, #lines - (outcome.stopped and 3 or LOG_LINES) + 1), #lines, 1, {}))
+        table.move(lines, math.max(1, #lines - (outcome.stopped and 3 or LOG_LINES) + 1), #lines, 1, {}), true)
     end
     if task.nested and not outcome.stopped then
       self.unpassed[task.key] = nested_failures(lines) or self.unpassed[task.key]
