@@ -133,6 +133,19 @@ local function new(options, outer)
     end
   end
 
+  -- Time in libuv is a stall only if the timer is far too late: another library's callback has blocked, or the process
+  -- was suspended.
+  local function note_turn()
+    if scheduler.stall_after then
+      local time = now()
+      if armed_for and time - rings_at > scheduler.stall_after and waits.deadline() then
+        turned_at = math.max(turned_at, rings_at) -- what was reported is not told twice
+        check_stall(nil)
+      end
+      turned_at = time
+    end
+  end
+
   local function on_check() end -- forward
 
   -- Makes the loop come round without blocking, for work that was queued outside of a turn.
@@ -174,15 +187,7 @@ local function new(options, outer)
 
   local function enter()
     waits.turning = true
-    if scheduler.stall_after then
-      local time = now()
-      -- The timer is far too late: another library's callback has blocked, or the process was suspended.
-      if armed_for and time - rings_at > scheduler.stall_after and waits.deadline() then
-        turned_at = math.max(turned_at, rings_at) -- what was reported is not told twice
-        check_stall(nil)
-      end
-      turned_at = time
-    end
+    note_turn()
   end
   scheduler._enter, scheduler._leave = enter, finish
 
@@ -314,7 +319,7 @@ local function new(options, outer)
       leave()
     end
     keep(-1)
-    turned_at = now()
+    note_turn()
   end
 
   -- A main thread that may run the loop does so until the event is set.
@@ -332,7 +337,7 @@ local function new(options, outer)
         pumping = true
         uv.run("once")
         pumping = false
-        turned_at = now()
+        note_turn()
       end
       if last then
         leave()

@@ -24,10 +24,14 @@ local ENDINGS = {
   { "blocked in a callback of luv while its session expired", [[
       c:close()
       c = assert(zk.connect(nil, { session_timeout = 2, timeout = 25 }))
-      local uv, blocked = require("luv"), false
-      uv.new_timer():start(0, 0, function() uv.sleep(3050) blocked = true end)
-      repeat zk.sleep(0.1) until blocked
-      c:close()]], says = "zklua: the program blocked the event loop for " },
+      local uv = require("luv")
+      for _, delay_ms in ipairs({ 0, 10 }) do -- libuv runs the first before its poll, and the second after it
+        local blocked
+        uv.new_timer():start(delay_ms, 0, function() uv.sleep(2500) blocked = true end)
+        repeat zk.sleep(0.1) until blocked
+        assert(c:ensure("/again"))
+      end
+      c:close()]], says = ("the program blocked the event loop for .*"):rep(2) },
   { "was suspended while it slept", [[
       c:close()
       c = assert(zk.connect(nil, { session_timeout = 2, timeout = 25 }))
