@@ -133,7 +133,8 @@ describe("the cause in the server's log #once", function()
   end)
 
   it("is the share of memoryLimitInMb for one session too many #heavy", function()
-    running = zkserver.serve({ ZKLUA, "server", configure("memoryLimitInMb=1\nmaxClientCnxns=0\ntickTime=60000") })
+    running = zkserver.serve({ ZKLUA, "server",
+      configure("memoryLimitInMb=1\nmaxClientCnxns=0\ntickTime=60000\nforceSync=no") })
     -- The log drops lines about clients above a rate, so this continues until the line is there.
     assert(apache.wait_for(60, function()
       for _ = 1, 50 do
