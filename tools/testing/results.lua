@@ -25,7 +25,7 @@ local PROGRESS = 60 -- seconds between two lines of progress
 ---@field not_run table<string, string[]>  by reason
 ---@field cases table<string, integer>     by task name, the most cases that one job ran
 ---@field times { seconds: number, line: string }[]
----@field recap string[]                   the first lines of each failure
+---@field recap string[]                   a few lines of each failure
 ---@field failed string[]                  a command that repeats each failed task
 ---@field unpassed table<string, string[]>  the tasks that have not passed yet, as in a testing.Record
 ---@field kept_run string|nil             the command of an earlier run whose record this run does not replace
