@@ -158,8 +158,9 @@ function M.await_first_read(held, deadline)
     return true
   end
   local client, connection, session = held._client, held._client.connection, held._node.session
-  if connection.fail_fast and not (session.connected or connection.closed) then
-    -- The outage may have ended during a blocking call.
+  deadline = deadline and client:answered(deadline)
+  if connection.fail_fast and not connection.closed then
+    -- After a blocking call, `session.connected` is stale, and only the program's own call reconnects without a pause.
     local _, message, code = connection:settle("get", held._node.path, deadline or client:never())
     if not (code or session.connected) then
       message, code = select(2, connection:failed("NOTCONNECTED", nil, "get", held._node.path))
@@ -169,7 +170,7 @@ function M.await_first_read(held, deadline)
     end
   end
   local first_read = held._first_read --[[@as zklua.Flag]]
-  local ok, message, code = first_read:wait(deadline and client:answered(deadline) - client.runtime:now())
+  local ok, message, code = first_read:wait(deadline and deadline - client.runtime:now())
   if held._over then
     return held:_gone()
   elseif ok and first_read ~= held._first_read then

@@ -1,6 +1,7 @@
 -- `fail_fast` applies to the program's calls. What the client does in the background continues after an outage,
 -- at whichever request the outage begins.
 local faults = require("support.request_faults")
+local networks = require("zklua.scheduler.sim_net")
 
 local begin_outage, play = faults.begin_outage, faults.play
 local OUTAGE = 2 -- seconds
@@ -9,6 +10,14 @@ local function delete_ephemerals(other, c)
   for _, path in ipairs(assert(c:ephemerals("/"))) do
     assert(other:delete(path))
   end
+end
+
+-- Lets time pass for all but the process, as a blocking call does.
+local function block(c, process, world, seconds)
+  c.connection.check_at = 0 -- as on luv, whose loop can be blocked
+  process:pause(seconds)
+  world:run(world.time + seconds - 0.001)
+  process.core.set_time(world.time, process:wall())
 end
 
 local function hold(take)
@@ -129,19 +138,32 @@ describe("with fail_fast, a protected node starts its work", function()
     end)
   end)
 
-  it("if an outage has ended during a blocking call", function()
+  for name, options in pairs({ ["no time limit"] = {}, ["wait = 0"] = { wait = 0 } }) do
+    it("if an outage has ended during a blocking call, with " .. name, function()
+      play(function(zk, server, _, process)
+        local c = assert(zk.connect({ fail_fast = true }))
+        local node = assert(c:create_protected("/r/n-"))
+        begin_outage(server, OUTAGE)
+        zk.sleep(0.5)
+        local held = node:hold()
+        zk.sleep(0.1)
+        block(c, process, server.world, 5)
+        assert.is_true(held:with(options, function() end))
+      end)
+    end)
+  end
+
+  it("if its connection was lost during a blocking call", function()
     play(function(zk, server, _, process)
-      local c, world = assert(zk.connect({ fail_fast = true })), server.world
-      local node = assert(c:create_protected("/r/n-"))
-      c.connection.check_at = 0 -- as on luv, whose loop can be blocked
-      begin_outage(server, OUTAGE)
-      zk.sleep(0.5)
-      local held = node:hold()
-      zk.sleep(0.1)
-      process:pause(5)
-      world:run(world.time + 4.999) -- all but this process
-      process.core.set_time(world.time, process:wall())
-      assert.is_true(held:with(function() end))
+      local c = assert(zk.connect({ fail_fast = true }))
+      networks.of(server.world):slow("client", 0.025)
+      for _ = 1, 40 do -- the pause before a reconnect is random
+        local node = assert(c:create_protected("/r/n-"))
+        zk.sleep(5)
+        begin_outage(server, OUTAGE)
+        block(c, process, server.world, 15)
+        assert.is_true(node:hold():with(function() end))
+      end
     end)
   end)
 end)
