@@ -100,7 +100,7 @@ local function new_item(self, options, call)
   items.check(layout, priority, delay)
   if delay and delay > 0 then
     clock.warn_of_date(self._client, delay)
-    message, code = select(2, self._client.connection:settle("put", self._path, call.deadline))
+    message, code = select(2, self._client.connection:settle("put", self._path, call.deadline, call.fail_fast))
     if not code then
       due, message, code = clock.due(self._client, delay, call.deadline, call.fail_fast)
     end

@@ -243,9 +243,10 @@ end
 ---@param op string
 ---@param path string
 ---@param deadline number
+---@param fail_fast boolean|nil  default: the client's
 ---@return boolean|nil ok, string|nil message, zklua.Code|nil
-function Connection:settle(op, path, deadline)
-  local task, message, code = self:enter(op, path, deadline, self.fail_fast)
+function Connection:settle(op, path, deadline, fail_fast)
+  local task, message, code = self:enter(op, path, deadline, fail_fast or fail_fast == nil and self.fail_fast)
   return task and true, message, code
 end
 

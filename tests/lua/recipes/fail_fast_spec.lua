@@ -180,6 +180,18 @@ describe("with fail_fast, during an outage,", function()
     end)
   end
 
+  it("a put with a delay follows its own option after a blocking call", function()
+    play(function(zk, server, _, process)
+      local c = assert(zk.connect())
+      begin_outage(server, 1)
+      server.world:at(server.world.time + 2, server.pause, server, 30)
+      block(c, process, server.world, 15)
+      local began = zk.now()
+      assert.equal("NOTCONNECTED", select(3, c:queue("/q"):put("a", { delay = 5, fail_fast = true })))
+      assert.is_true(zk.now() - began < 0.5)
+    end)
+  end)
+
   it("a protected node that cannot be checked starts no work", function()
     play(function(zk, server)
       local c = assert(zk.connect({ fail_fast = true }))
