@@ -222,8 +222,9 @@ function Connection:enter(op, path, deadline, fail_fast, is_plain_write, is_boun
 ---@param op string
 ---@param path string
 ---@param deadline number
+---@param fail_fast boolean|nil
 ---@return boolean|nil ok, string|nil message, zklua.Code|nil
-function Connection:settle(op, path, deadline) end
+function Connection:settle(op, path, deadline, fail_fast) end
 
 ---@param path string
 ---@param is_programs boolean
