@@ -30,12 +30,13 @@ local function watch(held, read)
 end
 
 -- Waits before a failed read is repeated. With fail_fast, no request waits out an outage: it would delay `close`.
+-- After CLOSED, the node is unchecked, and the hold is about to end with its session.
 ---@param held zklua.Held
 ---@param wake zklua.Event
 ---@param code string
 ---@return boolean|nil  nil if the task is cancelled
 local function pause(held, wake, code)
-  if code ~= "NOTCONNECTED" or held._node.session.connected then
+  if retry.PASSING[code] or code == "NOTCONNECTED" and held._node.session.connected then
     return (retry.pause(held._client))
   end
   local stop = held._client.connection:observe(function()
@@ -55,7 +56,7 @@ local function follow(held)
   held._wake = wake
   while not held._over do
     local watching, message, code = watch(held, read)
-    local is_passing, first_read = retry.PASSING[code] or code == "NOTCONNECTED", held._first_read
+    local is_passing, first_read = retry.PASSING[code] or code == "NOTCONNECTED" or code == "CLOSED", held._first_read
     if first_read and code == "NOTCONNECTED" and not first_read:is_set() then
       held._first_read = flags.new(client.runtime) -- the present waiters fail, and later ones wait again
       first_read:set(message)

@@ -168,6 +168,20 @@ describe("with fail_fast, a protected node starts its work", function()
   end)
 end)
 
+describe("a protected node that was deleted starts no work if another task closes the client,", function()
+  for _, fail_fast in ipairs({ true, false }) do
+    it("with fail_fast = " .. tostring(fail_fast), function()
+      play(function(zk)
+        local c = assert(zk.connect({ fail_fast = fail_fast }))
+        local node = assert(c:create_protected("/r/n-"))
+        assert(c:delete(node.path))
+        zk.spawn(c.close, c)
+        assert.equal("LOST", select(3, node:hold():with(function() error("the work ran") end)))
+      end)
+    end)
+  end
+end)
+
 describe("with fail_fast, during an outage,", function()
   for _, fail_fast in ipairs({ true, false }) do
     it("a put with a delay follows its own option instead of the client's: " .. tostring(fail_fast), function()
