@@ -416,8 +416,9 @@ describe("a command under a lock #once", function()
 
   it("leads again after another has, but not when it has ended by itself #heavy", function()
     local proxy = proxies.start(server)
-    local child = start({ "elect", path, "--", "sh", "-c",
-      "trap 'echo reading' HUP; echo leading; until read x; do sleep 0.02; done; exit 5" }, { stdin = true }, proxy)
+    -- It polls, because a signal that arrives just before `read` blocks is not handled until `read` returns.
+    local script = "trap 'echo reading' HUP; echo leading; until [ -e \"$0\" ]; do sleep 0.02; done; exit 5"
+    local child = start({ "elect", path, "--", "sh", "-c", script, dir .. "/resign" }, nil, proxy)
     child:says("leading")
     child:kill("sighup") -- as a service is told to read its files again
     child:says("reading")
@@ -430,7 +431,7 @@ describe("a command under a lock #once", function()
     child:says("may be lost.*may be lost", "stderr")
     uv.kill(keeper, "sigcont")
     child:says("leading.*leading.*leading")
-    uv.write(child.input, "x\n")
+    file.write(dir .. "/resign", "")
     assert.equal(5, child:finish().code)
     proxy:stop()
   end)
