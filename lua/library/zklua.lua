@@ -103,7 +103,7 @@
 ---
 --- | Setting | Value | How to change it |
 --- |---|---|---|
---- | API behaviour | that of the current release | `ZKLUA_API=0.1`, or `0.3` to `1.0`, selects an earlier release's |
+--- | API behaviour | that of the current release | `ZKLUA_API=0.1`, or `0.3` to `1.1`, selects an earlier release's |
 --- | server | `local:` | `zk.connect(servers)`, `-s`, `ZKLUA_SERVER`, rc.lua, /etc/zklua.conf |
 --- | data directory of `local:` | `~/.local/state/zklua/data`; for root, `/var/lib/zklua/data` | `local:DIR`, `XDG_STATE_HOME` |
 --- | port | 2181 | in the server list |

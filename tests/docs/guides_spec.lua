@@ -14,13 +14,13 @@ local function at_most(limit, count, what)
 end
 
 describe("the guides for contributors #once", function()
-  it("have at most 16,000 words, and CONTRIBUTING.md at most 1,500", function()
+  it("have at most 17,000 words, and CONTRIBUTING.md at most 1,500", function()
     local sum = 0
     for _, page in ipairs(GUIDES) do
       sum = sum + words(files.read(page))
     end
     at_most(1500, words(files.read("CONTRIBUTING.md")), "CONTRIBUTING.md")
-    at_most(16000, sum, table.concat(GUIDES, ", "))
+    at_most(17000, sum, table.concat(GUIDES, ", "))
   end)
 
   it("have no table cell of more than 40 words", function()

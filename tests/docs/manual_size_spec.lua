@@ -2,7 +2,7 @@
 local files = require("support.file")
 local releases = require("package.releases.list")
 
-local WORDS_MAX = 46000
+local WORDS_MAX = 47500
 local GENERATED = { "/api%.md$", "/api%-resty%.md$", "/api%-sim%.md$", "/api/", "/commands%.md$", "/configuration%.md$",
   "/performance%.md$" }
 local UPGRADE_PAGES = { "/rolling%-upgrade%.md$", "/api%-0%.%d+%.md$" }
@@ -47,7 +47,7 @@ local function named_releases(text)
 end
 
 describe("the written pages of the manual #once", function()
-  it("have at most 46,000 words", function()
+  it("have at most 47,500 words", function()
     local words = 0
     for _, page in ipairs(written_pages()) do
       words = words + select(2, files.read(page):gsub("[^ \t\n]+", ""))

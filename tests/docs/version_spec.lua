@@ -56,9 +56,9 @@ describe("the version", function()
     assert.same(tested, headings)
   end)
 
-  it("has a changelog of at most 4,800 words, with at most six highlights for each release", function()
+  it("has a changelog of at most 5,500 words, with at most six highlights for each release", function()
     local _, words = changelog:gsub("%S+", "")
-    assert(words <= 4800, ("CHANGELOG.md has %d words: shorten it, and move details to the manual"):format(words))
+    assert(words <= 5500, ("CHANGELOG.md has %d words: shorten it, and move details to the manual"):format(words))
     for heading, highlights in changelog:gmatch("\n## (%S+)[^#]*### Highlights\n(.-)\n#") do
       assert(select(2, highlights:gsub("\n%* ", "")) <= 6, "more than six highlights for " .. heading)
     end

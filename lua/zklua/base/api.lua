@@ -3,7 +3,7 @@
 --- The behaviour of 0.1 is in api_0_1.lua. That of later releases has no module: search for `is_0_3` and `api.before`.
 local api = {}
 
-local RELEASES = { "0.1", "0.3", "0.4", "0.5", "0.6", "0.7", "1.0", "1.1" } -- oldest first
+local RELEASES = { "0.1", "0.3", "0.4", "0.5", "0.6", "0.7", "1.0", "1.1", "1.2" } -- oldest first
 
 ---@type table<string, integer>
 local RANKS = { [""] = #RELEASES }

@@ -255,25 +255,44 @@ local function define_tests(release)
     end)
   end
 
+  local function kill_server(place)
+    place:signal("sigkill")
+    assert(apache.wait_for(60, function() return not place:alive() end))
+  end
+
+  -- Returns a `local:` directory whose server was killed, and then the owner of the ephemeral node /e.
+  local function abandoned_by(zklua)
+    local place = local_place.new()
+    local holder = program.start({ zklua, "-s", place.servers, "-e", [[
+      local c = assert(zk.connect({ session_timeout = 600 }))
+      print((assert(c:create("/e", "kept", { ephemeral = true })))); io.stdout:flush()
+      require("luv").sleep(600000)]] })
+    processes[#processes + 1] = holder
+    holder:says("/e")
+    kill_server(place)
+    holder:kill("sigkill")
+    return place
+  end
+
   if release.version == "1.0" then
     it("it opens a `local:` directory with recorded owners, which are not trusted afterwards", function()
-      local place = local_place.new()
-      local function kill_server()
-        place:signal("sigkill")
-        assert(apache.wait_for(60, function() return not place:alive() end))
-      end
-      local holder = place:start([[local c = assert(zk.connect({ session_timeout = 600 }))
-        print((assert(c:create("/e", "kept", { ephemeral = true })))); io.stdout:flush()
-        require("luv").sleep(600000)]])
-      processes[#processes + 1] = holder
-      holder:says("/e")
-      kill_server()
-      holder:kill("sigkill")
+      local place = abandoned_by(program.zklua())
       for _, executable in ipairs({ old, program.zklua() }) do
         assert.equal("kept\n", run({ executable, "-s", place.servers, "get", "/e" }))
-        kill_server()
+        kill_server(place)
       end
       place:remove()
+    end)
+  end
+
+  if release.owners_record then
+    it("it and today's executable end a session whose owner the other has recorded", function()
+      for writer, reader in pairs({ [old] = program.zklua(), [program.zklua()] = old }) do
+        local place = abandoned_by(writer)
+        local result = program.run({ reader, "-s", place.servers, "wait", "--gone", "--timeout", "60", "/e" })
+        place:remove()
+        succeeded(result)
+      end
     end)
   end
 

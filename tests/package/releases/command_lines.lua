@@ -10,7 +10,7 @@
 ---@field words string|nil  4lw.commands.whitelist of the server (default: all)
 ---@field lines table[]  as tests.Commands:run takes them
 
-local LAST = "1.0"
+local LAST = "1.1"
 local LATER = "0.3 0.4 " .. LAST -- than 0.1, which has no commands
 local READY = { "--", "sh", "-c", "echo ready; exec sleep 600" }
 

@@ -15,6 +15,7 @@
 ---@field c_example string|nil  a program on libzklua that takes SECONDS HOST PORT
 ---@field ensemble_files boolean|nil  its members store the identity of their ensemble and its member list
 ---@field auth_record boolean|nil  its server writes and enforces zklua.auth
+---@field owners_record boolean|nil  its `local:` server records the sessions' owners in zklua.lock
 ---@field cache_file boolean|nil  its nginx library writes a cache file
 ---@field kept_instances boolean|nil  that file also has the instances that `keep_last` keeps
 ---@field pending_file boolean|nil  its `watch --output` records in a file that the command has yet to succeed
@@ -89,6 +90,14 @@ return {
     -- Only the pages that use what 1.0 added. It has no new script or stored record.
     specs = {},
     pages = { "developing/queues", "reference/api-0.6" },
+    recipes = { "nodes" },
+  },
+  {
+    version = "1.1", commit = "f3f89b09", commands = "docs/reference/commands.md", c_example = "scripts/c/lock.c",
+    ensemble_files = true, auth_record = true, owners_record = true, docs_spec = "tests/docs/docs_spec.lua",
+    -- Only the scripts and pages that use what 1.1 added. Its recipes have no new stored record.
+    specs = { "tests/scripts/queue_forward_spec.lua" },
+    pages = { "developing/queues" },
     recipes = { "nodes" },
   },
 }
