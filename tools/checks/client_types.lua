@@ -62,8 +62,9 @@ function Client:read_parts(list, options, per_node) end
 ---@param names string[]|nil
 ---@param options zklua.CallOptions
 ---@param describe fun(path: string, data: string, stat: zklua.Stat): any
+---@param on_denied fun(path: string)|nil
 ---@return any[]|nil, string|nil message, zklua.Code|nil
-function Client:read_children(parent, names, options, describe) end
+function Client:read_children(parent, names, options, describe, on_denied) end
 
 ---@param path string
 ---@param options zklua.CallOptions
@@ -187,6 +188,8 @@ function Runtime:log(level, message) end
 ---@field timeout number
 ---@field fail_fast boolean|nil
 ---@field acl string|nil  encoded
+---@field told_of_hidden_acl boolean|nil  see client/acl_copy.lua
+---@field acl_setting string|nil  names the setting that `acl` comes from; nil if it was passed to zk.connect
 ---@field ephemerals table<string, boolean>  by path: whether the program has created it
 ---@field resumed_at number  see session/absence.lua
 ---@field recreated table<string, true>  the paths of members' nodes

@@ -426,6 +426,7 @@ local function rc_table(keys)
     { "verbs", "none", "Custom commands by name, each a `function(sh, ...)` that returns the text to print." },
     { "tls", "`false`", "`true`, or the `tls` options of `zk.connect`, for all network servers." },
     { "sasl", "`false`", "`true`, or the `sasl` options of `zk.connect`, for all network servers." },
+    { "acl", '`"open"`', "Default ACL of new nodes, in the format of `ZKLUA_ACL` or as a list of entries." },
     { "request_max", ("`%d`"):format(require("zklua.session.request_max").DEFAULT),
       'Largest request to send, in bytes or as a size such as `"8M"`.' },
     { "history", code('"' .. history .. '"'), "`--history` of the `local:` server." },

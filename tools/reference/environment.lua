@@ -16,6 +16,8 @@ M.READ = {
     { "ZKLUA_SERVER", "servers to connect to if neither `-s` nor the program names any",
       default = "`server` in `rc.lua`, else `local:`" },
     { "ZKLUA_AUTH", "identities that `zklua` authenticates as, one `digest:USER:PASSWORD` per line" },
+    { "ZKLUA_ACL", "default ACL of new nodes: `creator`, `read`, `open`, or `scheme:id:perms[,...]`. It applies unless "
+      .. "an ACL is given or copied", default = "`acl` in `rc.lua`, else `open`" },
     { "ZKLUA_REQUEST_MAX", "largest request to send, in bytes or as a size such as `8M`",
       default = ("`%d`"):format(request_max.DEFAULT) },
     { "ZKLUA_FOLLOW_CONFIG", "`on` or `off`: keep the server list up to date with `/zookeeper/config`",

@@ -6,6 +6,7 @@ local colon = require "zklua.base.colon"
 local connect_string = require "zklua.session.connect_string"
 local core = require "zklua.core"
 local deadlines = require "zklua.task.deadline"
+local default_acl = require "zklua.client.default_acl"
 local graces = require "zklua.client.grace"
 local ignored = require "zklua.base.ignored"
 local keepalive = require "zklua.session.keepalive"
@@ -186,6 +187,12 @@ function Client.options(runtime, servers, options)
   local place, unnamed = find_servers(runtime, servers or options.servers, options.tls)
   options.sasl = find_login(runtime.scheduler.machine, place.endpoints[1], options.sasl)
   complete(options, place)
+  if not options.acl then
+    options.acl, options.acl_setting = default_acl(runtime.scheduler.machine)
+    if options.acl == false then
+      wrong(options.acl_setting)
+    end
+  end
   local problem
   options.request_max, problem = servers_of.request_max(options.request_max, runtime.scheduler.machine)
   if not problem then

@@ -213,15 +213,20 @@ end
 M.create_acl = create_acl
 
 --- Returns the `detail` for the message of a failed create.
+---@param connection zklua.Connection
 ---@param code string
 ---@param acl string|nil  encoded
 ---@param mode integer
 ---@return table|string|nil
-function M.create_detail(code, acl, mode)
+function M.create_detail(connection, code, acl, mode)
   if code == "UNIMPLEMENTED" then
     return mode >= MODES.ttl and "ttl" or mode == MODES.container and "containers" or nil
   end
-  return code == "INVALIDACL" and acl_rejection.explain(acl) or nil
+  local fault = code == "INVALIDACL" and acl_rejection.explain(acl) or nil
+  if fault and connection.acl_setting and acl == connection.acl then
+    fault.text = ("%s of %s"):format(fault.text, connection.acl_setting)
+  end
+  return fault
 end
 
 --- Returns the ACL for missing parents, or nil for the client's default. Raises if it is invalid.
@@ -311,7 +316,8 @@ local function send_create(self, path, full, data, options, acl, mode, ttl, dead
   elseif code == "ARGUMENT" then
     refused(path, sequential)
   end
-  return connection:failed(code, real, "create", path, M.create_detail(code, acl, mode), size_of(data), outage)
+  return connection:failed(code, real, "create", path, M.create_detail(connection, code, acl, mode), size_of(data),
+    outage)
 end
 
 local function create(self, path, data, options, surplus)

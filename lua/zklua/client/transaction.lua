@@ -96,7 +96,7 @@ local function explain(self, code, failed_at)
   local operation = self.operations[failed_at]
   local detail
   if operation[1] == "create" then
-    detail = nodes.create_detail(code, operation[4], operation[5])
+    detail = nodes.create_detail(self.client.connection, code, operation[4], operation[5])
   else
     detail = operation[1] == "set" and operation[4] or operation[3]
   end
@@ -147,9 +147,9 @@ local function size_of(operations)
 end
 
 -- The feature that an UNIMPLEMENTED transaction needs, if it is clear.
-local function feature_of(operations, code)
+local function feature_of(connection, operations, code)
   for _, operation in ipairs(code == "UNIMPLEMENTED" and operations or {}) do
-    local feature = operation[1] == "create" and nodes.create_detail(code, nil, operation[5])
+    local feature = operation[1] == "create" and nodes.create_detail(connection, code, nil, operation[5])
     if feature then
       return feature
     end
@@ -185,7 +185,7 @@ function Transaction:commit(options)
     nodes.refused(self.paths[1])
   elseif code then
     return client.connection:failed(code, results, "transaction", self.paths[self.guards + 1],
-      feature_of(operations, code), size_of(operations), outage)
+      feature_of(client.connection, operations, code), size_of(operations), outage)
   elseif failed_at then
     code = results[failed_at].code
     return nil, explain(self, code, failed_at), code, failed_at

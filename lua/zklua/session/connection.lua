@@ -60,7 +60,7 @@ local function dismiss(self)
   end
 end
 
---- options: endpoints, chroot, session_timeout, timeout, readonly, auth, acl (encoded),
+--- options: endpoints, chroot, session_timeout, timeout, readonly, auth, acl (encoded), acl_setting,
 --- on_expire, on_error, log, session, fail_fast, repeatable, max_block (from keepalive.option)
 function M.new(runtime, options)
   local self = setmetatable({
@@ -72,6 +72,7 @@ function M.new(runtime, options)
     fail_fast = options.fail_fast,
     repeatable = options.repeatable,
     acl = options.acl,
+    acl_setting = options.acl_setting, -- see client/default_acl.lua
     request_max = options.request_max or request_max.DEFAULT,
     credentials = {},
     handlers = {

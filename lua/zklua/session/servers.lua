@@ -20,7 +20,8 @@ local FAILOVER_DELAY_MAX = 2147483 -- seconds
 
 local SYSTEM_FILE = "/etc/zklua.conf"
 local KINDS = { server = "string", servers = "table", aliases = "table", verbs = "table", history = "string",
-  history_size = "string", tls = "boolean|table", sasl = "boolean|table", request_max = "number|string" }
+  history_size = "string", tls = "boolean|table", sasl = "boolean|table", request_max = "number|string",
+  acl = "string|table" }
 --- Those that zk.connect has, too: what knows them.
 local MODULES = { tls = tls, sasl = login }
 
@@ -108,7 +109,7 @@ local function new_globals(values, machine, program)
         return
       elseif not KINDS[name] then
         error(("unknown setting %s; valid settings: server, servers, aliases, verbs, history, history_size, tls, sasl, "
-          .. "request_max"):format(tostring(name)), 2)
+          .. "request_max, acl"):format(tostring(name)), 2)
       end
       local problem = problem_of(name, value, machine)
       if problem then
@@ -288,6 +289,32 @@ function M.options(name, machine, files)
   return options and MODULES[name].options(options) or nil
 end
 
+--- Returns the value of `variable`, else that of `name` in the files, and where it is set. Returns nil if it is not
+--- set, and false and a message for an invalid file.
+---@param variable string
+---@param name string
+---@param machine table|nil  a scheduler's; a host without one has no files
+---@param files string[]|nil  default: M.files()
+---@return any value, string|nil origin
+function M.setting(variable, name, machine, files)
+  local value, origin
+  if (os.getenv(variable) or "") ~= "" then
+    return os.getenv(variable), variable
+  end
+  for _, file in ipairs(machine and (files or M.files()) or {}) do
+    -- A mistake in a file must not stop a program that takes no setting from it.
+    if (read_text(file) or ""):find("%f[%w_]" .. name .. "%s*=") then
+      local values, problem = M.read(file, machine)
+      if not values then
+        return false, problem
+      elseif not value and values[name] then
+        value, origin = values[name], ("%s in %s"):format(name, file)
+      end
+    end
+  end
+  return value, origin
+end
+
 --- Returns `request_max` in bytes: `given`, else that of the environment, else that of the files, else the default.
 --- Or nil and what is wrong with it.
 ---@param given number|string|nil
@@ -295,22 +322,15 @@ end
 ---@param files string[]|nil  default: M.files()
 ---@return integer|nil, string|nil
 function M.request_max(given, machine, files)
-  local name, size = "request_max", given
-  if size == nil and (os.getenv("ZKLUA_REQUEST_MAX") or "") ~= "" then
-    name, size = "ZKLUA_REQUEST_MAX", os.getenv("ZKLUA_REQUEST_MAX")
+  local size, origin = given, "request_max"
+  if size == nil then
+    size, origin = M.setting("ZKLUA_REQUEST_MAX", "request_max", machine, files)
   end
-  for _, file in ipairs(size == nil and machine and (files or M.files()) or {}) do
-    -- A mistake in a file must not stop a program that takes no setting from it.
-    if (read_text(file) or ""):find(name, 1, true) then
-      local values, problem = M.read(file, machine)
-      if not values then
-        return nil, problem
-      end
-      size = size or values.request_max
-    end
+  if size == false then
+    return nil, origin
   end
   local bytes, problem = request_max.parse(size or request_max.DEFAULT)
-  return bytes, problem and name .. " " .. problem
+  return bytes, problem and origin .. " " .. problem
 end
 
 --- How long, and in how much room, the server of `local:` keeps what happened: its options, none where

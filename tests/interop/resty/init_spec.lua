@@ -29,6 +29,16 @@ describe("resty.zklua in init_by_lua #once", function()
     end)
   end)
 
+  it("takes the default ACL from ZKLUA_ACL", function()
+    nginx.with({ main = "env ZKLUA_ACL=read;", http = http(), server = [[location / { content_by_lua_block {
+      local c = require("resty.zklua").client()
+      local path = assert(c:create("/default-acl-", "", { ephemeral = true, sequential = true, timeout = 30 }))
+      ngx.print(assert(c:get_acl(path, { timeout = 30 }))[1].perms)
+    } }]] }, function(server)
+      assert.equal("1", (server:get("/")))
+    end)
+  end)
+
   it("survives repeated reloads, a failed one, and nginx -t", function()
     nginx.with({ http = http(), server = location("0") }, function(server)
       for round = 1, 3 do

@@ -378,6 +378,10 @@ local function run(host, plan)
   local self = new_run(host, plan, auth)
   package.loaded["zklua"] = require("zklua.facade").new(self.runtime, release)
   local ok, problem = self:read_settings()
+  if ok then
+    ok, problem = require("zklua.client.default_acl")(self.runtime.scheduler.machine)
+    ok = ok ~= false
+  end
   if not ok then
     complain(problem)
     return statuses.USAGE

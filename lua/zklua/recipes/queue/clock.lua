@@ -24,7 +24,7 @@ local clock = {}
 local function ask(client, deadline, fail_fast)
   local is_keeper = client.connection.server.keeper
   local path, asked = (is_keeper and "/zklua-" or "/zookeeper/zklua-") .. core.random_hex(8), client.runtime:now()
-  local results, message, code = client:root():transaction():create(path, "", { ephemeral = true })
+  local results, message, code = client:root():transaction():create(path, "", { ephemeral = true, acl = "open" })
     :set(path, ""):delete(path):commit({ deadline = deadline, fail_fast = fail_fast, repeatable = by_caller })
   if code == "NONODE" and client.connection.server.keeper then -- it was not detected yet, or the chroot is missing
     return nil, select(2, client:root():ensure("/", { deadline = deadline, fail_fast = fail_fast }))

@@ -36,7 +36,7 @@ return {
   arguments = {
     { "PATH", "the new node; with -s it may end in a slash, and then the name is just the sequence number" },
     { "DATA?", "the data: a string, @FILE, or - for standard input (default: empty)" },
-    { "ACL?", "scheme:id:perms[,...], or one of open, creator, read (default: open)" },
+    { "ACL?", "scheme:id:perms[,...], or one of open, creator, read (default: ZKLUA_ACL, else open)" },
   },
   options = {
     { "-s --sequential", "append a sequence number to the name" },
@@ -44,7 +44,7 @@ return {
     { "-c --container", "create a container node, which is deleted some time after its last child" },
     { "-t --ttl N", "create a TTL node, which is deleted after N milliseconds without children or changes" },
     { "-p --parents", "create missing parent nodes" },
-    { "--parents-acl ACL", "like -p, but the new parents get this ACL instead of open; `same`: the node's ACL" },
+    { "--parents-acl ACL", "like -p, but new parents get this ACL, not the default; `same`: the node's ACL" },
     { "-b --base64", "decode DATA from base64" },
   },
   details = [[

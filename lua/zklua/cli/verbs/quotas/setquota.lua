@@ -27,12 +27,13 @@ end
 -- Makes the two nodes, the limits first: that of what is used is filled by the server as it is made.
 local function make(client, path, fields)
   local limits, used, parent = quotas.nodes(path)
-  local ok, message, code = client:ensure(parent)
+  local open = { acl = "open" } -- whatever the default is: other users have quotas below the same parents
+  local ok, message, code = client:ensure(parent, open)
   if not ok then
     return nil, message, code
   end
-  return client:transaction():without_stats():create(limits, with(quotas.parse(""), fields))
-    :create(used, "count=0,bytes=0"):commit()
+  return client:transaction():without_stats():create(limits, with(quotas.parse(""), fields), open)
+    :create(used, "count=0,bytes=0", open):commit()
 end
 
 -- True, or nil, message, CODE.
