@@ -19,6 +19,7 @@
 ---
 --- Requests: 1 to put; 2 to take a batch, and 2 more among other consumers; 2 to acknowledge. An id adds 2 to
 --- the put, 2 to the acknowledgement, and 1 to that of each earlier item. A delayed retry takes up to about 10.
+--- Reading the item's ACL (client/acl_copy.lua) adds 1 to a dead letter, and to a take with `lease = false`.
 local added_argument = require "zklua.base.added_argument"
 local api = require "zklua.base.api"
 local aside = require "zklua.recipes.queue.aside"
@@ -218,7 +219,7 @@ function Queue:_take(options)
     end
     item, message, code = client.connection:enter("take")
     if item then
-      item, message, code = consumer_of(self):take(self._id, self._closed, deadline, answered)
+      item, message, code = consumer_of(self):take(self._id, self._closed, deadline, answered, not self._lease)
     end
     if item then
       item, message, code = item:_unpack()
@@ -347,7 +348,14 @@ end
 
 --- What was put aside, oldest first.
 function Queue:failed(options)
-  return aside.list(self._client, self._place, self._client:deadline(options))
+  local list, message, code = aside.list(self._client, self._place, self._client:deadline(options))
+  if not list then
+    return nil, message, code
+  elseif message and message ~= self._left_out then -- a program that polls gets it once
+    self._client.connection:log("warning", message)
+  end
+  self._left_out = message
+  return list
 end
 
 function Queue:__tostring()

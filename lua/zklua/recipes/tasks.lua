@@ -21,6 +21,7 @@
 --- the session: its tasks are taken over, and it takes others on the next one. Cancellation: all is let go.
 --- Costs: 13 requests for a task, one more for each report, and about five reads by each worker that could get it:
 --- see recipes/tasks/standby.lua.
+local acl_copy = require "zklua.client.acl_copy"
 local added_argument = require "zklua.base.added_argument"
 local check = require "zklua.base.check"
 local closing = require "zklua.base.closing"
@@ -160,13 +161,18 @@ end
 function Tasks:retry(name, options)
   local client, failed = self._client, paths.named(self.Failed, name)
   local call = client:limits(options)
+  local acl_reply = acl_copy.request_original(client, failed, call)
   local data, message, code = client:get(failed, call)
+  local done, original
   if data then
-    call.repeatable = true
-    data, message, code = client:transaction():without_stats():delete(failed):delete(paths.child(self.Status, name))
-      :create(paths.child(self.Tasks, name), data):commit(call)
+    original, message, code = acl_reply()
   end
-  return data and true, message, code
+  if original then
+    call.repeatable = true
+    done, message, code = client:transaction():without_stats():delete(failed):delete(paths.child(self.Status, name))
+      :create(paths.child(self.Tasks, name), data, { acl = acl_copy.choose(client, original) }):commit(call)
+  end
+  return done and true, message, code
 end
 
 --- All tasks by name: those that wait, run, have failed too often, and the last that are done.

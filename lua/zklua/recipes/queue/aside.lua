@@ -1,6 +1,8 @@
 --- Items of a queue that were put aside, `PATH-failed/NAME` with a child `reason`, for a person to
 --- look at and to give back.
+local acl_copy = require "zklua.client.acl_copy"
 local colon = require "zklua.base.colon"
+local errors = require "zklua.base.errors"
 local exhausted = require "zklua.contender.exhausted"
 local items = require "zklua.recipes.queue.items"
 local retry = require "zklua.contender.retry"
@@ -21,7 +23,10 @@ function aside.add(transaction, item, reason)
   local name = paths.name(item._path)
   name = item._is_retry and items.with_due(item._place.layout, name) or name -- its "|" would need quotes in a shell
   item._aside = item._aside or paths.child(item._place.failed, name)
-  return transaction:without_stats():create(item._aside, item._data):create(item._aside .. "/reason", reason)
+  local acl = acl_copy.choose(item._client, item._original)
+  return transaction:without_stats()
+    :create(item._aside, item._data, { acl = acl and acl_copy.with_child(item._client, acl, item._place.items) })
+    :create(item._aside .. "/reason", reason, { acl = acl })
 end
 
 --- Returns the results of `store(reason)`, which is repeated with a shorter reason while that may be too large for a
@@ -59,7 +64,8 @@ local function way_back(place, name)
   return paths.child(place.items, items.split(place.layout, aside.item_name(name)) or items.name(place.layout))
 end
 
---- What was put aside of a queue, in order; {} when nothing ever was.
+--- What was put aside of a queue, in order; {} when nothing ever was. If unreadable dead letters are left out, the
+--- second result is a warning.
 ---@param place zklua.QueuePlace
 ---@param names string[]|nil  read only these children; those that are missing are left out
 ---@return zklua.FailedItem[]|nil, string|nil message, string|nil code
@@ -74,19 +80,28 @@ function aside.list(client, place, deadline, names)
   for i, name in ipairs(names) do
     reasons[i] = name .. "/reason"
   end
-  local reason_of, ok = {}, nil
-  ok, message, code = client:read_children(path, reasons, limit, function(at, reason)
+  local reason_of, is_denied, denied, found = {}, {}, 0, nil
+  found, message, code = client:read_children(path, reasons, limit, function(at, reason)
     reason_of[paths.parent(at)] = reason
+  end, function(at)
+    is_denied[paths.parent(at)], denied = true, denied + 1
   end)
-  if not ok then
+  if not found then
     return nil, message, code
   end
-  return client:read_children(path, names, limit, function(at, data, stat)
+  found, message, code = client:read_children(path, names, limit, function(at, data, stat)
     local list, reason = items.unpack(place.layout, data), reason_of[at] -- nil: somebody has dealt with it just now
     return reason and setmetatable({ data = list and list[1] or data, reason = reason, path = at, _client = client,
       _data = data, _path = at, _stat = stat, _place = place,
       _new_item = way_back(place, paths.name(at)) }, FailedItem)
+  end, function(at)
+    denied = denied + (is_denied[at] and 0 or 1)
   end)
+  if found and denied > 0 then
+    message = ("NOAUTH: %d %s in %s left out: no read permission; %s"):format(denied,
+      denied == 1 and "dead letter" or "dead letters", path .. (denied == 1 and " is" or " are"), errors.ADVICE.NOAUTH)
+  end
+  return found, message, code
 end
 
 local function gone(self)
@@ -96,8 +111,9 @@ end
 -- One attempt to take it away, and with `back` to put it into the queue in the same transaction: true; nil to
 -- make it again, or with message and code.
 local function try(self, back, limit)
-  local client = self._client
-  local stat, why, what = client:exists(self._path, { deadline = limit.deadline })
+  local client, read = self._client, { deadline = limit.deadline }
+  local acl_reply = back and acl_copy.request_original(client, self._path, read)
+  local stat, why, what = client:exists(self._path, read)
   if stat == nil then
     return nil, why, what
   elseif not (stat and same.node(stat, self._stat)) then -- a later dead letter can have the same name
@@ -105,7 +121,13 @@ local function try(self, back, limit)
   end
   local transaction = client:transaction():without_stats():delete(self._path .. "/reason"):delete(self._path)
   if back then
-    transaction:create(self._new_item, self._data, { sequential = true })
+    local original, message, code = acl_reply()
+    if not original then
+      return nil, message, code
+    end
+    local acl = acl_copy.choose(client, original) -- it can have `c` and `d` only for the reason
+    transaction:create(self._new_item, self._data, { sequential = true,
+      acl = acl and acl_copy.children_for_writers(acl) })
   end
   local ok, message, code, index = transaction:commit(limit)
   if code == "NONODE" and transaction.paths[index] == self._new_item then

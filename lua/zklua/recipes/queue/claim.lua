@@ -3,6 +3,7 @@
 --- A claim is an ephemeral node with the name of its item. That name is not unique in time, so each claim has a proof
 --- as its data, which settles a lost reply. The client also has one unique ephemeral node beside the claims, its
 --- worker. Every write checks the worker, so that nothing is done on a later session.
+local acl_copy = require "zklua.client.acl_copy"
 local by_caller = require "zklua.base.by_caller"
 local ephemeral = require "zklua.contender.ephemeral"
 local errors = require "zklua.base.errors"
@@ -17,6 +18,7 @@ local uuid = require "zklua.base.uuid"
 ---@field client table
 ---@field place zklua.QueuePlace
 ---@field generation zklua.QueueGeneration|nil
+---@field reads_acls boolean|nil  the items are deleted at once (`lease = false`), and may be requeued later
 ---@field private worker table|nil  a zklua.Ephemeral with `data` and `is_gone`
 ---@field private is_outdated boolean|nil  a check of the generation has failed
 ---@field private queue_stat zklua.Stat|nil  of the last queue node that was seen
@@ -110,15 +112,17 @@ end
 ---@param claims zklua.Ephemeral[]
 ---@return table[]|nil results, string|nil message, string|nil code
 function Claims:read(claims)
-  local client, place, reads = self.client, self.place, {}
+  local client, place, reads, limit = self.client, self.place, {}, { deadline = self.client:never(), fail_fast = false }
   for i, claim in ipairs(claims) do
-    reads[3 * i - 2] = { "get", paths.child(place.items, claim.name) }
+    local path = paths.child(place.items, claim.name)
+    claim.item_acl = self.reads_acls and acl_copy.request_original(client, path, limit) or nil
+    reads[3 * i - 2] = { "get", path }
     reads[3 * i - 1] = { "get", claim.path }
     reads[3 * i] = { "get", paths.child(place.tries, claim.name) }
   end
   reads[#reads + 1] = { "get", place.ids }
-  return retry.persist(client, claims[1].session, "while taking an item", client.read_parts, client, reads,
-    { deadline = client:never(), fail_fast = false }, true)
+  return retry.persist(client, claims[1].session, "while taking an item", client.read_parts, client, reads, limit,
+    true)
 end
 
 --- Claims all of `names` or none, and deletes the consumer's ticket, in one transaction.

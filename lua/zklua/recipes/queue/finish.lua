@@ -2,6 +2,7 @@
 ---
 --- The names of an item and of its claim can come back. So both nodes are read and compared just before the item is
 --- deleted, and the transaction checks that the queue is still the same one (see generation.lua).
+local acl_copy = require "zklua.client.acl_copy"
 local by_caller = require "zklua.base.by_caller"
 local errors = require "zklua.base.errors"
 local generations = require "zklua.recipes.queue.generation"
@@ -103,7 +104,9 @@ end
 ---@param needs_look boolean
 ---@return boolean|nil, string|nil message, string|nil code
 local function try(item, limit, how, needs_look)
-  local id, why, failure
+  local id, why, failure, original
+  local acl_reply = how.copies and (not needs_look and item._node.item_acl
+    or acl_copy.request_original(item._client, item._path, limit))
   if item._lease.may_have_id then
     id, why, failure = ids.of_item(item._place, item._node.name, item._czxid, limit)
   end
@@ -114,8 +117,15 @@ local function try(item, limit, how, needs_look)
     if state ~= "held" then
       return state and state == "deleted", message, code
     end
-  elseif not item._node.session.alive then
+  end
+  if acl_reply then
+    original, why, failure = acl_reply()
+    item._original = original or item._original
+  end
+  if not item._node.session.alive then
     return lose(item, "the session has ended")
+  elseif failure then
+    return nil, why, failure
   end
   return delete(item, limit, how, id)
 end
@@ -157,6 +167,7 @@ end
 ---@field more fun(transaction: zklua.Transaction, id: zklua.QueueId|false|nil)|nil  adds operations
 ---@field on_conflict (fun(): any, string|nil, string|nil)|nil  called if `more` creates a node that exists
 ---@field needs_proof boolean|nil  it matters that this client, and no other, has deleted the item
+---@field copies boolean|nil  its data may be stored again, so its ACL is read into `item._original`
 ---@field keeps_id boolean|nil  `more` gives the id to a new item
 ---@field is_new boolean|nil  the item was read just now
 
@@ -242,7 +253,7 @@ end
 ---@param item zklua.QueueItem
 ---@return table|nil taken, string|nil message, string|nil code
 local function take_for_good(item)
-  local done, message, code = remove(item, { needs_proof = true, is_new = true })
+  local done, message, code = remove(item, { needs_proof = true, is_new = true, copies = true })
   while done == nil and item._is_unsure and not item._over do
     done, message, code = remove(item, { needs_proof = true })
   end

@@ -1,4 +1,5 @@
 --- An item that a consumer has taken from a queue, and the ways to finish it.
+local acl_copy = require "zklua.client.acl_copy"
 local aside = require "zklua.recipes.queue.aside"
 local bookkeeping = require "zklua.contender.bookkeeping"
 local check = require "zklua.base.check"
@@ -21,6 +22,7 @@ local SHORT = 0.2 -- seconds; a shorter job is not worth a watch on its claim, w
 ---@field _lease zklua.QueueLease
 ---@field _path string
 ---@field _data string
+---@field _original zklua.OriginalAcl|nil  read only before a copy; see finish.lua
 ---@field _czxid number
 ---@field _count integer  `tries`, which the program may change
 ---@field _counted string|nil  the path of the node that counts its attempts
@@ -118,9 +120,10 @@ function Item:_unpack()
   local ok, message, code
   if list then
     local path = items.split(place.layout, self._path) --[[@as string]]
-    ok, message, code = finish.conclude(self, { more = function(transaction)
+    ok, message, code = finish.conclude(self, { copies = true, more = function(transaction)
+      local options = { sequential = true, acl = acl_copy.choose(client, assert(self._original)) }
       for _, data in ipairs(list) do
-        transaction:create(path, items.pack(place.layout, data), { sequential = true })
+        transaction:create(path, items.pack(place.layout, data), options)
       end
     end, on_conflict = function() return retry.pass_number(client, place.items, client:never()) end })
   end
@@ -189,7 +192,7 @@ end
 function Item:fail(reason)
   check.value(reason, "string", "reason")
   return aside.fit(reason, function(text)
-    return finish.conclude(self, { needs_proof = true, more = function(transaction)
+    return finish.conclude(self, { needs_proof = true, copies = true, more = function(transaction)
       aside.add(transaction, self, text)
     end, on_conflict = function() aside.rename(self) end })
   end)

@@ -1,8 +1,7 @@
 --- Requeues a leased item with a delay. The due time is part of the name, so one transaction replaces the item, and
 --- gives the new one its ACL, count of attempts and id. These need the whole name, so the client chooses the number:
 --- the parent's next one, which puts the item behind those that wait now.
-local acls = require "zklua.client.acl"
-local acl_text = require "zklua.client.acl_text"
+local acl_copy = require "zklua.client.acl_copy"
 local clock = require "zklua.recipes.queue.clock"
 local ephemeral = require "zklua.contender.ephemeral"
 local finish = require "zklua.recipes.queue.finish"
@@ -29,20 +28,22 @@ local function replace(item, delay)
   if due then
     stat, message, code = client:exists(place.items, { deadline = client:never() })
   end
-  ---@type zklua.AclEntry[]|nil
-  local acl
+  ---@type zklua.OriginalAcl|nil
+  local original
   if stat then
-    acl, message, code = client:get_acl(item._path, { deadline = client:never() })
+    original, message, code = acl_copy.request(client, item._path, { deadline = client:never() })()
   end
-  if not (stat and acl) then
+  if not (stat and original) then
     return code == "NONODE" or nil, message, code
-  elseif acl_text.is_hidden(acls.encode(acl) --[[@as string]]) then
+  elseif original.is_hidden then
     return nil, "the server shows the digests in its ACL only to a client with the permission ADMIN"
+  elseif not original.acl then -- another client has deleted the item
+    return true
   end
   local number, is_done = sequence.next(stat), nil
   is_done, message, code = finish.remove(item, { keeps_id = true, more = function(transaction, old_id)
     name = ("%s%010d"):format(items.with_due(place.layout, prefix, due), number)
-    transaction:create(paths.child(place.items, name), item._data, { acl = acl })
+    transaction:create(paths.child(place.items, name), item._data, { acl = original.acl })
     id = old_id and ids.create(transaction, old_id.path, name)
     if item._count > 0 then
       transaction:create(paths.child(place.tries, name), tries.format(item._count, 0))

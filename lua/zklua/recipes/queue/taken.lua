@@ -1,4 +1,5 @@
 --- An item that was taken with `lease = false`.
+local acl_copy = require "zklua.client.acl_copy"
 local added_argument = require "zklua.base.added_argument"
 local aside = require "zklua.recipes.queue.aside"
 local check = require "zklua.base.check"
@@ -27,7 +28,7 @@ local M = {}
 ---@return table taken
 function M.new(item)
   return setmetatable({ data = item.data, path = item._path, tries = 0, _data = item._data, _path = item._path,
-    _place = item._place, _client = item._client }, Taken)
+    _place = item._place, _client = item._client, _original = item._original }, Taken)
 end
 
 --- The positive delay in the options of `release` or `retry`, which took no argument before release 0.6.
@@ -102,7 +103,7 @@ function Taken:release(options)
       client.connection:log("warning", ("item %s is requeued without its delay: %s"):format(self._path, why))
     end
     local path, message, code = create_below(client, place.items, client:limits().deadline, function()
-      return client:create(prefix, self._data, { sequential = true })
+      return client:create(prefix, self._data, { sequential = true, acl = acl_copy.choose(client, self._original) })
     end)
     place.on_added(prefix)
     if not path then

@@ -7,6 +7,7 @@
 ---
 --- A task that is deleted and created again under the same name is another task. ZooKeeper cannot make a delete depend
 --- on a node's czxid, so that is read before each attempt to delete the task.
+local acl_copy = require "zklua.client.acl_copy"
 local attempt = require "zklua.recipes.attempt"
 local bookkeeping = require "zklua.contender.bookkeeping"
 local by_caller = require "zklua.base.by_caller"
@@ -40,8 +41,8 @@ local function read(self)
   if not results then
     return nil, message, code
   end
-  local task, noted, failed = results[1], results[2].data, results[3].data
-  self._there = { [places.status] = noted ~= nil, [places.failed] = failed ~= nil }
+  local task, noted = results[1], results[2].data
+  self._there = { [places.status] = noted ~= nil, [places.failed] = results[3].code ~= "NONODE" }
   self._noted = noted and status.read(noted)
   if task.code == "NONODE" then
     return false
@@ -57,10 +58,6 @@ local function read(self)
   return true
 end
 
-local function put(self, transaction, path, data)
-  transaction[self._there[path] and "set" or "create"](transaction, path, data)
-end
-
 -- After these somebody has changed what we knew.
 local CHANGED = { NONODE = true, NODEEXISTS = true, BADVERSION = true }
 
@@ -70,20 +67,27 @@ local function write(self, state, data)
   local transaction = self.held:transaction():without_stats()
   local is_over = state == "done" or state == "failed"
   if is_over and not self.held._over then -- otherwise the commit fails at once, without a connection too
-    local stat, message, code = client:exists(places.task, { deadline = client:never() })
+    local limit = { deadline = client:never() }
+    local acl_reply = state == "failed" and acl_copy.request_original(client, places.task, limit)
+    local stat, message, code = client:exists(places.task, limit)
     if stat == nil then
       return nil, message, code
     elseif not stat or stat.czxid ~= self._tried then
       return false
     end
     transaction:delete(places.task, { version = stat.version })
+    if acl_reply then
+      local original, why, what = acl_reply()
+      if not original then
+        return nil, why, what
+      end
+      acl_copy.store(transaction, client, { path = places.failed, data = self._data,
+        acl = acl_copy.choose(client, original), exists = self._there[places.failed] }, limit)
+    end
   else
     transaction:check(places.task)
   end
-  if state == "failed" then
-    put(self, transaction, places.failed, self._data)
-  end
-  put(self, transaction, places.status, data)
+  transaction[self._there[places.status] and "set" or "create"](transaction, places.status, data)
   local ok, message, code, index =
     transaction:commit({ repeatable = not is_over or by_caller, deadline = client:never(), fail_fast = false })
   if code == "NONODE" and index and index > 1 then -- the folders may have been deleted

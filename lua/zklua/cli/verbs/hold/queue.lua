@@ -321,6 +321,10 @@ dead-lettered.
 is a path that `queue failed` prints, or its last component. If one is unknown, nothing is changed
 and the exit status is 1.
 
+A new item is open to all clients, whatever the queue's ACL is, unless ZKLUA_ACL is set, for example
+to `creator`. A dead letter or a requeued item keeps the item's ACL. `failed`, `retry` and `discard`
+warn if they leave out dead letters that you may not read.
+
 An ID has 1 to 200 bytes. For a duplicate, `put --id` prints the path of the existing item and exits
 with status 75.
 

@@ -1,4 +1,5 @@
 --- The actions `queue failed`, `queue retry` and `queue discard`.
+local advice = require "zklua.cli.shell.advice"
 local aside = require "zklua.recipes.queue.aside"
 local paths = require "zklua.base.path"
 local sorted_keys = require "zklua.base.sorted_keys"
@@ -26,34 +27,33 @@ local function select_named(list, names)
   return selected
 end
 
--- Reads only the dead letters that these names or paths can mean.
----@param queue table
+-- Returns the children that these names or paths can mean, so that no others are read.
 ---@param names string[]
----@return zklua.FailedItem[]|nil, string|nil message, string|nil code
-local function read_named(queue, names)
+---@return string[]
+local function children_of(names)
   local children = {}
   for _, name in ipairs(names) do
     local child = name:match("[^/]*$")
     children[child] = child ~= "" and not paths.problem("/" .. child) or nil
   end
-  local place = queue._place --[[@as zklua.QueuePlace]]
-  return aside.list(place.client, place, place.client:deadline(), sorted_keys(children))
+  return sorted_keys(children)
 end
 
 ---@param sh zklua.Shell
----@param queue zklua.Queue
+---@param queue table
 ---@param args table  `names` is nil for all dead letters
 ---@return true|nil, string|nil message, string|nil code
 return function(sh, queue, args)
-  local list, message, code
-  if args.names and not args.all then
-    list, message, code = read_named(queue, args.names)
-  else
-    list, message, code = queue:failed()
-  end
+  local place = queue._place --[[@as zklua.QueuePlace]]
+  local list, message, code =
+    aside.list(place.client, place, place.client:deadline(), args.names and children_of(args.names))
   if not list then
     return nil, message, code
-  elseif args.names then
+  elseif message and args.names then
+    return nil, message .. "; nothing was changed", "NOAUTH"
+  end
+  sh:warn(message and advice(message))
+  if args.names then
     local unknown
     list, unknown = select_named(list, args.names)
     if not list then
