@@ -7,17 +7,22 @@
 --- tree begins again with version 0. So was a record of the present version that has other data than the node.
 --- But if the last record has the node's data, the copy keeps its history: `publish` raises the node's version to it.
 ---
---- Guarantees: a version that was published is in the history; two that publish at a time replace one
+--- The history has the node's ACL (settings/history_acls.lua). If it refuses a publisher, only the node is written.
+---
+--- Guarantees: any other version that was published is in the history; two that publish at a time replace one
 --- another, and both are there. Followers are given no version after a newer one, and none that fails the
 --- check. Does not guarantee that they are given each: of several at once they have the last.
 ---
 --- Errors: BADDATA (the check), BADVERSION (`version`), a call's. A lost reply of `publish` is settled; if
 --- the session ends just then it is CONNECTIONLOSS, may have happened. Followers go on over lost connections
---- and sessions. Cancelled: nothing is left. Costs: publish four requests; a follower one for each version.
+--- and sessions. Cancelled: nothing is left. Costs: publish six requests; a follower one for each version.
+local acl_copy = require "zklua.client.acl_copy"
 local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local followers = require "zklua.recipes.settings.follower"
+local history_acls = require "zklua.recipes.settings.history_acls"
+local ignored = require "zklua.base.ignored"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local returned = require "zklua.base.returned"
@@ -120,17 +125,34 @@ local function sweep(client, list, limit)
   end
 end
 
+-- Adds a record to a transaction. A restricted one replaces a node of that name, whose children would prevent that.
+local function store(self, transaction, record, limit)
+  if record.exists and not acl_copy.is_open(record.acl) then
+    local children = self._client:children(record.path, limit) or {}
+    for i, name in ipairs(children) do
+      children[i] = paths.child(record.path, name)
+    end
+    sweep(self._client, children, limit)
+  end
+  acl_copy.store(transaction, self._client, record, limit)
+end
+
 -- One attempt: the version; or nil, message, code. `bare`: the history does without what somebody has put in the way,
--- a value by hand that is too long to be noted as well, or nodes below its own.
-local function try(self, data, head, wanted, limit, bare)
+-- a value by hand that is too long to be noted as well, or nodes below its own. `refusal`: why it gets no record.
+local function try(self, data, head, wanted, limit, bare, refusal)
   local client, path = self._client, self._path
   local versions, message, code = noted(self, limit) -- first: none of them is newer than the node
+  local is_unlisted = code == "NOAUTH"
+  if is_unlisted then
+    refusal, message, code = "NOAUTH at " .. self._history, nil, nil
+  end
   local old, stat, why = client:get(path, limit)
   if code or not old and why ~= "NONODE" then
     return nil, message or stat, code or why
   end
   local present = old and stat.version or -1
-  local last = old and not bare and versions and versions[#versions]
+  local newest = versions and versions[#versions]
+  local last = old and not bare and newest
   if last and last > present and last <= present + RAISED_MAX then
     local text, problem, failure = client:get(record_of(self, last), limit)
     if not text and failure ~= "NONODE" and failure ~= "NOAUTH" then
@@ -144,7 +166,9 @@ local function try(self, data, head, wanted, limit, bare)
   elseif wanted and wanted ~= (old and stat.version or -1) then
     return nil, ("BADVERSION: settings %s are not at version %d"):format(path, wanted), "BADVERSION"
   end
-  local record -- of the present version
+  local acls_reply = history_acls.request(client,
+    { value = old and path, history = self._history, last = newest and record_of(self, newest) }, limit)
+  local record, acls -- that of the present version, and those of the history
   if old and versions and not bare then
     record, message, code = client:get(record_of(self, present), limit)
     if not record and code ~= "NONODE" and code ~= "NOAUTH" then
@@ -152,6 +176,12 @@ local function try(self, data, head, wanted, limit, bare)
     end
   end
   local is_noted = code == "NOAUTH" or record and select(4, record:match(RECORD)) == old
+  acls, message, code = acls_reply()
+  if not acls then
+    return nil, message, code
+  elseif is_unlisted and acls.is_changed then
+    return try(self, data, head, wanted, limit, bare)
+  end
   local transaction, there, past = client:transaction():without_stats(), false, {}
   if old then
     for version = stat.version, present do -- more than once only in a copy, to reach the version of its history
@@ -160,27 +190,37 @@ local function try(self, data, head, wanted, limit, bare)
   else
     transaction:create(path, data)
   end
-  if not versions then
-    transaction:create(self._history)
-  end
-  for _, version in ipairs(versions or {}) do
-    if bare and version == present + 1 then
-      there = true
-    elseif version > present or version <= present + 1 - KEPT then
-      past[#past + 1] = record_of(self, version)
+  local for_value = #transaction.operations
+  if not refusal then
+    if not versions then
+      transaction:create(self._history, "", { acl = acls.parent })
     end
+    for _, version in ipairs(versions or {}) do
+      if bare and version == present + 1 then
+        there = true
+      elseif version > present or version <= present + 1 - KEPT then
+        past[#past + 1] = record_of(self, version)
+      end
+    end
+    for i = 1, bare and 0 or #past do
+      transaction:delete(past[i])
+    end
+    if old and not bare and not is_noted then
+      store(self, transaction, { path = record_of(self, present), exists = record, acl = acls.record,
+        data = ("\n\n%.0f\n%s"):format(stat.mtime, old) }, limit)
+    end
+    store(self, transaction,
+      { path = record_of(self, present + 1), exists = there, acl = acls.record, data = head .. data }, limit)
   end
-  for i = 1, bare and 0 or #past do
-    transaction:delete(past[i])
-  end
-  if old and not bare and not is_noted then
-    transaction[record and "set" or "create"](transaction, record_of(self, present),
-      ("\n\n%.0f\n%s"):format(stat.mtime, old))
-  end
-  transaction[there and "set" or "create"](transaction, record_of(self, present + 1), head .. data)
-  local call, done = { deadline = limit.deadline, fail_fast = limit.fail_fast, repeatable = true }, nil
-  done, message, code = transaction:commit(call)
-  if done and bare then
+  local call, done, index = { deadline = limit.deadline, fail_fast = limit.fail_fast, repeatable = true }, nil, nil
+  done, message, code, index = transaction:commit(call)
+  if index and index > for_value and (code == "NOAUTH" or bare and code == "NOTEMPTY") then
+    return try(self, data, head, wanted, limit, bare, ("%s at %s"):format(code, transaction.paths[index]))
+  elseif done and refusal then
+    ignored.warn_once(client, client:present_session().id .. client:resolve(path), ("settings %s were published "
+      .. "without a history record (%s); use `setAcl -R` on the node, with an ACL that gives its writers the "
+      .. "permissions cdrw"):format(path, refusal))
+  elseif done and bare then
     sweep(client, past, limit)
   end
   return done and present + 1 or nil, message, code

@@ -1,0 +1,317 @@
+-- The copies that recipes make of restricted data: client/acl_copy.lua. cli/verbs/restricted_spec.lua has the commands.
+local acl_text = require("zklua.client.acl_text")
+local acls = require("zklua.client.acl")
+local company = require("support.company")
+local items = require("zklua.recipes.queue.items")
+
+local OPEN = "world:anyone:cdrwa"
+
+describe("a copy of a restricted node", function()
+  local us, zk = company.for_each(before_each, after_each)
+  local ann, bob, stranger, warnings
+
+  local function options_of(user, more)
+    more = more or {}
+    more.auth = user and { { "digest", user .. ":secret" } }
+    more.log = function(level, text) warnings[#warnings + 1] = level == "warning" and text or nil end
+    return more
+  end
+
+  local function warned()
+    assert(zk.sleep(0)) -- `log` runs in a task of its own
+    return warnings
+  end
+
+  local function client(user, more)
+    return us:client(options_of(user, more))
+  end
+
+  -- "ann:cdrwa,world:r" as a list of entries.
+  local function acl(text)
+    local list = {}
+    for name, perms in text:gmatch("(%a+):(%a+)") do
+      list[#list + 1] = name == "world" and zk.acl.world(perms) or name == "host" and zk.acl.ip("127.0.0.1", perms)
+        or zk.acl.digest(name, "secret", perms)
+    end
+    return list
+  end
+
+  local function acl_of(path, c)
+    local text = acl_text.format(acl_text.decode(acls.encode((assert((c or ann):get_acl(path))))))
+    return text == OPEN and "open"
+      or (text:gsub("digest:(%a+):[^:]+", "%1"):gsub(":anyone", ""):gsub("ip:[^:]+", "host"))
+  end
+
+  local function only_child(path)
+    local names = assert(ann:children(path))
+    assert.equal(1, #names)
+    return path .. "/" .. names[1]
+  end
+
+  before_each(function()
+    warnings = {}
+    ann, bob, stranger = client("ann"), client("bob"), client()
+  end)
+
+  describe("in a queue", function()
+    local function put(text, name, data)
+      assert(ann:create("/q/" .. (name or "qn-"), data or "secret",
+        { sequential = true, parents = true, acl = acl(text) }))
+    end
+
+    for _, lease in ipairs({ true, false }) do
+      for _, text in ipairs({ "ann:cdrwa", "ann:cdrwa,bob:cdrwa" }) do
+        it(("is restricted as a dead letter and after its retry: %s, lease = %s"):format(text, lease), function()
+          put(text)
+          local queue = ann:queue("/q", { lease = lease })
+          assert(assert(queue:take(30)):fail("secret reason"))
+          local letter = only_child("/q-failed")
+          assert.same({ text, text }, { acl_of(letter), acl_of(letter .. "/reason") })
+          assert(assert(queue:failed())[1]:release())
+          assert.equal(text, acl_of(only_child("/q")))
+          assert.same({}, warned())
+        end)
+      end
+    end
+
+    for name, options in pairs({ ["at once"] = {}, ["with a delay"] = { delay = 1000 } }) do
+      it("is restricted after a take without a lease, and a release " .. name, function()
+        put("ann:cdrwa,world:r")
+        assert(assert(ann:queue("/q", { lease = false }):take(30)):release(options))
+        assert.equal("ann:cdrwa,world:r", acl_of(only_child("/q")))
+      end)
+    end
+
+    it("is restricted although the reply with the ACL is lost", function()
+      local c, proxy = us:proxied(options_of("ann"))
+      for _, lease in ipairs({ false, true }) do
+        put("ann:cdrwa")
+        proxy:lose_reply("get_acl")
+        assert(assert(c:queue("/q", { lease = lease }):take(30)):fail("no"))
+      end
+      assert.equal(2, proxy.hits)
+      for _, letter in ipairs(assert(ann:queue("/q"):failed())) do
+        assert.equal("ann:cdrwa", acl_of(letter.path))
+      end
+      assert.equal(2, #us:children("/q-failed"))
+    end)
+
+    it("costs a leased take nothing, and one without a lease a pipelined request", function()
+      local c, proxy = us:proxied()
+      local queue = c:queue("/q")
+      assert(queue:put("a") and queue:put("b") and assert(queue:take(30)):done())
+      assert.is_nil(select(2, proxy:take_counts()).get_acl)
+      proxy:hold_request("get_acl")
+      local take = zk.spawn(function() return c:queue("/q", { lease = false }):take(30) end)
+      us:eventually(function() return proxy.hits == 1 end)
+      us:eventually(function() return proxy.counts.multi_read end, "the read of the item")
+      proxy:resume()
+      assert.equal("b", select(2, take:wait()).data)
+      assert.is_nil(proxy.counts.get_acl) -- the held one is not counted
+    end)
+
+    it("is restricted after the split of a Curator batch", function()
+      local layout = items.place("/q", "curator").layout
+      local batch = items.pack(layout, "a"):sub(1, -2) .. items.pack(layout, "b"):sub(5)
+      put("ann:cdrwa", "queue-", batch)
+      assert.equal("a", assert(ann:queue("/q", { dialect = "curator" }):take(30)).data)
+      assert.equal(2, #us:children("/q"))
+      for _, name in ipairs(us:children("/q")) do
+        assert.equal("ann:cdrwa", acl_of("/q/" .. name))
+      end
+    end)
+
+    it("cannot be changed by a client that may only read the item and the queue", function()
+      assert(ann:create("/q", "", { acl = acl("ann:cdrwa,world:r") }))
+      put("ann:cdrwa,world:r")
+      assert(assert(ann:queue("/q"):take(30)):fail("no"))
+      local letter = only_child("/q-failed")
+      assert.equal("secret", (stranger:get(letter)))
+      assert.equal("NOAUTH", (select(3, stranger:set(letter, "forged"))))
+      assert.equal("NOAUTH", (select(3, stranger:delete(letter .. "/reason"))))
+      assert.equal("NOAUTH", (select(3, stranger:create(letter .. "/other"))))
+    end)
+
+    for _, case in ipairs({
+      { queue = "world:cdrwa", item = "host:r", letter = "host:cdr" },
+      { queue = "world:cdrwa", item = "ann:rwa,bob:ra", letter = "ann:cdrwa,bob:cdra", again = "ann:cdrwa,bob:ra" },
+      { queue = "ann:cdrwa,bob:cr", item = "world:ra", letter = "world:ra,ann:cd,bob:cd" },
+    }) do
+      it(("is dead-lettered and retried by readers of %s in a queue with %s"):format(case.item, case.queue), function()
+        assert(ann:create("/q", "", { acl = acl(case.queue) }))
+        put(case.item)
+        assert(assert(ann:queue("/q"):take(30)):fail("no"))
+        assert.equal(case.letter, acl_of(only_child("/q-failed")))
+        assert(assert(bob:queue("/q"):failed())[1]:release())
+        assert.equal("secret", assert(ann:queue("/q"):peek()).data)
+        assert.equal(case.again or case.item, acl_of(only_child("/q")))
+      end)
+    end
+
+    it("gets the ACL that was passed to connect, except as a delayed retry", function()
+      local queue = client("ann", { acl = acl("ann:cdrwa,bob:cdrwa") }):queue("/q")
+      put("ann:cdrwa")
+      assert(assert(queue:take(30)):release({ delay = 0.001 }))
+      assert.equal("ann:cdrwa", acl_of(only_child("/q")))
+      assert(assert(queue:take(30)):fail("no"))
+      assert.equal("ann:cdrwa,bob:cdrwa", acl_of(only_child("/q-failed")))
+    end)
+
+    it("is open, with one warning, if the server hides a digest from the worker", function()
+      local queue = bob:queue("/q", { lease = false })
+      for _ = 1, 3 do
+        put("ann:cdrwa,bob:r")
+      end
+      assert(assert(queue:take(30)):done())
+      assert.same({}, warned())
+      assert(assert(queue:take(30)):fail("no") and assert(queue:take(30)):fail("no"))
+      assert.equal(1, #warned())
+      assert.matches("/q/qn%-0000000001 .*open to all clients.*admin permission", warned()[1])
+      assert.equal("open", acl_of("/q-failed/qn-0000000002"))
+    end)
+
+    it("is left out of the list of a client that may not read it, with a warning", function()
+      put("ann:cdrwa")
+      put("world:cdrwa", nil, "public")
+      local queue = ann:queue("/q")
+      assert(assert(queue:take(30)):fail("no") and assert(queue:take(30)):fail("no"))
+      assert.equal("open", acl_of("/q-failed/qn-0000000001"))
+      local list = assert(stranger:queue("/q"):failed())
+      assert.same({ 1, "public" }, { #list, list[1].data })
+      assert.matches("1 dead letter in /q-failed is left out", warned()[1], 1, true)
+    end)
+  end)
+
+  describe("in a task pool", function()
+    local function fail(text)
+      local pool = ann:tasks("/pool")
+      assert(ann:create("/pool/Tasks/pay", text, { parents = true, acl = acl(text) }))
+      local worker = zk.spawn(pool.work, pool,
+        { tries = 1, settle = 0, handlers = { pay = function() return nil, "no" end } })
+      assert.equal("EXHAUSTED", (select(3, pool:result("pay", 30))))
+      pool:close()
+      assert(worker:wait())
+      assert.equal(text, (ann:get("/pool/Failed/pay")))
+      return acl_of("/pool/Failed/pay")
+    end
+
+    it("is restricted when the task has failed, and after its retry by another user", function()
+      assert.equal("ann:cdrwa,bob:ra", fail("ann:cdrwa,bob:ra"))
+      assert(bob:tasks("/pool"):retry("pay"))
+      assert.equal("ann:cdrwa,bob:ra", acl_of("/pool/Tasks/pay"))
+    end)
+
+    it("does not get the ACL of an earlier failed task with its name #heavy", function()
+      assert(bob:create("/pool/Failed/pay", "", { parents = true, acl = acl("bob:cdrwa") }))
+      assert.equal("open", fail("world:cdrwa"))
+      assert.equal("world:r", fail("world:r"))
+      assert.equal("ann:cdrwa", fail("ann:cdrwa"))
+    end)
+  end)
+
+  describe("in a settings history", function()
+    local FIRST, SECOND = "/s/history/0000000000", "/s/history/0000000001"
+
+    local function restrict(text)
+      assert(ann:set_acl("/s", acl(text), { create = true }))
+    end
+
+    local function publish(c, value)
+      return assert(c:settings("/s"):publish(value))
+    end
+
+    it("is as restricted as the node, for the old and the new value", function()
+      assert(ann:create("/s", "old", { acl = "creator" }))
+      publish(ann, "new")
+      assert.same({ "ann:cdrwa", "ann:cdrwa", "ann:cdrwa" }, { acl_of("/s/history"), acl_of(FIRST), acl_of(SECOND) })
+    end)
+
+    it("cannot be edited or replaced by a reader, also in a history that was open", function()
+      publish(ann, "open")
+      restrict("ann:rwa,world:cdr")
+      publish(ann, "good")
+      assert.equal("ann:cdrwa,world:r", acl_of("/s/history"))
+      assert.equal("good", assert(stranger:settings("/s"):history())[2].data)
+      assert.equal("NOAUTH", (select(3, stranger:set(SECOND, "\n\n\nforged"))))
+      assert.equal("NOAUTH", (select(3, stranger:delete(SECOND))))
+      assert.equal("NOAUTH", (select(3, stranger:create("/s/history/0000000002", "\n\n\nforged"))))
+      assert.equal("open", acl_of(FIRST))
+    end)
+
+    for _, child in ipairs({ "", "/child" }) do
+      it("replaces open records that were created in advance" .. child:gsub("/", ", with a "), function()
+        assert(ann:create("/s", "old"))
+        assert(stranger:ensure(FIRST .. child) and stranger:ensure(SECOND .. child))
+        restrict("ann:cdrwa")
+        publish(ann, "new")
+        assert.equal("ann:cdrwa", acl_of(SECOND))
+        assert.equal("new", assert(ann:settings("/s"):history())[child == "" and 2 or 1].data)
+        assert.not_matches("old", stranger:get(FIRST) or "")
+      end)
+    end
+
+    it("is skipped, with one warning, while the history refuses a new publisher", function()
+      restrict("ann:cdrwa")
+      publish(ann, "one")
+      restrict("ann:cdrwa,bob:cdrwa")
+      assert.same({ 2, 3, "three" }, { publish(bob, "two"), publish(bob, "three"), (ann:get("/s")) })
+      assert.equal(1, #warned())
+      assert.matches("/s were published without a history record.*setAcl %-R", warned()[1])
+      publish(ann, "four")
+      publish(bob, "five")
+      local values = {}
+      for i, version in ipairs(assert(bob:settings("/s"):history())) do
+        values[i] = version.data
+      end
+      assert.same({ "three", "four", "five" }, values)
+    end)
+
+    it("is skipped if the publisher may list the history, but not write it", function()
+      restrict("ann:cdrwa,world:r")
+      publish(ann, "one")
+      assert.equal("NOAUTH", (select(3, bob:settings("/s"):publish("refused"))))
+      assert.not_matches("setAcl", table.concat(warned()))
+      restrict("ann:cdrwa,world:r,bob:rwa")
+      assert.equal(2, publish(bob, "two"))
+      assert.matches("setAcl -R", table.concat(warned()), 1, true)
+    end)
+
+    it("is written by a publisher that may change the history's ACL, but not yet read it", function()
+      restrict("ann:cdrwa,bob:a")
+      publish(ann, "one")
+      restrict("ann:cdrwa,bob:rwa")
+      publish(bob, "two")
+      assert.same({ "ann:cdrwa,bob:cdrwa", "ann:cdrwa,bob:rwa" },
+        { acl_of("/s/history"), acl_of("/s/history/0000000002") })
+      assert.same({}, warned())
+    end)
+
+    it("survives a lost reply to the change of the history's ACL", function()
+      local c, proxy = us:proxied(options_of("ann"))
+      publish(c, "open")
+      restrict("ann:cdrwa")
+      proxy:lose_reply("set_acl")
+      assert.same({ 1, 1, "ann:cdrwa" }, { publish(c, "secret"), proxy.hits, acl_of("/s/history") })
+    end)
+
+    it("is open again once the node is, unless an operator has restricted only the history", function()
+      restrict("ann:cdrwa")
+      publish(ann, "secret")
+      restrict("world:cdrwa")
+      publish(ann, "public")
+      assert.same({ "open", "ann:cdrwa" }, { acl_of("/s/history"), acl_of(SECOND) })
+      assert(ann:set_acl("/s/history", "creator") and ann:set_acl("/s/history/0000000002", "creator"))
+      publish(ann, "public too")
+      publish(ann, "still public")
+      assert.equal("ann:cdrwa", acl_of("/s/history"))
+    end)
+
+    it("gets the ACL that was passed to connect", function()
+      restrict("ann:cdrwa,world:r")
+      local private = client("ann", { acl = "creator" })
+      publish(private, "one")
+      publish(private, "two")
+      assert.same({ "ann:cdrwa", "ann:cdrwa" }, { acl_of("/s/history"), acl_of(SECOND) })
+    end)
+  end)
+end)
