@@ -205,7 +205,7 @@ local FILES = {
   { "cli/shell", "*", "core" },
   { "cli/trees", "*", "core" },
   { "cli/verbs", "*", "core" },
-  { "cli/verbs", "doctor expire line", "core apache" },
+  { "cli/verbs", "doctor expire line restricted", "core apache" },
   { "cli/verbs", "compat outage zkcli_parsing", "apache" },
   { "cli/verbs", "error_details nodes", "core sanitize" },
   { "cli/verbs", "elect hold hold_processes live register watch_output", "core system" },
@@ -258,7 +258,7 @@ local FILES = {
   { "lua/recipes", "*", "core luajit" },
   { "lua/recipes", "barrier closing countdown election exhausted expiry line lock member once queue",
     "core apache luajit" },
-  { "lua/recipes", "queue_interrupted queue_remove queue_reuse", "core apache luajit" },
+  { "lua/recipes", "queue_interrupted queue_remove queue_reuse restricted", "core apache luajit" },
   -- Long runs in virtual time, whose traces are the same on each interpreter. The other jobs run their code on both.
   { "lua/recipes", "hung_server", "trials" },
   { "lua/recipes", "every_call fail_fast queue_contention queue_fleet tasks_contention work_lease", "core" },

@@ -98,10 +98,10 @@ local function bring(self, new, old)
       counters.skip_for_once(self.counters, path, data)
     end
   end
+  local acl = self.reads.acl and new.acl or self.view.connection.acl
   if not old then
     self.count.created = self.count.created + 1
     if writer then
-      local acl = self.reads.acl and new.acl or nil
       if (new.children_count or 0) > 0 or (sequence or 0) > 0 then -- something is to be done below it
         acl = self.late:first(path, acl)
       end
@@ -121,13 +121,17 @@ local function bring(self, new, old)
   self.count.changed = self.count.changed + 1
   if not writer then
     return true
+  elseif same_data then
+    self.late:add(path, acl) -- not part of a transaction: a few at most
+    writer:note("set")
+    return true
   elseif not same_acl then
-    self.late:add(path, new.acl) -- not part of a transaction: a few at most
-    if same_data then
-      writer:note("set")
+    local ok, message, code = self.late:narrow(path, old.acl, acl)
+    if not ok then
+      return nil, message, code
     end
   end
-  return same_data or writer:set(path, data)
+  return writer:set(path, data, acl)
 end
 
 local function visit(self, new, old)

@@ -15,6 +15,7 @@ local MOST = 1000000 -- steps
 local BATCH = 250 -- of which each is two operations
 local PARENTS_MAX = 10000 -- whose counters wait
 local CHILD = "zklua-counter"
+local OPEN = { acl = "open" } -- needs no authentication, unlike the default ACL
 local FEW = 1000 -- steps that cost little
 local STARTS_SUFFIX = records.starts_path("/")
 
@@ -85,7 +86,7 @@ local function step(client, list, meter)
   for _, one in ipairs(list) do
     local child = paths.child(one[1], CHILD)
     for _ = 1, one[2] do
-      transaction:create(child):delete(child)
+      transaction:create(child, "", OPEN):delete(child)
       some = some + 1
       if some == BATCH then
         local ok, message, code = commit()
@@ -101,7 +102,7 @@ end
 -- On ClickHouse Keeper a stat gives only bounds of the counter. This uses up a number, and returns the next.
 local function measure(client, parent)
   local prefix = paths.child(parent, CHILD)
-  local path, message, code = client:create(prefix, "", { sequential = true, ephemeral = true })
+  local path, message, code = client:create(prefix, "", { sequential = true, ephemeral = true, acl = "open" })
   local ok = path
   if path then
     ok, message, code = client:delete(path, { missing_ok = true })
@@ -117,7 +118,7 @@ local function behind(client, counters)
       list[#list + 1] = { parent, counters.next[parent] - at, at }
     end
   end
-  local function answered(parent, code, stat)
+  local function answered(parent, code, _, stat)
     if code or stat.children_count >= counters.next[parent] then -- each child has used a number
       return
     elseif client.connection.server.keeper and stat.cversion ~= stat.children_count then
@@ -131,7 +132,7 @@ local function behind(client, counters)
     if not ok then
       return nil, message, code
     end
-    pipeline:ask("exists", pipeline:resolve(parent), false, answered, parent)
+    pipeline:ask("get_acl", pipeline:resolve(parent), nil, answered, parent) -- late_acls.lua may not allow `exists`
   end
   local ok, message, code = pipeline:finish()
   for _, parent in ipairs(ok and unsure or {}) do

@@ -41,11 +41,11 @@ end
 -- An operation is what a multi takes: kind, path, data, acl or version, mode.
 local function alone(self, operation)
   local client, kind, path = self.root, operation[1], operation[2]
-  local data = operation[3]
+  local data, encoded = operation[3], kind == "create" and operation[4] or operation.acl
+  local acl = encoded and acl_text.decode(encoded) or "open"
   if kind == "delete" then
     return client:delete(path, { missing_ok = true })
   elseif kind == "create" then
-    local acl = operation[4] and acl_text.decode(operation[4]) or "open"
     local made, message, code = client:create(path, data == nil and null or data,
       { acl = acl, parents = true, container = operation[5] == CONTAINER,
         ttl = operation[6] and operation[6] / 1000 })
@@ -61,7 +61,7 @@ local function alone(self, operation)
       end
     end
   end
-  return client:set(path, data == nil and null or data, { create = true })
+  return client:set(path, data == nil and null or data, { create = true, acl = acl })
 end
 
 -- All that did not happen, in order.
@@ -146,8 +146,9 @@ function Writer:create(path, data, acl, kind)
     ttl and TTL or kind and CONTAINER or PLAIN, ttl })
 end
 
-function Writer:set(path, data)
-  return add(self, data and #data or 0, { "set", self.pipeline:resolve(path), data, -1 })
+---@param acl string|nil  as for `create`, in case another client has deleted the node
+function Writer:set(path, data, acl)
+  return add(self, data and #data or 0, { "set", self.pipeline:resolve(path), data, -1, acl = acl })
 end
 
 function Writer:delete(path)

@@ -9,11 +9,11 @@ return {
   },
   options = {
     { "-o --overwrite", "overwrite existing nodes; nodes that are not in the source are kept" },
-    { "-A --no-acl", "do not copy ACLs: new nodes get the open ACL",
+    { "-A --no-acl", "do not copy ACLs: new nodes get the default ACL",
       only = { "if FROM or TO is on a server", function(args)
         return not (args.from:find("^@") and args.to:find("^@"))
       end } },
-    { "--parents-acl ACL", "the ACL of missing parents of the destination (default: open)" },
+    { "--parents-acl ACL", "the ACL of missing parents of the destination (default: ZKLUA_ACL, else open)" },
     { "-u --skip-unreadable", "skip and report subtrees that you may not read, then exit with status 1" },
   },
   details = [[
@@ -22,7 +22,11 @@ cp /app zk2:2181/app                  to other servers
 cp zk1:2181,zk2:2181/app @app.jsonl   to a file, like `dump`
 
 Data and ACLs are copied. Ephemeral nodes are not, because they belong to their sessions. The same
-credentials are used on both sides.
+credentials are used on both sides. A new dump file follows the umask, not the nodes' ACLs.
+
+Until the copy ends, a restricted node that gets children or replaces another one has an extra ACL
+entry for your identity. Without authentication, that entry lets any client on your host change the
+node and its ACL.
 
 Before it overwrites nodes, the command shows the counts and asks for confirmation. Without a
 terminal, --yes is required. --dry-run only prints the counts.]],

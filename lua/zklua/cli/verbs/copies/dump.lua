@@ -19,7 +19,9 @@ made while it runs. Use `load` to import it.
 An existing FILE is replaced only when the dump is complete, after confirmation or with --yes. It
 keeps its mode, ACL and, if permitted, owner. A file that cannot be replaced, such as one with hard
 links, is overwritten in place. Devices and FIFOs are written directly. Symbolic links are followed,
-except another user's link in a world-writable directory.]],
+except another user's link in a world-writable directory.
+
+A new FILE follows the umask, not the nodes' ACLs: for restricted data, run `umask 077` first.]],
 
   run = function(sh, args)
     return copying.between(sh, sh:path(args.path), "@" .. (args.file or "-"), {

@@ -8,8 +8,8 @@ return {
     { "TO", "the destination: PATH or HOST:PORT/PATH" },
   },
   options = {
-    { "-A --no-acl", "do not copy ACLs: new nodes get the open ACL, existing nodes keep theirs" },
-    { "--parents-acl ACL", "the ACL of missing parents of the destination (default: open)" },
+    { "-A --no-acl", "do not copy ACLs: new nodes get the default ACL, existing nodes keep theirs" },
+    { "--parents-acl ACL", "the ACL of missing parents of the destination (default: ZKLUA_ACL, else open)" },
     { "-u --skip-unreadable", "leave unchanged and report subtrees that you may not read on either side" },
   },
   details = [[

@@ -154,9 +154,9 @@ Versions start again at 0. Existing nodes are left unchanged, and reported if th
 Ephemeral nodes are reported and skipped. Sequential children that are created later get higher
 numbers than the restored ones, as in `help load`.
 
-During the restore, a node with a restrictive ACL temporarily has an ACL that allows access only
-from this host. If the process is killed, that ACL remains until you run the same command again with
---overwrite and --auth. After Ctrl-C, the nodes restored so far get their original ACLs.]],
+During the restore, a restricted node temporarily has an extra ACL entry, as in `help cp`. If the
+process is killed, that entry remains until you run the same command again with --overwrite and
+--auth. After Ctrl-C, the nodes restored so far get their original ACLs.]],
 
   words = moment.words,
 

@@ -158,7 +158,8 @@ watch --output app.conf /app/config -- systemctl reload app
 runs when FILE's content changes, and is retried until it succeeds. Until then, .FILE.pending exists
 beside FILE. Links are followed, and extended attributes are kept. If FILE's owner or mode cannot be
 kept, or FILE is a mount point, it is not replaced. If several watchers share FILE, each runs its
-COMMAND; give them -i, or one that restarts can miss a change.
+COMMAND; give them -i, or one that restarts can miss a change. A new FILE follows the umask, not the
+node's ACL.
 
 watch -R -i /services -- sh -c 'echo "$(wc -l) nodes"'
 

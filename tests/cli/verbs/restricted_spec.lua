@@ -1,0 +1,235 @@
+-- Restricted data through every recipe and copying command, and what a client without a login finds afterwards.
+local apache = require("support.apache")
+local commands = require("support.commands")
+local company = require("support.company")
+local desks = require("support.shell")
+local uv = require("luv")
+local zk = require("zklua")
+
+local ANN = { { "digest", "ann:example" } }
+
+-- Calls visit(path, data) for each node of a subtree.
+local function each_node(c, path, visit)
+  local data = c:get(path)
+  if data then
+    visit(path, data)
+    for _, name in ipairs(c:children(path) or {}) do
+      each_node(c, path .. "/" .. name, visit)
+    end
+  end
+end
+
+-- The server reports a change only to clients that may read the node at that moment. The function that this returns
+-- gives the paths whose data `c` could have read when they were written.
+local function spy(c, root)
+  local stream = assert(c:watch(root, { recursive = true }))
+  return function()
+    local seen, event = {}, nil
+    assert(c:create(root .. "/end"))
+    repeat
+      event = assert(stream:next(60))
+      seen[event.path] = seen[event.path] or event.type ~= "deleted" or nil
+    until event.path == root .. "/end"
+    assert(c:delete(root .. "/end"))
+    seen[root .. "/end"] = nil
+    stream:close()
+    return seen
+  end
+end
+
+-- Every recipe that copies, on nodes that were restricted one by one.
+local COPYING = [[
+  local c = assert(zk.connect({ log = function() end }))
+  local function restricted(path, data, options)
+    options = options or {}
+    options.acl, options.parents = "creator", true
+    return assert(c:create(path, data, options))
+  end
+  restricted("/app/db", "secret old")
+  restricted("/app/db/replica", "secret child")
+  assert(c:settings("/app/db"):publish("secret new") and c:settings("/app/db"):roll_back(0))
+
+  for name, lease in pairs({ leased = true, final = false }) do
+    local queue = c:queue("/app/" .. name, { lease = lease })
+    for _ = 1, 4 do
+      restricted("/app/" .. name .. "/qn-", "secret item", { sequential = true })
+    end
+    assert(assert(queue:take()):fail("secret reason") and assert(queue:take()):fail("secret reason"))
+    assert(assert(queue:take()):release({ delay = 1000 }) and assert(queue:take()):release())
+    assert(assert(queue:failed())[1]:release())
+  end
+  restricted("/app/batch/queue-", "\0\1\0\1\1\0\0\0\6secret\1\0\0\0\6secret\2", { sequential = true })
+  assert(assert(c:queue("/app/batch", { dialect = "curator" }):take()):release())
+
+  local pool = c:tasks("/app/pool")
+  local names = { assert(pool:submit("pay", "secret task", { acl = "creator" })),
+    (assert(pool:submit("pay", "secret task", { acl = "creator" }))) }
+  local worker = zk.spawn(pool.work, pool, { tries = 1, settle = 0,
+    handlers = { pay = function() return nil, "no" end } })
+  for _, name in ipairs(names) do
+    assert(select(3, pool:result(name, 60)) == "EXHAUSTED")
+  end
+  assert(pool:close() and worker:wait() and pool:retry(names[1]))]]
+
+-- Every recipe, with the default ACL. The program stays, and so do its ephemeral nodes.
+local EVERY = [[
+  local c, stored, kept = assert(zk.connect({ log = function() end })), require("package.releases.stored"), {}
+  for name, recipe in pairs(stored) do
+    if name ~= "nodes" then -- which has ACLs of its own
+      assert(c:ensure("/private/" .. name))
+      kept[name] = recipe.write(c:at("/private/" .. name), zk)
+    end
+  end
+  print("written")
+  io.stdout:flush()
+  zk.sleep(900)]]
+
+describe("restricted data", function()
+  it("stays restricted through every recipe and copying command #once", zk.test(function()
+    local server, root = apache.shared(), apache.fresh_path("restricted")
+    local servers = server.connect_string .. root
+    local ann, stranger = assert(zk.connect(servers, { auth = ANN })), assert(zk.connect(servers))
+    local shell, every = commands.new(servers), nil
+    local function run(...)
+      local result = shell:run({ env = { ZKLUA_AUTH = "digest:ann:example" }, ... })
+      assert(result.code == 0, result.stderr)
+    end
+    assert(stranger:ensure("/"))
+    for _, copy in ipairs({ "/mirror", "/cp", "/load" }) do
+      assert(ann:create("/all" .. copy .. "/db/replica", "public", { parents = true }))
+    end
+    local seen = spy(stranger, "/all")
+    shell.server = servers .. "/all"
+    run("-e", COPYING)
+    run("queue", "take", "--tries", "1", "/app/final", "--", "true")
+    run("queue", "retry", "/app/leased")
+    assert.equal(1, shell:run({ "queue", "take", "--tries", "1", "/app/leased", "--", "false",
+      env = { ZKLUA_AUTH = "digest:ann:example" } }).code)
+    run("dump", "/app", "app.jsonl")
+    run("cp", "/app", "/new")
+    run("load", "app.jsonl", "/loaded")
+    run("mirror", "--yes", "/app", "/mirror")
+    run("cp", "--overwrite", "--yes", "/app", "/cp")
+    run("load", "--overwrite", "--yes", "app.jsonl", "/load")
+    local zxid = server:four_letter("srvr"):match("Zxid: (0x%x+)")
+    assert(ann:delete("/all/new", { recursive = true }))
+    for _, path in ipairs({ "/new/db/replica", "/new" }) do -- first with missing parents
+      run("-s", server.connect_string, "restore", root .. "/all" .. path, "--at", zxid, "--data", server.dir .. "/data",
+        "--to", server.connect_string)
+    end
+    every = shell:start({ "-e", EVERY,
+      env = { ZKLUA_AUTH = "digest:ann:example", ZKLUA_ACL = "creator", LUA_PATH = uv.cwd() .. "/tests/?.lua;;" } })
+    repeat
+      zk.sleep(0.02)
+    until every.stdout ~= "" or every.code
+    assert.equal("written\n", every.stdout, every.stderr)
+
+    local exposed, counts, was_readable = {}, { secret = 0, private = 0 }, seen()
+    each_node(ann, "/all", function(path, data)
+      local kind = path:find("^/all/private") and "private" or data:match("secret")
+      if kind then
+        counts[kind] = counts[kind] + 1
+        local is_exposed = was_readable[path] or stranger:get(path) or stranger:set(path, "forged")
+        exposed[#exposed + 1] = is_exposed and path or nil
+      end
+    end)
+    every:kill("sigterm")
+    every:finish()
+    shell:close()
+    assert.same({}, exposed)
+    assert.is_true(was_readable["/all/app"] and counts.secret >= 6 * 15 and counts.private >= 100)
+  end, { timeout = 300 }))
+end)
+
+describe("a copy of restricted data", function()
+  local us = company.for_each(before_each, after_each)
+  local ann, stranger
+
+  before_each(function()
+    ann, stranger = us:client({ auth = ANN }), us:client()
+  end)
+
+  -- Runs `cp --overwrite /from TO`, and calls `meanwhile` before the data is written.
+  local function overwrite(to, meanwhile)
+    local c, proxy = us:proxied({ auth = ANN })
+    proxy:hold_request("multi")
+    local copy = zk.spawn(function() return desks.new(nil, c):run("cp --overwrite --yes /from " .. to) end)
+    us:eventually(function() return proxy.hits == 1 end)
+    meanwhile()
+    proxy:resume()
+    assert.same({ true, "1 changed\n" }, { copy:wait() })
+  end
+
+  local function acl_of(c, path)
+    return (desks.new(nil, c):run("getAcl " .. path):gsub("digest:(%a+):[^:]+", "%1"):gsub("\n", " "))
+  end
+
+  it("does not show the old data to the readers of the new", function()
+    assert(ann:create("/from", "public", { acl = { zk.acl.auth(), zk.acl.world("r") } }))
+    assert(ann:create("/to/a", "secret", { acl = { zk.acl.auth(), zk.acl.ip("192.0.2.1", "r") }, parents = true }))
+    overwrite("/to/a", function()
+      assert.equal("NOAUTH", (select(3, stranger:get("/to/a"))))
+    end)
+    assert.equal("public", (stranger:get("/to/a")))
+  end)
+
+  it("writes no data into a node whose ACL it may not change", function()
+    assert(ann:create("/from", "secret", { acl = "creator" }))
+    assert(ann:create("/to", "old", { acl = zk.acl.world("rw") }))
+    local _, message, code = desks.new(nil, ann):run("mirror --yes /from /to")
+    assert.same({ "NOAUTH", "old" }, { code, (stranger:get("/to")) })
+    assert.matches("nothing was written$", message)
+  end)
+
+  it("is not readable on the host of a client that loads it without a login", function()
+    local file = os.tmpname()
+    os.remove(file)
+    local function create(path) -- with a past child, so that the dump has its sequence counter
+      assert(ann:create(path, "secret", { acl = "creator" }) and ann:create(path .. "/x") and ann:delete(path .. "/x"))
+    end
+    create("/from")
+    for i = 1, 30 do -- more parents than a walk lists ahead
+      create("/from/" .. i)
+      create("/from/" .. i .. "/n-0000000005")
+      assert(ann:create("/all/old/" .. i .. "/extra", "", { parents = true }))
+    end
+    assert(desks.new(nil, ann):run("dump /from " .. file))
+    local seen = spy(stranger, "/all")
+    for _, line in ipairs({ "load %s /all/new", "mirror --yes @%s /all/old" }) do
+      local done, message = desks.new(nil, us:client()):run(line:format(file))
+      assert(done, message)
+    end
+    os.remove(file)
+    for path in pairs(seen()) do
+      assert.matches("/zklua%-counter$", path) -- an empty node that raises a sequence counter
+    end
+    for _, copy in ipairs({ "/all/new", "/all/old" }) do
+      assert.equal("", (desks.new(nil, ann):run("diff /from " .. copy)))
+      assert.equal("ann:cdrwa ", acl_of(ann, copy))
+      assert.is_true(tonumber(ann:create(copy .. "/1/n-", "", { sequential = true }):match("%d+$")) > 5)
+    end
+  end)
+
+  it("has its ACL if another client deletes the node that it overwrites", function()
+    assert(ann:create("/from", "secret", { acl = "creator" }) and ann:create("/to", "old", { acl = "creator" }))
+    overwrite("/to", function() assert(ann:delete("/to")) end)
+    assert.same({ "secret", "NOAUTH" }, { (ann:get("/to")), (select(3, stranger:get("/to"))) })
+  end)
+
+  it("is reported by each command that leaves it out as an unreadable dead letter", function()
+    local queue = ann:queue("/q")
+    assert(ann:create("/q/qn-", "secret", { sequential = true, parents = true, acl = "creator" }))
+    assert(queue:put("public") and assert(queue:take()):fail("no") and assert(queue:take()):fail("no"))
+    local shell = commands.new(us:connect_string())
+    for _, line in ipairs({ { "queue", "failed", "/q" }, { "queue", "retry", "/q" },
+      { "queue", "discard", "--all", "/q" } }) do
+      local result = shell:run(line)
+      assert.same({ 0, line[4] and "" or "/q-failed/qn-0000000001\tno\tpublic\n" }, { result.code, result.stdout })
+      assert.matches("warning: NOAUTH: 1 dead letter in /q%-failed is left out: .*%-%-auth", result.stderr)
+    end
+    local result = shell:run({ "queue", "retry", "/q", "qn-0000000000" })
+    shell:close()
+    assert.equal(1, result.code)
+    assert.matches("NOAUTH: .*nothing was changed", result.stderr)
+  end)
+end)
