@@ -5,7 +5,7 @@
 -- Each item moves in one transaction, so a crash or a lost reply neither loses nor repeats it.
 --
 -- Both queues must have the default dialect, and the target's `limit` is ignored. Only the data moves:
--- the new item has no id and the default priority. Without `acl` in zk.connect, it is open to everyone, as
+-- the new item has no id and the default priority. Without ZKLUA_ACL, it is open to everyone, as
 -- is a target that this script creates.
 local zk = require "zklua"
 

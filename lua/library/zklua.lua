@@ -282,7 +282,8 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---  ensemble's data gets it too; ClickHouse Keeper (experimental) always gets `sync`
 ---@field auth { [1]: string, [2]: string }[]|nil  credentials as scheme and ID pairs:
 ---  `{ { "digest", "user:password" } }`
----@field acl zklua.AclArgument|nil  default ACL of the nodes that this client creates; default "open"
+---@field acl zklua.AclArgument|nil  default ACL of the nodes that this client creates, also of its recipes'
+---  copies (see `zk.acl`). Default: `ZKLUA_ACL`, then `acl` in rc.lua, then "open"
 ---@field tls boolean|zklua.TlsOptions|nil  true or a table enables TLS, like a "tls:" prefix on each server; default:
 ---  as set in the environment or rc.lua
 ---@field sasl boolean|zklua.SaslOptions|nil  authenticate with SASL on each connection, before any other request. true
@@ -800,6 +801,21 @@ function zk.format_zxid(zxid) end
 
 --- `zk.acl` contains the predefined ACLs, which are read-only, and functions that build ACL entries. Any function that
 --- takes an ACL also accepts the name of a predefined one, such as "open".
+---
+--- **Copies.** A node that a recipe fills with another node's data gets that node's ACL, even an open one: a dead
+--- letter, a requeued item, an item of a split Curator batch, a failed or retried task, and a record of a settings
+--- history. If `acl` was passed to `zk.connect`, the copy gets that ACL instead, except for a delayed retry of a leased
+--- item. `ZKLUA_ACL` and rc.lua do not have this effect.
+---
+--- **Hidden ACLs.** The server shows digests only to a client with the admin permission on the node. If the client
+--- cannot read the whole ACL, the copy gets the client's default ACL, and the client logs one warning.
+---
+--- **Dead letters.** A queue's dead letter has a child, so it also grants `c` and `d` to the identities that have one
+--- of them on the queue. If every client has, or if the queue's ACL is hidden, the item's readers get them. After a
+--- retry, only the item's writers have them.
+---
+--- **Parents.** `PATH-failed` and a task pool's `Failed` get the default ACL of the client that creates them. A client
+--- that may create and delete their children can add or replace what an operator retries, so restrict them too.
 ---@class zklua.acl
 ---@field open zklua.AclEntry[]  all permissions for everyone
 ---@field creator zklua.AclEntry[]  all permissions for the identities that this session has authenticated as
@@ -994,7 +1010,7 @@ local Client = {}
 ---@field acl zklua.AclArgument|nil  ACL of the node; default: the client's
 ---@field parents boolean|nil  create missing parents as persistent nodes; default false
 ---@field parents_acl zklua.AclArgument|true|nil  with `parents`: the ACL of new parents, which must allow this client
----  to create children; `true`: the same as `acl`. Default: the client's ACL, which is "open" unless `connect` set one
+---  to create children; `true`: the same as `acl`. Default: the client's ACL (`acl` of `zk.connect`)
 
 --- Creates a node. For a sequential node, use the returned path from then on. If the path of a sequential node ends
 --- in "/", its name is the sequence number alone. After connection loss or cancellation that name is unknown; use
@@ -3160,7 +3176,7 @@ function Queue:remove(item, options) end
 ---@return zklua.Code|nil code  error code
 function Queue:each(fn, options) end
 
---- Lists the dead-lettered items.
+--- Lists the dead-lettered items. It leaves out those that the client may not read, and logs a warning about them.
 ---
 --- ```lua
 --- local jobs = c:queue("/jobs")
@@ -3185,7 +3201,7 @@ function Queue:failed(options) end
 ---@field path string  current path of the item's node
 local FailedItem = {}
 
---- Requeues the item at the end of the queue and resets its attempt count.
+--- Requeues the item at the end of the queue, with the dead letter's ACL, and resets its attempt count.
 ---@param options zklua.WaitOptions|number|nil  time limit, as options or in seconds
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message
@@ -3258,8 +3274,8 @@ function Item:done() end
 --- With a `delay`, the item gets a new path, behind the waiting items of its priority. It keeps its
 --- data, ACL, `tries` and `id`. That is impossible in kazoo's dialects, for a Curator item with a priority or an id,
 --- and if the client may not create the item or see the digests in its ACL. The client then logs a warning and keeps
---- the lease for that long instead. With `lease = false` it requeues the item at once; such an item always
---- gets the client's ACL, and its `id` has ended at the take.
+--- the lease for that long instead. With `lease = false` it requeues the item at once; such an item gets
+--- the ACL of a copy (see `zk.acl`), and its `id` has ended at the take.
 ---
 --- If a leased item's delay is not stored within 5 s, the call returns TIMEOUT. The client keeps trying while its
 --- session lasts; after that, the item is delivered without the delay. If it is lost during the call, that returns LOST.
@@ -3286,7 +3302,8 @@ function Item:release(options) end
 function Item:retry(options) end
 
 --- Dead-letters the item for manual inspection: moves it to a node under `PATH-failed`, with the reason in a child node
---- named `reason`. A reason that does not fit into the request is shortened, and ends with `[cut]`.
+--- named `reason`. A reason that does not fit into the request is shortened, and ends with `[cut]`. Both nodes
+--- keep the item's ACL (see `zk.acl`).
 ---
 --- Errors: those of `done`, and LIMIT (the data is too large).
 ---@param reason string  why the item failed
@@ -3965,7 +3982,7 @@ function Instance:fail() end
 ---  `true` passes the data unchanged
 ---@field file string|nil  local file in which `each` keeps the last valid version, for starting while ZooKeeper is
 ---  unreachable. An empty file counts as missing. The file's mode and owner are preserved, and a symbolic link is
----  followed
+---  followed. A new file follows the umask, not the node's ACL
 
 --- Returns a versioned configuration value that many programs can subscribe to. The value is simply the node's data, so
 --- `set PATH VALUE` in any ZooKeeper console also reaches every subscriber.
@@ -3977,8 +3994,8 @@ function Instance:fail() end
 --- ```
 ---
 --- Guarantees: concurrent publishers each get their own version, and every published version is recorded in the
---- history. A subscriber never receives an older version after a newer one, or a version that fails `check`. A
---- subscriber that is busy or disconnected can skip versions, and then receives the latest.
+--- history, unless its ACL refuses the publisher. A subscriber never receives an older version after a newer one, or a
+--- version that fails `check`. A subscriber that is busy or disconnected can skip versions, and then receives the latest.
 ---
 --- Versions start again at 0 if the node is deleted and created again, and go back if the server is restored from a
 --- backup. Subscribers then receive the current value, whatever its version. The option `version` of `publish` compares
@@ -4012,6 +4029,13 @@ local Settings = {}
 --- ```
 ---
 --- Errors: BADDATA (`check` rejected the data), BADVERSION, and those of any write.
+---
+--- **The history's ACL.** A new record gets the node's ACL, as a copy does (see `zk.acl`), and old records keep theirs.
+--- `PATH/history` gets the node's current ACL, with `c` and `d` only for the node's writers, if the publisher may change
+--- its ACL. It is left alone by a client that passed `acl` to `zk.connect`, and if only the history was restricted.
+---
+--- **A history that refuses the publisher.** The value is published without a record, and the client logs one warning.
+--- Use `zklua setAcl -R` to give a new publisher or reader access to the history too.
 ---@param data string  the new value
 ---@param options zklua.PublishOptions|nil  author, note and expected version
 ---@return integer|nil version  number of the new version, which equals the node's `stat.version`
@@ -4503,7 +4527,7 @@ function Tasks:result(name, options) end
 ---@return zklua.Code|nil code  error code
 function Tasks:remove(name, options) end
 
---- Resubmits a dead-lettered task, as if it were new.
+--- Resubmits a dead-lettered task, as if it were new. It keeps its ACL (see `zk.acl`).
 ---
 --- Errors: NONODE (no dead-lettered task has this name).
 ---@param name string  name of the task

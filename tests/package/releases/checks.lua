@@ -15,6 +15,7 @@ local nginx_cache = require("package.releases.nginx_cache")
 local program = require("support.program")
 local programs_0_1 = require("package.releases.programs_0_1")
 local releases = require("package.releases.list")
+local restricted_copies = require("package.releases.restricted_copies")
 local stored = require("package.releases.stored")
 local uv = require("luv")
 local wording = require("package.releases.wording")
@@ -507,6 +508,12 @@ local function define_tests(release)
         members:leader({ 1, 2, 3 })
         assert.equal("kept\n", members:run(id, "get", "/a").stdout)
       end
+    end)
+  end
+
+  if release.version == "1.1" then
+    it("its clients use today's restricted copies, and the upgrade steps restrict its own", function()
+      restricted_copies(old, serve_memory().connect_string)
     end)
   end
 
