@@ -187,14 +187,13 @@ function Client.options(runtime, servers, options)
   local place, unnamed = find_servers(runtime, servers or options.servers, options.tls)
   options.sasl = find_login(runtime.scheduler.machine, place.endpoints[1], options.sasl)
   complete(options, place)
-  if not options.acl then
-    options.acl, options.acl_setting = default_acl(runtime.scheduler.machine)
-    if options.acl == false then
-      wrong(options.acl_setting)
-    end
-  end
   local problem
-  options.request_max, problem = servers_of.request_max(options.request_max, runtime.scheduler.machine)
+  if not options.acl then
+    options.acl, options.acl_setting, problem = default_acl(runtime.scheduler.machine)
+  end
+  if not problem then
+    options.request_max, problem = servers_of.request_max(options.request_max, runtime.scheduler.machine)
+  end
   if not problem then
     options.follow_config, problem = servers_of.follow_config(options.follow_config)
   end

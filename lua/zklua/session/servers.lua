@@ -303,7 +303,7 @@ function M.setting(variable, name, machine, files)
   end
   for _, file in ipairs(machine and (files or M.files()) or {}) do
     -- A mistake in a file must not stop a program that takes no setting from it.
-    if (read_text(file) or ""):find("%f[%w_]" .. name .. "%s*=") then
+    if (read_text(file) or ""):find("%f[%w_]" .. name .. "%f[^%w_]") then
       local values, problem = M.read(file, machine)
       if not values then
         return false, problem

@@ -66,6 +66,8 @@ describe("the default ACL #once", function()
       shell:file("zklua/rc.lua", "acl = " .. value)
       assert.equal("/a ip:127.0.0.1:cdr ", run("", "create /a\ngetAcl /a"))
     end
+    shell:file("zklua/rc.lua", 'acl, history = "read", "1d"')
+    assert.equal("/a world:anyone:r ", run("", "create /a\ngetAcl /a"))
     assert.equal("/a open ", run("open", "create /a\ngetAcl /a"))
   end)
 
@@ -79,10 +81,12 @@ describe("the default ACL #once", function()
         assert.not_matches("hunter2", result.stderr)
       end
     end
-    for _, acl in ipairs({ "private", "world:anyone:rwx", "world:all:r", "digest:ann:hunter2:r" }) do
-      fails("ZKLUA_ACL: invalid ACL", acl)
+    for _, acl in ipairs({ "private", "world:anyone:rwx", "world:all:r", "digest:ann:hunter2:r",
+      "world:anyone:r, auth::cdrwa" }) do
+      fails("ZKLUA_ACL: invalid ACL entry.*creator, read and open", acl)
     end
-    for _, value in ipairs({ '"private"', "{}", "true" }) do
+    for _, value in ipairs({ '"private"', "{}", "true",
+      '{ { scheme = "digest", id = "ann:hunter2", perms = "r" } }' }) do
       shell:file("zklua/rc.lua", "acl = " .. value)
       fails("rc%.lua:", false)
     end
@@ -99,6 +103,16 @@ describe("the default ACL #once", function()
     end
     shell:file("zklua/rc.lua", 'acl = "creator"')
     assert.matches("INVALIDACL: .* of acl in /.*rc%.lua", error_of("ensure /a", false))
+  end)
+
+  it("needs no login for the transient nodes of a copy, or of the queue's clock", function()
+    local result = shell:run({ env = { ZKLUA_ACL = "creator" }, stdin = [[
+      create --parents-acl open /q/qn-0000000005 item open
+      cp /q /copy]] })
+    assert.equal(0, result.code, result.stderr)
+    assert.equal("1\n", shell:run({ env = { ZKLUA_ACL = "creator" }, "-e", [[
+      assert(zk.connect({ acl = "open" }):queue("/q"):put("later", { delay = 1000 }))
+      print(assert(zk.connect():queue("/q"):size({ state = "delayed" })))]] }).stdout)
   end)
 
   it("does not make a script read an rc.lua that has no such setting", function()

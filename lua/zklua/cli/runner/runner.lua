@@ -377,12 +377,9 @@ local function run(host, plan)
   end
   local self = new_run(host, plan, auth)
   package.loaded["zklua"] = require("zklua.facade").new(self.runtime, release)
-  local ok, problem = self:read_settings()
-  if ok then
-    ok, problem = require("zklua.client.default_acl")(self.runtime.scheduler.machine)
-    ok = ok ~= false
-  end
-  if not ok then
+  local problem = select(2, self:read_settings())
+    or select(3, require("zklua.client.default_acl")(self.runtime.scheduler.machine))
+  if problem then
     complain(problem)
     return statuses.USAGE
   end

@@ -17,7 +17,8 @@ return {
   NOAUTH = { "The node's ACL does not grant this session the required permission.",
     "Check the ACL with `getAcl PATH`, and authenticate with `addauth digest USER:PASSWORD`." },
   INVALIDACL = { "The server rejected an entry of the ACL.",
-    "Write each entry as scheme:id:rwcda. For the scheme auth, authenticate with `addauth` first." },
+    "Write each entry as scheme:id:rwcda. For the scheme auth, authenticate with `addauth` first. "
+      .. "The ACL can come from ZKLUA_ACL or rc.lua." },
   AUTHFAILED = { "Authentication failed: the server rejected the credentials and closed the session.",
     "Correct the user name or the password and connect again. For DIGEST-MD5, Apache ZooKeeper 3.9.6 and later "
       .. "need fips-mode=false." },

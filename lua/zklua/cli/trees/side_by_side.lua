@@ -44,15 +44,16 @@ function M.each(first, second, visit, leave)
     local both = a and b and a.path == b.path
     local take_a = a and (both or not b or dump.before(a.path, b.path))
     local take_b = b and (both or not take_a)
-    local taken = take_b and b or nil
-    if take_b then -- before the visit, which may give it an ACL that forbids listing its children
-      b, message, code = second:next()
-    end
-    local ok, why, reason = look(take_a and a or nil, taken)
+    local ok
+    ok, message, code = look(take_a and a or nil, take_b and b or nil)
     if not ok then
-      return nil, why, reason
-    elseif take_a and not code then
+      return nil, message, code
+    end
+    if take_a then
       a, message, code = first:next()
+    end
+    if take_b and not code then
+      b, message, code = second:next()
     end
   end
   return not code or nil, message, code
