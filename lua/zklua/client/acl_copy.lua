@@ -1,27 +1,66 @@
 --- The rule for a node that zklua fills with another node's data: the copy has no more readers or writers than its
---- original. So the copy gets the original's ACL, also an open one, and no data goes into a node with a wider ACL.
+--- original. So the copy gets the original's ACL, also an open one, and never overwrites a node with a wider ACL.
 ---
 --- A recipe's copy gets the client's default ACL instead if that was passed to zk.connect, or if the server hides the
---- original's ACL. `zklua cp` and delayed retries always copy the ACL, and make no copy if it is hidden.
+--- original's ACL. The delayed retry of a leased item ignores both, as do the commands (cli/trees/late_acls.lua): they
+--- make no copy if the ACL is hidden.
 local acl_text = require "zklua.client.acl_text"
 local acls = require "zklua.client.acl"
 local pipelines = require "zklua.client.pipeline"
 
 local OPEN = "world:anyone:cdrwa"
 local ANSWERS = { NOAUTH = true, NONODE = true }
+local BUILT_IN = { world = true, digest = true, ip = true } -- schemes; the others depend on the server's configuration
 
 local M = {}
 
+--- An ACL entry as acl_text.lua decodes it.
+---@alias zklua.LetteredEntry { scheme: string, id: string, perms: string }
+
 ---@class zklua.OriginalAcl
 ---@field path string
----@field acl zklua.AclEntry[]|nil  with letters as permissions; nil if it is unknown, or was not read
----@field stat zklua.Stat|nil  with `acl`
----@field is_hidden boolean|nil  the node exists, but the client may not read its whole ACL
+---@field acl zklua.LetteredEntry[]|nil  nil if it is hidden or was not read, or if the node is missing
+---@field stat zklua.Stat|nil
+---@field is_hidden boolean|nil  the client may not read the whole ACL
 
 ---@alias zklua.AclReply fun(): zklua.OriginalAcl|nil, string|nil, string|nil
 
---- Requests a node's ACL, and returns a function that waits for the reply. It is sent together with the caller's next
---- request, so it costs no round trip.
+--- Adds permissions for the identity of `entry` to an ACL, which keeps one entry for each identity.
+---@param acl zklua.LetteredEntry[]
+---@param entry { scheme: string, id: string }
+---@param perms string
+function M.grant(acl, entry, perms)
+  for _, other in ipairs(acl) do
+    if other.scheme == entry.scheme and other.id == entry.id then
+      other.perms = ("cdrwa"):gsub("[^" .. other.perms .. perms .. "]", "")
+      return
+    end
+  end
+  acl[#acl + 1] = perms ~= "" and { scheme = entry.scheme, id = entry.id,
+    perms = (("cdrwa"):gsub("[^" .. perms .. "]", "")) } or nil
+end
+
+-- Servers store any mask of permissions, even an empty one. A hidden digest that only concerns children is left out.
+---@param path string
+---@param list zklua.AclEntry[]
+---@param stat zklua.Stat
+---@return zklua.OriginalAcl
+local function original_of(path, list, stat)
+  local acl, is_hidden = {}, false
+  for _, entry in ipairs(list) do
+    local perms = acl_text.perms(entry)
+    if acl_text.is_masked(entry) then
+      is_hidden = is_hidden or perms:find("[rwa]") ~= nil
+    elseif perms ~= "" then
+      acl[#acl + 1] = { scheme = entry.scheme, id = entry.id, perms = perms }
+    end
+  end
+  is_hidden = is_hidden or not acl[1]
+  return { path = path, acl = not is_hidden and acl or nil, stat = stat, is_hidden = is_hidden }
+end
+
+--- Requests a node's ACL, and returns a function that waits for the reply. A request that the caller makes before it
+--- waits shares the round trip.
 ---@param client zklua.Client
 ---@param path string
 ---@param limit zklua.CallOptions
@@ -37,11 +76,7 @@ function M.request(client, path, limit)
     if code and not ANSWERS[code] then
       return nil, stat, code
     end
-    local encoded = not code and acls.encode(list) --[[@as string]]
-    if not encoded or acl_text.is_hidden(encoded) then
-      return { path = path, is_hidden = code ~= "NONODE" }
-    end
-    return { path = path, acl = acl_text.decode(encoded), stat = stat }
+    return code and { path = path, is_hidden = code == "NOAUTH" } or original_of(path, list, stat)
   end
 end
 
@@ -57,126 +92,92 @@ function M.request_original(client, path, limit)
   return M.request(client, path, limit)
 end
 
---- Returns the ACL for a copy; nil means the client's default.
+--- Returns the ACL for a copy; nil means the client's default. Warns once if the original's ACL is hidden.
 ---@param client zklua.Client
 ---@param original zklua.OriginalAcl
----@return zklua.AclEntry[]|nil
+---@return zklua.LetteredEntry[]|nil
 function M.choose(client, original)
   local connection = client.connection
   if original.is_hidden and not connection.told_of_hidden_acl then
     connection.told_of_hidden_acl = true
-    connection:log("warning", ("the copy of %s gets the default ACL (%s), because reading the original's whole ACL "
-      .. "requires the admin permission; grant it to this client. Further such copies are not reported")
-      :format(original.path, connection.acl_setting or "open to all clients"))
+    connection:log("warning", ("cannot read the whole ACL of %s, so a copy may allow more than its original; grant "
+      .. "this client the admin permission. Further such copies are not reported"):format(original.path))
   end
   return original.acl
 end
 
----@param acl zklua.AclEntry[]|nil  with letters as permissions
+---@param acl zklua.LetteredEntry[]|nil
 ---@return boolean
 function M.is_open(acl)
   return acl ~= nil and acl_text.format(acl) == OPEN
 end
 
+--- Returns `acl` with the permissions to create and delete children for its writers, and for no other identity.
+---@param acl zklua.LetteredEntry[]
+---@return zklua.LetteredEntry[]
+function M.children_for_writers(acl)
+  local list = {}
+  for _, entry in ipairs(acl) do
+    M.grant(list, entry, entry.perms:gsub("[cd]", "") .. (entry.perms:find("w") and "cd" or ""))
+  end
+  return list[1] and list or acl
+end
+
 --- Adds the operations that store a copy. An existing node is replaced, unless its ACL and the copy's are both open.
 ---@param transaction zklua.Transaction
 ---@param client zklua.Client
----@param copy { path: string, data: string, acl: zklua.AclEntry[]|nil, exists: any }
+---@param copy { path: string, data: string, acl: zklua.LetteredEntry[]|nil, exists: any }
 ---@param limit zklua.CallOptions
+---@return any is_replaced
 function M.store(transaction, client, copy, limit)
   local default = client.connection.acl
   if copy.exists and M.is_open(copy.acl or acl_text.decode(default or acls.encode("open") --[[@as string]])) then
     local existing = M.request(client, copy.path, limit)()
     if existing and M.is_open(existing.acl) then
       transaction:set(copy.path, copy.data)
-      return
+      return false
     end
   end
   if copy.exists then
     transaction:delete(copy.path)
   end
   transaction:create(copy.path, copy.data, { acl = copy.acl })
+  return copy.exists
 end
 
--- Returns the ACL that `fill` builds with `grant(entry, perms)`: one entry for each identity that gets a permission.
----@param fill fun(grant: fun(entry: zklua.AclEntry, perms: string))
----@return zklua.AclEntry[]
-local function build(fill)
-  local list, by_identity = {}, {}
-  fill(function(entry, perms)
-    local identity = entry.scheme .. ":" .. entry.id
-    local merged = by_identity[identity] or { scheme = entry.scheme, id = entry.id, perms = "" }
-    if perms ~= "" then
-      list[#list + 1] = not by_identity[identity] and merged or nil
-      by_identity[identity], merged.perms = merged, ("cdrwa"):gsub("[^" .. merged.perms .. perms .. "]", "")
-    end
-  end)
-  return list
-end
-
----@param entry zklua.AclEntry
----@param pattern string
----@return boolean
-local function allows(entry, pattern)
-  return (entry.perms --[[@as string]]):find(pattern) ~= nil
-end
-
---- Returns `acl` with the permissions to create and delete children for its writers, and for no other identity.
----@param acl zklua.AclEntry[]
----@return zklua.AclEntry[]
-function M.children_for_writers(acl)
-  local list = build(function(grant)
-    for _, entry in ipairs(acl) do
-      grant(entry, (entry.perms --[[@as string]]):gsub("[cd]", "") .. (allows(entry, "w") and "cd" or ""))
-    end
-  end)
-  return list[1] and list or acl
-end
-
---- Returns the ACL for a copy that has a child, which the users of the original must create and delete. These are the
---- identities that can add or remove such originals in `parent` anyway; if that is any client, the original's readers.
+--- Returns what is left of a copy's ACL after INVALIDACL, or nil if that cannot help. A node keeps the entries of a
+--- scheme that was turned off since, but a new node cannot get them.
 ---@param client zklua.Client
----@param acl zklua.AclEntry[]
----@param parent string
----@return zklua.AclEntry[]
-function M.with_child(client, acl, parent)
-  local is_enough = true
-  for _, entry in ipairs(acl) do
-    is_enough = is_enough and (allows(entry, "cd") or not allows(entry, "r"))
+---@param acl zklua.LetteredEntry[]|nil
+---@return zklua.LetteredEntry[]|nil
+function M.without_unknown_schemes(client, acl)
+  local list, options = {}, client.connection.options
+  local is_used = { x509 = options.tls, sasl = options.sasl }
+  for _, entry in ipairs(acl or {}) do
+    list[#list + 1] = (BUILT_IN[entry.scheme] or is_used[entry.scheme]) and entry or nil
   end
-  if is_enough then
-    return acl
-  end
-  local above = M.request(client, parent, client:limits())()
-  return build(function(grant)
-    local is_for_readers = not (above and above.acl)
-    for _, entry in ipairs(acl) do
-      grant(entry, entry.perms --[[@as string]])
-    end
-    for _, entry in ipairs(above and above.acl or {}) do
-      is_for_readers = is_for_readers or entry.scheme == "world" and allows(entry, "[cd]")
-      grant(entry, entry.scheme ~= "world" and allows(entry, "[cd]") and "cd" or "")
-    end
-    for _, entry in ipairs(is_for_readers and acl or {}) do
-      grant(entry, allows(entry, "r") and "cd" or "")
-    end
-  end)
+  return acl and list[1] and #list < #acl and list or nil
 end
 
---- Returns an ACL that allows only what both `a` and `b` allow. It is empty if they have nothing in common.
----@param a zklua.AclEntry[]
----@param b zklua.AclEntry[]
----@return zklua.AclEntry[]
-function M.common(a, b)
-  return build(function(grant)
-    for _, one in ipairs(a) do
-      for _, other in ipairs(b) do
-        if one.scheme == "world" or other.scheme == "world" or one.scheme == other.scheme and one.id == other.id then
-          grant(one.scheme == "world" and other or one, (tostring(one.perms):gsub("[^ " .. other.perms .. "]", "")))
-        end
-      end
+--- Commits a transaction that may create copies, again after INVALIDACL if `without_unknown_schemes` can help.
+---@param transaction any  a transaction, which may be fenced
+---@param options zklua.WriteOptions|nil
+---@return zklua.TransactionResult[]|nil, string|nil message, string|nil code, integer|nil index
+function M.commit(transaction, options)
+  local results, message, code, index = transaction:commit(options)
+  local inner, is_reduced = transaction._inner or transaction, false
+  local client = inner.client ---@type zklua.Client
+  for _, operation in ipairs(code == "INVALIDACL" and inner.operations or {}) do
+    local acl = operation[1] == "create" and operation[4] ~= client.connection.acl and operation[4]
+    local list = acl and M.without_unknown_schemes(client, acl_text.decode(acl))
+    if list then
+      operation[4], inner.committed, is_reduced = acls.encode(list), false, true
     end
-  end)
+  end
+  if is_reduced then
+    return transaction:commit(options)
+  end
+  return results, message, code, index
 end
 
 return M

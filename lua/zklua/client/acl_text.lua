@@ -145,12 +145,18 @@ function M.decode(encoded)
   return list
 end
 
+--- Whether the server has replaced the digest of an entry.
+---@param entry zklua.AclEntry
+function M.is_masked(entry)
+  return entry.scheme == "digest" and entry.id:find(":x$") ~= nil
+end
+
 --- Whether the server has left something out: it shows digests only to who may change the acl, and else
 --- "user:x". A copy with that would let nobody in.
 ---@param encoded string
 function M.is_hidden(encoded)
   for _, entry in ipairs(M.decode(encoded)) do
-    if entry.scheme == "digest" and entry.id:find(":x$") then
+    if M.is_masked(entry) then
       return true
     end
   end

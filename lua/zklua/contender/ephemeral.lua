@@ -91,7 +91,7 @@ end
 ---@field line_key string|nil  of the wait queue in which it counts as a contender: see crowd.lua
 ---@field crowd zklua.Crowd|nil
 ---@field waiter zklua.Waiter|nil
----@field item_acl zklua.AclReply|nil  of a claim: see recipes/queue/claim.lua
+---@field acl_reply zklua.AclReply|nil  of a claim's item: see recipes/queue/claim.lua
 ---@field untie function|nil  see ephemeral.tie
 ---@field proof string|nil   its data, where others may make a node of the same name once it is gone
 ---@field parent_version integer|nil  another client may delete it when it changes this data version of the parent

@@ -22,7 +22,6 @@ local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local followers = require "zklua.recipes.settings.follower"
 local history_acls = require "zklua.recipes.settings.history_acls"
-local ignored = require "zklua.base.ignored"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
 local returned = require "zklua.base.returned"
@@ -125,16 +124,37 @@ local function sweep(client, list, limit)
   end
 end
 
--- Adds a record to a transaction. A restricted one replaces a node of that name, whose children would prevent that.
+-- Adds a record to a transaction. If it replaces a node, this deletes that node's children at once.
 local function store(self, transaction, record, limit)
-  if record.exists and not acl_copy.is_open(record.acl) then
+  if acl_copy.store(transaction, self._client, record, limit) then
     local children = self._client:children(record.path, limit) or {}
     for i, name in ipairs(children) do
       children[i] = paths.child(record.path, name)
     end
     sweep(self._client, children, limit)
   end
-  acl_copy.store(transaction, self._client, record, limit)
+end
+
+-- Requests the ACLs of the node and of its history. The function that it returns waits for them and updates the
+-- history's; it returns the node's, and whether the history's has changed. A new node has the default ACL.
+local function request_acls(self, is_new, limit)
+  local client = self._client
+  if is_new then
+    return function() return { path = self._path } end
+  end
+  local value_reply = acl_copy.request_original(client, self._path, limit)
+  local parent_reply = acl_copy.request_original(client, self._history, limit)
+  return function()
+    local value, result, code = value_reply()
+    local parent, is_changed
+    if value then
+      parent, result, code = parent_reply()
+    end
+    if parent then
+      is_changed, result, code = history_acls.update_parent(client, value, parent, limit)
+    end
+    return not code and value or nil, result or is_changed, code
+  end
 end
 
 -- One attempt: the version; or nil, message, code. `bare`: the history does without what somebody has put in the way,
@@ -142,8 +162,8 @@ end
 local function try(self, data, head, wanted, limit, bare, refusal)
   local client, path = self._client, self._path
   local versions, message, code = noted(self, limit) -- first: none of them is newer than the node
-  local is_unlisted = code == "NOAUTH"
-  if is_unlisted then
+  local is_denied = code == "NOAUTH"
+  if is_denied then
     refusal, message, code = "NOAUTH at " .. self._history, nil, nil
   end
   local old, stat, why = client:get(path, limit)
@@ -151,8 +171,7 @@ local function try(self, data, head, wanted, limit, bare, refusal)
     return nil, message or stat, code or why
   end
   local present = old and stat.version or -1
-  local newest = versions and versions[#versions]
-  local last = old and not bare and newest
+  local last = old and not bare and versions and versions[#versions]
   if last and last > present and last <= present + RAISED_MAX then
     local text, problem, failure = client:get(record_of(self, last), limit)
     if not text and failure ~= "NONODE" and failure ~= "NOAUTH" then
@@ -166,9 +185,8 @@ local function try(self, data, head, wanted, limit, bare, refusal)
   elseif wanted and wanted ~= (old and stat.version or -1) then
     return nil, ("BADVERSION: settings %s are not at version %d"):format(path, wanted), "BADVERSION"
   end
-  local acls_reply = history_acls.request(client,
-    { value = old and path, history = self._history, last = newest and record_of(self, newest) }, limit)
-  local record, acls -- that of the present version, and those of the history
+  local await_acls = request_acls(self, not old, limit)
+  local record -- of the present version
   if old and versions and not bare then
     record, message, code = client:get(record_of(self, present), limit)
     if not record and code ~= "NONODE" and code ~= "NOAUTH" then
@@ -176,10 +194,10 @@ local function try(self, data, head, wanted, limit, bare, refusal)
     end
   end
   local is_noted = code == "NOAUTH" or record and select(4, record:match(RECORD)) == old
-  acls, message, code = acls_reply()
-  if not acls then
-    return nil, message, code
-  elseif is_unlisted and acls.is_changed then
+  local original, is_changed, failure = await_acls()
+  if not original then
+    return nil, is_changed, failure
+  elseif is_denied and is_changed then
     return try(self, data, head, wanted, limit, bare)
   end
   local transaction, there, past = client:transaction():without_stats(), false, {}
@@ -190,10 +208,10 @@ local function try(self, data, head, wanted, limit, bare, refusal)
   else
     transaction:create(path, data)
   end
-  local for_value = #transaction.operations
+  local value_operations = #transaction.operations
   if not refusal then
     if not versions then
-      transaction:create(self._history, "", { acl = acls.parent })
+      transaction:create(self._history, "", { acl = history_acls.of_parent(client, original) })
     end
     for _, version in ipairs(versions or {}) do
       if bare and version == present + 1 then
@@ -206,22 +224,21 @@ local function try(self, data, head, wanted, limit, bare, refusal)
       transaction:delete(past[i])
     end
     if old and not bare and not is_noted then
-      store(self, transaction, { path = record_of(self, present), exists = record, acl = acls.record,
+      store(self, transaction, { path = record_of(self, present), exists = record, acl = original.acl,
         data = ("\n\n%.0f\n%s"):format(stat.mtime, old) }, limit)
     end
     store(self, transaction,
-      { path = record_of(self, present + 1), exists = there, acl = acls.record, data = head .. data }, limit)
+      { path = record_of(self, present + 1), exists = there, acl = original.acl, data = head .. data }, limit)
   end
   local call, done, index = { deadline = limit.deadline, fail_fast = limit.fail_fast, repeatable = true }, nil, nil
-  done, message, code, index = transaction:commit(call)
-  if index and index > for_value and (code == "NOAUTH" or bare and code == "NOTEMPTY") then
+  done, message, code, index = acl_copy.commit(transaction, call)
+  if index and index > value_operations and (code == "NOAUTH" or bare and code == "NOTEMPTY") then
     return try(self, data, head, wanted, limit, bare, ("%s at %s"):format(code, transaction.paths[index]))
   elseif done and refusal then
-    ignored.warn_once(client, client:present_session().id .. client:resolve(path), ("settings %s were published "
-      .. "without a history record (%s); use `setAcl -R` on the node, with an ACL that gives its writers the "
-      .. "permissions cdrw"):format(path, refusal))
-  elseif done and bare then
-    sweep(client, past, limit)
+    history_acls.warn(client, path, ("%s was published without a history record (%s)"):format(path, refusal))
+  elseif done then
+    acl_copy.choose(client, original) -- for its warning, now that there is a copy
+    sweep(client, bare and past or {}, limit)
   end
   return done and present + 1 or nil, message, code
 end

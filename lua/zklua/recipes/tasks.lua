@@ -169,8 +169,9 @@ function Tasks:retry(name, options)
   end
   if original then
     call.repeatable = true
-    done, message, code = client:transaction():without_stats():delete(failed):delete(paths.child(self.Status, name))
-      :create(paths.child(self.Tasks, name), data, { acl = acl_copy.choose(client, original) }):commit(call)
+    done, message, code = acl_copy.commit(client:transaction():without_stats():delete(failed)
+      :delete(paths.child(self.Status, name))
+      :create(paths.child(self.Tasks, name), data, { acl = acl_copy.choose(client, original) }), call)
   end
   return done and true, message, code
 end

@@ -101,13 +101,16 @@ describe("a copy of a restricted node", function()
       local queue = c:queue("/q")
       assert(queue:put("a") and queue:put("b") and assert(queue:take(30)):done())
       assert.is_nil(select(2, proxy:take_counts()).get_acl)
-      proxy:hold_request("get_acl")
+      proxy:change("request", "get_acl", function(frame) -- counts from here on, and holds every reply
+        proxy:take_counts()
+        proxy:pause()
+        return frame
+      end)
       local take = zk.spawn(function() return c:queue("/q", { lease = false }):take(30) end)
-      us:eventually(function() return proxy.hits == 1 end)
-      us:eventually(function() return proxy.counts.multi_read end, "the read of the item")
+      us:eventually(function() return proxy.hits == 1 and proxy.counts.multi_read end, "the read of the item")
       proxy:resume()
       assert.equal("b", select(2, take:wait()).data)
-      assert.is_nil(proxy.counts.get_acl) -- the held one is not counted
+      assert.is_nil(proxy.counts.get_acl) -- there was no second one
     end)
 
     it("is restricted after the split of a Curator batch", function()
@@ -121,21 +124,26 @@ describe("a copy of a restricted node", function()
       end
     end)
 
-    it("cannot be changed by a client that may only read the item and the queue", function()
-      assert(ann:create("/q", "", { acl = acl("ann:cdrwa,world:r") }))
-      put("ann:cdrwa,world:r")
-      assert(assert(ann:queue("/q"):take(30)):fail("no"))
-      local letter = only_child("/q-failed")
-      assert.equal("secret", (stranger:get(letter)))
-      assert.equal("NOAUTH", (select(3, stranger:set(letter, "forged"))))
-      assert.equal("NOAUTH", (select(3, stranger:delete(letter .. "/reason"))))
-      assert.equal("NOAUTH", (select(3, stranger:create(letter .. "/other"))))
-    end)
+    for _, queue in ipairs({ "ann:cdrwa,world:r", "ann:cdrwa,world:cr" }) do
+      it("cannot be changed by a client that may only read the item, in a queue with " .. queue, function()
+        assert(ann:create("/q", "", { acl = acl(queue) }))
+        put("ann:cdrwa,world:r")
+        assert(assert(ann:queue("/q"):take(30)):fail("no"))
+        local letter = only_child("/q-failed")
+        assert.equal("secret", (stranger:get(letter)))
+        assert.equal("NOAUTH", (select(3, stranger:set(letter, "forged"))))
+        assert.equal("NOAUTH", (select(3, stranger:delete(letter .. "/reason"))))
+        assert.equal("NOAUTH", (select(3, stranger:create(letter .. "/other"))))
+      end)
+    end
 
     for _, case in ipairs({
       { queue = "world:cdrwa", item = "host:r", letter = "host:cdr" },
-      { queue = "world:cdrwa", item = "ann:rwa,bob:ra", letter = "ann:cdrwa,bob:cdra", again = "ann:cdrwa,bob:ra" },
-      { queue = "ann:cdrwa,bob:cr", item = "world:ra", letter = "world:ra,ann:cd,bob:cd" },
+      { queue = "world:cdrwa", item = "world:ra", letter = "world:cdra" },
+      { queue = "world:cdrwa", item = "ann:rwa,bob:ra,eve:a", letter = "ann:cdrwa,bob:cdra,eve:a",
+        again = "ann:cdrwa,bob:ra,eve:a" },
+      { queue = "ann:cdrwa,bob:cr,eve:r", item = "world:r", letter = "world:r,ann:cd,bob:cd" },
+      { queue = "ann:cdrw,bob:cr", item = "world:ra", letter = "world:cdra", warnings = 1 },
     }) do
       it(("is dead-lettered and retried by readers of %s in a queue with %s"):format(case.item, case.queue), function()
         assert(ann:create("/q", "", { acl = acl(case.queue) }))
@@ -144,7 +152,50 @@ describe("a copy of a restricted node", function()
         assert.equal(case.letter, acl_of(only_child("/q-failed")))
         assert(assert(bob:queue("/q"):failed())[1]:release())
         assert.equal("secret", assert(ann:queue("/q"):peek()).data)
-        assert.equal(case.again or case.item, acl_of(only_child("/q")))
+        assert.same({ case.again or case.item, case.warnings or 0 }, { acl_of(only_child("/q")), #warned() })
+      end)
+    end
+
+    it("is discarded by a reader of the item that may not change the queue", function()
+      assert(ann:create("/q", "", { acl = acl("ann:cdrwa,bob:r") }))
+      put("ann:cdrwa,bob:r")
+      assert(assert(ann:queue("/q"):take(30)):fail("no"))
+      assert(assert(bob:queue("/q"):failed())[1]:done())
+      assert.same({}, us:children("/q-failed"))
+    end)
+
+    it("is not made if the item's or the queue's ACL cannot be read for another reason", function()
+      local c, proxy = us:proxied(options_of("ann"))
+      assert(ann:create("/q", "", { acl = acl("ann:cdrwa,world:r") }))
+      put("ann:cdrwa,world:r")
+      local item = assert(c:queue("/q"):take(30))
+      for nth = 1, 2 do
+        proxy:fail_reply("get_acl", -1, nth)
+        proxy:fail_reply("get_acl", -1, nth) -- the second attempt
+        assert.equal("SYSTEMERROR", (select(3, item:fail("no"))))
+      end
+      assert.same({}, us:children("/q-failed"))
+    end)
+
+    it("leaves out an entry without permissions", function()
+      local c, proxy = us:proxied(options_of("ann"))
+      proxy:change("request", "create", function(frame) -- the library rejects such an entry
+        return (frame:gsub("\1(...\5world)", function(rest) return "\0" .. rest end))
+      end)
+      assert(ann:ensure("/q") and c:create("/q/qn-", "secret", { sequential = true, acl = acl("ann:cdrwa,world:r") }))
+      assert.equal(0, assert(ann:get_acl(only_child("/q")))[2].perms)
+      assert(assert(ann:queue("/q", { lease = false }):take(30)):release())
+      assert.equal("ann:cdrwa", acl_of(only_child("/q")))
+    end)
+
+    for name, finish in pairs({ fail = "/q-failed", release = "/q" }) do
+      it("leaves out a scheme that the server no longer accepts: " .. name, function()
+        local c, proxy = us:proxied(options_of("ann"))
+        put("ann:cdrwa,host:r")
+        proxy:change("reply", "get_acl", function(frame) return (frame:gsub("\2ip(...\009127)", "\2xy%1")) end)
+        local item = assert(c:queue("/q", { lease = false }):take(30))
+        assert(item[name](item, name == "fail" and "no" or nil))
+        assert.same({ 1, "ann:cdrwa" }, { proxy.hits, acl_of(only_child(finish)) })
       end)
     end
 
@@ -166,7 +217,7 @@ describe("a copy of a restricted node", function()
       assert.same({}, warned())
       assert(assert(queue:take(30)):fail("no") and assert(queue:take(30)):fail("no"))
       assert.equal(1, #warned())
-      assert.matches("/q/qn%-0000000001 .*open to all clients.*admin permission", warned()[1])
+      assert.matches("/q/qn%-0000000001, .*admin permission", warned()[1])
       assert.equal("open", acl_of("/q-failed/qn-0000000002"))
     end)
 
@@ -176,9 +227,10 @@ describe("a copy of a restricted node", function()
       local queue = ann:queue("/q")
       assert(assert(queue:take(30)):fail("no") and assert(queue:take(30)):fail("no"))
       assert.equal("open", acl_of("/q-failed/qn-0000000001"))
-      local list = assert(stranger:queue("/q"):failed())
-      assert.same({ 1, "public" }, { #list, list[1].data })
-      assert.matches("1 dead letter in /q-failed is left out", warned()[1], 1, true)
+      queue = stranger:queue("/q")
+      local list = assert(queue:failed() and queue:failed())
+      assert.same({ 1, "public", 1 }, { #list, list[1].data, #warned() })
+      assert.matches("left out 1 unreadable dead letter in /q-failed", warned()[1], 1, true)
     end)
   end)
 
@@ -256,7 +308,7 @@ describe("a copy of a restricted node", function()
       restrict("ann:cdrwa,bob:cdrwa")
       assert.same({ 2, 3, "three" }, { publish(bob, "two"), publish(bob, "three"), (ann:get("/s")) })
       assert.equal(1, #warned())
-      assert.matches("/s were published without a history record.*setAcl %-R", warned()[1])
+      assert.matches("/s was published without a history record.*setAcl %-R", warned()[1])
       publish(ann, "four")
       publish(bob, "five")
       local values = {}
@@ -270,10 +322,10 @@ describe("a copy of a restricted node", function()
       restrict("ann:cdrwa,world:r")
       publish(ann, "one")
       assert.equal("NOAUTH", (select(3, bob:settings("/s"):publish("refused"))))
-      assert.not_matches("setAcl", table.concat(warned()))
-      restrict("ann:cdrwa,world:r,bob:rwa")
+      restrict("ann:cdrwa,world:r,bob:rw")
       assert.equal(2, publish(bob, "two"))
-      assert.matches("setAcl -R", table.concat(warned()), 1, true)
+      assert.equal(1, #warned())
+      assert.matches("setAcl -R", warned()[1], 1, true)
     end)
 
     it("is written by a publisher that may change the history's ACL, but not yet read it", function()
@@ -294,16 +346,34 @@ describe("a copy of a restricted node", function()
       assert.same({ 1, 1, "ann:cdrwa" }, { publish(c, "secret"), proxy.hits, acl_of("/s/history") })
     end)
 
-    it("is open again once the node is, unless an operator has restricted only the history", function()
+    it("is open again once the node is", function()
       restrict("ann:cdrwa")
       publish(ann, "secret")
       restrict("world:cdrwa")
       publish(ann, "public")
       assert.same({ "open", "ann:cdrwa" }, { acl_of("/s/history"), acl_of(SECOND) })
-      assert(ann:set_acl("/s/history", "creator") and ann:set_acl("/s/history/0000000002", "creator"))
-      publish(ann, "public too")
-      publish(ann, "still public")
-      assert.equal("ann:cdrwa", acl_of("/s/history"))
+    end)
+
+    it("does not open the private history of a node that was always open", function()
+      assert(ann:create("/s", "public"))
+      publish(client("ann", { acl = "creator" }), "one")
+      publish(ann, "two")
+      assert.same({ "ann:cdrwa", "open" }, { acl_of("/s/history"), acl_of("/s/history/0000000002") })
+    end)
+
+    it("changes the history's ACL only when the node's has changed", function()
+      restrict("ann:cdrwa,world:cr")
+      publish(ann, "one")
+      publish(ann, "two")
+      assert.equal(0, assert(ann:exists("/s/history")).aversion)
+    end)
+
+    it("comes with a warning if every client can write the history, and the publisher cannot change that", function()
+      publish(ann, "open")
+      restrict("ann:cdrwa")
+      assert(stranger:set_acl("/s/history", acl("world:cdrw")))
+      publish(ann, "secret")
+      assert.matches("every client can replace the records in /s/history", warned()[1])
     end)
 
     it("gets the ACL that was passed to connect", function()

@@ -12,21 +12,48 @@ local same = require "zklua.client.same"
 local uuid = require "zklua.base.uuid"
 
 local CUT_SIZES, CUT_MARK = { 4096, 100, 0 }, "[cut]" -- bytes of a reason that does not fit, and what follows them
+local ANYONE_DELETES = { { scheme = "world", id = "anyone", perms = "d" } }
 
 local FailedItem = {}
 FailedItem.__index = FailedItem
 
 local aside = {}
 
---- Adds the operations that put an item aside.
-function aside.add(transaction, item, reason)
+-- Returns the ACL of a dead letter whose item has `acl`. Workers and operators must create and delete its child, so the
+-- item's writers and named readers get `c` and `d`. If every client may read the item, the queue's users get them too:
+-- `world` only if it could delete the item, or if the queue's ACL is hidden.
+local function letter_acl(item, acl, limit)
+  local list, needs_queue = {}, false
+  for _, entry in ipairs(acl) do
+    local is_user = entry.perms:find(entry.scheme == "world" and "w" or "[rw]")
+    acl_copy.grant(list, entry, entry.perms .. (is_user and "cd" or ""))
+    needs_queue = needs_queue or not is_user and entry.perms:find("r") and not entry.perms:find("cd")
+  end
+  if not needs_queue then
+    return list
+  end
+  local queue, message, code = acl_copy.request(item._client, item._place.items, limit)()
+  if not queue then
+    return nil, message, code
+  end
+  for _, entry in ipairs(acl_copy.choose(item._client, queue) or ANYONE_DELETES) do
+    acl_copy.grant(list, entry, entry.perms:find(entry.scheme == "world" and "d" or "[cd]") and "cd" or "")
+  end
+  return list
+end
+
+--- Adds the operations that put an item aside. Returns the transaction, or nil, message, code.
+---@param limit zklua.CallOptions  for reading the queue's ACL
+function aside.add(transaction, item, reason, limit)
   local name = paths.name(item._path)
   name = item._is_retry and items.with_due(item._place.layout, name) or name -- its "|" would need quotes in a shell
   item._aside = item._aside or paths.child(item._place.failed, name)
-  local acl = acl_copy.choose(item._client, item._original)
-  return transaction:without_stats()
-    :create(item._aside, item._data, { acl = acl and acl_copy.with_child(item._client, acl, item._place.items) })
-    :create(item._aside .. "/reason", reason, { acl = acl })
+  local acl, letter, message, code = acl_copy.choose(item._client, item._original_acl), nil, nil, nil
+  if acl then
+    letter, message, code = letter_acl(item, acl, limit)
+  end
+  return not code and transaction:without_stats():create(item._aside, item._data, { acl = letter })
+    :create(item._aside .. "/reason", reason, { acl = acl }) or nil, message, code
 end
 
 --- Returns the results of `store(reason)`, which is repeated with a shorter reason while that may be too large for a
@@ -98,8 +125,8 @@ function aside.list(client, place, deadline, names)
     denied = denied + (is_denied[at] and 0 or 1)
   end)
   if found and denied > 0 then
-    message = ("NOAUTH: %d %s in %s left out: no read permission; %s"):format(denied,
-      denied == 1 and "dead letter" or "dead letters", path .. (denied == 1 and " is" or " are"), errors.ADVICE.NOAUTH)
+    message = ("NOAUTH: left out %d unreadable dead letter%s in %s; %s"):format(denied, denied == 1 and "" or "s", path,
+      errors.ADVICE.NOAUTH)
   end
   return found, message, code
 end
@@ -125,11 +152,11 @@ local function try(self, back, limit)
     if not original then
       return nil, message, code
     end
-    local acl = acl_copy.choose(client, original) -- it can have `c` and `d` only for the reason
+    local acl = acl_copy.choose(client, original) -- readers had `c` and `d` only for the child `reason`
     transaction:create(self._new_item, self._data, { sequential = true,
       acl = acl and acl_copy.children_for_writers(acl) })
   end
-  local ok, message, code, index = transaction:commit(limit)
+  local ok, message, code, index = acl_copy.commit(transaction, limit)
   if code == "NONODE" and transaction.paths[index] == self._new_item then
     return nil, select(2, retry.ensure(client, paths.parent(self._new_item), limit.deadline))
   elseif code == "NONODE" then

@@ -18,7 +18,7 @@ local uuid = require "zklua.base.uuid"
 ---@field client table
 ---@field place zklua.QueuePlace
 ---@field generation zklua.QueueGeneration|nil
----@field reads_acls boolean|nil  the items are deleted at once (`lease = false`), and may be requeued later
+---@field needs_acls boolean|nil  the items are deleted at once (`lease = false`), and may be requeued later
 ---@field private worker table|nil  a zklua.Ephemeral with `data` and `is_gone`
 ---@field private is_outdated boolean|nil  a check of the generation has failed
 ---@field private queue_stat zklua.Stat|nil  of the last queue node that was seen
@@ -115,7 +115,7 @@ function Claims:read(claims)
   local client, place, reads, limit = self.client, self.place, {}, { deadline = self.client:never(), fail_fast = false }
   for i, claim in ipairs(claims) do
     local path = paths.child(place.items, claim.name)
-    claim.item_acl = self.reads_acls and acl_copy.request_original(client, path, limit) or nil
+    claim.acl_reply = self.needs_acls and acl_copy.request_original(client, path, limit) or nil
     reads[3 * i - 2] = { "get", path }
     reads[3 * i - 1] = { "get", claim.path }
     reads[3 * i] = { "get", paths.child(place.tries, claim.name) }

@@ -20,7 +20,7 @@ local BATCH_MAX = 32 -- items claimed in one transaction, which is their token; 
 ---@class zklua.QueueTake
 ---@field number integer  in order of arrival
 ---@field id string
----@field is_final boolean  the item is deleted at once
+---@field needs_acl boolean  the item is deleted at once, so its ACL is read with it
 ---@field answered zklua.Event
 ---@field leave function
 ---@field leave_overdue function|nil
@@ -161,9 +161,9 @@ end
 ---@return any message, string|nil code
 function Consumer:serve(takes, names)
   local supply, consumer_ids, outcome = self.supply, {}, nil
-  self.claims.reads_acls = false
+  self.claims.needs_acls = false
   for i = 1, #names do
-    consumer_ids[i], self.claims.reads_acls = takes[i].id, self.claims.reads_acls or takes[i].is_final
+    consumer_ids[i], self.claims.needs_acls = takes[i].id, self.claims.needs_acls or takes[i].needs_acl
   end
   local are_due, message, code = supply.view:confirm_due(names)
   if are_due then
@@ -340,9 +340,9 @@ end
 ---@param closed table  a flag whose reason is the message for CLOSED
 ---@param deadline number
 ---@param answered number
----@param is_final boolean  the caller deletes the item at once
+---@param needs_acl boolean  the caller deletes the item at once
 ---@return zklua.QueueItem|nil item, string|nil message, string|nil code
-function Consumer:take(id, closed, deadline, answered, is_final)
+function Consumer:take(id, closed, deadline, answered, needs_acl)
   local client = self.client
   local connection, runtime = client.connection, client.runtime
   if connection.session:forked() then
@@ -351,7 +351,7 @@ function Consumer:take(id, closed, deadline, answered, is_final)
     return connection:failed("NOTCONNECTED", nil, "take", self.path) -- the others wait on
   end
   self.arrivals = self.arrivals + 1
-  local take = { number = self.arrivals, id = id, is_final = is_final, answered = runtime:event() }
+  local take = { number = self.arrivals, id = id, needs_acl = needs_acl, answered = runtime:event() }
   take.leave = self.waiting:add(take)
   if not M.running(client, self.key) then
     self:start()

@@ -37,10 +37,14 @@ local function delete(item, limit, how, id)
     transaction:delete(item._counted)
   end
   if how.more then
-    how.more(transaction, id)
+    local _, why, failure = how.more(transaction, id)
+    if failure then
+      return nil, why, failure
+    end
   end
   item._is_unsure = true
-  local done, message, code, index = transaction:commit({ deadline = limit.deadline, repeatable = once or by_caller })
+  local done, message, code, index =
+    acl_copy.commit(transaction, { deadline = limit.deadline, repeatable = once or by_caller })
   item._is_unsure = errors.is_outcome_unknown(code)
   local failed = transaction.paths[index]
   if once and code == "NOAUTH" and not failed then
@@ -105,7 +109,7 @@ end
 ---@return boolean|nil, string|nil message, string|nil code
 local function try(item, limit, how, needs_look)
   local id, why, failure, original
-  local acl_reply = how.copies and (not needs_look and item._node.item_acl
+  local acl_reply = how.needs_acl and (not needs_look and item._node.acl_reply
     or acl_copy.request_original(item._client, item._path, limit))
   if item._lease.may_have_id then
     id, why, failure = ids.of_item(item._place, item._node.name, item._czxid, limit)
@@ -120,7 +124,7 @@ local function try(item, limit, how, needs_look)
   end
   if acl_reply then
     original, why, failure = acl_reply()
-    item._original = original or item._original
+    item._original_acl = original or item._original_acl
   end
   if not item._node.session.alive then
     return lose(item, "the session has ended")
@@ -164,10 +168,11 @@ local function release_after_caller(item)
 end
 
 ---@class zklua.QueueFinish
----@field more fun(transaction: zklua.Transaction, id: zklua.QueueId|false|nil)|nil  adds operations
+---@field more? fun(transaction: zklua.Transaction, id: zklua.QueueId|false|nil): any, string?, string?  adds
+---  operations, or fails
 ---@field on_conflict (fun(): any, string|nil, string|nil)|nil  called if `more` creates a node that exists
 ---@field needs_proof boolean|nil  it matters that this client, and no other, has deleted the item
----@field copies boolean|nil  its data may be stored again, so its ACL is read into `item._original`
+---@field needs_acl boolean|nil  its data may be stored again, so its ACL is read into `item._original_acl`
 ---@field keeps_id boolean|nil  `more` gives the id to a new item
 ---@field is_new boolean|nil  the item was read just now
 
@@ -253,7 +258,7 @@ end
 ---@param item zklua.QueueItem
 ---@return table|nil taken, string|nil message, string|nil code
 local function take_for_good(item)
-  local done, message, code = remove(item, { needs_proof = true, is_new = true, copies = true })
+  local done, message, code = remove(item, { needs_proof = true, is_new = true, needs_acl = true })
   while done == nil and item._is_unsure and not item._over do
     done, message, code = remove(item, { needs_proof = true })
   end

@@ -22,7 +22,7 @@ local SHORT = 0.2 -- seconds; a shorter job is not worth a watch on its claim, w
 ---@field _lease zklua.QueueLease
 ---@field _path string
 ---@field _data string
----@field _original zklua.OriginalAcl|nil  read only before a copy; see finish.lua
+---@field _original_acl zklua.OriginalAcl|nil  read only before a copy; see finish.lua
 ---@field _czxid number
 ---@field _count integer  `tries`, which the program may change
 ---@field _counted string|nil  the path of the node that counts its attempts
@@ -120,8 +120,8 @@ function Item:_unpack()
   local ok, message, code
   if list then
     local path = items.split(place.layout, self._path) --[[@as string]]
-    ok, message, code = finish.conclude(self, { copies = true, more = function(transaction)
-      local options = { sequential = true, acl = acl_copy.choose(client, assert(self._original)) }
+    ok, message, code = finish.conclude(self, { needs_acl = true, more = function(transaction)
+      local options = { sequential = true, acl = acl_copy.choose(client, assert(self._original_acl)) }
       for _, data in ipairs(list) do
         transaction:create(path, items.pack(place.layout, data), options)
       end
@@ -192,8 +192,8 @@ end
 function Item:fail(reason)
   check.value(reason, "string", "reason")
   return aside.fit(reason, function(text)
-    return finish.conclude(self, { needs_proof = true, copies = true, more = function(transaction)
-      aside.add(transaction, self, text)
+    return finish.conclude(self, { needs_proof = true, needs_acl = true, more = function(transaction)
+      return aside.add(transaction, self, text, { deadline = self._client:never() })
     end, on_conflict = function() aside.rename(self) end })
   end)
 end

@@ -45,7 +45,7 @@ function reading.list(place, limit)
       end
       return reading.list(place, limit)
     elseif list.code and list.code ~= "NONODE" then
-      return nil, ("%s: cannot read queue %s"):format(list.code, place.items), list.code
+      return nil, ("%s: cannot read queue %s (children %s)"):format(list.code, place.items, parents[i]), list.code
     end
   end
   return lists and { claims = lists[1], items = lists[2] }, message, code

@@ -28,7 +28,7 @@ local M = {}
 ---@return table taken
 function M.new(item)
   return setmetatable({ data = item.data, path = item._path, tries = 0, _data = item._data, _path = item._path,
-    _place = item._place, _client = item._client, _original = item._original }, Taken)
+    _place = item._place, _client = item._client, _original_acl = item._original_acl }, Taken)
 end
 
 --- The positive delay in the options of `release` or `retry`, which took no argument before release 0.6.
@@ -103,7 +103,13 @@ function Taken:release(options)
       client.connection:log("warning", ("item %s is requeued without its delay: %s"):format(self._path, why))
     end
     local path, message, code = create_below(client, place.items, client:limits().deadline, function()
-      return client:create(prefix, self._data, { sequential = true, acl = acl_copy.choose(client, self._original) })
+      local acl = acl_copy.choose(client, self._original_acl)
+      local made, result, reason = client:create(prefix, self._data, { sequential = true, acl = acl })
+      acl = reason == "INVALIDACL" and acl_copy.without_unknown_schemes(client, acl) or nil
+      if acl then
+        return client:create(prefix, self._data, { sequential = true, acl = acl })
+      end
+      return made, result, reason
     end)
     place.on_added(prefix)
     if not path then
@@ -128,7 +134,13 @@ function Taken:fail(reason)
   check.value(reason, "string", "reason")
   return finish_taken(self, function(place, client)
     local function add()
-      return aside.fit(reason, function(text) return aside.add(client:transaction(), self, text):commit() end)
+      return aside.fit(reason, function(text)
+        local transaction, message, code = aside.add(client:transaction(), self, text, client:limits())
+        if not transaction then
+          return nil, message, code
+        end
+        return acl_copy.commit(transaction) --[[@as any]]
+      end)
     end
     local ok, message, code = create_below(client, place.failed, client:never(), add)
     if code == "NODEEXISTS" then

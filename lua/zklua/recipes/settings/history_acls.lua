@@ -3,73 +3,55 @@
 local acl_copy = require "zklua.client.acl_copy"
 local acl_text = require "zklua.client.acl_text"
 local errors = require "zklua.base.errors"
-
----@class zklua.HistoryAcls  nil is the client's default
----@field record zklua.AclEntry[]|nil
----@field parent zklua.AclEntry[]|nil
----@field is_changed boolean|nil  the existing parent has just got that ACL
+local ignored = require "zklua.base.ignored"
 
 local M = {}
 
--- Returns the ACLs for records that get the client's default ACL.
+--- Logs a warning about the history of the value at `path`, once for each session.
 ---@param client zklua.Client
----@return zklua.HistoryAcls
-local function default(client)
-  local connection = client.connection
-  return { parent = connection.acl_setting and acl_copy.children_for_writers(acl_text.decode(connection.acl)) }
+---@param path string
+---@param problem string
+function M.warn(client, path, problem)
+  ignored.warn_once(client, client:present_session().id .. client:resolve(path),
+    ("%s; use `zklua setAcl -R %s ACL` to give the value's writers the permissions cdrwa"):format(problem, path))
 end
 
--- Whether a record was created with a restricted ACL. If not, an operator has restricted only the history.
+--- Returns the ACL for the records' parent; nil means the client's default.
 ---@param client zklua.Client
----@param path string|nil
----@param limit zklua.CallOptions
----@return boolean|nil
-local function began_restricted(client, path, limit)
-  local record = path and acl_copy.request(client, path, limit)()
-  return record and record.stat and record.stat.aversion == 0 and not acl_copy.is_open(record.acl)
+---@param value zklua.OriginalAcl
+---@return zklua.LetteredEntry[]|nil
+function M.of_parent(client, value)
+  local acl = value.acl or client.connection.acl_setting and acl_text.decode(client.connection.acl)
+  return acl and acl_copy.children_for_writers(acl) or nil
 end
 
---- Requests the ACLs of a value and of its history. The function that it returns waits for them, and gives
---- the history's parent the value's current ACL, if the client may.
+--- Gives the records' parent the value's current ACL, if the client may. Returns whether its ACL has changed.
 ---@param client zklua.Client
----@param places { value: string|nil, history: string, last: string|nil }  paths; `last` is the newest record's, and a
----  new value has none
+---@param value zklua.OriginalAcl
+---@param parent zklua.OriginalAcl
 ---@param limit zklua.CallOptions
----@return fun(): zklua.HistoryAcls|nil, string|nil, string|nil
-function M.request(client, places, limit)
-  if not places.value then
-    return function() return default(client) end
+---@return boolean|nil is_changed, string|nil message, string|nil code
+function M.update_parent(client, value, parent, limit)
+  local acl = value.acl and parent.acl and M.of_parent(client, value)
+  local was_always_open = acl_copy.is_open(value.acl) and value.stat.aversion == 0 -- its history may be private
+  if not acl or was_always_open or acl_text.format(acl) == acl_text.format(parent.acl) then
+    return false
   end
-  local value_reply = acl_copy.request_original(client, places.value, limit)
-  local history_reply = acl_copy.request_original(client, places.history, limit)
-  return function()
-    local value, message, code = value_reply()
-    local history
-    if value then
-      history, message, code = history_reply()
-    end
-    if not (value and history) then
-      return nil, message, code
-    end
-    local acl = acl_copy.choose(client, value)
-    if not acl then
-      return default(client)
-    end
-    local found = { record = acl, parent = acl_copy.children_for_writers(acl) }
-    if not history.acl or acl_text.format(history.acl) == acl_text.format(found.parent)
-      or acl_copy.is_open(acl) and not began_restricted(client, places.last, limit) then
-      return found
-    end
-    repeat -- BADVERSION: an earlier attempt or another client has set it
-      message, code = select(2, client:set_acl(places.history, found.parent,
-        { version = history.stat.aversion, deadline = limit.deadline, fail_fast = limit.fail_fast }))
-    until code ~= "CONNECTIONLOSS" or limit.fail_fast
-    found.is_changed = not code or code == "BADVERSION"
-    if errors.is_outcome_unknown(code) then
-      return nil, (errors.without_uncertainty(message --[[@as string]])), code -- the value was not written
-    end
-    return found
+  local _, message, code
+  repeat -- BADVERSION: an earlier attempt or another client has set it
+    _, message, code = client:set_acl(parent.path, acl,
+      { version = parent.stat.aversion, deadline = limit.deadline, fail_fast = limit.fail_fast })
+    local reduced = code == "INVALIDACL" and acl_copy.without_unknown_schemes(client, acl)
+    acl = reduced or acl
+  until not reduced and (code ~= "CONNECTIONLOSS" or limit.fail_fast)
+  if errors.is_outcome_unknown(code) then
+    return nil, (errors.without_uncertainty(message --[[@as string]])), code -- the value was not written
+  elseif code == "NOAUTH" and acl_text.format(parent.acl):find("world:anyone:[cd]")
+    and not acl_text.format(value.acl):find("world:anyone:%a*w") then
+    M.warn(client, value.path, ("every client can replace the records in %s, and this one may not change that ACL")
+      :format(parent.path))
   end
+  return not code or code == "BADVERSION"
 end
 
 return M

@@ -88,8 +88,8 @@ local function write(self, state, data)
     transaction:check(places.task)
   end
   transaction[self._there[places.status] and "set" or "create"](transaction, places.status, data)
-  local ok, message, code, index =
-    transaction:commit({ repeatable = not is_over or by_caller, deadline = client:never(), fail_fast = false })
+  local ok, message, code, index = acl_copy.commit(transaction,
+    { repeatable = not is_over or by_caller, deadline = client:never(), fail_fast = false })
   if code == "NONODE" and index and index > 1 then -- the folders may have been deleted
     for _, path in ipairs({ places.status, places.failed }) do
       local made, why, what = client:ensure(paths.parent(path), { deadline = client:never() })
