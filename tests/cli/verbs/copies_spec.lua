@@ -167,8 +167,9 @@ NOAUTH: skipped /b/extra/secret: no permission to read it
       client:create(place .. "/a-1", "other", { acl = only_read })
       local _, message, code = desk:run(("cp --yes -o %s /app %s"):format(options, place))
       assert.equal("NOAUTH", code)
-      assert.truthy(message:find("; completed before the failure: 2 created, 1 changed$"), message)
-      assert.same({ "a", "a-1" }, (client:children(place)))
+      -- A node that gets another ACL too is written last.
+      assert.matches(("; completed before the failure: %d created, 1 changed$"):format(i == 1 and 4 or 2), message)
+      assert.same(i == 1 and { "a", "a-1", "mine", "z" } or { "a", "a-1" }, (client:children(place)))
     end
     client:create("/many")
     for i = 1, 4600 do

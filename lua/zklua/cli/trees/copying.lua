@@ -76,6 +76,15 @@ local function settle(self)
   return counters.raise(self.sh, self.view, self.counters)
 end
 
+-- Ends what was begun, or only what is complete at the path `current`: true, or nil, message, CODE.
+local function finish_writing(self, current)
+  local ok, message, code = settle(self)
+  if ok then
+    ok, message, code = self.late:set(self.writer.kept, current)
+  end
+  return ok, message, code
+end
+
 -- Sequential children go on counting, also below what an earlier copy has made that was interrupted before that.
 local function count_on(self, path, sequence)
   counters.note(self.counters, path, sequence)
@@ -125,13 +134,14 @@ local function bring(self, new, old)
     self.late:add(path, acl) -- not part of a transaction: a few at most
     writer:note("set")
     return true
-  elseif not same_acl then
-    local ok, message, code = self.late:narrow(path, old.acl, acl)
-    if not ok then
-      return nil, message, code
-    end
+  elseif same_acl then
+    return writer:set(path, data, acl)
   end
-  return writer:set(path, data, acl)
+  self.late:add(path, acl, { old_acl = old.acl, data = data, on_done = function() writer:note("set") end })
+  if self.late:is_full() then
+    return select(2, self.sh.runtime:shield(finish_writing, self, path))
+  end
+  return true
 end
 
 local function visit(self, new, old)
@@ -164,15 +174,6 @@ local function leave(self, path)
   local ok, message, code = close_doomed(self, path)
   if ok and self.doomed[1] then
     self.doomed[#self.doomed].stays = true
-  end
-  return ok, message, code
-end
-
--- Ends what was begun: true, or nil, message, CODE.
-local function finish_writing(self)
-  local ok, message, code = settle(self)
-  if ok then
-    ok, message, code = self.late:set(self.writer.kept)
   end
   return ok, message, code
 end

@@ -1,10 +1,17 @@
 --- The acls of nodes that others are made below: they come last, for they could forbid us to make those. Until
---- then such a node has its ACL and an entry for this client (see client/acl_copy.lua for the rule).
+--- then such a node has its ACL and an entry for this client. A node whose ACL and data both change gets the data then
+--- too, because its old ACL may allow more (see client/acl_copy.lua for the rule).
 local acl_copy = require "zklua.client.acl_copy"
 local acl_text = require "zklua.client.acl_text"
 local acls = require "zklua.client.acl"
+local core = require "zklua.core"
+local each = require "zklua.task.each"
+local errors = require "zklua.base.errors"
+local null = require "zklua.client.null"
 
 local UNAUTHENTICATED = "cdwa" -- the permissions that a copy needs
+local BYTES_MAX = 16 * 1024 * 1024 -- of data that waits for its ACL
+local AT_ONCE = 32 -- nodes
 
 local Late = {}
 Late.__index = Late
@@ -13,30 +20,33 @@ local M = {}
 
 ---@param client zklua.Client  in which paths are as they are given here
 function M.new(client)
-  return setmetatable({ client = client, open = acls.encode("open"), creator = acls.encode("creator"), list = {} },
-    Late)
+  return setmetatable({ client = client, open = acls.encode("open"), creator = acls.encode("creator"), list = {},
+    bytes = 0 }, Late)
 end
 
--- Returns `list` with an entry for this client. A client that has not authenticated can only be named by its host,
--- which gets no permission to read.
-local function with_own_entry(self, list)
-  local schemes, own = self.schemes, nil
-  if not schemes then
-    schemes = {}
-    for _, identity in ipairs(self.client:whoami() or {}) do
-      schemes[identity.scheme] = identity.user
+-- Whether the server accepts "creator" from this client. It checks an ACL before it looks for the node's parent.
+local function is_authenticated(client)
+  local connection = client.connection
+  for _, credential in ipairs(connection.credentials) do
+    if credential[1] == "digest" then
+      return true
     end
-    for _, credential in ipairs(self.client.connection.credentials) do -- an old server has no whoami
-      schemes.digest = schemes.digest or credential[1] == "digest"
+  end
+  return (connection.credentials[1] or connection.options.sasl or connection.options.tls) and select(3,
+    client:root():create(("/zklua-%s/probe"):format(core.random_hex(8)), "", { acl = "creator" })) ~= "INVALIDACL"
+end
+
+-- The entry for this client. If it has not authenticated, that can only name its host, which may then not read.
+local function own_entry(client)
+  if is_authenticated(client) then
+    return acls.auth()
+  end
+  for _, identity in ipairs(client:whoami() or {}) do
+    if identity.scheme == "ip" then
+      return acls.ip(identity.user, UNAUTHENTICATED)
     end
-    self.schemes = schemes
   end
-  for _, entry in ipairs(list) do -- a server can accept a SASL login and still reject that scheme in an ACL
-    own = own or entry.scheme == "sasl" and schemes.sasl
-  end
-  list[#list + 1] = (own or schemes.digest or schemes.x509) and acls.auth()
-    or schemes.ip and acls.ip(schemes.ip, UNAUTHENTICATED) or acls.world(UNAUTHENTICATED)
-  return list
+  return acls.world(UNAUTHENTICATED) -- a server that does not tell
 end
 
 --- The acl that a new node is made with, whose own is `acl`.
@@ -45,43 +55,94 @@ function Late:first(path, acl)
   if not acl or acl == self.open or acl == self.creator then
     return acl
   end
+  self.own = self.own or own_entry(self.client)
   self:add(path, acl)
-  return acls.encode(with_own_entry(self, acl_text.decode(acl)))
+  local list = acl_text.decode(acl)
+  list[#list + 1] = self.own
+  return acls.encode(list)
 end
 
---- Prepares an existing node for other data and the ACL `new`: until the end it allows only what both ACLs allow, so
---- that neither its old nor its new data gets more readers or writers. Returns true, or nil, message, CODE.
----@param old string  as core.acl makes it, as is `new`
-function Late:narrow(path, old, new)
-  local common = acl_copy.common(acl_text.decode(old), acl_text.decode(new))
-  if not common[1] or acls.encode(common) ~= old then
-    local ok, message, code = self.client:set_acl(path, with_own_entry(self, common))
-    if not ok and code ~= "NONODE" then
-      return nil, message, code
+--- That of a node that is there already. With `change`, the node gets other data together with it.
+---@param change { old_acl: string, data: string|nil, on_done: function }|nil  nil as data is null data
+function Late:add(path, acl, change)
+  self.list[#self.list + 1] = { path = path, acl = acl, change = change }
+  self.bytes = self.bytes + #(change and change.data or "")
+end
+
+--- Whether so much data waits that it is time to `set` it.
+function Late:is_full()
+  return self.bytes > BYTES_MAX
+end
+
+-- Returns the ACL under which a node's data is replaced, so that neither the old nor the new data gets more readers or
+-- writers: what both ACLs allow, and this client. Returns nil if the old ACL allows no more than the new one.
+local function narrowed(self, old, new)
+  local list = {}
+  for _, one in ipairs(old) do
+    for _, other in ipairs(new) do
+      if one.scheme == "world" or other.scheme == "world" or one.scheme == other.scheme and one.id == other.id then
+        acl_copy.grant(list, one.scheme == "world" and other or one, (one.perms:gsub("[^ " .. other.perms .. "]", "")))
+      end
     end
   end
-  self:add(path, new)
-  return true
+  if acl_text.format(list) == acl_text.format(old) then
+    return nil
+  end
+  for _, entry in ipairs(self.own.scheme == "world" and old or { self.own }) do -- if it has no name, it is one of these
+    acl_copy.grant(list, entry, entry.perms:find("a") and "wa" or "")
+  end
+  return list
 end
 
---- That of a node that is there already.
-function Late:add(path, acl)
-  self.list[#self.list + 1] = { path, acl }
+-- Gives one node its ACL, and its data if that changes too. If the data is refused, the node gets its old ACL back.
+local function apply(self, node)
+  local client, path, change = self.client:root(), self.client:resolve(node.path), node.change
+  local acl = acl_text.decode(node.acl)
+  if change then
+    local old = acl_text.decode(change.old_acl)
+    local meanwhile, ok, message, code = narrowed(self, old, acl), true, nil, nil
+    if meanwhile then
+      ok, message, code = client:set_acl(path, meanwhile, { create = true })
+    end
+    if ok then
+      ok, message, code = client:set(path, change.data or null, { create = true, acl = meanwhile or old })
+      if meanwhile and code and not errors.is_outcome_unknown(code) then
+        client:set_acl(path, old)
+      end
+    end
+    if not ok then
+      return nil, message, code
+    end
+    change.on_done()
+  end
+  return client:set_acl(path, acl)
 end
 
---- When all is there; those below come first. True, or nil, message, CODE.
+--- When all is there, and shielded from cancellation. True, or nil, message, CODE.
 ---@param kept table<string, true>  whole paths of nodes that are somebody else's after all
-function Late:set(kept)
-  for i = #self.list, 1, -1 do
-    local path, acl = self.list[i][1], self.list[i][2]
-    local ok, message, code = kept[self.client:resolve(path)], nil, nil
-    if not ok then
-      ok, message, code = self.client:set_acl(path, acl_text.decode(acl))
+---@param current string|nil  the copy has only reached this path, so that node and its ancestors keep waiting
+function Late:set(kept, current)
+  local due, all, tasks, message, code = {}, self.list, {}, nil, nil
+  self.list, self.bytes = {}, 0
+  for _, node in ipairs(all) do
+    local waits = current and (node.path == "/" or (current .. "/"):sub(1, #node.path + 1) == node.path .. "/")
+    table.insert(waits and self.list or kept[self.client:resolve(node.path)] and {} or due, node)
+    self.own = self.own or node.change and own_entry(self.client)
+  end
+  local left, is_stopped = #due, false
+  for i = 1, math.min(#due, AT_ONCE) do
+    tasks[i] = i
+  end
+  each(self.client.runtime, tasks, function()
+    while due[1] and not is_stopped do
+      local ok, why, reason = apply(self, table.remove(due))
+      left, is_stopped = left - (ok and 1 or 0), is_stopped or not ok and reason ~= "NOAUTH"
+      message, code = message or not ok and why or nil, code or reason
     end
-    if not ok then
-      return nil, ("%s; the ACLs of %d nodes are not set yet: run the command again with --overwrite")
-        :format(message, i), code
-    end
+  end)
+  if left > 0 then
+    return nil, ("%s; the ACLs of %d nodes are not set yet: run the command again with --overwrite")
+      :format(message, left), code
   end
   return true
 end
