@@ -804,15 +804,17 @@ function zk.format_zxid(zxid) end
 ---
 --- **Copies.** A node that a recipe fills with another node's data gets that node's ACL, even an open one: a dead
 --- letter, a requeued item, an item of a split Curator batch, a failed or retried task, and a record of a settings
---- history. If `acl` was passed to `zk.connect`, the copy gets that ACL instead, except for a delayed retry of a leased
---- item. `ZKLUA_ACL` and rc.lua do not have this effect.
+--- history. `ZKLUA_ACL` and `acl` in rc.lua do not change that. An `acl` that was passed to `zk.connect` does: every
+--- copy gets it, except the delayed retry of a leased item. Entries of a scheme that the server no longer accepts are
+--- left out.
 ---
 --- **Hidden ACLs.** The server shows digests only to a client with the admin permission on the node. If the client
 --- cannot read the whole ACL, the copy gets the client's default ACL, and the client logs one warning.
 ---
---- **Dead letters.** A queue's dead letter has a child, so it also grants `c` and `d` to the identities that have one
---- of them on the queue. If every client has, or if the queue's ACL is hidden, the item's readers get them. After a
---- retry, only the item's writers have them.
+--- **Dead letters.** Workers and operators must create and delete a dead letter's child `reason`. So the dead letter
+--- also grants `c` and `d` to the item's writers and named readers. If every client may read the item, it grants them
+--- to the identities that may add or delete the queue's items. `world` gets them only if it may delete those items, or
+--- if the queue's ACL is hidden, which logs the warning. A retry grants `c` and `d` to the item's writers only.
 ---
 --- **Parents.** `PATH-failed` and a task pool's `Failed` get the default ACL of the client that creates them. A client
 --- that may create and delete their children can add or replace what an operator retries, so restrict them too.
@@ -3302,8 +3304,8 @@ function Item:release(options) end
 function Item:retry(options) end
 
 --- Dead-letters the item for manual inspection: moves it to a node under `PATH-failed`, with the reason in a child node
---- named `reason`. A reason that does not fit into the request is shortened, and ends with `[cut]`. Both nodes
---- keep the item's ACL (see `zk.acl`).
+--- named `reason`. A reason that does not fit into the request is shortened, and ends with `[cut]`. The item's ACL
+--- applies to both nodes (see `zk.acl`).
 ---
 --- Errors: those of `done`, and LIMIT (the data is too large).
 ---@param reason string  why the item failed
@@ -3994,8 +3996,8 @@ function Instance:fail() end
 --- ```
 ---
 --- Guarantees: concurrent publishers each get their own version, and every published version is recorded in the
---- history, unless its ACL refuses the publisher. A subscriber never receives an older version after a newer one, or a
---- version that fails `check`. A subscriber that is busy or disconnected can skip versions, and then receives the latest.
+--- history, if the publisher has permission for that. A subscriber never receives an older version after a newer one,
+--- or a version that fails `check`. A subscriber that is busy or disconnected can skip versions, and then receives the latest.
 ---
 --- Versions start again at 0 if the node is deleted and created again, and go back if the server is restored from a
 --- backup. Subscribers then receive the current value, whatever its version. The option `version` of `publish` compares
@@ -4032,7 +4034,7 @@ local Settings = {}
 ---
 --- **The history's ACL.** A new record gets the node's ACL, as a copy does (see `zk.acl`), and old records keep theirs.
 --- `PATH/history` gets the node's current ACL, with `c` and `d` only for the node's writers, if the publisher may change
---- its ACL. It is left alone by a client that passed `acl` to `zk.connect`, and if only the history was restricted.
+--- its ACL. `publish` does not change it if `acl` was passed to `zk.connect`, or if the node has always been open.
 ---
 --- **A history that refuses the publisher.** The value is published without a record, and the client logs one warning.
 --- Use `zklua setAcl -R` to give a new publisher or reader access to the history too.
@@ -4052,7 +4054,7 @@ function Settings:publish(data, options) end
 ---@field time number  when it was written, in seconds since 1970 on the server's clock
 
 --- Returns the last 50 versions. A version written directly to the node is included only if it is the current one or
---- `publish` replaced it.
+--- `publish` replaced it. Records that the client may not read are left out.
 ---
 --- ```lua
 --- local limit = c:settings("/app/limit")

@@ -13,7 +13,7 @@ return {
       only = { "if FROM or TO is on a server", function(args)
         return not (args.from:find("^@") and args.to:find("^@"))
       end } },
-    { "--parents-acl ACL", "the ACL of missing parents of the destination (default: ZKLUA_ACL, else open)" },
+    { "--parents-acl ACL", "the ACL of missing parents of the destination (default: ZKLUA_ACL, rc.lua, or open)" },
     { "-u --skip-unreadable", "skip and report subtrees that you may not read, then exit with status 1" },
   },
   details = [[
@@ -24,9 +24,9 @@ cp zk1:2181,zk2:2181/app @app.jsonl   to a file, like `dump`
 Data and ACLs are copied. Ephemeral nodes are not, because they belong to their sessions. The same
 credentials are used on both sides. A new dump file follows the umask, not the nodes' ACLs.
 
-Until the copy ends, a restricted node that gets children or replaces another one has an extra ACL
-entry for your identity. Without authentication, that entry lets any client on your host change the
-node and its ACL.
+A restricted node has an extra ACL entry for your identity while its children or its data are written.
+Without authentication, that entry lets any client on your host change the node and its ACL; before
+ZooKeeper 3.7, any client at all. If the process is killed, run it again with --overwrite and --auth.
 
 Before it overwrites nodes, the command shows the counts and asks for confirmation. Without a
 terminal, --yes is required. --dry-run only prints the counts.]],

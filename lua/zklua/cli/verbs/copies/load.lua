@@ -10,7 +10,7 @@ return {
   options = {
     { "-o --overwrite", "overwrite existing nodes; nodes that are not in the dump are kept" },
     { "-A --no-acl", "ignore the dump's ACLs: new nodes get the default ACL, existing nodes keep theirs" },
-    { "--parents-acl ACL", "the ACL of missing parents of the destination (default: ZKLUA_ACL, else open)" },
+    { "--parents-acl ACL", "the ACL of missing parents of the destination (default: ZKLUA_ACL, rc.lua, or open)" },
   },
   details = [[
 load app.jsonl             load to the original path

@@ -9,7 +9,7 @@ return {
   },
   options = {
     { "-A --no-acl", "do not copy ACLs: new nodes get the default ACL, existing nodes keep theirs" },
-    { "--parents-acl ACL", "the ACL of missing parents of the destination (default: ZKLUA_ACL, else open)" },
+    { "--parents-acl ACL", "the ACL of missing parents of the destination (default: ZKLUA_ACL, rc.lua, or open)" },
     { "-u --skip-unreadable", "leave unchanged and report subtrees that you may not read on either side" },
   },
   details = [[

@@ -321,9 +321,10 @@ dead-lettered.
 is a path that `queue failed` prints, or its last component. If one is unknown, nothing is changed
 and the exit status is 1.
 
-A new item is open to all clients, whatever the queue's ACL is, unless ZKLUA_ACL is set, for example
-to `creator`. A dead letter or a requeued item keeps the item's ACL. `failed`, `retry` and `discard`
-warn if they leave out dead letters that you may not read.
+A new item is open to all clients, whatever the queue's ACL is, unless you set a default ACL:
+ZKLUA_ACL=creator, or `acl` in rc.lua. A dead letter or a requeued item is as restricted as the item.
+`failed`, `retry` and `discard` leave out dead letters that you may not read, with a warning. If you
+name one, nothing is changed and the exit status is 1.
 
 An ID has 1 to 200 bytes. For a duplicate, `put --id` prints the path of the existing item and exits
 with status 75.

@@ -38,7 +38,7 @@ Exit status: that of COMMAND, or the signal that terminated it. If zklua itself 
 70 if the session expired or the lock may have been lost, so COMMAND was terminated or not started;
 ]] .. (own and own .. ";\n" or "") .. [[
 126 if COMMAND cannot be run, and 127 if it is not found;
-2 for an invalid option before the command's name, or an error in ZKLUA_AUTH or rc.lua;
+2 for an invalid option before the command's name, or an error in ZKLUA_AUTH, ZKLUA_ACL or rc.lua;
 1 for any other error, such as NOAUTH, AUTHFAILED, FOREIGN, QUOTAEXCEEDED or --readonly.
 With --compat, errors that would give 64, 69, 75 or 76 give 1.
 

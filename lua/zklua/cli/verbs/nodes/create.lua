@@ -36,7 +36,7 @@ return {
   arguments = {
     { "PATH", "the new node; with -s it may end in a slash, and then the name is just the sequence number" },
     { "DATA?", "the data: a string, @FILE, or - for standard input (default: empty)" },
-    { "ACL?", "scheme:id:perms[,...], or one of open, creator, read (default: ZKLUA_ACL, else open)" },
+    { "ACL?", "scheme:id:perms[,...], or one of open, creator, read (default: ZKLUA_ACL, rc.lua, or open)" },
   },
   options = {
     { "-s --sequential", "append a sequence number to the name" },

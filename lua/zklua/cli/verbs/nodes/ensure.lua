@@ -4,7 +4,7 @@ return {
   summary = "create nodes and their parents if they do not exist",
   writes = true,
   arguments = { { "PATH+", "the nodes to create" } },
-  options = { { "--acl ACL", "the ACL of every new node, including parents (default: ZKLUA_ACL, else open)" } },
+  options = { { "--acl ACL", "the ACL of every new node, including parents (default: ZKLUA_ACL, rc.lua, or open)" } },
   details = "ensure /app/locks /app/queue   idempotent; prints nothing",
 
   run = function(sh, args)

@@ -17,9 +17,10 @@ return {
     { "-v --version N", "write only if the data version is N (compare-and-set)" },
     { "-b --base64", "decode DATA from base64" },
     { "-c --create", "create the node and its parents if they do not exist" },
-    { "--acl ACL", "with --create: the ACL of a new node (default: ZKLUA_ACL, else open)",
+    { "--acl ACL", "with --create: the ACL of a new node (default: ZKLUA_ACL, rc.lua, or open)",
       requires = "--create" },
-    { "--parents-acl ACL", "with --create: the ACL of new parents (default: as for --acl); `same`: that of --acl",
+    { "--parents-acl ACL",
+      "with --create: the ACL of new parents, or `same` as --acl (default: ZKLUA_ACL, rc.lua, or open)",
       requires = "--create" },
   },
   details = [[
