@@ -200,15 +200,17 @@ describe("a copy of restricted data", function()
   end)
 
   it("is complete if more data waits for its ACL than is kept in memory #heavy", function()
-    local big = ("x"):rep(1000000)
-    assert(ann:create("/from", big, { acl = { zk.acl.auth("cra"), zk.acl.world("r") } }) and ann:create("/to"))
+    local server = assert(zk.server()) -- the tests' Apache ZooKeeper has too small a heap
+    local c, big = assert(server:client({ auth = ANN })), ("x"):rep(1000000)
+    finally(function() server:close() end)
+    assert(c:create("/from", big, { acl = { zk.acl.auth("cra"), zk.acl.world("r") } }) and c:create("/to"))
     for i = 10, 30 do
-      assert(ann:create("/from/" .. i, big, { acl = "creator" }) and ann:create("/to/" .. i))
+      assert(c:create("/from/" .. i, big, { acl = "creator" }) and c:create("/to/" .. i))
     end
-    assert(ann:create("/from/last") and ann:set_acl("/from", "read"))
-    assert.equal("1 created, 22 changed\n", (desks.new(nil, ann):run("cp --overwrite --yes /from /to")))
-    assert.equal("", (desks.new(nil, ann):run("diff /from /to")))
-    assert.is_true(ann:exists("/to/10").mzxid < ann:exists("/to/last").czxid)
+    assert(c:create("/from/last") and c:set_acl("/from", "read"))
+    assert.equal("1 created, 22 changed\n", (desks.new(nil, c):run("cp --overwrite --yes /from /to")))
+    assert.equal("", (desks.new(nil, c):run("diff /from /to")))
+    assert.is_true(c:exists("/to/10").mzxid < c:exists("/to/last").czxid)
   end)
 
   it("gives a new parent an entry for the client, or else for its host", function()
