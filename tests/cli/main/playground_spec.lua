@@ -78,7 +78,8 @@ describe("zklua server --ensemble #once", function()
     process:says("  ACK " .. zxid .. " from [%d, ]*" .. leader)
     process:kill("sigint")
     local text = process:finish().stdout
-    assert.matches("  PROPOSAL 0x100000001 %(epoch 1 begins%) to %d", text)
+    local epoch = zxid:sub(3, -9) -- not 1 if another server began to lead before the last vote arrived
+    assert.matches(("  PROPOSAL 0x%s00000001 %%(epoch %s begins%%) to %%d"):format(epoch, epoch), text)
     assert.matches("  PROPOSAL 0x%x+ %(createSession 0x%x+%) to %d", text)
     local before = text:sub(1, (text:find("COMMIT " .. zxid, 1, true)))
     local acks, count = {}, 0
@@ -89,7 +90,7 @@ describe("zklua server --ensemble #once", function()
       end
     end
     assert.is_true(count >= 2, "a COMMIT before the ACKs of a quorum:\n" .. text)
-    assert.matches("server " .. leader .. "  SNAP up to zxid 0x100000000 for %d", text)
+    assert.matches("server " .. leader .. "  SNAP up to zxid 0x" .. epoch .. "00000000 for %d", text)
   end)
 
   it("with --step starts nobody before its turn, and so nobody twice #heavy", function()
