@@ -170,7 +170,7 @@ describe("a copy of restricted data", function()
       { acl = { user("ann"), user("bob", "r"), user("cid", "w"), zk.acl.world("r") } }))
     assert(ann:create("/to", "secret", { acl = { user("ann", "ra"), user("bob", "rw"), user("dan", "w") } }))
     overwrite("/to", "set", function()
-      assert.equal("ann:ra,bob:r,ann:wa ", acl_of(ann, "/to"))
+      assert.equal("ann:ra,bob:r,ann:rwa ", acl_of(ann, "/to"))
     end)
     assert.equal("public", (stranger:get("/to")))
     assert.equal(acl_of(ann, "/from"), acl_of(ann, "/to"))
@@ -198,6 +198,17 @@ describe("a copy of restricted data", function()
     task:wait()
     assert.same({ "secret", "ann:cdrwa " }, { (ann:get("/to/a")), acl_of(ann, "/to/a") })
   end)
+
+  for _, case in ipairs({ { "set_acl", 1 }, { "set", 1 }, { "set_acl", 2 } }) do
+    it(("is complete after a lost reply to %s number %d"):format(case[1], case[2]), function()
+      assert(ann:create("/from", "new", { acl = zk.acl.ip("127.0.0.1", "r") }))
+      assert(ann:create("/to", "old", { acl = "creator" }))
+      local c, proxy = us:proxied({ auth = ANN })
+      proxy:lose_reply(case[1], case[2])
+      assert.equal("1 changed\n", (desks.new(nil, c):run("cp --overwrite --yes /from /to")))
+      assert.same({ 1, "new", "ip:127.0.0.1:r " }, { proxy.hits, (ann:get("/to")), acl_of(ann, "/to") })
+    end)
+  end
 
   it("is complete if more data waits for its ACL than is kept in memory #heavy", function()
     local server = assert(zk.server()) -- the tests' Apache ZooKeeper has too small a heap

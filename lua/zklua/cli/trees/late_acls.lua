@@ -24,6 +24,15 @@ function M.new(client)
     bytes = 0 }, Late)
 end
 
+-- A server stores an entry without permissions, but the library does not send one.
+local function decode(encoded)
+  local list = {}
+  for _, entry in ipairs(acl_text.decode(encoded)) do
+    list[#list + 1] = entry.perms ~= "" and entry or nil
+  end
+  return list
+end
+
 -- Whether the server accepts "creator" from this client. It checks an ACL before it looks for the node's parent.
 local function is_authenticated(client)
   local connection = client.connection
@@ -57,7 +66,7 @@ function Late:first(path, acl)
   end
   self.own = self.own or own_entry(self.client)
   self:add(path, acl)
-  local list = acl_text.decode(acl)
+  local list = decode(acl)
   list[#list + 1] = self.own
   return acls.encode(list)
 end
@@ -89,25 +98,38 @@ local function narrowed(self, old, new)
     return nil
   end
   for _, entry in ipairs(self.own.scheme == "world" and old or { self.own }) do -- if it has no name, it is one of these
-    acl_copy.grant(list, entry, entry.perms:find("a") and "wa" or "")
+    acl_copy.grant(list, entry, entry.perms:find("a") and (entry.scheme == "auth" and "rwa" or "wa") or "")
   end
-  return list
+  return list[1] and list or old -- no client may change that ACL, as the server will report
+end
+
+-- Repeats an idempotent write after a lost reply, within one time limit. The fourth result is whether a reply was lost.
+local function insist(client, method, path, value, options)
+  local ok, message, code, was_lost
+  options = options or {}
+  options.deadline = client:limits().deadline
+  repeat
+    was_lost = code ~= nil
+    ok, message, code = client[method](client, path, value, options)
+  until code ~= "CONNECTIONLOSS"
+  return ok, message, code, was_lost
 end
 
 -- Gives one node its ACL, and its data if that changes too. If the data is refused, the node gets its old ACL back.
 local function apply(self, node)
   local client, path, change = self.client:root(), self.client:resolve(node.path), node.change
-  local acl = acl_text.decode(node.acl)
+  local acl, meanwhile = decode(node.acl), nil
   if change then
-    local old = acl_text.decode(change.old_acl)
-    local meanwhile, ok, message, code = narrowed(self, old, acl), true, nil, nil
+    local old = decode(change.old_acl)
+    local ok, message, code = true, nil, nil
+    meanwhile = narrowed(self, old, acl)
     if meanwhile then
-      ok, message, code = client:set_acl(path, meanwhile, { create = true })
+      ok, message, code = insist(client, "set_acl", path, meanwhile, { create = true })
     end
     if ok then
-      ok, message, code = client:set(path, change.data or null, { create = true, acl = meanwhile or old })
+      ok, message, code = insist(client, "set", path, change.data or null, { create = true, acl = meanwhile or old })
       if meanwhile and code and not errors.is_outcome_unknown(code) then
-        client:set_acl(path, old)
+        insist(client, "set_acl", path, old)
       end
     end
     if not ok then
@@ -115,7 +137,8 @@ local function apply(self, node)
     end
     change.on_done()
   end
-  return client:set_acl(path, acl)
+  local ok, message, code, was_lost = insist(client, "set_acl", path, acl)
+  return ok or meanwhile and was_lost and code == "NOAUTH", message, code -- the lost one has removed this client
 end
 
 --- When all is there, and shielded from cancellation. True, or nil, message, CODE.
@@ -137,7 +160,9 @@ function Late:set(kept, current)
     while due[1] and not is_stopped do
       local ok, why, reason = apply(self, table.remove(due))
       left, is_stopped = left - (ok and 1 or 0), is_stopped or not ok and reason ~= "NOAUTH"
-      message, code = message or not ok and why or nil, code or reason
+      if not (ok or code) then
+        message, code = why, reason
+      end
     end
   end)
   if left > 0 then
