@@ -22,6 +22,7 @@ local M = {}
 ---@field acl zklua.LetteredEntry[]|nil  nil if it is hidden or was not read, or if the node is missing
 ---@field stat zklua.Stat|nil
 ---@field is_hidden boolean|nil  the client may not read the whole ACL
+---@field is_incomplete boolean|nil  a hidden digest is left out of `acl`, because it only concerns children
 
 ---@alias zklua.AclReply fun(): zklua.OriginalAcl|nil, string|nil, string|nil
 
@@ -40,23 +41,24 @@ function M.grant(acl, entry, perms)
     perms = (("cdrwa"):gsub("[^" .. perms .. "]", "")) } or nil
 end
 
--- Servers store any mask of permissions, even an empty one. A hidden digest that only concerns children is left out.
+-- Servers store any mask of permissions, even an empty one.
 ---@param path string
 ---@param list zklua.AclEntry[]
 ---@param stat zklua.Stat
 ---@return zklua.OriginalAcl
 local function original_of(path, list, stat)
-  local acl, is_hidden = {}, false
+  local acl, is_hidden, is_incomplete = {}, false, false
   for _, entry in ipairs(list) do
     local perms = acl_text.perms(entry)
     if acl_text.is_masked(entry) then
-      is_hidden = is_hidden or perms:find("[rwa]") ~= nil
+      is_hidden, is_incomplete = is_hidden or perms:find("[rwa]") ~= nil, true
     elseif perms ~= "" then
       acl[#acl + 1] = { scheme = entry.scheme, id = entry.id, perms = perms }
     end
   end
   is_hidden = is_hidden or not acl[1]
-  return { path = path, acl = not is_hidden and acl or nil, stat = stat, is_hidden = is_hidden }
+  return { path = path, acl = not is_hidden and acl or nil, stat = stat, is_hidden = is_hidden,
+    is_incomplete = is_incomplete }
 end
 
 --- Requests a node's ACL, and returns a function that waits for the reply. A request that the caller makes before it

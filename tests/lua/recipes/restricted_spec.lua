@@ -144,6 +144,7 @@ describe("a copy of a restricted node", function()
         again = "ann:cdrwa,bob:ra,eve:a" },
       { queue = "ann:cdrwa,bob:cr,eve:r", item = "world:r", letter = "world:r,ann:cd,bob:cd" },
       { queue = "ann:cdrw,bob:cr", item = "world:ra", letter = "world:cdra", warnings = 1 },
+      { queue = "world:r,ann:cd,bob:c", item = "world:r", letter = "world:cdr", warnings = 1 },
     }) do
       it(("is dead-lettered and retried by readers of %s in a queue with %s"):format(case.item, case.queue), function()
         assert(ann:create("/q", "", { acl = acl(case.queue) }))

@@ -36,6 +36,7 @@ local function letter_acl(item, acl, limit)
   if not queue then
     return nil, message, code
   end
+  queue = queue.is_incomplete and { path = queue.path, is_hidden = true } or queue
   for _, entry in ipairs(acl_copy.choose(item._client, queue) or ANYONE_DELETES) do
     acl_copy.grant(list, entry, entry.perms:find(entry.scheme == "world" and "d" or "[cd]") and "cd" or "")
   end
