@@ -7,9 +7,8 @@
 --- refused lock or one hand-over too many, and never two owners: that is the lock's affair.
 ---
 --- An item stays where it is unless that is not even, so as few move as can be, and first those that came
---- to their owner last: what has gone on for long goes on. When members come or go everybody waits
---- `settle` seconds, once, and then acts on what is there: ten that start together cause one distribution,
---- and one that comes and goes all the time holds up nobody.
+--- to their owner last: what has gone on for long goes on. After members have joined or left, each member
+--- first waits for up to `settle` seconds: see settling.lua.
 ---
 --- Costs: five requests for an item that changes hands, nine for the first time, and one read by each
 --- member of what has changed. Nobody asks for what should be another's, so there is no herd. Only the items
@@ -21,6 +20,7 @@ local gone = require "zklua.contender.gone"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
+local settlings = require "zklua.contender.settling"
 local sorted_keys = require "zklua.base.sorted_keys"
 local trackers = require "zklua.client.tracker"
 local wrong = require "zklua.base.wrong"
@@ -137,19 +137,19 @@ local function list_source(items)
   end
 end
 
--- The members by name, and a text that is another when one has come, gone or changed. What goes with no session is
+-- The members in the order of their names, and their stats by name. What goes with no session is
 -- none: it would have its share for ever, and nobody to work on it.
 local function members_of(self)
-  local members, words = {}, {}
+  local members, stats = {}, {}
   for _, name in ipairs(self._members:children("/") or {}) do
     local data, stat = self._members:get("/" .. name)
     if stat.ephemeral_owner then
       local member = self._options.describe(data)
       member.name = name
-      members[#members + 1], words[#words + 1] = member, name .. " " .. data
+      members[#members + 1], stats[name] = member, stat
     end
   end
-  return members, table.concat(words, "\n")
+  return members, stats
 end
 
 -- Who has an item as far as we have heard, the first in line; and the zxid since when. Of other nodes there the lock
@@ -250,16 +250,14 @@ local function look(self, group, fn)
   for _, name in ipairs(catch_up(self)) do
     let_go(self, name)
   end
-  local members, words = members_of(self)
-  if words ~= self._known then
-    self._known, self._steady_at = words, runtime:now() + self._options.settle
-    self._settled = self._settled or self._steady_at
+  local settling, now, members, stats = self._settling, runtime:now(), members_of(self)
+  settling:update(stats, now)
+  local moves = settling.ends_at and settling:finish(now, members, self._assignment)
+  if settling.ends_at then
+    return settling.ends_at - now
   end
-  if self._settled and runtime:now() < self._settled then
-    return self._settled - runtime:now()
-  end
-  self._settled = nil
-  local leaving, moves, monitor = {}, self._assignment:plan(members), self._options.monitor
+  moves = moves or self._assignment:plan(members)
+  local leaving, monitor = {}, self._options.monitor
   for _, move in ipairs(moves) do
     if move.to == id and not move.from then
       self._dirty[move.name] = true
@@ -270,7 +268,7 @@ local function look(self, group, fn)
   for _, name in ipairs(sorted_keys(leaving)) do
     let_go(self, name)
   end
-  return monitor and monitor:check(moves, members, self._steady_at)
+  return monitor and monitor:check(moves, members, settling.steady_at)
 end
 
 -- The run ------------------------------------------------------------------------------------------
@@ -324,7 +322,7 @@ local function follow_all(self, group)
     self._source = list_source(options.items)
   end
   self._lock_tracker = self._locks and trackers.new(self._locks)
-  self._wanted, self._dirty = {}, {}
+  self._wanted, self._dirty, self._settling = {}, {}, settlings.new(options.settle, options.id)
   self._assignment = assignments.new({ place = options.place or M.fewest, kind_of = options.kind_of,
     uniform = options.uniform or not options.place })
   return not code or nil, message, code

@@ -1,0 +1,115 @@
+--- Decides how long a member of shares.lua waits after other members have joined or left.
+---
+--- The first change starts a wait of `settle` seconds, and further changes do not extend it. So ten members that start
+--- together cause one distribution, and a member that restarts finds its items still free.
+---
+--- The wait ends early after a join, if only free items would move, and one of these shows that no more members need
+--- to be waited for:
+--- * The group has at least its size from before the wait. A member that has just joined does not know that size.
+--- * The group is running, and the items go only to members that have none, as after their restart.
+
+---@class zklua.ShareMember
+---@field name string
+---@field load integer  set by a plan
+---@field kinds table<string, true>|nil  of the items that it can take; nil or "*": all
+
+---@class zklua.Settling
+---@field seconds number
+---@field id string
+---@field stats table<string, zklua.Stat>  of the members' nodes, by name
+---@field ends_at number|nil  nil unless the member is waiting
+---@field steady_at number|nil  the time of the last change, plus `seconds`
+---@field before { size: integer, czxid: number }|nil  the group when the last wait ended, with its latest czxid
+local Settling = {}
+Settling.__index = Settling
+
+local M = {}
+
+---@param seconds number
+---@param id string  the member's own name
+---@return zklua.Settling
+function M.new(seconds, id)
+  return setmetatable({ seconds = seconds, id = id, stats = {} }, Settling)
+end
+
+--- Starts a wait if a member has joined or left.
+---@param stats table<string, zklua.Stat>
+---@param now number
+function Settling:update(stats, now)
+  local has_changed = not self.steady_at
+  for name, stat in pairs(stats) do
+    has_changed = has_changed or not self.stats[name] or self.stats[name].czxid ~= stat.czxid
+  end
+  for name in pairs(self.stats) do
+    has_changed = has_changed or not stats[name]
+  end
+  self.stats = stats
+  if has_changed then
+    self.steady_at = now + self.seconds
+    self.ends_at = self.ends_at or self.steady_at
+  end
+end
+
+---@param one zklua.ShareMember
+---@param other zklua.ShareMember
+---@return boolean
+local function have_common_kind(one, other)
+  local found = not one.kinds or one.kinds["*"] or other.kinds["*"]
+  for kind in pairs(one.kinds or {}) do
+    found = found or other.kinds[kind]
+  end
+  return found
+end
+
+-- Whether the group is running, and only members without items gain any. It is running if a member that competes with
+-- this one has an item, or joined `seconds` before the latest. Otherwise this is a cold start.
+---@param self zklua.Settling
+---@param members zklua.ShareMember[]
+---@param gains table<string, integer>  by member: the free items that the plan gives to it
+---@param latest zklua.Stat
+---@return boolean
+local function is_restart(self, members, gains, latest)
+  local own, is_running = nil, false
+  for _, member in ipairs(members) do
+    own = member.name == self.id and member or own
+  end
+  for _, member in ipairs(members) do
+    local has_items = member.load > (gains[member.name] or 0)
+    if has_items and gains[member.name] then
+      return false
+    elseif has_items or latest.ctime - self.stats[member.name].ctime >= self.seconds * 1000 then
+      is_running = is_running or own ~= nil and have_common_kind(own, member)
+    end
+  end
+  return is_running
+end
+
+--- Ends the wait if it is over, or no longer needed.
+---@param now number
+---@param members zklua.ShareMember[]  as of the last `update`
+---@param assignment zklua.Assignment
+---@return zklua.Move[]|nil moves  the plan; nil while the wait continues
+function Settling:finish(now, members, assignment)
+  local latest, before = { czxid = -1 }, self.before
+  for _, stat in pairs(self.stats) do
+    latest = stat.czxid > latest.czxid and stat or latest
+  end
+  local is_early = now < self.ends_at
+  if is_early and latest.czxid <= (before and before.czxid or -1) then -- no member has joined
+    return nil
+  end
+  local moves, gains = assignment:plan(members), {}
+  for _, move in ipairs(moves) do
+    if is_early and move.from then
+      return nil
+    end
+    gains[move.to] = (gains[move.to] or 0) + 1
+  end
+  if is_early and not (before and #members >= before.size or is_restart(self, members, gains, latest)) then
+    return nil
+  end
+  self.ends_at, self.before = nil, { size = #members, czxid = latest.czxid }
+  return moves
+end
+
+return M

@@ -1,0 +1,178 @@
+-- Members of a partition that restart, in virtual time.
+local new_world = require("support.world")
+
+local SETTLE = 10
+
+describe("a partition", function()
+  local world, start, items, processes, owners, last_owners, moves, warnings
+
+  before_each(function()
+    local _
+    world, _, start = new_world()
+    processes, owners, moves, warnings = {}, {}, 0, {}
+  end)
+
+  after_each(function()
+    assert.same({}, warnings)
+    for _, process in pairs(processes) do
+      assert.is_nil(process.failure)
+    end
+  end)
+
+  local function pass(seconds)
+    world:run(world.time + seconds)
+  end
+
+  -- `owners` has the host that serves each item, and `moves` counts the items that went to another host.
+  local function join(host, id)
+    processes[host] = start(host, function(zk)
+      local c = assert(zk.connect({ log = function(level, message)
+        warnings[#warnings + 1] = level == "warning" and not message:find("already exists") and message or nil
+      end }))
+      c:partition("/p", items, { id = id or host, settle = SETTLE }):each(function(item, held)
+        assert(not owners[item], "two owners")
+        moves = moves + ((last_owners[item] or host) == host and 0 or 1)
+        owners[item], last_owners[item] = host, host
+        held:sleep(math.huge)
+        owners[item] = nil
+      end)
+    end, 6)
+  end
+
+  local function stop(host)
+    processes[host]:interrupt()
+    pass(0.2)
+  end
+
+  local function served(host)
+    local count = 0
+    for _, owner in pairs(owners) do
+      count = count + ((host or owner) == owner and 1 or 0)
+    end
+    return count
+  end
+
+  local function begin(count, hosts)
+    items, last_owners = {}, {}
+    for i = 1, count do
+      items[i] = "s" .. i
+    end
+    for _, host in ipairs(hosts or { "a", "b", "c" }) do
+      join(host)
+      pass(1)
+      assert.equal(0, served())
+    end
+    pass(SETTLE + 1)
+    assert.same({ count, 0 }, { served(), moves })
+  end
+
+  it("waits at a cold start, also after all members have stopped", function()
+    begin(6)
+    stop("a")
+    stop("b")
+    stop("c")
+    begin(6)
+  end)
+
+  for _, case in ipairs({ { "the same id", "" }, { "a new id", "-new" } }) do
+    it("serves a member's items at once when it restarts with " .. case[1], function()
+      begin(6)
+      for _, host in ipairs({ "a", "b", "c", "a" }) do
+        stop(host)
+        pass(1)
+        join(host, host .. case[2])
+        pass(0.5)
+        assert.same({ 6, 0 }, { served(), moves })
+      end
+    end)
+  end
+
+  for count = 2, 8 do
+    it(("serves all of %d items at once after restarts that reverse the order of the ids"):format(count), function()
+      begin(count)
+      for i, host in ipairs({ "a", "b", "c", "a", "b" }) do
+        stop(host)
+        join(host, tostring(9 - i))
+        pass(0.5)
+        assert.equal(count, served())
+      end
+    end)
+  end
+
+  for _, count in ipairs({ 1, 6 }) do
+    it(("serves %d items while a member restarts more often than settle"):format(count), function()
+      begin(count)
+      for _ = 1, 12 do
+        stop("a")
+        join("a")
+        pass(0.5)
+        assert.equal(count, served())
+        pass(2)
+      end
+    end)
+  end
+
+  it("gives a second restart a whole settle", function()
+    begin(6)
+    stop("a")
+    join("a")
+    pass(SETTLE - 2)
+    stop("b")
+    pass(SETTLE - 2)
+    join("b")
+    pass(2 * SETTLE)
+    assert.same({ 6, 0 }, { served(), moves })
+  end)
+
+  it("waits for both of two members that are down", function()
+    begin(6)
+    stop("a")
+    stop("b")
+    join("a")
+    pass(3)
+    assert.same({ 2, 2 }, { served(), served("c") })
+    join("b")
+    pass(0.5)
+    assert.same({ 2, 2, 2 }, { served("a"), served("b"), served("c") })
+  end)
+
+  it("does not give a missing member's item to an idle member before settle", function()
+    begin(2)
+    stop("a")
+    pass(SETTLE - 1)
+    assert.equal(1, served())
+    pass(1.5)
+    assert.equal(1, served("c"))
+  end)
+
+  it("gives a member's items at once to a replacement that was started first", function()
+    begin(6)
+    join("d")
+    pass(2)
+    assert.equal(0, served("d"))
+    stop("a")
+    pass(0.3)
+    assert.same({ 6, 2 }, { served(), served("d") })
+  end)
+
+  it("waits for settle before it takes items from their owners", function()
+    begin(6, { "a" })
+    join("b")
+    pass(SETTLE - 1)
+    join("c")
+    pass(0.5)
+    assert.equal(6, served("a"))
+    pass(1)
+    assert.same({ 2, 2, 2, 4 }, { served("a"), served("b"), served("c"), moves })
+  end)
+
+  it("returns the items of a killed member with a fixed id when its session has expired", function()
+    begin(6)
+    processes.b:kill()
+    owners.s2, owners.s5 = nil, nil
+    assert.equal(0, served("b"))
+    join("b")
+    pass(9)
+    assert.same({ 6, 0 }, { served(), moves })
+  end)
+end)
