@@ -5,9 +5,10 @@ local by_caller = require "zklua.base.by_caller"
 local core = require "zklua.core"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
-local sequence = require "zklua.base.sequence"
 local sorted_keys = require "zklua.base.sorted_keys"
 local status = require "zklua.recipes.tasks.status"
+
+local DELETE_AT_ONCE = 100
 
 local ledger = {}
 
@@ -83,20 +84,28 @@ function ledger.list(client, places, call)
   return readable.record(list)
 end
 
---- Results beyond the last `keep` go, in the order in which their tasks came.
+--- Deletes all results but the `keep` that were completed last. It ignores those that the client may not read.
 function ledger.tidy(client, places, keep)
-  local sets = names_in(client, places, { "Tasks", "Failed", "Status" })
-  local folder, old = sets and client:exists(places.Tasks), {}
-  for name in pairs(folder and sets.Status or {}) do
-    local _, number = core.split_sequence(name)
-    if number and not sets.Tasks[name] and not sets.Failed[name] then
-      -- A number that the folder has not given out yet is from before it was deleted and created again.
-      old[#old + 1] = { name = name, sequence = number < sequence.next(folder) and number or number - 2 ^ 32 }
+  local sets, names = names_in(client, places, { "Tasks", "Failed", "Status" }), {}
+  for _, name in ipairs(sorted_keys(sets and sets.Status or {})) do
+    if core.split_sequence(name) and not sets.Tasks[name] and not sets.Failed[name] then
+      names[#names + 1] = name
     end
   end
-  table.sort(old, function(a, b) return a.sequence > b.sequence end)
-  for i = keep + 1, #old do
-    client:delete(paths.child(places.Status, old[i].name), { missing_ok = true, repeatable = by_caller })
+  local results = #names > keep and client:read_children(places.Status, names, nil, function(path, _, stat)
+    return { path = path, zxid = stat.mzxid }
+  end) or {}
+  table.sort(results, function(a, b) return a.zxid > b.zxid end)
+  for first = keep + 1, #results, DELETE_AT_ONCE do
+    local transaction, last = client:transaction():without_stats(), math.min(first + DELETE_AT_ONCE - 1, #results)
+    for i = first, last do
+      transaction:delete(results[i].path)
+    end
+    if not transaction:commit({ repeatable = by_caller }) then -- such as when another worker has deleted some
+      for i = first, last do
+        client:delete(results[i].path, { missing_ok = true, repeatable = by_caller })
+      end
+    end
   end
 end
 
