@@ -153,8 +153,9 @@ end
 --- The items that should go to another member, in the order in which that was decided. An item whose owner is no
 --- member is left alone: its lock is about to go.
 ---@param members table[]  each with a `name`; their `load` is set
+---@param only_free boolean|nil  owned items stay where they are
 ---@return zklua.Move[]
-function Assignment:plan(members)
+function Assignment:plan(members, only_free)
   if self.rules.uniform and self.rules.kind_of then
     classify(self, members)
   end
@@ -169,7 +170,7 @@ function Assignment:plan(members)
     end
   end
   place_all(self.rules, free, came_first, members, by_name, moves)
-  place_all(self.rules, owned, taken_last, members, by_name, moves)
+  place_all(self.rules, only_free and {} or owned, taken_last, members, by_name, moves)
   return moves
 end
 

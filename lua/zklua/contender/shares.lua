@@ -46,6 +46,9 @@ local M = {}
 ---  whose it should be, nil: as it is; default: `fewest`
 ---@field prepare (fun(): true|nil, string|nil, string|nil)|nil  runs before the member joins; `close` ends its waits
 ---@field monitor zklua.PartitionMonitor|nil  is given what each look finds
+---@field is_sticky boolean|nil  items leave their owner only after a member has joined or left
+---@field may_move (fun(name: string, is_regrouping: boolean): boolean)|nil  is asked before an item of this member is
+---  released for another; `is_regrouping`: a member has joined or left
 ---@field uniform boolean|nil  see assignment.lua
 ---@field kind_of (fun(name: string): string)|nil  see assignment.lua
 
@@ -246,9 +249,15 @@ end
 
 -- Acts on what is there now; the seconds until there is more to do, nil: when something changes.
 local function look(self, group, fn)
-  local runtime, id = self._client.runtime, self._options.id
+  local runtime, options = self._client.runtime, self._options
   for _, name in ipairs(catch_up(self)) do
     let_go(self, name)
+  end
+  if self._is_draining then
+    if not next(self._mine) then
+      self:close()
+    end
+    return nil
   end
   local settling, now, members, stats = self._settling, runtime:now(), members_of(self)
   settling:update(stats, now)
@@ -256,17 +265,19 @@ local function look(self, group, fn)
   if settling.ends_at then
     return settling.ends_at - now
   end
-  moves = moves or self._assignment:plan(members)
-  local leaving, monitor = {}, self._options.monitor
+  local leaving, is_regrouping, monitor = {}, moves ~= nil, options.monitor
+  moves = moves or self._assignment:plan(members, options.is_sticky)
   for _, move in ipairs(moves) do
-    if move.to == id and not move.from then
+    if move.to == options.id and not move.from then
       self._dirty[move.name] = true
       self._mine[move.name] = group:spawn(have, self, move.name, fn)
     end
     leaving[move.name] = move.from and self._mine[move.name]
   end
   for _, name in ipairs(sorted_keys(leaving)) do
-    let_go(self, name)
+    if not options.may_move or self._leaving[name] or options.may_move(name, is_regrouping) then
+      let_go(self, name)
+    end
   end
   return monitor and monitor:check(moves, members, settling.steady_at)
 end
@@ -428,6 +439,17 @@ end
 --- The items are others now.
 function Shares:refresh()
   self._wake:set()
+end
+
+--- Takes no more items and moves none, and closes when the last function has returned. It does not wait.
+---@param data string  for the member's node; it must keep the others from assigning items to this member
+function Shares:drain(data)
+  if not next(self._mine) then
+    return self:close()
+  end
+  local client = self._client
+  self._is_draining = true
+  client.runtime:daemon(self._member.set, self._member, data, { deadline = client:never(), fail_fast = false })
 end
 
 --- Lets everything go, and ends `run`.

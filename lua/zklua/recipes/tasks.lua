@@ -27,8 +27,10 @@ local check = require "zklua.base.check"
 local closing = require "zklua.base.closing"
 local colon = require "zklua.base.colon"
 local core = require "zklua.core"
+local drain = require "zklua.task.drain"
 local errand = require "zklua.recipes.tasks.errand"
 local exhausted = require "zklua.contender.exhausted"
+local flags = require "zklua.task.flag"
 local graces = require "zklua.client.grace"
 local ignored = require "zklua.base.ignored"
 local ledger = require "zklua.recipes.tasks.ledger"
@@ -46,7 +48,8 @@ local wrong = require "zklua.base.wrong"
 
 local OPTIONS = { container = "boolean", grace = "any" }
 local WORK = { id = "string", handlers = "table", weight = "seconds", policy = "function", tasks = "limit",
-  tries = "count", pause = "seconds", settle = "seconds", balance = "boolean", results = "count", grace = "grace" }
+  tries = "count", pause = "seconds", settle = "seconds", balance = "boolean|string", results = "count",
+  grace = "grace", drain = "seconds" }
 local TRIES, PAUSE, SETTLE = 3, 5, 1
 local KEEP = 1000 -- results
 
@@ -212,12 +215,33 @@ local function among_able(policy, balance)
     end
     local able, kind = {}, ledger.kind_of(item.name)
     for _, worker in ipairs(workers) do
-      if (worker.kinds[kind] or worker.kinds["*"]) and worker.load < worker.most then
+      if worker.most == 0 and worker.name == item.owner then -- it is draining
+        return item.owner
+      elseif (worker.kinds[kind] or worker.kinds["*"]) and worker.load < worker.most then
         able[#able + 1] = worker
       end
     end
     item.kind = kind
     return policy(item, able)
+  end
+end
+
+-- Returns the option `may_move` of shares.lua.
+---@param worker zklua.TaskWorker
+---@param warns boolean
+local function move_rule(self, worker, warns)
+  return function(name, is_regrouping)
+    local state = worker.states[name]
+    if state == "paused" or state == "moving" then
+      worker.states[name] = "moving"
+      return false
+    elseif warns and state == "running" and not is_regrouping then
+      warns = false
+      self._client.connection:log("warning", ('tasks %s: stopping task %s to restart it on another worker, although no '
+        .. 'worker has joined or left; pass balance = "members" to tasks:work to prevent that, or balance = true to '
+        .. 'allow it without this warning'):format(self._path, name))
+    end
+    return true
   end
 end
 
@@ -246,19 +270,28 @@ function Tasks:work(options)
   if not (weight > 0 and weight < math.huge) or options.tries == 0 or options.tasks == 0 then
     wrong(options.tries == 0 and "tries must be at least 1" or options.tasks == 0 and "tasks must be at least 1"
       or "weight must be greater than 0")
+  elseif options.drain and options.drain < 0 then
+    wrong("drain must not be negative")
+  elseif type(options.balance) == "string" and options.balance ~= "members" then
+    wrong(('balance must be true, false or "members", not %q'):format(options.balance))
   end
   local worker = { id = options.id or client.id:gsub("/", "-"), tries = options.tries or TRIES,
-    pause = options.pause or PAUSE }
+    pause = options.pause or PAUSE, drain = options.drain, draining = flags.new(client.runtime), states = {} }
   paths.named(self.Workers, worker.id)
   local grace = graces.of_function(client, options.grace, self._grace)
   local new_share = options.policy and shares.new or standby.new -- a custom policy may choose any worker
   local share = new_share(client, { members = self.Workers, locks = self.Locks, items = self.Tasks,
     id = worker.id, data = tell(weight, options.tasks or math.huge, handlers), settle = options.settle or SETTLE,
     describe = describe_worker, place = among_able(options.policy or shares.fewest, options.balance),
+    is_sticky = options.balance == "members", may_move = move_rule(self, worker, options.balance == nil),
     uniform = not options.policy, kind_of = ledger.kind_of, prepare = function() return prepare(self, keep) end })
   self._working[#self._working + 1] = share
-  local count = 0
-  return share:run(function(name, held)
+  local count, without_capacity = 0, tell(weight, 0, handlers)
+  local function stop()
+    worker.draining:set()
+    share:drain(without_capacity)
+  end
+  return drain(client.runtime, options.drain, stop, share.run, share, function(name, held)
     local kind = ledger.kind_of(name)
     count = count + 1
     if count % math.max(keep, 1) == 0 then

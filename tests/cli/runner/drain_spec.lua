@@ -1,4 +1,4 @@
--- `queue:each{ drain = }` in real processes that receive signals.
+-- `drain` of `queue:each` and `tasks:work` in real processes that receive signals.
 local child = require("support.child")
 local commands = require("support.commands")
 local patience = require("support.patience")
@@ -130,6 +130,23 @@ for _, host in ipairs({ "zklua", child.INTERPRETER }) do
         print("started") zk.sleep(3600) print("cleanup")]])
       assert.equal(15, worker:finish().signal)
       assert.equal(host == "zklua", worker.stdout:find("cleanup") ~= nil)
+    end)
+
+    it("lets the command of a task finish, and starts no other task", function()
+      local tasks, gate = c:tasks("/app"), shell:file("gate", "")
+      assert(tasks:submit("job", gate))
+      start([[local job = { "sh", "-c", 'gate=$(cat); echo started >&2; while [ -e "$gate" ]; do sleep 0.01; done' }
+        local ok = c:tasks("/app"):work({ id = "w", drain = 3600, settle = 0, handlers = { job = job } })
+        print("returned " .. tostring(ok))
+        zk.sleep(3600)]])
+      worker:says("started", "stderr")
+      worker:kill("sigterm")
+      patience.eventually(zk, function() return assert(c:get("/app/Workers/w")):find("tasks=0") end)
+      assert(tasks:submit("job", gate))
+      assert(os.remove(gate))
+      expect("returned true", "a0 b0 c0")
+      local list = assert(tasks:list())
+      assert.same({ "done", "waiting", 0 }, { list[1].state, list[2].state, list[2].tries })
     end)
 
     if host == "zklua" then

@@ -40,6 +40,12 @@ describe("tasks", function()
     assert.same({ true, true }, { task:wait(10) })
   end)
 
+  it_can("not be run with an invalid balance or drain", function()
+    assert.error_matches(function() tasks:work({ handlers = {}, balance = "member" }) end,
+      'balance must be true, false or "members", not "member"')
+    assert.error_matches(function() tasks:work({ handlers = {}, drain = -1 }) end, "drain must not be negative")
+  end)
+
   -- Who runs what: worker -> how many.
   local function shares()
     local counts = {}

@@ -25,6 +25,15 @@ local unpack = require("zklua.base.compat").unpack
 local RESULT_MAX = 1000000 -- bytes, unless request_max is raised
 local OVERHEAD = 48575 -- bytes of request_max that are left for the rest of the request
 
+--- What the tasks of one call of `work` share.
+---@class zklua.TaskWorker
+---@field id string
+---@field tries integer
+---@field pause number
+---@field drain number|nil
+---@field draining zklua.Flag
+---@field states table<string, "running"|"paused"|"moving">  by task; "moving": it is released after its pause
+
 -- What a handler is given.
 local TaskInHand = {}
 TaskInHand.__index = TaskInHand
@@ -201,9 +210,15 @@ local function try(self, handler)
   end
   local result, why, cut
   if not runtime:current():interrupted() then
+    worker.states[self.name] = "running"
     result, why, cut = call_handler(self, handler)
+    worker.states[self.name] = "paused"
   end
-  if runtime:current():cut_short() or cut == "LOST" then -- it had no part in that, and may not have looked
+  if worker.drain and not result then
+    runtime:sleep(0) -- the signal that has stopped the command may not have been read yet
+  end
+  -- it had no part in that, and may not have looked
+  if runtime:current():cut_short() or cut == "LOST" or not result and worker.draining:is_set() then
     return conclude(self, "waiting", before, reason, self.progress)
   elseif result then
     return conclude(self, "done", self.tries, "", result)
@@ -212,12 +227,12 @@ local function try(self, handler)
   end
   local again
   again, message, code = conclude(self, "waiting", self.tries, why, self.progress)
-  runtime:sleep(worker.pause)
-  return again, message, code
+  worker.draining:wait(worker.pause)
+  return again and worker.states[self.name] ~= "moving", message, code
 end
 
 --- Does a task under `held`, with all the tries that it takes: true; or nil, message, code.
----@param worker { id: string, tries: integer, pause: number }
+---@param worker zklua.TaskWorker
 ---@param task { name: string, kind: string }
 ---@param places { task: string, status: string, failed: string }  paths
 ---@param handler function|string[]
@@ -229,10 +244,11 @@ function M.run(client, worker, task, places, handler, held)
     again, message, code = shielded(self, read)
     if again == false then
       shielded(self, forget)
-    elseif again and client.runtime:current():interrupted() then
+    elseif again and (worker.draining:is_set() or client.runtime:current():interrupted()) then
       again = false
     elseif again then
       again, message, code = try(self, handler)
+      worker.states[task.name] = nil
     end
   end
   if again == nil and code ~= "LOST" then
