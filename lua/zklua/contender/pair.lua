@@ -33,7 +33,7 @@ local pair = {}
 --- Returns the paths of the other guards of the same leader node.
 ---@param client zklua.Client
 ---@param node zklua.Ephemeral
----@param deadline number
+---@param deadline number|nil
 ---@return string[]|nil, string|nil message, string|nil code
 local function other_guards(client, node, deadline)
   local listing, message, code = client:listing(node.parent, { deadline = deadline })
@@ -53,7 +53,7 @@ end
 --- Returns the stat of the leader node if it was created with this guard, or false. Sets `node.czxid` if it can.
 ---@param client zklua.Client
 ---@param node zklua.Ephemeral
----@param deadline number
+---@param deadline number|nil
 ---@return zklua.Stat|false|nil, string|nil message, string|nil code
 local function own_leader(client, node, deadline)
   local limit = { deadline = deadline }
@@ -90,7 +90,7 @@ end
 --- created, or nothing if the call has to be repeated. LOST: one of its nodes was deleted.
 ---@param client zklua.Client
 ---@param node zklua.Ephemeral
----@param deadline number
+---@param deadline number|nil
 ---@return boolean|nil, string|nil message, string|nil code
 function pair.confirm(client, node, deadline)
   -- Listed first: if the leader node is ours afterwards, none of these is a successor's.

@@ -27,9 +27,8 @@ local OPTIONS = { wait = "seconds", timeout = "seconds", deadline = "seconds", c
 local M = {}
 
 -- As the one who computes; as `try`. What fn has done while the office was lost does not count.
-local function compute(client, path, held, fn)
-  local never = { deadline = client:never() }
-  local data, stat, code = client:get(path, never) -- it may have come just before
+local function compute(client, path, held, deadline, fn)
+  local data, stat, code = client:get(path, { deadline = client:answered(deadline) }) -- it may have come just before
   if data or code ~= "NONODE" then
     return data, not data and stat, code
   end
@@ -40,7 +39,8 @@ local function compute(client, path, held, fn)
     return false, message or ("the function returned no value for %s"):format(path), why
   end
   check.value(result, "string", "the result of fn")
-  data, message, code = held:create(path, result, { repeatable = true, deadline = never.deadline })
+  -- The caller's time limit must not discard finished work. The loss of the hold ends this wait.
+  data, message, code = held:create(path, result, { repeatable = true, deadline = client:never() })
   if data then
     return result, true
   end
@@ -50,16 +50,16 @@ end
 -- One round: the result, and whether it is ours. false, message, code: fn has failed. nil: again, or a failure
 -- with message and code.
 local function try(client, path, office, deadline, start_by, grace, fn)
-  local never = client:never()
-  local data, message, code = client:get(path, { deadline = never })
+  local data, message, code = client:get(path, { deadline = client:answered(deadline) })
   if data or code ~= "NONODE" then
     return data, not data and message, code
   end
   local place, taken = office:join(), nil
-  taken, message, code = place:wait(never, false)
+  -- This takes several round trips. If little time is left, each of them gets the client's timeout instead.
+  taken, message, code = place:wait(client:answered(deadline) == deadline and deadline or nil, false)
   if taken then
     local results, lost = running.run(Held.new(client, place.node, office), grace, function(held)
-      return compute(client, path, held, fn)
+      return compute(client, path, held, deadline, fn)
     end, start_by)
     if lost and results[4] == "LOST" then
       return nil

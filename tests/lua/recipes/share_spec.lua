@@ -1,4 +1,6 @@
 -- What one computes for all. tests/sim/share_trial.lua has what goes wrong.
+local faults = require("support.request_faults")
+local networks = require("zklua.scheduler.sim_net")
 local runtimes = require("zklua.runtime")
 local zk = require("zklua.facade").new(runtimes.new())
 
@@ -146,4 +148,104 @@ describe("share", function()
       assert.matches(message, problem, 1, true)
     end
   end))
+end)
+
+describe("the time limit of share", function()
+  local function compute()
+    return "x"
+  end
+
+  for name, stop in pairs({
+    dead = function(server) server:crash() end,
+    hung = function(server) server:pause(100) end,
+  }) do
+    it(("ends the call at a %s server when it ends lock:with"):format(name), function()
+      for _, option in ipairs({ "wait", "timeout", "deadline" }) do
+        for _, seconds in ipairs({ 0, 1, 3 }) do
+          faults.play(function(sim, server)
+            local c = assert(sim.connect({ timeout = 2 }))
+            local function outcome(call)
+              local began = sim.now()
+              local _, _, code = call({ [option] = seconds + (option == "deadline" and began or 0) })
+              return { code, math.floor(sim.now() - began + 0.5) }
+            end
+            stop(server)
+            sim.sleep(0.5)
+            assert.same(outcome(function(limit) return c:lock("/l"):with(limit, error) end),
+              outcome(function(limit) return c:share(PATH, limit, error) end))
+          end)
+        end
+      end
+    end)
+  end
+
+  for name, during in pairs({
+    ["a long computation"] = function(sim) sim.sleep(8) end,
+    ["an outage that began during the computation"] = function(_, server) faults.begin_outage(server, 8) end,
+    ["a hang that began during the computation"] = function(_, server) server:pause(8) end,
+  }) do
+    it("does not keep the result from being stored after " .. name, function()
+      faults.play(function(sim, server)
+        local c, runs = assert(sim.connect({ timeout = 1 })), 0
+        assert.same({ "x", true }, { c:share(PATH, { wait = 1 }, function()
+          runs = runs + 1
+          during(sim, server)
+          sim.sleep(0.5)
+          return "x"
+        end) })
+        assert.same({ 1, "x" }, { runs, (c:get(PATH)) })
+      end)
+    end)
+  end
+
+  it("does not keep the function from running again after a session expiry", function()
+    faults.play(function(sim, server)
+      local c, runs = assert(sim.connect({ timeout = 5 })), 0
+      assert.same({ "x", true }, { c:share(PATH, 1, function()
+        runs = runs + 1
+        sim.sleep(8)
+        if runs == 1 then
+          server:expire(c:session().id)
+        end
+        return "x"
+      end) })
+      assert.equal(2, runs)
+    end)
+  end)
+
+  it("ends the call if the server stays down until the hold is lost", function()
+    faults.play(function(sim, server)
+      local c = assert(sim.connect({ timeout = 1 }))
+      assert.equal("NOTCONNECTED", select(3, c:share(PATH, 1, function()
+        server:crash()
+        return "x"
+      end)))
+    end)
+  end)
+
+  it("may be 0 at a server so slow that the requests together exceed the client's timeout", function()
+    faults.play(function(sim, server)
+      local c = assert(sim.connect({ timeout = 1 }))
+      networks.of(server.world):slow("client", 0.4) -- each way
+      assert.same({ "x", true }, { c:share("/report", 0, compute) })
+      assert.same({ "x", false }, { c:share("/report", 0, error) })
+    end)
+  end)
+
+  it("lets a waiter read a result that was stored just in time", function()
+    faults.play(function(sim, server)
+      local one, c = assert(sim.connect()), assert(sim.connect({ timeout = 1 }))
+      local began = sim.event()
+      sim.spawn(one.share, one, PATH, function()
+        began:set()
+        return sim.sleep(4.8) and "x"
+      end)
+      assert(began:wait())
+      -- The server pauses between the notification and the waiter's read.
+      assert(one:exists(PATH .. "-computing", { watch = function() server:pause(0.5) end }))
+      local deadline = sim.now() + 5
+      assert.same({ "x", false }, { c:share(PATH, { deadline = deadline }, error) })
+      assert.is_true(sim.now() > deadline)
+    end)
+  end)
 end)
