@@ -30,6 +30,7 @@ local CASES = {
   ["lock --conflict-exit-code"] = { "lock -n -E @ /a -- true", { "0", "255", "-1" }, { "-256", "256", HUGE } },
   ["lock, without effect"] = { "lock -E @ /a -- true", { "256" }, {} },
   ["lock, repeated"] = { "lock -n -E 1 -E @ /a -- true", {}, { "256" } },
+  ["once --conflict-exit-code"] = { "once -n -E @ /a -- true", { "0" }, { "256" } },
   ["semaphore --conflict-exit-code"] = { "semaphore -w 1 -E @ /a 1 -- true", {}, { "256" } },
   ["semaphore N"] = { "semaphore /a @ -- true", { "2147483648" }, { "0", "9007199254740993", HUGE } },
   ["elect --priority"] = { "elect --priority @ /a -- true", {}, { "-1", "1000" } },

@@ -1,5 +1,6 @@
--- `zklua once`: the backoff, the time limit, --force and the listings. Its supervision is in hold_spec.lua.
+-- `zklua once`: the backoff, the time limits, --force and the listings. Its supervision is in hold_spec.lua.
 local json = require("zklua.cli.display.json")
+local ports = require("support.ports")
 local program = require("support.program")
 local proxies = require("support.proxy")
 local uv = require("luv")
@@ -69,6 +70,83 @@ describe("zklua once #once", function()
     expect("z once $P -t 1 -- false; z once $P -t 1 -- echo never 2>/dev/null", 76, "", "")
     expect("z once $P -t 1 --backoff 1h --force -- echo 1; z once $P --force -- echo 2; z once $P -t 1 -- echo never",
       0, "1\n2\n", "")
+  end)
+
+  describe("with -n or -w", function()
+    -- Returns a shell line that runs `line`, which has no single quotes, while a run of the job is in progress.
+    local function during_a_run(line)
+      return ("z once $P -- sh -c '%s'"):format((line:gsub("%f[%w]z ", '"$Z" ')))
+    end
+
+    it("leaves no call waiting behind a run that hangs", function()
+      expect(during_a_run([[for flags in -n --nonblock "-w 0" "--wait 50ms" "-n --force"; do
+          { z once $P $flags --quiet -- echo never; echo $?; } &
+        done; wait; z ls $P/lock | grep -c lock-]]), 0, "75\n75\n75\n75\n75\n1\n", "")
+      assert.equal(1, #records("z once --status --json $P"))
+    end)
+
+    it("reports the holder, and exits with the status of -E", function()
+      local result = run(during_a_run([[z once $P -n -- echo never; echo $?
+        z once $P -w 0 -E 9 -- echo never; echo $?
+        z once $P -n --conflict-exit-code 0 --quiet -- echo never; echo $?]]))
+      assert.equal("75\n9\n0\n", result.stdout)
+      assert.matches("^zklua: BUSY: [^\n]+ held by [^\n]+\nzklua: BUSY: [^\n]+\n$", result.stderr)
+    end)
+
+    it("takes over a run that fails within the wait #heavy", function()
+      expect(during_a_run([[z once $P -w 1h -- echo again &
+        while kill -0 $! && [ "$(z ls $P/lock | grep -c lock-)" != 2 ]; do sleep 0.05; done
+        exit 3]]) .. " | cat", 0, "again\n", "")
+    end)
+
+    it("exits at once if the backoff is longer than the wait, and waits for a shorter one", function()
+      expect("z once $P -- false; z once $P --backoff 1h -w 30m --quiet -- echo never", 75, "", "")
+      local result = run("z once $P --backoff 1h -n -E 9 -- echo never")
+      assert.same({ 9, "" }, { result.code, result.stdout })
+      assert.matches("its next attempt is due in", result.stderr, 1, true)
+      expect("z once $P --backoff 1h -n --force -- false; z once $P --backoff 50ms -w 1h -- echo again",
+        0, "again\n", "")
+    end)
+
+    it("keeps the status of COMMAND, of a done job and of an exhausted one", function()
+      local once = "z once -t 1 -n -E 9 --quiet "
+      expect(once .. "$P/a -- echo ran; " .. once .. "$P/a -- echo never", 0, "ran\n", "")
+      expect(once .. "$P/b -- sh -c 'exit 75'", 75, "", "")
+      local result = run(once .. "$P/b -- echo never")
+      assert.same({ 76, "" }, { result.code, result.stdout })
+      assert.matches("EXHAUSTED", result.stderr, 1, true)
+    end)
+
+    it("reports a dead or hung server with status 69, even with -E and --quiet #heavy", function()
+      local hung = uv.new_tcp()
+      finally(function() hung:close() end)
+      assert(hung:bind("127.0.0.1", 0) and hung:listen(8, function() end))
+      for _, port in ipairs({ ports.reserve(1)[1], hung:getsockname().port }) do
+        for _, words in ipairs({ "once -w 0", "-timeout 300 once -n" }) do
+          local result = run(("z -s 127.0.0.1:%d %s -E 0 --quiet $P -- echo never"):format(port, words))
+          assert.same({ 69, "" }, { result.code, result.stdout })
+          assert.matches("could not connect", result.stderr, 1, true)
+        end
+      end
+    end)
+
+    it("behaves as lock does, also in piped commands and with global options #heavy", function()
+      for _, line in ipairs({ "z --json @ -n -- true", "z @ --json -n --quiet -- true", "z --compat @ -n -- true",
+        "z @ -n -w 1h --quiet -- true", "z @ -n -E 256 -- true", "z @ --quiet -- true", "z @ -w soon -- true",
+        'echo "@ -n --quiet -- true" | z ', 'echo "@ -w 0 -E 9 --quiet -- true" | z ' }) do
+        local results = {}
+        for i, words in ipairs({ "lock $P/lock", "once $P" }) do
+          local result = run(('z lock $P/lock -- sh -c \'%s\''):format((line:gsub("@", words):gsub("z ", '"$Z" '))))
+          results[i] = { result.code, (result.stdout .. result.stderr):gsub("once", "lock"):gsub("%d+", "N") .. "" }
+        end
+        assert.same(results[1], results[2], line)
+      end
+    end)
+
+    it("does not take the global -n or an argument of COMMAND for its own", function()
+      expect("z once $P -- false; z -n once $P --backoff 500ms -- printf '%s ' -n -w -E --quiet",
+        0, "-n -w -E --quiet ", "")
+    end)
   end)
 
   it("lists jobs with their last run, and marks the failed and exhausted ones", function()
@@ -155,6 +233,12 @@ describe("zklua once #once", function()
       ["--list -e 1h"] = "--every cannot be used with --list",
       ["--list -- true"] = "the text after -- applies only without --status and --list",
       ["--status --force $P"] = "--force cannot be used with --status",
+      ["--status -n $P"] = "--nonblock cannot be used with --status",
+      ["--status -w 1 $P"] = "--wait cannot be used with --status",
+      ["--status -E 1 $P"] = "--conflict-exit-code applies only with --nonblock or --wait",
+      ["--status --quiet $P"] = "--quiet applies only with --nonblock or --wait",
+      ["--list -n"] = "--nonblock cannot be used with --list",
+      ["--list -w 1"] = "--wait cannot be used with --list",
       ["$P --timeout 0 -- true"] = "--timeout must be greater than 0",
       ["$P --max-backoff 1 -- true"] = "--max-backoff requires --backoff",
       ["$P --backoff 2 --max-backoff 1 -- true"] = "--max-backoff (1 s) must be at least --backoff (2 s)",

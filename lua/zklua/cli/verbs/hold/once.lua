@@ -4,22 +4,25 @@ local duration = require "zklua.cli.display.duration"
 local hold = require "zklua.cli.verbs.hold.run"
 local listings = require "zklua.cli.verbs.hold.once.listings"
 local started_file = require "zklua.cli.verbs.hold.started_file"
+local turn = require "zklua.cli.verbs.hold.turn"
 
 local LISTINGS = { "--status", "--list" } -- they run no command
 
 local run = hold.apart(function(sh, args, client, command)
-  local every, problem
-  if args.every then
+  local wait, problem = turn.wait(args)
+  local every
+  if args.every and not problem then
     every, problem = duration.read(args.every)
-    if not every then
-      return nil, "once: " .. problem, "USAGE"
-    end
+  end
+  if problem then
+    return nil, "once: " .. problem, "USAGE"
   end
   local path, last = sh:path(args.path), nil
   local done, message, code = client:once(path,
     { every = every, tries = args.tries, id = hold.id(client, command), container = args.container,
       backoff = args.backoff, max_backoff = args.max_backoff, timeout = args.timeout, force = args.force,
-      grace = false }, function(held) -- the supervisor has its own margins
+      grace = false }) -- the supervisor has its own margins
+    :run(wait, function(held)
       local result, trouble, status = hold.run(client, command, args.command,
         { held = held, kind = "once", path = path, started_file = args.started_file, timeout = args.timeout })
       last = { result, trouble, status }
@@ -34,7 +37,7 @@ local run = hold.apart(function(sh, args, client, command)
   elseif last then
     return hold.not_noted(message, code)
   elseif done == nil then
-    return nil, message, code
+    return turn.fail(sh, args, message, code)
   end
   return true
 end)
@@ -50,9 +53,9 @@ return {
     return not (args.status or args.list)
   end },
   strict = function(args)
-    return args.list
+    return args.list or args.status and (args.nonblock or args.wait or args.conflict_exit_code)
   end,
-  options = container.options("containers", {
+  options = container.options("containers", turn.wait_options({
     { "-e --every TIME", "the period, such as 20h or 45m (default: run only once, ever)", overridden_by = LISTINGS },
     { "-t --tries N", "failed attempts allowed per period (default: 3)", overridden_by = LISTINGS },
     { "--backoff TIME", "wait TIME after a failed attempt, doubled for each further failure",
@@ -65,7 +68,7 @@ return {
     { "-s --status", "list the job's recent runs" },
     { "--list", "list the jobs at or below PATH", overridden_by = { "--status" } },
     { started_file.OPTION[1], started_file.OPTION[2], overridden_by = LISTINGS, strict = true },
-  }, LISTINGS),
+  }, LISTINGS), LISTINGS),
   details = [[
 Of all hosts with this crontab line, one runs the job:
 
@@ -78,16 +81,25 @@ job done exits silently with status 0.
 Each invocation makes at most one attempt. If COMMAND fails or is terminated, even with status 0, or its
 host dies, the next host takes over.
 
+By default, a call waits without limit for another run and for the backoff. For a frequent job, use
+-w TIME --quiet, or calls pile up behind a run that hangs. Choose a TIME above 0 and below the cron
+interval: even the check of a finished job takes the lock. If the backoff ends after TIME, the call
+exits at once.
+
 once --status /jobs/report
 once --list
 
 PATH is never deleted, even with --container.
 
-COMMAND is supervised as in `help lock`. Status 0 always means that the job is done: if COMMAND exits
-with 0 after a signal to zklua, zklua exits by that signal. If a success cannot be recorded, the status
-is 1, 69 or 70, and the job will run again.
+COMMAND is supervised as in `help lock`. Except with -E 0, status 0 always means that the job is done:
+if COMMAND exits with 0 after a signal to zklua, zklua exits by that signal. If a success cannot be
+recorded, the status is 1, 69 or 70, and the job will run again.
 
-]] .. hold.status_help("76 if all attempts of this period have failed;\n124 if COMMAND exceeded --timeout"),
+]] .. hold.status_help([[
+75 if -n or -w gives up waiting for another run, another host's check of a finished job, or the
+backoff (-E sets another status);
+76 if all attempts of this period have failed, which --quiet does not hide;
+124 if COMMAND exceeded --timeout]]),
   status = hold.status,
 
   run = container.checked("once", function(sh, args)

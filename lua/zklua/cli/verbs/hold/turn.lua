@@ -1,44 +1,75 @@
 --- How `lock` and `semaphore` wait for their turn, with flock's letters, and run a command then.
+--- `once` shares the options that limit the wait.
 local container = require "zklua.cli.verbs.hold.container"
 local dialect = require "zklua.cli.verbs.hold.dialect"
 local duration = require "zklua.cli.display.duration"
 local hold = require "zklua.cli.verbs.hold.run"
 local started_file = require "zklua.cli.verbs.hold.started_file"
 
+local unpack = require("zklua.base.compat").unpack
+
 local turn = {}
 
 local MAY_SKIP = { "with --nonblock or --wait", function(args) return args.nonblock or args.wait end }
+
+--- Returns the options -n, -w, -E and --quiet, followed by `others`.
+---@param others string[][]
+---@param listings string[]|nil  the command's options with which it does not wait
+---@return string[][]
+function turn.wait_options(others, listings)
+  return {
+    { "-n --nonblock", "fail instead of waiting", overridden_by = listings },
+    { "-w --wait TIME", "wait at most TIME, such as 30, 15m or 2h",
+      overridden_by = { "--nonblock", unpack(listings or {}) }, otherwise = "limits only the time to connect" },
+    { "-E --conflict-exit-code N", "the exit status if -n or -w gives up waiting (default: 75)",
+      range = { least = -255, most = 255 }, -- as with `exit`, -1 is 255; beyond these, a conflict could exit with 0
+      only = MAY_SKIP },
+    { "--quiet", "print no message if -n or -w gives up waiting; errors are still printed",
+      only = MAY_SKIP, strict = true },
+    unpack(others),
+  }
+end
 
 --- Returns the options of the command.
 ---@param kind "lock"|"semaphore"
 ---@return string[][]
 function turn.options(kind)
-  return container.options("dialect", {
-    { "-n --nonblock", "fail instead of waiting" },
-    { "-w --wait TIME", "wait at most TIME, such as 30, 15m or 2h",
-      overridden_by = { "--nonblock" }, otherwise = "limits only the time to connect" },
-    { "-E --conflict-exit-code N", "the exit status if -n or -w fails to acquire it (default: 75)",
-      range = { least = -255, most = 255 }, -- as with `exit`, -1 is 255; beyond these, a conflict could exit with 0
-      only = MAY_SKIP },
-    { "--quiet", "print no message if -n or -w fails to acquire it; errors are still printed",
-      only = MAY_SKIP, strict = true },
-    started_file.OPTION,
-    dialect.option(kind),
-  })
+  return container.options("dialect", turn.wait_options({ started_file.OPTION, dialect.option(kind) }))
+end
+
+--- Returns the seconds that -n or -w allow, nil without them, or nil and a message for an invalid time.
+---@param args table
+---@return number|nil seconds, string|nil problem
+function turn.wait(args)
+  if args.nonblock then
+    return 0
+  elseif args.wait then
+    return duration.read(args.wait)
+  end
+end
+
+--- Returns the results of a command that did not start COMMAND, with -E and --quiet applied to BUSY.
+---@param sh zklua.Shell
+---@param args table
+---@param message string|nil
+---@param code string|nil
+---@return nil, string|nil message, string|nil code
+function turn.fail(sh, args, message, code)
+  if code == "BUSY" and args.conflict_exit_code then
+    (sh.root or sh).status = args.conflict_exit_code
+  end
+  return nil, code == "BUSY" and args.quiet and "" or message, code
 end
 
 -- What is held; false and who has it; or nil, message, code.
 local function take(kind, lock, args)
-  if args.nonblock then
-    return lock:try()
-  elseif not args.wait then
-    return lock:acquire()
-  end
-  local seconds, problem = duration.read(args.wait)
-  if not seconds then
+  local seconds, problem = turn.wait(args)
+  if problem then
     return nil, kind .. ": " .. problem, "USAGE"
+  elseif args.nonblock then
+    return lock:try()
   end
-  return lock:acquire({ wait = seconds })
+  return lock:acquire(seconds)
 end
 
 --- The `run` of a verb. open(client, path, args, options) gives the lock, or nil, message, code; name(path, held)
@@ -54,10 +85,7 @@ function turn.run(kind, open, name)
       held, message, why = take(kind, lock, args)
     end
     if not held then
-      if why == "BUSY" and args.conflict_exit_code then
-        (sh.root or sh).status = args.conflict_exit_code
-      end
-      return nil, why == "BUSY" and args.quiet and "" or message, why
+      return turn.fail(sh, args, message, why)
     end
     local result, problem, status = hold.run(client, command, args.command,
       { held = held, kind = kind, path = name and name(path, held) or path, started_file = args.started_file })
