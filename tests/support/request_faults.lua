@@ -1,7 +1,7 @@
 --- Runs a program against one simulated server, in virtual time, with a fault at a request of its choice.
 local worlds = require("support.world")
 
-local PING_SIZE = 12 -- bytes
+local PING = "\0\0\0\8\255\255\255\254\0\0\0\11"
 
 local M = {}
 
@@ -14,7 +14,7 @@ function M.intercept(scheduler)
     if stream then
       local write = stream.write
       function stream.write(self, bytes)
-        if fault and #bytes > PING_SIZE then
+        if fault and bytes ~= PING then
           count = count + 1
           fault(self.link, count)
         end

@@ -1,16 +1,11 @@
 -- `fail_fast` applies to the program's calls. What the client does in the background continues after an outage,
 -- at whichever request the outage begins.
+local CALLS = require("support.recipe_calls")
 local faults = require("support.request_faults")
 local networks = require("zklua.scheduler.sim_net")
 
 local begin_outage, play = faults.begin_outage, faults.play
 local OUTAGE = 2 -- seconds
-
-local function delete_ephemerals(other, c)
-  for _, path in ipairs(assert(c:ephemerals("/"))) do
-    assert(other:delete(path))
-  end
-end
 
 -- Lets time pass for all but the process, as a blocking call does.
 local function block(c, process, world, seconds)
@@ -20,91 +15,18 @@ local function block(c, process, world, seconds)
   process.core.set_time(world.time, process:wall())
 end
 
-local function hold(take)
-  return { start = take, check = function(held, other, c)
-    assert.is_true(held:valid())
-    delete_ephemerals(other, c)
-    assert.is_true(held.lost:wait(1))
-    assert.is_false(held:valid())
-  end }
-end
-
--- `start(c)` returns an object, or fails. `check(object, other, c, zk)` follows the outage.
-local CASES = {
-  ["a lock notices that its node was deleted"] = hold(function(c) return c:lock("/r"):acquire() end),
-  ["a permit notices that its node was deleted"] = hold(function(c)
-    return c:semaphore("/r", { permits = 1 }):acquire()
-  end),
-  ["a multilock notices that its node was deleted"] = hold(function(c)
-    return c:multilock({ "/q", "/r" }):acquire()
-  end),
-  ["a term notices that its node was deleted"] = hold(function(c) return c:election("/r"):latch() end),
-  ["a static term notices that its node was deleted"] = hold(function(c)
-    return c:election("/r", { mode = "static" }):latch()
-  end),
-  ["a queue item notices that its claim was deleted"] = hold(function(c)
-    return c:queue("/q"):put("a") and c:queue("/q"):take()
-  end),
-  ["a protected node notices that its node was deleted"] = hold(function(c)
-    local node = c:create_protected("/r/n-")
-    return node and node:hold()
-  end),
-  ["a lock sees a request to release it"] = {
-    start = function(c) return c:lock("/r"):acquire() end,
-    check = function(held, other)
-      assert(other:lock("/r"):revoke())
-      assert.is_true(held.asked:wait(1))
-    end,
-  },
-  ["a member creates its node again"] = {
-    start = function(c) return c:member("/m", "a") end,
-    check = function(_, other, c, zk)
-      delete_ephemerals(other, c)
-      zk.sleep(1)
-      assert.equal("a", (other:get("/m")))
-    end,
-  },
-  ["a live value follows its node"] = {
-    start = function(c) return c:live("/n") end,
-    check = function(live, other)
-      assert(other:create("/n", "a"))
-      assert.equal("a", (live:wait(function(data) return data end, 1)))
-    end,
-  },
-  ["a cache follows its nodes"] = {
-    start = function(c) return c:cache("/n") end,
-    check = function(cache, other, _, zk)
-      assert(other:create("/n/a", "a", { parents = true }) and zk.sleep(1))
-      assert.equal("a", (cache:get("/a")))
-    end,
-  },
-  ["a stream reports events"] = {
-    start = function(c) return c:watch("/n") end,
-    check = function(stream, other)
-      assert(other:create("/n"))
-      repeat until assert(stream:next(1)).type == "created"
-    end,
-  },
-  ["a stream of leaders reports the next one"] = {
-    start = function(c) return c:election("/e"):changes() end,
-    check = function(leaders, other)
-      assert(other:election("/e", { id = "bob" }):latch())
-      assert.equal("bob", (leaders:next(1) or assert(leaders:next(1))).id)
-    end,
-  },
-}
-
--- Starts the case with an outage at its nth request, or as `start` returns if n is 0. Returns whether the outage came.
+-- Makes the call with an outage at its nth request, or as it returns if n is 0. Returns whether the outage came.
 local function run(case, n)
   local has_come = false
   play(function(zk, server, on_send)
     local c = assert(zk.connect({ fail_fast = true }))
+    local prepared = case.prepare(c, zk)
     local function outage()
       has_come = true
       begin_outage(server, OUTAGE)
     end
     on_send(function(_, count) return count == n and outage() end)
-    local object = case.start(c)
+    local object = case.call(c, {}, prepared, zk)
     if n == 0 then
       outage()
     end
@@ -113,20 +35,22 @@ local function run(case, n)
     zk.sleep(OUTAGE + 10)
     assert(object or n > 0 and has_come)
     if object then
-      case.check(object, assert(zk.connect()), c, zk)
+      case.background(object, assert(zk.connect()), c, zk)
     end
   end)
   return has_come
 end
 
 describe("with fail_fast, after an outage,", function()
-  for name, case in pairs(CASES) do
-    it(name, function()
-      local n = 0
-      while run(case, n) do
-        n = n + 1
-      end
-    end)
+  for _, case in ipairs(CALLS) do
+    if case.background then
+      it("the result keeps working: " .. case.name:gsub(" #heavy", ""), function()
+        local n = 0
+        while run(case, n) do
+          n = n + 1
+        end
+      end)
+    end
   end
 end)
 

@@ -1,4 +1,5 @@
 -- Recipe calls when the connected server stops answering, in virtual time.
+local CALLS = require("support.recipe_calls")
 local members = require("zklua.sim.member")
 local processes = require("zklua.sim.process")
 local request_faults = require("support.request_faults")
@@ -35,185 +36,18 @@ local FAULTS = {
   ["the reply never comes"] = function(link) link:lose("back") end,
 }
 
-local function cycle(lock, options)
-  local held = assert(lock:acquire(options))
-  assert(held:valid() and held:release())
-end
-
-local function lead(election)
-  local term = assert(election:latch())
-  assert(term:valid() and term:release())
-end
-
-local function is_empty(path)
-  return function(c)
-    assert.same({}, { (table.unpack or unpack)(c:children(path) or {}) })
-  end
-end
-
-local function has_data(path, data)
-  return function(c)
-    assert.equal(data, (c:get(path)))
-  end
-end
-
-local function has_items(count)
-  return function(c)
-    assert.equal(count, (c:queue("/q"):size()))
-    is_empty("/q-claims")(c)
-  end
-end
-
-local function create(path, data)
-  return function(c)
-    assert(c:create(path, data or "", { parents = true }))
-  end
-end
-
 local function put(c)
   assert(c:queue("/q"):put("a"))
 end
 
-local function submit(c)
-  return assert(c:tasks("/t"):submit("job", "a"))
-end
-
--- Whole uses of each recipe; support/recipe_calls.lua has single calls with a time limit.
--- `before` prepares, and its result is passed to `call`. `after` checks what the call has left.
-local CALLS = {
-  { "reads", before = create("/n", "a"), call = function(c)
-    assert(c:get("/n") == "a" and c:children("/n") and c:sync() and c:read_many({ { "get", "/n" } }))
-  end },
-  { "a cache", before = create("/n/a", "a"), call = function(c)
-    local cache = assert(c:cache("/n"))
-    assert(cache:ready() and cache:get("/a") == "a" and cache:close())
-  end },
-  { "repeatable writes", after = has_data("/n", "bc"), call = function(c)
-    assert(c:create("/n", "a", { repeatable = true, parents = true }) and c:set("/n", "b", { repeatable = true }))
-    assert(c:update("/n", function(data) return data .. "c" end, { repeatable = true }))
-  end },
-  { "a repeatable recursive delete", after = is_empty("/n"), before = function(c)
-    assert(c:ensure("/n/a/b") and c:ensure("/n/a/c/d"))
-  end, call = function(c)
-    assert(c:delete("/n/a", { recursive = true, repeatable = true }))
-  end },
-  { "ensure", after = has_data("/a/b", ""), call = function(c) assert(c:ensure("/a/b")) end },
-  { "a lock", after = is_empty("/l"), call = function(c) cycle(c:lock("/l")) end },
-  { "a lock with a short wait", after = is_empty("/l"), call = function(c) cycle(c:lock("/l"), 0.1) end },
-  { "a lock with a prefix", after = is_empty("/l"), before = create("/l"), call = function(c)
-    cycle(c:lock("/l", { dialect = { prefix = "sub" } }))
-  end },
-  { "a try", after = is_empty("/l"), call = function(c) assert(assert(c:lock("/l"):try()):release()) end },
-  { "a hand-off", after = is_empty("/l"), before = function(c)
-    return assert(c:lock("/l"):acquire())
-  end, call = function(c, held, zk)
-    local waiter = zk.spawn(cycle, c:lock("/l"))
-    zk.sleep(0.1)
-    assert(c:lock("/l"):revoke() and held:release() and waiter:wait())
-  end },
-  { "a downgrade", after = is_empty("/l"), call = function(c)
-    local held = assert(c:rwlock("/l"):write():acquire())
-    assert(held:downgrade() and held:release())
-  end },
-  { "a multilock", after = is_empty("/b"), call = function(c) cycle(c:multilock({ "/a", "/b" })) end },
-  { "a semaphore", after = is_empty("/s/leases"), call = function(c)
-    cycle(c:semaphore("/s", { permits = 2 }), { wait = 1, count = 2 })
-  end },
-  { "a protected node", after = is_empty("/p"), call = function(c)
-    local node = assert(c:create_protected("/p/n-"))
-    assert(#assert(node:predecessors()) == 0 and node:delete())
-  end },
-  { "an election", after = is_empty("/e"), call = function(c) lead(c:election("/e")) end },
-  { "a static election", after = is_empty("/e"), call = function(c) lead(c:election("/e/a", { mode = "static" })) end },
-  { "a repeatable put with a delay", after = has_items(1), call = function(c)
-    assert(c:queue("/q"):put("a", { repeatable = true, delay = 60 }))
-  end },
-  { "a take", before = put, after = has_items(0), call = function(c)
-    assert(assert(c:queue("/q"):take(0)):done())
-  end },
-  { "a take without a lease", before = put, after = has_items(0), call = function(c)
-    assert.equal("a", assert(c:queue("/q", { lease = false }):take(0)).data)
-  end },
-  { "a dead letter", before = put, after = has_items(1), call = function(c)
-    local queue = c:queue("/q")
-    assert(assert(queue:take(0)):fail("no") and assert(queue:failed())[1]:release())
-  end },
-  { "each item", before = put, after = has_items(0), call = function(c)
-    assert(c:queue("/q"):each(function() end, { wait = 0, tries = 2 }))
-  end },
-  { "a counter", after = has_data("/n", "2"), call = function(c)
-    assert(c:counter("/n"):add() == 1 and c:counter("/n"):add() == 2)
-  end },
-  { "ids", call = function(c)
-    local ids = c:ids("/n", { block = 1 })
-    assert(assert(ids:next()) < assert(ids:next()))
-  end },
-  { "a barrier", after = is_empty("/b"), call = function(c, _, zk)
-    local function pass()
-      local barrier = c:barrier("/b", { parties = 2 })
-      assert(barrier:enter())
-      assert(barrier:leave())
-    end
-    local other = zk.spawn(pass)
-    pass()
-    assert(other:wait())
-  end },
-  { "a gate", call = function(c)
-    local gate = c:gate("/g")
-    assert(gate:close() and gate:open() and gate:wait(0))
-  end },
-  { "a countdown", call = function(c)
-    local countdown = c:countdown("/c", { count = 1 })
-    assert(countdown:report() and countdown:wait(0))
-  end },
-  { "a member", after = is_empty("/m"), call = function(c)
-    local member = assert(c:member("/m/a", "a"))
-    assert(member:set("b") and c:get("/m/a") == "b" and member:close())
-  end },
-  { "a group", after = is_empty("/g"), call = function(c)
-    local member = assert(c:group("/g"):join("a", "a"))
-    assert(c:group("/g"):wait(1) and member:close())
-  end },
-  { "a registration", after = is_empty("/d/api"), call = function(c)
-    assert(assert(c:discovery("/d"):register("api", { port = 80 })):close())
-  end },
-  { "settings", after = has_data("/s", "b"), call = function(c)
-    local settings = c:settings("/s")
-    assert(settings:publish("a") == 0 and settings:publish("b") == 1)
-  end },
-  { "a journal that is trimmed", before = function(c, zk)
-    assert(c:journal("/j"):append("old") and zk.sleep(2))
-  end, call = function(c)
-    assert.equal(1, (c:journal("/j", { keep = 1 }):append("new", { repeatable = true })))
-  end },
-  { "once", call = function(c)
-    assert(c:once("/o", {}, function() end))
-    assert.is_false((c:once("/o", {}, function() end)))
-  end },
-  { "share", after = has_data("/s", "a"), call = function(c)
-    assert.equal("a", (c:share("/s", function() return "a" end)))
-  end },
-  { "a partition", call = function(c)
-    local shards = c:partition("/p", { "a" }, { settle = 0 })
-    assert(shards:each(function() shards:close() end))
-  end },
-  { "a task", before = submit, call = function(c, name, zk)
-    local tasks = c:tasks("/t")
-    local worker = zk.spawn(tasks.work, tasks, { settle = 0, handlers = { job = function() return "b" end } })
-    assert.equal("b", (tasks:result(name)))
-    assert(tasks:close() and worker:wait())
-  end },
-  { "the removal of a task", before = submit, after = is_empty("/t/Tasks"), call = function(c, name)
-    assert(c:tasks("/t"):remove(name))
-  end },
-}
-
--- Runs the call below a new root, with `fault` at its `nth` write. Returns its duration and whether the fault came.
-local function run(case, zk, c, arm, nth, fault)
-  local root, hung_at, moved_at = "/" .. nth, nil, nil
+-- Runs the call and its `finish` below a new root, with `fault` at their `nth` write. Returns their duration and
+-- whether the fault came. Each run has its own client, because one that has just moved is slower to move again.
+local function run(case, wait, zk, arm, nth, fault)
+  local c, root, hung_at, moved_at = assert(zk.connect()), "/" .. nth, nil, nil
+  local session = c:session().id
   assert(c:create(root, ""))
   local view = c:at(root)
-  local prepared = case.before and case.before(view, zk)
+  local prepared = case.prepare(view, zk)
   local off = c:on("state", function(state)
     moved_at = moved_at or state == "connected" and zk.now() or nil
   end)
@@ -222,37 +56,47 @@ local function run(case, zk, c, arm, nth, fault)
     fault(link)
   end)
   local began = zk.now()
-  case.call(view, prepared, zk)
+  local result = assert(case.call(view, { wait = wait }, prepared, zk))
+  if case.finish then
+    case.finish(view, result, prepared, zk)
+  end
   local seconds = zk.now() - began
   zk.sleep(AFTERWARDS)
   arm(0)
-  zk.sleep(SESSION_TIMEOUT) -- for so long after a move, the client is slower to move again
+  zk.sleep(HANG)
   off()
   assert(not hung_at or moved_at and moved_at - hung_at < GOAL, ("the session stayed at write %d"):format(nth))
   if case.after then
     case.after(view)
   end
+  assert.equal(session, c:session().id)
+  assert(c:close())
   return seconds, hung_at ~= nil
+end
+
+local function continues(case, wait, fault)
+  simulate(function(zk, arm, servers)
+    local usual = run(case, wait, zk, arm, 0)
+    for nth = 1, math.huge do
+      local seconds, has_hung = run(case, wait, zk, arm, nth, function(link) fault(link, servers) end)
+      assert(seconds < usual + GOAL, ("%g s with the fault at write %d"):format(seconds, nth))
+      if not has_hung then
+        assert(nth > 1)
+        break
+      end
+    end
+  end)
 end
 
 for name, fault in pairs(FAULTS) do
   describe("when " .. name .. ",", function()
     for _, case in ipairs(CALLS) do
-      it(case[1] .. " continues within 2 s", function()
-        simulate(function(zk, arm, servers)
-          local c = assert(zk.connect())
-          local session, usual = c:session().id, run(case, zk, c, arm, 0)
-          for nth = 1, math.huge do
-            local seconds, has_hung = run(case, zk, c, arm, nth, function(link) fault(link, servers) end)
-            assert(seconds < usual + GOAL, ("%g s with the fault at write %d"):format(seconds, nth))
-            if not has_hung then
-              assert(nth > 1)
-              break
-            end
-          end
-          assert.equal(session, c:session().id)
+      for _, options in ipairs(case.failover or {}) do
+        local variant = options.wait and (", with a wait of %g s,"):format(options.wait) or ""
+        it(case.name:gsub(" #heavy", "") .. variant .. " continues within 2 s", function()
+          continues(case, options.wait, fault)
         end)
-      end)
+      end
     end
   end)
 end

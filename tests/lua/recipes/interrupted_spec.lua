@@ -1,4 +1,7 @@
 -- What an interrupted call reports and leaves behind. All cases run in virtual time.
+local CALLS = require("support.recipe_calls")
+local faults = require("support.request_faults")
+local networks = require("zklua.scheduler.sim_net")
 local new_scene = require("support.lapse")
 
 local DELAY = 0.01 -- seconds, each way
@@ -38,59 +41,61 @@ local INTERRUPTIONS = {
   end },
 }
 
-local function work()
-  return "result"
-end
-
-local function lose_next_reply(scene)
-  scene.network:links_of("holder")[1]:cut("back", 1)
-end
-
 local function warns(_, message)
   return message:find(WARNING, 1, true) ~= nil
 end
 
-describe("an interrupted recipe", function()
-  local CALLS = {
-    lock = function(c) return c:lock("/x"):with(work) end,
-    multilock = function(c) return c:multilock({ "/x/a", "/x/b" }):with(work) end,
-    semaphore = function(c) return c:semaphore("/x", { permits = 2 }):with({ count = 2 }, work) end,
-    election = function(c) return c:election("/x"):campaign(work) end,
-    static = function(c) return c:election("/x/leader", { mode = "static" }):campaign(work) end,
-    barrier = function(c) return c:barrier("/x", { parties = 1 }):wait() end,
-    share = function(c) return c:share("/x", work) end,
-    once = function(c) return c:once("/x", { tries = 1 }, work) end,
-    counter = function(c) return c:counter("/x"):add(1) end,
-    journal = function(c) return c:journal("/x"):append("a") end,
-    tasks = function(c) return c:tasks("/x"):submit("a", "") end,
-    ["repeated write"] = function(c, scene)
-      lose_next_reply(scene)
-      return c:create("/x", { sequential = true, repeatable = true })
-    end,
-  }
+-- Interrupts the call after `seconds`, on a new client. Returns whether the call has succeeded before that.
+local function interrupt(case, code, seconds, zk, network)
+  local client = assert(zk.connect())
+  local c = client:at("/" .. seconds)
+  assert(c:ensure("/"))
+  local prepared, results = case.prepare(c, zk), nil
+  local before = #assert(c:ephemerals("/"))
+  local function call()
+    for _, link in ipairs(case.loses_reply and network:links_of("client") or {}) do
+      link:cut("back", 1)
+    end
+    return case.call(c, {}, prepared, zk)
+  end
+  network:slow("client", DELAY)
+  local began, ended
+  INTERRUPTIONS[code].run(c, zk, seconds, function()
+    began = zk.now()
+    results = { call() }
+    ended = zk.now()
+  end)
+  network:slow("client", 0)
+  local message = ("after %g s: %s"):format(seconds, tostring(results[2]))
+  assert(ended - began < seconds + 1.1, message) -- it may spend that long on its nodes and its message
+  zk.sleep(2)
+  if not case.has_company and (not results[1] or case.is_complete) then
+    assert(#assert(c:ephemerals("/")) <= before, "an ephemeral node is left " .. message)
+  end
+  if not results[1] then
+    assert.matches(INTERRUPTIONS[code].text, results[2], 1, true)
+    assert.equal(code, results[3])
+    if not case.except.second_call then
+      local result, why, what = call()
+      assert(result ~= nil or what == case.again, ("%s; then %s"):format(message, tostring(why)))
+    end
+  end
+  assert(client:close())
+  return results[1]
+end
 
-  for name, call in pairs(CALLS) do
-    for code, interruption in pairs(INTERRUPTIONS) do
-      local tag = name == "lock" and "" or " #heavy"
-      it(("passes on %s at each step, and can be called again: %s"):format(code, name) .. tag, function()
-        local seconds, results = DELAY / 2, nil
-        repeat
-          play(function(c, zk, scene)
-            interruption.run(c, zk, seconds, function()
-              results = { call(c, scene) }
-            end)
-            zk.sleep(2)
-            for _, path in ipairs(assert(c:ephemerals())) do
-              assert.matches("^/zookeeper/", path)
-            end
-            if not results[1] then
-              assert.matches(interruption.text, results[2], 1, true)
-              assert.equal(code, results[3])
-              assert.is_not_nil(call(c, scene))
-            end
-          end)
-          seconds = seconds + 2 * DELAY
-        until results[1]
+describe("an interrupted call", function()
+  for _, case in ipairs(CALLS) do
+    for code in pairs(case.except.cancellation and {} or INTERRUPTIONS) do
+      local tag = (code == "OTHER" or case.name == "Lock:with" or case.name:find("#heavy")) and "" or " #heavy"
+      it(("passes on %s at each step, and can be called again: %s"):format(code, case.name) .. tag, function()
+        faults.play(function(zk, server)
+          local seconds = DELAY / 2
+          while not interrupt(case, code, seconds, zk, networks.of(server.world)) do
+            seconds = seconds + 2 * DELAY
+          end
+          assert(seconds > DELAY, "it was never interrupted")
+        end)
       end)
     end
   end
