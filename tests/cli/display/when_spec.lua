@@ -45,7 +45,7 @@ describe("a duration in an option", function()
     it(("is refused: %q"):format(text), function()
       local seconds, message = duration.read(text)
       assert.is_nil(seconds)
-      assert.equal(("invalid duration %q: expected seconds or units, such as 90, 15m, 20h or 1d12h"):format(text),
+      assert.equal(("invalid duration %q: expected seconds or units, such as 90, 15m, 12h or 1d12h"):format(text),
         message)
     end)
   end

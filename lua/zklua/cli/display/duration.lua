@@ -9,7 +9,7 @@ local M = {}
 function M.read(text)
   local seconds = core.parse_duration(text, 1)
   if not seconds then
-    return nil, ("invalid duration %q: expected seconds or units, such as 90, 15m, 20h or 1d12h"):format(text)
+    return nil, ("invalid duration %q: expected seconds or units, such as 90, 15m, 12h or 1d12h"):format(text)
   end
   return seconds
 end

@@ -56,7 +56,8 @@ return {
     return args.list or args.status and (args.nonblock or args.wait or args.conflict_exit_code)
   end,
   options = container.options("containers", turn.wait_options({
-    { "-e --every TIME", "the period, such as 20h or 45m (default: run only once, ever)", overridden_by = LISTINGS },
+    { "-e --every TIME", "the period, such as 12h for a nightly job (default: run only once, ever)",
+      overridden_by = LISTINGS },
     { "-t --tries N", "failed attempts allowed per period (default: 3)", overridden_by = LISTINGS },
     { "--backoff TIME", "wait TIME after a failed attempt, doubled for each further failure",
       overridden_by = LISTINGS, strict = true },
@@ -72,19 +73,22 @@ return {
   details = [[
 Of all hosts with this crontab line, one runs the job:
 
-0 3 * * * ZKLUA_SERVER=zk1:2181,zk2:2181 zklua once /jobs/report --every 20h -- ./report.sh
+0 3 * * * ZKLUA_SERVER=zk1:2181,zk2:2181 zklua once /jobs/report --every 12h -- ./report.sh
 
-The period starts when the last successful run started, by the server's clock; make it shorter than
-the cron interval. A forced run starts a period only if the last one has ended. A host that finds the
-job done exits silently with status 0.
+The period starts when the last successful run started, by the server's clock. A forced run starts a
+period only if the last one has ended. A host that finds the job done exits silently with status 0.
+
+Make the period at most half the time between two intended runs. A late retry, a slow run or a run by
+hand moves its start, and a longer period then skips the next run silently. The period must exceed the
+spread of the hosts' calls and any catch-up window, such as the hours 3-6, or the job runs twice.
 
 Each invocation makes at most one attempt. If COMMAND fails or is terminated, even with status 0, or its
 host dies, the next host takes over.
 
 By default, a call waits without limit for another run and for the backoff. For a frequent job, use
--w TIME --quiet, or calls pile up behind a run that hangs. Choose a TIME above 0 and below the cron
-interval: even the check of a finished job takes the lock. If the backoff ends after TIME, the call
-exits at once.
+-w TIME --quiet, or calls pile up behind a run that hangs. Choose a TIME below the cron interval,
+and above 0, because even the check of a finished job takes the lock. If the backoff ends after TIME,
+the call gives up at once.
 
 once --status /jobs/report
 once --list
