@@ -352,7 +352,8 @@ function Held:_lose_because(reason)
     name = "result-overlooked", trial = "share",
     what = "the lock holder does not check whether a result already exists",
     { file = "lua/zklua/recipes/share.lua",
-      from = "local data, stat, code = client:get(path, never)", to = 'local data, stat, code = nil, nil, "NONODE"' },
+      from = "local data, stat, code = client:get(path, { deadline = client:answered(deadline) })",
+      to = 'local data, stat, code = nil, nil, "NONODE"' },
   },
   {
     name = "stops-short", trial = "journal", from = 37,
