@@ -10,6 +10,7 @@ local comparison = require("package.releases.comparison")
 local files = require("support.file")
 local local_place = require("support.local")
 local mixed_recipes = require("package.releases.mixed_recipes")
+local mixed_workers = require("package.releases.mixed_workers")
 local nginx = require("support.nginx")
 local nginx_cache = require("package.releases.nginx_cache")
 local program = require("support.program")
@@ -514,6 +515,10 @@ local function define_tests(release)
   if release.version == "1.1" then
     it("its clients use today's restricted copies, and the upgrade steps restrict its own", function()
       restricted_copies(old, serve_memory().connect_string)
+    end)
+
+    it("its workers and members run beside today's, which drain and take free items at once", function()
+      mixed_workers(old, serve_memory().connect_string, processes)
     end)
   end
 
