@@ -3664,7 +3664,8 @@ function MemberGroup:wait(count, options) end
 
 --- Options of `c:once`.
 ---@class zklua.OnceOptions
----@field every number|nil  length of the period, in seconds; default: the job runs only once ever
+---@field every number|nil  length of the period, in seconds, such as 43200 for a nightly job; default: the job runs
+---  only once ever
 ---@field tries integer|nil  number of runs that may fail in one period; default 3. Above 1,000 there is no limit
 ---@field backoff number|nil  seconds to wait after any client's failed run, on the server's clock. The delay doubles
 ---  with each attempt; default: no delay
@@ -3682,7 +3683,7 @@ function MemberGroup:wait(count, options) end
 --- machines. With `fn`, this is a shorthand for `c:once(path, options):run(fn)`.
 ---
 --- ```lua
---- print(c:once("/jobs/backup", { every = 72000 }, function() return "backed up" end)) --> true backed up
+--- print(c:once("/jobs/backup", { every = 43200 }, function() return "backed up" end)) --> true backed up
 --- ```
 ---
 --- Guarantees: only one run is in progress at a time, as with a lock. The period begins at the start of the last
@@ -3690,12 +3691,16 @@ function MemberGroup:wait(count, options) end
 --- machine dies, a waiting caller takes over, until `tries` runs have failed in the period. If the session ends just as
 --- a run succeeds, the run may not be recorded, and the job then runs again.
 ---
---- The node `path/zklua-starts` stores when the runs started, so a copy of `path` is due when the original is. A
---- warning is logged if a copied run lacks its start, and if a run is ignored because its start is more than `every`,
---- and more than five minutes, ahead of the server's clock. Without `every`, a success always counts. The copy
---- of a run without a stored start is recognized only if its node was created with its data, as zklua's commands do.
---- If the job has run between a deletion and a `restore`, only those runs decide when it is due. `restore --overwrite`
---- can replace them.
+--- **The period.** Make `every` at most half the time between two intended runs. A late retry, a slow run or a run by
+--- hand moves the period's start, and a longer period then skips the next run silently. The period must exceed the
+--- spread of the calls for one run, including any catch-up window, or the job runs twice.
+---
+--- **Copies and clocks.** The node `path/zklua-starts` stores when the runs started, so a copy of `path` is due when
+--- the original is. A warning is logged if a copied run lacks its start, and if a run is ignored because its start is
+--- more than `every`, and more than five minutes, ahead of the server's clock. Without `every`, a success always
+--- counts. The copy of a run without a stored start is recognized only if its node was created with its data, as
+--- zklua's commands do. If the job has run between a deletion and a `restore`, only those runs decide when it is due.
+--- `restore --overwrite` can replace them.
 ---@param path string  root node of the job
 ---@param options zklua.OnceOptions|nil  period, attempts and ID; may be omitted
 ---@param fn (fun(held: zklua.Held): ...)|nil  the job, to run it now
@@ -3714,7 +3719,7 @@ local Once = {}
 --- (docs/reference/api.md#what-a-callback-returns) has other results.
 ---
 --- ```lua
---- local backup = c:once("/jobs/backup", { every = 72000 })
+--- local backup = c:once("/jobs/backup", { every = 43200 })
 --- print((backup:run(function() end))) --> true
 --- print((backup:run(function() end))) --> false
 --- ```
@@ -4374,8 +4379,8 @@ function Ids:next(options) end
 ---@class zklua.PartitionOptions
 ---@field id string|nil  this member's name, which must be unique; default: the client's `id` with "/" replaced by "-"
 ---@field weight number|nil  relative share of the items: weight 2 gets twice as many as weight 1; default 1
----@field settle number|nil  seconds from a membership change until items are rebalanced; default 1. If it is longer
----  than a restart takes, a restart moves no items
+---@field settle number|nil  seconds from a membership change until items are rebalanced; default 1. Make it longer
+---  than a restart takes
 ---@field container boolean|nil  false creates `PATH/members`, `PATH/locks` and their missing parents as persistent
 ---  nodes; default true: as containers, which the server deletes when they are empty. An item's lock is always a
 ---  container
@@ -4397,9 +4402,20 @@ function Ids:next(options) end
 --- end))
 --- ```
 ---
---- A member logs a warning, at most once a minute, if another does not take a free item that is assigned to it, or
---- holds an item that this member does not list. That must last 2 s beyond `settle`, and 1.5 session timeouts more if
---- the other member may be dead. It also warns if the path of the items does not exist when it joins.
+--- **Restarts.** The items of a member that has left stay free for `settle` seconds. Further changes do not extend that
+--- wait. It ends early when a member has joined, whatever its `id`, and only free items would move: either to members
+--- that have none, or in a group that has its earlier size again. So a member that restarts gets the free items at
+--- once. If the items do not divide evenly, one may go to another member instead.
+---
+--- **Cold start.** While no member has an item, and all have joined within `settle` seconds, each one waits the whole
+--- `settle`. So does the only member of a group after a restart.
+---
+--- **A killed member** keeps its items until its session expires. With a fixed `id`, the restarted program waits for
+--- that, and then takes them. With a new `id`, such as the default, it counts as a further member, and items move.
+---
+--- **Different lists.** A member logs a warning, at most once a minute, if another does not take a free item that is
+--- assigned to it, or holds an item that this member does not list. That must last 2 s beyond `settle`, and 1.5 session
+--- timeouts more if the other member may be dead. It also warns if the path of the items does not exist when it joins.
 ---
 --- To move running members from a fixed list to a list in ZooKeeper:
 ---
@@ -4464,7 +4480,7 @@ function Partition:close() end
 ---
 --- ```lua
 --- local tasks = c:tasks("/app")
---- local worker = zk.spawn(tasks.work, tasks, { settle = 0, handlers = {
+--- local worker = zk.spawn(tasks.work, tasks, { balance = "members", drain = 60, settle = 0, handlers = {
 ---   greet = function(task) return "hello, " .. task.data end,
 --- } })
 --- local name = assert(tasks:submit("greet", "world"))
@@ -4575,12 +4591,15 @@ function Tasks:list(options) end
 ---  of the worker that should run a task, or nil to leave the task where it is. It must give the same answer on all
 ---  workers. It is called for every open task after each change, so its cost grows with the backlog. Default: the
 ---  worker with the fewest tasks for its weight
----@field balance boolean|nil  false never hands a started task over to a less loaded worker; default true: the most
----  recently started tasks move first
+---@field balance boolean|"members"|nil  when a started task may be stopped and moved to a less loaded worker.
+---  "members": only when a worker joins or leaves. false: never. true: whenever the loads are uneven. Default: true,
+---  with a warning
+---@field drain number|nil  at SIGTERM, seconds for which the running tasks may continue; default: they are cancelled
 ---@field tries integer|nil  number of failed attempts after which a task is dead-lettered; default 3
 ---@field pause number|nil  seconds before a failed task is retried; default 5
----@field settle number|nil  seconds from a worker joining or leaving until tasks are rebalanced; default 1
----@field results integer|nil  number of results to retain; default 1000
+---@field settle number|nil  seconds from a worker joining or leaving until tasks are assigned again, as in
+---  `c:partition`; default 1
+---@field results integer|nil  number of results to retain, the most recently completed; default 1000
 ---@field grace zklua.Grace|nil  seconds to stop the work before the session's lease ends
 
 --- A task, as passed to a placement `policy`.
@@ -4610,13 +4629,23 @@ function Tasks:list(options) end
 ---   sooner; a shorter one or `false` has no effect on it.
 ---
 --- A failed task is retried after `pause` seconds, and dead-lettered after `tries` attempts. An attempt also counts
---- if its worker is killed or loses its session, or if another client deletes the task's lock.
+--- if its worker is killed or loses its session, or if another client deletes the task's lock. The worker keeps the
+--- task between attempts, unless balancing moves it after the pause. If the worker stops or loses the lock during the
+--- pause, the next attempt can start sooner.
 ---
 --- When a task is removed or must move to another worker, the waits of its function fail with CANCELLED, or its command
 --- is sent SIGTERM. The task is released when the handler has finished. Such an attempt does not count, and the task is
 --- not done, whatever the function returns.
 ---
---- This `policy` assigns a task to the worker whose name is a prefix of the task's name:
+--- **Balancing.** The most recently started tasks move first. `balance = true` suits tasks that never end: it also
+--- moves a task because others have ended. If `balance` is not given, a worker logs a warning the first time that it
+--- stops a running task although no worker has joined or left.
+---
+--- **Graceful shutdown.** With `drain`, a worker that receives SIGTERM starts no further attempt, and other workers
+--- take the new tasks. `work` returns `true` when its running tasks have ended; a failure meanwhile does not count. The
+--- time limit, a second signal, systemd's settings and the hosts that reject the option are as for `queue:each`.
+---
+--- **Placement.** This `policy` assigns a task to the worker whose name is a prefix of the task's name:
 ---
 --- ```lua
 --- local function policy(task, workers)
@@ -4633,7 +4662,7 @@ function Tasks:list(options) end
 --- assert(worker:wait())
 --- ```
 ---
---- Errors: SESSIONEXPIRED (if the session is not renewed).
+--- Errors: CANCELLED, SESSIONEXPIRED (if the session is not renewed).
 ---@param options zklua.WorkOptions  handlers, concurrency and retries
 ---@return true|nil ok  true on success
 ---@return string|nil message  error message

@@ -25,6 +25,8 @@ local _, message = c:tasks("/demo/crew"):work({
   id = name,
   handlers = { count = count, words = { "wc", "-w" } }, -- a function, and a command
   pause = 1, -- second until a task is tried again
+  balance = "members", -- move running tasks only when a worker joins or leaves
+  drain = 30, -- seconds for the running tasks to finish after SIGTERM
 })
-print(message)
+print(message or name .. " has finished its tasks")
 c:close()
