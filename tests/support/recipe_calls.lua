@@ -810,12 +810,11 @@ end)
 add("Tasks:retry", { before = finished(function() return nil, "no" end), again = "NONODE" }, function(c, given, name)
   return c:tasks("/t"):retry(name, given)
 end)
-local OWN_MESSAGE = "it replaces the message of an enclosing zk.timeout with its own"
-add("Tasks:result", { before = finished(function() return "b" end), except = { cancellation = OWN_MESSAGE } },
+add("Tasks:result", { before = finished(function() return "b" end) },
   function(c, given, name) return c:tasks("/t"):result(name, given) end)
 add("Tasks:result of a running task #heavy", { before = submit, has_company = true, failover = NO_LIMIT,
   finish = function(_, run) assert(run.result == "b" and run.tasks:close() and run.working:wait()) end,
-  except = { slow_server = "the worker's requests have the client's timeout", cancellation = OWN_MESSAGE },
+  except = { slow_server = "the worker's requests have the client's timeout" },
 }, function(c, given, name, zk)
   local tasks, working = worker(c, zk, function() return "b" end)
   local result, message, code = tasks:result(name, given)

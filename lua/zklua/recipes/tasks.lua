@@ -120,8 +120,8 @@ function Tasks:result(name, options)
   local ok, message, code =
     retry.insist(client, "waiting for the deletion of " .. path, await_deletion, client, path, task, deadline, answered)
   if not ok then
-    return nil, code == "TIMEOUT" and ("TIMEOUT: task %s did not finish before the timeout")
-      :format(name) or message, code
+    local is_late = code == "TIMEOUT" and not client.runtime:waiter("result"):cut_short() -- not by an enclosing limit
+    return nil, is_late and ("TIMEOUT: task %s did not finish before the timeout"):format(name) or message, code
   end
   local data
   data, message, code = retry.on_each(client, client.get, client, paths.child(self.Status, name),
