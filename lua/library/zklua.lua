@@ -3000,6 +3000,7 @@ function Queue:put_all(list, options) end
 ---
 --- A call that is cancelled or times out has taken nothing. The call continues after a session expiry, unless
 --- `lease = false` and an item may have been lost. It then fails with SESSIONEXPIRED, and you can call `take` again.
+--- With `lease = false`, a call that has begun to delete its item waits for the outcome, even beyond its time limit.
 ---
 --- ```lua
 --- local item, _, code = c:queue("/jobs"):take({ wait = 0 })
@@ -3724,6 +3725,8 @@ local Once = {}
 --- print((backup:run(function() end))) --> false
 --- ```
 ---
+--- The time limit covers the wait for the lock and the backoff. Each later request has the client's `timeout`.
+---
 --- Errors: EXHAUSTED (too many runs have failed, and none starts until the period ends), BUSY (`wait` ends before
 --- another run or the backoff does), TIMEOUT (the run exceeded the job's `timeout`), LOST (the lock was lost during the
 --- run), and the error that `fn` returned.
@@ -4235,7 +4238,11 @@ function Journal:readers(options) end
 --- Any existing node counts as a result, even one that is only the parent of other nodes. `fn` runs again if its
 --- session ends before the result is stored.
 ---
---- Errors: BUSY (the wait timed out; the message names the client that is computing), the error that `fn` returned.
+--- **Time limit.** It also ends a wait for the server, but each request gets at least the client's `timeout`. It limits
+--- neither `fn` nor the storing of its result, which continues until the hold is lost.
+---
+--- Errors: BUSY (the wait timed out; the message names the client that is computing), TIMEOUT or NOTCONNECTED (the
+--- server did not respond in time), the error that `fn` returned.
 ---@param path string  the node that stores the result
 ---@param options zklua.ShareOptions|number|nil  how long to wait for another caller; may be omitted
 ---@param fn fun(held: zklua.Held): string|nil, string|nil, string|nil  returns the result as a string. If it raises an
@@ -4684,7 +4691,8 @@ function Tasks:close() end
 ---@field held zklua.Held  the task's lock, for fenced writes and `held:sleep`
 local TaskInHand = {}
 
---- Records the task's progress. `tasks:list` shows it, and a worker that takes over the task can resume from it.
+--- Records the task's progress. `tasks:list` shows it, and a worker that takes over the task can resume from it. The
+--- call waits through an outage until the task is lost, also with `fail_fast`.
 ---
 --- Errors: LOST (the task has moved to another worker or was removed).
 ---@param text string  the progress, in any format
