@@ -17,9 +17,9 @@ end
 ---@param held zklua.Held
 ---@param leases zklua.Lease[]
 ---@param task zklua.Task
----@param seconds number|nil
+---@param limit number|zklua.Flag|nil
 ---@return true|nil, any ...
-local function wait(scope, held, leases, task, seconds)
+local function wait(scope, held, leases, task, limit)
   for _, lease in ipairs(leases) do
     local function cancel_if_lapsed()
       if lease.has_lapsed and lease.held ~= held then
@@ -29,16 +29,20 @@ local function wait(scope, held, leases, task, seconds)
     task:on_end(lease:on_change(cancel_if_lapsed))
     cancel_if_lapsed()
   end
-  return task:wait(seconds)
+  if type(limit) == "table" then
+    task:on_end(limit:on(function(reason) scope:cancel(reason, "CANCELLED") end))
+    return task:wait()
+  end
+  return task:wait(limit)
 end
 
---- Returns the results of `fn(a, b, ...)`; or nil, message and TIMEOUT or LOST if it continues in the background.
+--- Returns the results of `fn(a, b, ...)`; or nil, message and TIMEOUT, CANCELLED or LOST if it continues in the background.
 ---@param held zklua.Held
----@param seconds number|nil  how long to wait; default: no limit
+---@param limit number|zklua.Flag|nil  seconds to wait, or a flag that ends the wait; default: no limit
 ---@param fn function  must return when the hold's session ends
 ---@param ... any
 ---@return any, string|nil message, string|nil code
-return function(held, seconds, fn, ...)
+return function(held, limit, fn, ...)
   local runtime = held._client.runtime
   local leases = runtime:waiter("bookkeeping"):leases()
   held._depth, held._pending_writes = held._depth + 1, (held._pending_writes or 0) + 1
@@ -46,9 +50,9 @@ return function(held, seconds, fn, ...)
     return dropped(held, pcall(fn, ...))
   end, ...)
   local _, has_ended, ok, result, message, code = runtime:shield(runtime.scope, runtime, wait, held, leases, task,
-    seconds)
+    limit)
   if not has_ended then
-    return nil, result == "TIMEOUT" and ("TIMEOUT: no reply within %g s (%s)"):format(seconds, held:_name()) or ok,
+    return nil, result == "TIMEOUT" and ("TIMEOUT: no reply within %g s (%s)"):format(limit, held:_name()) or ok,
       result
   elseif not ok then
     error(result, 0)

@@ -11,11 +11,10 @@
 ---@class zklua.ShareMember
 ---@field name string
 ---@field load integer  set by a plan
----@field kinds table<string, true>|nil  of the items that it can take; nil or "*": all
+---@field weight number
 
 ---@class zklua.Settling
 ---@field seconds number
----@field id string
 ---@field stats table<string, zklua.Stat>  of the members' nodes, by name
 ---@field ends_at number|nil  nil unless the member is waiting
 ---@field steady_at number|nil  the time of the last change, plus `seconds`
@@ -26,10 +25,9 @@ Settling.__index = Settling
 local M = {}
 
 ---@param seconds number
----@param id string  the member's own name
 ---@return zklua.Settling
-function M.new(seconds, id)
-  return setmetatable({ seconds = seconds, id = id, stats = {} }, Settling)
+function M.new(seconds)
+  return setmetatable({ seconds = seconds, stats = {} }, Settling)
 end
 
 --- Starts a wait if a member has joined or left.
@@ -50,38 +48,29 @@ function Settling:update(stats, now)
   end
 end
 
----@param one zklua.ShareMember
----@param other zklua.ShareMember
----@return boolean
-local function have_common_kind(one, other)
-  local found = not one.kinds or one.kinds["*"] or other.kinds["*"]
-  for kind in pairs(one.kinds or {}) do
-    found = found or other.kinds[kind]
-  end
-  return found
-end
-
--- Whether the group is running, and only members without items gain any. It is running if a member that competes with
--- this one has an item, or joined `seconds` before the latest. Otherwise this is a cold start.
+-- Whether the plan looks like the end of a restart in a running group. A group is running if a member has an item, or
+-- joined `seconds` before the latest. A member that gains more than the others' share may be the first of many that
+-- start beside a backlog.
 ---@param self zklua.Settling
 ---@param members zklua.ShareMember[]
 ---@param gains table<string, integer>  by member: the free items that the plan gives to it
 ---@param latest zklua.Stat
 ---@return boolean
 local function is_restart(self, members, gains, latest)
-  local own, is_running = nil, false
+  local is_running, others_share, gained_share = false, 0, 0 -- shares are per weight, with one item's tolerance
   for _, member in ipairs(members) do
-    own = member.name == self.id and member or own
-  end
-  for _, member in ipairs(members) do
-    local has_items = member.load > (gains[member.name] or 0)
-    if has_items and gains[member.name] then
+    local gain = gains[member.name]
+    if not gain then
+      others_share = math.max(others_share, (member.load + 1) / member.weight)
+    elseif gain == member.load then
+      gained_share = math.max(gained_share, (gain - 1) / member.weight)
+    else
       return false
-    elseif has_items or latest.ctime - self.stats[member.name].ctime >= self.seconds * 1000 then
-      is_running = is_running or own ~= nil and have_common_kind(own, member)
     end
+    is_running = is_running or not gain and member.load > 0
+      or latest.ctime - self.stats[member.name].ctime >= self.seconds * 1000
   end
-  return is_running
+  return is_running and gained_share <= others_share
 end
 
 --- Ends the wait if it is over, or no longer needed.
@@ -89,7 +78,7 @@ end
 ---@param members zklua.ShareMember[]  as of the last `update`
 ---@param assignment zklua.Assignment
 ---@return zklua.Move[]|nil moves  the plan; nil while the wait continues
-function Settling:finish(now, members, assignment)
+function Settling:try_finish(now, members, assignment)
   local latest, before = { czxid = -1 }, self.before
   for _, stat in pairs(self.stats) do
     latest = stat.czxid > latest.czxid and stat or latest

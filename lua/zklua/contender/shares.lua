@@ -26,6 +26,7 @@ local trackers = require "zklua.client.tracker"
 local wrong = require "zklua.base.wrong"
 
 local SPREAD = 0.02 -- seconds in which changes are gathered before a look at them
+local REGROUPING = 10 -- seconds in which further rounds of moves belong to the last change of the members
 local REFUSED = 5 -- seconds until an item is tried again that the server refuses
 
 local Shares = {}
@@ -47,8 +48,8 @@ local M = {}
 ---@field prepare (fun(): true|nil, string|nil, string|nil)|nil  runs before the member joins; `close` ends its waits
 ---@field monitor zklua.PartitionMonitor|nil  is given what each look finds
 ---@field is_sticky boolean|nil  items leave their owner only after a member has joined or left
----@field may_move (fun(name: string, is_regrouping: boolean): boolean)|nil  is asked before an item of this member is
----  released for another; `is_regrouping`: a member has joined or left
+---@field request_move (fun(name: string, is_regrouping: boolean): boolean)|nil  returns whether an item may be
+---  released for another member now; `is_regrouping`: because a member has joined or left
 ---@field uniform boolean|nil  see assignment.lua
 ---@field kind_of (fun(name: string): string)|nil  see assignment.lua
 
@@ -261,12 +262,16 @@ local function look(self, group, fn)
   end
   local settling, now, members, stats = self._settling, runtime:now(), members_of(self)
   settling:update(stats, now)
-  local moves = settling.ends_at and settling:finish(now, members, self._assignment)
+  local moves = settling.ends_at and settling:try_finish(now, members, self._assignment)
   if settling.ends_at then
     return settling.ends_at - now
   end
-  local leaving, is_regrouping, monitor = {}, moves ~= nil, options.monitor
-  moves = moves or self._assignment:plan(members, options.is_sticky)
+  self._regroups_until = moves and now + REGROUPING or self._regroups_until
+  local leaving, is_regrouping, monitor = {}, now < self._regroups_until, options.monitor
+  moves = moves or self._assignment:plan(members, options.is_sticky and not is_regrouping)
+  if not (moves[1] and moves[#moves].from) then -- the moves of owned items come last
+    self._regroups_until = now
+  end
   for _, move in ipairs(moves) do
     if move.to == options.id and not move.from then
       self._dirty[move.name] = true
@@ -275,7 +280,7 @@ local function look(self, group, fn)
     leaving[move.name] = move.from and self._mine[move.name]
   end
   for _, name in ipairs(sorted_keys(leaving)) do
-    if not options.may_move or self._leaving[name] or options.may_move(name, is_regrouping) then
+    if not options.request_move or options.request_move(name, is_regrouping) then
       let_go(self, name)
     end
   end
@@ -333,7 +338,7 @@ local function follow_all(self, group)
     self._source = list_source(options.items)
   end
   self._lock_tracker = self._locks and trackers.new(self._locks)
-  self._wanted, self._dirty, self._settling = {}, {}, settlings.new(options.settle, options.id)
+  self._wanted, self._dirty, self._settling = {}, {}, settlings.new(options.settle)
   self._assignment = assignments.new({ place = options.place or M.fewest, kind_of = options.kind_of,
     uniform = options.uniform or not options.place })
   return not code or nil, message, code

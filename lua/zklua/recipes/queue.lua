@@ -273,8 +273,6 @@ function Queue:each(fn, options)
     wrong("max_backoff requires backoff")
   elseif options.max_backoff and options.max_backoff < options.backoff then
     wrong(("max_backoff must be at least backoff (%g), not %g"):format(options.backoff, options.max_backoff))
-  elseif options.drain and options.drain < 0 then
-    wrong("drain must not be negative")
   elseif options.isolate and options.isolate < 0 then
     wrong("isolate must not be negative")
   elseif options.isolate and not self._lease then

@@ -37,6 +37,7 @@ local ledger = require "zklua.recipes.tasks.ledger"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
+local reasons = require "zklua.base.reasons"
 local retry = require "zklua.contender.retry"
 local same = require "zklua.client.same"
 local sequence = require "zklua.base.sequence"
@@ -51,6 +52,7 @@ local WORK = { id = "string", handlers = "table", weight = "seconds", policy = "
   tries = "count", pause = "seconds", settle = "seconds", balance = "boolean|string", results = "count",
   grace = "grace", drain = "seconds" }
 local TRIES, PAUSE, SETTLE = 3, 5, 1
+local LAST = 5 -- seconds after the drain limit to record how the tasks stand, as in a queue
 local KEEP = 1000 -- results
 
 local Tasks = {}
@@ -226,7 +228,7 @@ local function among_able(policy, balance)
   end
 end
 
--- Returns the option `may_move` of shares.lua.
+-- Returns the option `request_move` of shares.lua.
 ---@param worker zklua.TaskWorker
 ---@param warns boolean
 local function move_rule(self, worker, warns)
@@ -270,26 +272,29 @@ function Tasks:work(options)
   if not (weight > 0 and weight < math.huge) or options.tries == 0 or options.tasks == 0 then
     wrong(options.tries == 0 and "tries must be at least 1" or options.tasks == 0 and "tasks must be at least 1"
       or "weight must be greater than 0")
-  elseif options.drain and options.drain < 0 then
-    wrong("drain must not be negative")
   elseif type(options.balance) == "string" and options.balance ~= "members" then
     wrong(('balance must be true, false or "members", not %q'):format(options.balance))
   end
   local worker = { id = options.id or client.id:gsub("/", "-"), tries = options.tries or TRIES,
-    pause = options.pause or PAUSE, drain = options.drain, draining = flags.new(client.runtime), states = {} }
+    pause = options.pause or PAUSE, drain = options.drain, states = {},
+    draining = flags.new(client.runtime), abandoned = flags.new(client.runtime) }
   paths.named(self.Workers, worker.id)
   local grace = graces.of_function(client, options.grace, self._grace)
   local new_share = options.policy and shares.new or standby.new -- a custom policy may choose any worker
   local share = new_share(client, { members = self.Workers, locks = self.Locks, items = self.Tasks,
     id = worker.id, data = tell(weight, options.tasks or math.huge, handlers), settle = options.settle or SETTLE,
     describe = describe_worker, place = among_able(options.policy or shares.fewest, options.balance),
-    is_sticky = options.balance == "members", may_move = move_rule(self, worker, options.balance == nil),
+    is_sticky = options.balance == "members", request_move = move_rule(self, worker, options.balance == nil),
     uniform = not options.policy, kind_of = ledger.kind_of, prepare = function() return prepare(self, keep) end })
   self._working[#self._working + 1] = share
   local count, without_capacity = 0, tell(weight, 0, handlers)
   local function stop()
     worker.draining:set()
     share:drain(without_capacity)
+    client.runtime:daemon(function()
+      client.runtime:sleep(options.drain + LAST)
+      worker.abandoned:set(reasons.SIGNAL)
+    end)
   end
   return drain(client.runtime, options.drain, stop, share.run, share, function(name, held)
     local kind = ledger.kind_of(name)

@@ -87,7 +87,9 @@ end
 ---@param ... any
 ---@return any, any, any ...
 return function(runtime, seconds, stop, fn, ...)
-  if not seconds or runtime.scheduler.world and not runtime.scheduler.sigterm then -- a simulation without signals
+  if seconds and seconds < 0 then
+    wrong("drain must not be negative")
+  elseif not seconds or runtime.scheduler.world and not runtime.scheduler.sigterm then -- a simulation without signals
     return fn(...)
   elseif not runtime.scheduler.sigterm then
     wrong("drain is not supported in a host that handles SIGTERM itself, such as nginx: remove the option")

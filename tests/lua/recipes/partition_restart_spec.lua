@@ -99,6 +99,15 @@ describe("a partition", function()
     end)
   end
 
+  it("serves an odd item at once that a tie gives to a member that has stayed", function()
+    begin(7)
+    assert.equal(3, served("a"))
+    stop("a")
+    join("a", "z")
+    pass(0.5)
+    assert.same({ 7, 2, 3 }, { served(), served("a"), served("b") })
+  end)
+
   for _, count in ipairs({ 1, 6 }) do
     it(("serves %d items while a member restarts more often than settle"):format(count), function()
       begin(count)

@@ -32,6 +32,7 @@ local OVERHEAD = 48575 -- bytes of request_max that are left for the rest of the
 ---@field pause number
 ---@field drain number|nil
 ---@field draining zklua.Flag
+---@field abandoned zklua.Flag  the drain is over, and the worker no longer waits for the server
 ---@field states table<string, "running"|"paused"|"moving">  by task; "moving": it is released after its pause
 
 -- What a handler is given.
@@ -144,7 +145,7 @@ end
 -- Trying -------------------------------------------------------------------------------------------
 
 local function shielded(self, fn, ...)
-  return bookkeeping(self.held, nil, fn, self, ...)
+  return bookkeeping(self.held, self._worker.abandoned, fn, self, ...)
 end
 
 -- The result; or nil, why it has failed, and a code.
@@ -212,7 +213,7 @@ local function try(self, handler)
   if not runtime:current():interrupted() then
     worker.states[self.name] = "running"
     result, why, cut = call_handler(self, handler)
-    worker.states[self.name] = "paused"
+    worker.states[self.name] = "paused" -- from here on, a move would only cut the pause after a failure
   end
   if worker.drain and not result then
     runtime:sleep(0) -- the signal that has stopped the command may not have been read yet
