@@ -2,11 +2,11 @@
 local new_world = require("support.world")
 
 describe("a pool of tasks", function()
-  local world, server, start, processes, starts, warnings, returned
+  local world, server, start, processes, starts, warnings, returned, fails_fast
 
   before_each(function()
     world, server, start = new_world()
-    processes, starts, warnings, returned = {}, {}, {}, {}
+    processes, starts, warnings, returned, fails_fast = {}, {}, {}, {}, nil
   end)
 
   after_each(function()
@@ -53,8 +53,8 @@ describe("a pool of tasks", function()
     end)
   end
 
-  local function worker(name, options, kind)
-    local all = { id = name, handlers = { [kind or "job"] = function(task)
+  local function worker(name, options, kinds)
+    local function handler(task)
       local label, seconds, fails = task.data:match("^(%S+) ([%d.]+)(!?)$")
       starts[label] = starts[label] or {}
       table.insert(starts[label], { worker = name, time = world.time })
@@ -63,12 +63,16 @@ describe("a pool of tasks", function()
         return nil, "it fails"
       end
       return label
-    end } }
+    end
+    local all = { id = name, handlers = {} }
+    for kind in (kinds or "job"):gmatch("%S+") do
+      all.handlers[kind] = handler
+    end
     for key, value in pairs(options or {}) do
       all[key] = value
     end
     local process = start(name, function(zk)
-      local c = assert(zk.connect({ log = function(level, message)
+      local c = assert(zk.connect({ fail_fast = fails_fast, log = function(level, message)
         warnings[#warnings + 1] = level == "warning" and message:find("^tasks ") and message or nil
       end }))
       local ok, _, code = c:tasks("/app"):work(all)
@@ -142,6 +146,21 @@ describe("a pool of tasks", function()
     pass(5)
     assert.same({ "a b", "a c", {} }, { workers_of("long4"), workers_of("long3"), warnings })
   end)
+
+  for _, balance in ipairs({ "default", "members" }) do
+    it("balances in two rounds after a join, without a warning, with balance = " .. balance, function()
+      local options = { balance = balance == "members" and balance or nil }
+      worker("a", options, "job x")
+      worker("b", options)
+      pass(2)
+      for i = 1, 8 do
+        submit(("task%d 100"):format(i), i <= 4 and "x" or "job")
+      end
+      worker("c", options, "x")
+      pass(5)
+      assert.same({ "b a", {} }, { workers_of("task8"), warnings })
+    end)
+  end
 
   for _, balance in ipairs({ "default", true, false, "members" }) do
     it("keeps the pause after a failure with balance = " .. tostring(balance), function()
@@ -234,17 +253,49 @@ describe("a pool of tasks", function()
       assert.same({ "a", "a" }, { workers_of("paused"), workers_of("failing") })
     end)
 
-    it("tells the other workers after an outage", function()
+    it("tells the other workers after an outage, also with fail_fast", function()
+      fails_fast = true
       workers({ drain = 60 })
       submit("first 30")
       submit("second 30")
       server:crash()
-      pass(0.5)
+      pass(3)
       terminate("a")
+      pass(3)
       server:start()
       pass(3)
       submit("new 1")
       assert.equal("b", workers_of("new"))
+    end)
+
+    for _, fault in ipairs({ "crash", "pause" }) do
+      it("returns 5 s after the limit if it cannot record its tasks after a server's " .. fault, function()
+        worker("a", { drain = 4 })
+        submit("short 3")
+        submit("long 100")
+        pass(1)
+        server[fault](server, 1000)
+        terminate("a")
+        pass(9.5)
+        assert.equal("CANCELLED", returned.a)
+      end)
+    end
+
+    it("does not make other workers move their tasks to make room for its own", function()
+      worker("a", { drain = 60 }, "x")
+      worker("b", { balance = true }, "x job")
+      worker("c", { balance = true })
+      for i = 1, 2 do
+        submit(("job%d 100"):format(i))
+        pass(1)
+      end
+      for i = 1, 3 do
+        submit(("x%d 30"):format(i), "x")
+      end
+      local before = workers_of("job1") .. workers_of("job2")
+      terminate("a")
+      pass(5)
+      assert.equal(before, workers_of("job1") .. workers_of("job2"))
     end)
   end)
 
@@ -259,6 +310,27 @@ describe("a pool of tasks", function()
         assert.equal("a", workers_of("job" .. i))
         pass(3)
       end
+    end)
+
+    it("starts a task at once on the only worker of its kind, after a restart", function()
+      worker("other", { settle = 10 }, "other")
+      pass(11)
+      submit("first 0")
+      worker("a", { settle = 10 })
+      assert.equal("a", workers_of("first"))
+    end)
+
+    it("shares a backlog among all workers that start together beside a full one", function()
+      worker("full", { settle = 10, tasks = 1 })
+      pass(11)
+      for i = 0, 8 do
+        submit(("job%d 100"):format(i))
+      end
+      worker("a", { settle = 10 })
+      worker("b", { settle = 10 })
+      pass(11)
+      assert.same({ "a", "b", "a", "b" },
+        { workers_of("job5"), workers_of("job6"), workers_of("job7"), workers_of("job8") })
     end)
 
     it("waits for all workers of a new kind that start together", function()
@@ -295,6 +367,35 @@ describe("a pool of tasks", function()
       worker("b", { results = 2 })
       pass(1)
       assert.same({ long, last }, results())
+    end)
+
+    it("reads few large ones, keeps a dead letter's status, and deletes unreadable ones first", function()
+      local received
+      local process = start("main", function(zk)
+        local c = assert(zk.connect())
+        assert(c:ensure("/app/Status/job-0000000099") and c:ensure("/app/Failed/job-0000000099"))
+        for i = 40, 1, -1 do
+          local acl = i == 1 and zk.acl.world("w") or nil
+          local path = assert(c:create(("/app/Status/job-%010d"):format(i), "", { acl = acl }))
+          assert(c:set(path, ("x"):rep(100000)))
+        end
+        zk.timeout(1, c:tasks("/app").work, c:tasks("/app"), { results = 2, handlers = {} })
+        received = c:metrics().bytes_in
+      end)
+      pass(10)
+      assert.equal(0, process.status, process.failure)
+      assert.same({ "job-0000000002", "job-0000000003", "job-0000000099" }, results())
+      assert.is_true(received < 11 * 100000, received)
+    end)
+
+    it("keeps those that were submitted last in a copy, where the order of completion is lost", function()
+      operate(function(_, c)
+        for _, name in ipairs({ "backup-0000000002", "backup-0000000003", "zip-0000000000", "zip-0000000001" }) do
+          assert(c:create("/app/Status/" .. name, "done", { parents = true }))
+        end
+      end)
+      worker("a", { results = 2 })
+      assert.same({ "backup-0000000002", "backup-0000000003" }, results())
     end)
 
     it("deletes the others if one cannot be deleted", function()
