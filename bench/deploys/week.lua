@@ -20,6 +20,7 @@ local world = worlds.new({ seed = SEED })
 local server = servers.new(world)
 local figures = { jobs = JOBS, done = 0, useful = 0, wasted = 0, stopped = 0, requests = 0, wait = 0 }
 local workers, members = {}, {} ---@type table[], table[]
+local failure ---@type string|nil
 local clients = {} ---@type zklua.Client[]  those of the pool
 local owners = {} ---@type table<string, integer|nil>  by shard: its host
 
@@ -33,7 +34,7 @@ local function start(name, main)
     end })
   process.globals.require("zklua.client.recheck").INTERVAL = RECHECK
   function process.on_exit()
-    assert(not process.failure, process.failure)
+    failure = failure or process.failure
   end
   return process
 end
@@ -135,7 +136,11 @@ start("submitter", function(zk, c)
   for _ = 1, JOBS do
     due = due - math.log(1 - world:random("arrivals")) * DAYS * DAY / JOBS
     zk.sleep(due - world.time)
-    assert(tasks:submit("job", ("%.3f"):format(job_length()), { repeatable = true }))
+    local length = ("%.3f"):format(job_length())
+    repeat
+      local name, message, code = tasks:submit("job", length, { repeatable = true })
+      assert(name or code == "SESSIONEXPIRED", message)
+    until name
   end
 end)
 start("operator", function(zk, c)
@@ -151,6 +156,7 @@ world:at(OUTAGE_AT + OUTAGE, server.start, server)
 
 repeat
   world:run(world.time + 60)
+  assert(not failure, failure)
   assert(world.time < (2 * DAYS + 1) * DAY, "the jobs did not finish")
 until figures.done >= JOBS and world.time >= DAYS * DAY
 
