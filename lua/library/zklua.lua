@@ -4238,8 +4238,8 @@ function Journal:readers(options) end
 --- Any existing node counts as a result, even one that is only the parent of other nodes. `fn` runs again if its
 --- session ends before the result is stored.
 ---
---- **Time limit.** It also ends a wait for the server, but each request gets at least the client's `timeout`. It limits
---- neither `fn` nor the storing of its result, which continues until the hold is lost.
+--- **Time limit.** `wait` also limits the wait for the server, but each request gets at least the client's `timeout`.
+--- It limits neither `fn` nor the storing of its result, which continues until the hold is lost.
 ---
 --- Errors: BUSY (the wait timed out; the message names the client that is computing), TIMEOUT or NOTCONNECTED (the
 --- server did not respond in time), the error that `fn` returned.
@@ -4410,15 +4410,21 @@ function Ids:next(options) end
 --- ```
 ---
 --- **Restarts.** The items of a member that has left stay free for `settle` seconds. Further changes do not extend that
---- wait. It ends early when a member has joined, whatever its `id`, and only free items would move: either to members
---- that have none, or in a group that has its earlier size again. So a member that restarts gets the free items at
---- once. If the items do not divide evenly, one may go to another member instead.
+--- wait. After a member has joined, with any `id`, the wait ends at once if only free items would move, and:
 ---
---- **Cold start.** While no member has an item, and all have joined within `settle` seconds, each one waits the whole
---- `settle`. So does the only member of a group after a restart.
+--- * they go to members that have none, and each gets no more than about the others' share; or
+--- * the group has its earlier size again.
+---
+--- So if members restart one at a time, each gets its items back at once. If the items do not divide evenly, one may go
+--- to another member instead. If several members are down, the first to return may wait for the others, or take some of
+--- their items until the next rebalancing.
+---
+--- **Cold start.** If no member has an item, and all have joined within `settle` seconds, each one waits the whole
+--- `settle`. That includes a group's only member, which serves nothing while it restarts more often than that.
 ---
 --- **A killed member** keeps its items until its session expires. With a fixed `id`, the restarted program waits for
---- that, and then takes them. With a new `id`, such as the default, it counts as a further member, and items move.
+--- that, and then takes them. With a new `id`, such as the default, it counts as a further member, and items move. In a
+--- crash loop, the dead members then add up, and the items that are assigned to them are not served.
 ---
 --- **Different lists.** A member logs a warning, at most once a minute, if another does not take a free item that is
 --- assigned to it, or holds an item that this member does not list. That must last 2 s beyond `settle`, and 1.5 session
@@ -4503,7 +4509,8 @@ function Partition:close() end
 ---
 --- A node that replaces a task under the same name is a new task, and the old task's handler is cancelled. The old
 --- result completes the new task only if the node is replaced within the round trip that records it. In a copy
---- of the pool, unfinished tasks start again without their attempts and progress.
+--- of the pool, unfinished tasks start again without their attempts and progress, and the copied results are deleted in
+--- the order of their submission.
 ---@param path string  root node of the pool
 ---@param options zklua.TasksOptions|nil  whether the folders stay when they are empty
 ---@return zklua.Tasks tasks  a handle for the pool
@@ -4600,7 +4607,7 @@ function Tasks:list(options) end
 ---  worker with the fewest tasks for its weight
 ---@field balance boolean|"members"|nil  when a started task may be stopped and moved to a less loaded worker.
 ---  "members": only when a worker joins or leaves. false: never. true: whenever the loads are uneven. Default: true,
----  with a warning
+---  but see the warning under `tasks:work`
 ---@field drain number|nil  at SIGTERM, seconds for which the running tasks may continue; default: they are cancelled
 ---@field tries integer|nil  number of failed attempts after which a task is dead-lettered; default 3
 ---@field pause number|nil  seconds before a failed task is retried; default 5
@@ -4615,8 +4622,8 @@ function Tasks:list(options) end
 ---@field kind string  the kind given to `submit`
 ---@field owner string|nil  the worker that has the task now, if any
 
---- A worker, as passed to a placement `policy`. Only workers that have a handler for the task and are below their
---- `tasks` limit are passed.
+--- A worker, as passed to a placement `policy`. Only workers that have a handler for the task, are below their
+--- `tasks` limit and are not draining are passed.
 ---@class zklua.Worker
 ---@field name string  the worker's `id`
 ---@field weight number  the worker's `weight`
@@ -4650,7 +4657,8 @@ function Tasks:list(options) end
 ---
 --- **Graceful shutdown.** With `drain`, a worker that receives SIGTERM starts no further attempt, and other workers
 --- take the new tasks. `work` returns `true` when its running tasks have ended; a failure meanwhile does not count. The
---- time limit, a second signal, systemd's settings and the hosts that reject the option are as for `queue:each`.
+--- time limit, a second signal, systemd's settings and the hosts that reject the option are as for `queue:each`. A
+--- replacement with the same `id` waits until the worker has left.
 ---
 --- **Placement.** This `policy` assigns a task to the worker whose name is a prefix of the task's name:
 ---
@@ -4661,9 +4669,10 @@ function Tasks:list(options) end
 ---   end
 --- end
 --- local tasks = c:tasks("/app")
---- local worker = zk.spawn(tasks.work, tasks, { id = "eu", policy = policy, settle = 0, handlers = {
----   ["*"] = function(task) return "indexed " .. task.data end,
---- } })
+--- local worker = zk.spawn(tasks.work, tasks, {
+---   id = "eu", policy = policy, balance = "members", drain = 60, settle = 0,
+---   handlers = { ["*"] = function(task) return "indexed " .. task.data end },
+--- })
 --- print((tasks:result(assert(tasks:submit("eu_index", "shop"))))) --> indexed shop
 --- tasks:close()
 --- assert(worker:wait())
