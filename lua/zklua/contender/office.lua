@@ -20,19 +20,21 @@ local wrong = require "zklua.base.wrong"
 local pair = require "zklua.contender.pair"
 
 local JITTER = 0.02 -- seconds
+local ROUND_TRIPS = 3 -- that the creation of one missing parent takes, at most
 
 local Office = {}
 Office.__index = Office
 local Place = {}
 Place.__index = Place
 
----@param options { what: string, id: string|nil }
+--- With `is_patient`, each request of an attempt has at least the client's timeout, even after the wait's deadline.
+---@param options { what: string, id: string|nil, is_patient: boolean|nil }
 function Office.new(client, path, options)
   if path == "/" then
     wrong("path must not be \"/\"")
   end
   return setmetatable({ path = path, what = options.what, _client = client,
-    id = options.id or client.id }, Office)
+    id = options.id or client.id, _is_patient = options.is_patient }, Office)
 end
 
 --- Who holds the office, false when nobody does. `watch` is set when that may have changed.
@@ -72,7 +74,8 @@ function Office:contenders(deadline)
 end
 
 function Office:busy()
-  return roster.busy(self._client, self.what .. " " .. self.path, self.path, "a holder that has just released it")
+  return roster.busy(self._client, self.what .. " " .. self.path, self.path, "an unknown client",
+    "a holder that has just released it")
 end
 
 --- Waits until the node changes or goes: nil then. false: the time is over.
@@ -102,19 +105,21 @@ function Office:join()
 end
 
 -- Whether the pair is ours: settles what happened to a transaction.
-function Place:_taken(deadline)
-  local taken, message, code = pair.confirm(self._client, self.node, deadline)
+function Place:_taken(due)
+  local taken, message, code = pair.confirm(self._client, self.node, due)
   self.node.unsure = not taken
   return taken, message, code
 end
 
 -- One attempt. true: ours. false: another's. nil: again, or a failure with message and code.
-function Place:_try(deadline)
+---@param due fun(): number  returns the deadline of the next request
+function Place:_try(due)
   local client, node = self._client, self.node
   if node.unsure then
+    local deadline = due()
     local taken, message, code = client:sync(node.path, { deadline = deadline })
     if taken then
-      taken, message, code = self:_taken(deadline)
+      taken, message, code = self:_taken(due)
     end
     if taken ~= false then
       return taken, message, code
@@ -123,16 +128,22 @@ function Place:_try(deadline)
   if not node.session.alive then -- nothing is ever done on a later session
     return retry.ended(node.session, "waiting for " .. node.reusable)
   end
-  local mine = { ephemeral = true }
+  local mine, sent = { ephemeral = true }, client.runtime:now()
   local results, message, code, index = client:transaction():without_stats()
     :create(node.reusable, node.data, mine):create(node.path, node.data, mine)
-    :commit({ deadline = deadline, repeatable = by_caller })
+    :commit({ deadline = due(), repeatable = by_caller })
   if results then
     node.unsure = true -- until we have seen it under our own session
-    return self:_taken(deadline)
+    return self:_taken(due)
   elseif code == "NODEEXISTS" and index == 1 then
     return false
   elseif code == "NONODE" then
+    local deadline = due()
+    if self._office._is_patient then -- `ensure` has one deadline, so it gets the time for its round trips in addition
+      local levels, timeout = select(2, client:resolve(node.path):gsub("/", "")), client.connection.timeout
+      local now = client.runtime:now()
+      deadline = math.max(deadline, now + timeout + ROUND_TRIPS * levels * math.min(now - sent, timeout))
+    end
     local ok, why, what = parents.ensure(client, node.parent, deadline)
     return nil, not ok and why or nil, what
   end
@@ -141,7 +152,10 @@ function Place:_try(deadline)
 end
 
 local function step(place, event, deadline, stay, answered)
-  local taken, message, code = place:_try(not place.was_blocked and answered or deadline)
+  local limit = not place.was_blocked and answered or deadline
+  local taken, message, code = place:_try(function()
+    return place._office._is_patient and place._client:answered(limit) or limit
+  end)
   if taken == false and stay then
     place.was_blocked = true
     return place._office:wait_change(event, deadline)

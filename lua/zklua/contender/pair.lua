@@ -33,7 +33,7 @@ local pair = {}
 --- Returns the paths of the other guards of the same leader node.
 ---@param client zklua.Client
 ---@param node zklua.Ephemeral
----@param deadline number|nil
+---@param deadline number
 ---@return string[]|nil, string|nil message, string|nil code
 local function other_guards(client, node, deadline)
   local listing, message, code = client:listing(node.parent, { deadline = deadline })
@@ -53,25 +53,24 @@ end
 --- Returns the stat of the leader node if it was created with this guard, or false. Sets `node.czxid` if it can.
 ---@param client zklua.Client
 ---@param node zklua.Ephemeral
----@param deadline number|nil
+---@param due fun(): number  returns the deadline of the next request
 ---@return zklua.Stat|false|nil, string|nil message, string|nil code
-local function own_leader(client, node, deadline)
-  local limit = { deadline = deadline }
+local function own_leader(client, node, due)
   if not node.czxid then
-    local guard, message, code = client:exists(node.path, limit)
+    local guard, message, code = client:exists(node.path, { deadline = due() })
     if guard == nil then
       return nil, message, code
     end
     node.czxid = guard and guard.czxid or nil
   end
-  local data, stat, code = client:get(node.reusable, limit)
+  local data, stat, code = client:get(node.reusable, { deadline = due() })
   if not data and code ~= "NONODE" then
     return nil, stat --[[@as string]], code
   end
   ---@cast stat zklua.Stat
   if data and not node.czxid and stat.ephemeral_owner == node.session.id and data == node.data then
     -- Our guard was deleted before we saw it, unless the node belongs to another candidate of this session.
-    local guards, message, why = other_guards(client, node, deadline)
+    local guards, message, why = other_guards(client, node, due())
     if not guards then
       return nil, message, why
     end
@@ -90,29 +89,29 @@ end
 --- created, or nothing if the call has to be repeated. LOST: one of its nodes was deleted.
 ---@param client zklua.Client
 ---@param node zklua.Ephemeral
----@param deadline number|nil
+---@param due fun(): number  returns the deadline of the next request
 ---@return boolean|nil, string|nil message, string|nil code
-function pair.confirm(client, node, deadline)
+function pair.confirm(client, node, due)
   -- Listed first: if the leader node is ours afterwards, none of these is a successor's.
-  local guards, message, code = other_guards(client, node, deadline)
+  local guards, message, code = other_guards(client, node, due())
   if not guards then
     return nil, message, code
   end
   local stat, done, index
-  stat, message, code = own_leader(client, node, deadline)
+  stat, message, code = own_leader(client, node, due)
   if stat == false and node.czxid then
     return lost(node.reusable)
   elseif not stat then
     return stat, message, code
   end
   for _, path in ipairs(guards) do
-    done, message, code = client:delete(path, { missing_ok = true, deadline = deadline, repeatable = by_caller })
+    done, message, code = client:delete(path, { missing_ok = true, deadline = due(), repeatable = by_caller })
     if not done and code ~= "NOAUTH" then
       return nil, message, code
     end
   end
   done, message, code, index = client:transaction():check(node.path)
-    :set(node.reusable, node.data, { version = stat.version }):commit({ deadline = deadline, repeatable = by_caller })
+    :set(node.reusable, node.data, { version = stat.version }):commit({ deadline = due(), repeatable = by_caller })
   if code == "NONODE" or done and not ephemeral.is_same(node, done[2].stat) then
     return lost(index == 1 and node.path or node.reusable)
   elseif done or code == "NOAUTH" then -- a node that its owner may not write stays at version 0
@@ -133,7 +132,7 @@ local function delete(client, node, timeout)
     done, message, code = client:sync(node.path, { deadline = deadline })
   end
   while not code or code == "NONODE" or code == "BADVERSION" or code == "NODEEXISTS" do
-    stat, message, code = own_leader(client, node, deadline)
+    stat, message, code = own_leader(client, node, function() return deadline end)
     if stat == nil then
       break
     elseif not stat then

@@ -146,12 +146,13 @@ end
 ---@param what string  "lock /nightly"
 ---@param path string  of the node of whoever has it
 ---@param unread string  what to say in place of his name
-function roster.busy(client, what, path, unread)
-  local data, stat
+---@param deleted string|nil  replaces `unread` if the node no longer exists
+function roster.busy(client, what, path, unread, deleted)
+  local data, stat, code
   if client:present_session().connected then
-    data, stat = select(2, client.runtime:shield(client.get, client, path, { timeout = PATIENCE }))
+    data, stat, code = select(2, client.runtime:shield(client.get, client, path, { timeout = PATIENCE }))
   end
-  local name = data and unsigned(data) or unread
+  local name = data and unsigned(data) or code == "NONODE" and deleted or unread
   return ("BUSY: %s is held by %s%s"):format(what, name == "" and "an unknown client" or readable.words(name),
     data and " since " .. readable.time(stat.ctime) or "")
 end

@@ -39,8 +39,8 @@ local function compute(client, path, held, deadline, fn)
     return false, message or ("the function returned no value for %s"):format(path), why
   end
   check.value(result, "string", "the result of fn")
-  -- The caller's time limit must not discard finished work. The loss of the hold ends this wait.
-  data, message, code = held:create(path, result, { repeatable = true, deadline = client:never() })
+  -- Neither the caller's time limit nor fail_fast may discard finished work. The loss of the hold ends this wait.
+  data, message, code = held:create(path, result, { repeatable = true, deadline = client:never(), fail_fast = false })
   if data then
     return result, true
   end
@@ -55,8 +55,7 @@ local function try(client, path, office, deadline, start_by, grace, fn)
     return data, not data and message, code
   end
   local place, taken = office:join(), nil
-  -- This takes several round trips. If little time is left, each of them gets the client's timeout instead.
-  taken, message, code = place:wait(client:answered(deadline) == deadline and deadline or nil, false)
+  taken, message, code = place:wait(deadline, false)
   if taken then
     local results, lost = running.run(Held.new(client, place.node, office), grace, function(held)
       return compute(client, path, held, deadline, fn)
@@ -90,7 +89,7 @@ function M.new(client, path, options, fn)
     options = { wait = options.wait, timeout = options.timeout, deadline = options.deadline }
   end
   local deadline = client:deadline(options)
-  local office = Office.new(client, path .. "-computing", { what = "share" })
+  local office = Office.new(client, path .. "-computing", { what = "share", is_patient = true })
   local data, message, code = retry.insist(client, "sharing " .. path, try, client, path, office, deadline,
     fresh_lease.deadline(client, options), grace, fn)
   return data or nil, message, code

@@ -177,6 +177,16 @@ describe("the time limit of share", function()
         end
       end
     end)
+
+    it(("ends a waiter with BUSY and an unknown holder at a %s server"):format(name), function()
+      faults.play(function(sim, server)
+        local c = assert(sim.connect({ timeout = 2 }))
+        assert(c:create(PATH .. "-computing", "ann", { ephemeral = true, parents = true }))
+        server.world:at(server.world.time + 1, stop, server)
+        assert.same({ nil, "BUSY: share /reports/today-computing is held by an unknown client", "BUSY" },
+          { c:share(PATH, 5, error) })
+      end)
+    end)
   end
 
   for name, during in pairs({
@@ -184,17 +194,19 @@ describe("the time limit of share", function()
     ["an outage that began during the computation"] = function(_, server) faults.begin_outage(server, 8) end,
     ["a hang that began during the computation"] = function(_, server) server:pause(8) end,
   }) do
-    it("does not keep the result from being stored after " .. name, function()
-      faults.play(function(sim, server)
-        local c, runs = assert(sim.connect({ timeout = 1 })), 0
-        assert.same({ "x", true }, { c:share(PATH, { wait = 1 }, function()
-          runs = runs + 1
-          during(sim, server)
-          sim.sleep(0.5)
-          return "x"
-        end) })
-        assert.same({ 1, "x" }, { runs, (c:get(PATH)) })
-      end)
+    it("does not keep the result from being stored, even with fail_fast, after " .. name, function()
+      for _, fail_fast in ipairs({ false, true }) do
+        faults.play(function(sim, server)
+          local c, runs = assert(sim.connect({ timeout = 1, fail_fast = fail_fast })), 0
+          assert.same({ "x", true }, { c:share(PATH, { wait = 1 }, function()
+            runs = runs + 1
+            during(sim, server)
+            sim.sleep(0.5)
+            return "x"
+          end) })
+          assert.same({ 1, "x" }, { runs, (c:get(PATH)) })
+        end)
+      end
     end)
   end
 
@@ -223,14 +235,18 @@ describe("the time limit of share", function()
     end)
   end)
 
-  it("may be 0 at a server so slow that the requests together exceed the client's timeout", function()
-    faults.play(function(sim, server)
-      local c = assert(sim.connect({ timeout = 1 }))
-      networks.of(server.world):slow("client", 0.4) -- each way
-      assert.same({ "x", true }, { c:share("/report", 0, compute) })
-      assert.same({ "x", false }, { c:share("/report", 0, error) })
+  for name, path in pairs({ ["an existing parent"] = "/report", ["missing parents"] = "/a/b/c/report" }) do
+    it("leaves each request the client's timeout at a slow server, with " .. name, function()
+      for _, wait in ipairs({ 0, 1, 2, 3, 4, 5, 8 }) do
+        faults.play(function(sim, server)
+          local c = assert(sim.connect({ timeout = 1 }))
+          networks.of(server.world):slow("client", 0.4) -- each way
+          assert.same({ "x", true }, { c:share(path, wait, compute) })
+          assert.same({ "x", false }, { c:share(path, wait, error) })
+        end)
+      end
     end)
-  end)
+  end
 
   it("lets a waiter read a result that was stored just in time", function()
     faults.play(function(sim, server)
