@@ -1,4 +1,5 @@
 -- The pool of queue:each: items with a fault, and when it ends. In virtual time.
+local faults = require("support.request_faults")
 local new_world = require("support.world")
 
 local logged
@@ -247,6 +248,21 @@ describe("the option wait of queue:each", function()
       assert(queue:put("first") and queue:put_all({ "a", "b", "c", "d" }, { delay = 15 }))
       assert(queue:each(function() zk.sleep(8) end, { tasks = 4, wait = 10 }))
       assert.near(15 + 8 + 10, zk.now() - began, 0.5)
+    end)
+  end)
+end)
+
+describe("queue:each without a lease", function()
+  it("dead-letters a failed item after a long outage during the creation of PATH-failed", function()
+    faults.play(function(zk, server, on_send)
+      local queue = assert(zk.connect({ timeout = 1 })):queue("/q", { lease = false })
+      assert(queue:put("a"))
+      assert(queue:each(function()
+        on_send(function(_, count) return count == 2 and faults.begin_outage(server, 8) end)
+        return nil, "why"
+      end, { wait = 0 }))
+      assert.is_true(zk.now() > 8)
+      assert.equal("a", assert(queue:failed())[1].data)
     end)
   end)
 end)
