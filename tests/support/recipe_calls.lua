@@ -3,12 +3,26 @@
 ---
 --- A row is named after its function in lua/library/zklua.lua, and then after its variant. Tag a variant `#heavy`.
 --- Its `call(c, given, prepared, zk, work)` succeeds on a healthy server. `given` is a new table of options, usually
---- with a `timeout`. `work` is a function for a recipe to run, which returns a string. These fields are optional:
+--- with a `timeout`. `work` is a function for a recipe to run, which returns a string.
+---
+--- These specs in tests/lua/recipes read the table. All are in virtual time.
+---
+--- * every_call_spec.lua checks each of RULES except `cancellation` and `second_call`, and the field `blocked`.
+--- * interrupted_spec.lua checks those two rules.
+--- * hung_server_spec.lua checks the move to another server, for rows with the field `failover`. It reads no rule: the
+---   rule `hung_server`, which has only one server, is in every_call_spec.lua.
+--- * fail_fast_spec.lua checks the field `background`. The rule `fail_fast` is in every_call_spec.lua.
+---
+--- The field `limit` states which time limit a call has. The rule `limit`, a key of `except`, checks that it keeps it.
+
+-- The optional fields of a row.
 local FIELDS = {
   before = true, -- before(c, zk) returns `prepared`
   -- The kind of time limit comes from the declaration. If that has none, `limit` is "client" for the client's timeout,
   -- "wait" if `call` applies `given` in another way, or a fixed number of seconds.
   limit = true,
+  overrun = true, -- the seconds by which the rule `hung_server` lets it exceed that limit
+  blocked = true, -- a function like `call` that waits for a condition which never comes true, and fails at its limit
   except = true, -- for each rule in RULES that does not apply, the reason
   is_uncontended = true, -- it would wait for a hold, but finds it free
   has_company = true, -- other tasks of the client create ephemeral nodes during the call
@@ -233,7 +247,7 @@ add("Cache:ready", {}, function(c, given) return load(assert(c:cache("/n")), giv
 
 local RETURNS_AT_ONCE = "it returns at once and loads in the background; other rows wait for that"
 local function at_once(background)
-  return { background = background, except = { limit = RETURNS_AT_ONCE, slow_server = RETURNS_AT_ONCE,
+  return { background = background, limit = 0, except = { hung_server = RETURNS_AT_ONCE, slow_server = RETURNS_AT_ONCE,
     fail_fast = RETURNS_AT_ONCE, cancellation = RETURNS_AT_ONCE } }
 end
 
@@ -247,9 +261,11 @@ local function set_node(c) return c:set("/n", "b", { create = true, timeout = 10
 -- Rows for the two ways to read a stream. `open(c)` returns one that has no value left, and `change(c)` adds one.
 local function stream(class, variant, open, change)
   local function fields(more) return with(more, { before = open, has_company = class == "Changes" }) end
-  add(class .. ":next" .. variant, fields({ except = { fail_fast = NO_REQUEST } }), function(c, given, it, zk)
+  local function read(_, given, it) return it:next(given.timeout) end
+  local next_fields = fields({ blocked = read, except = { fail_fast = NO_REQUEST } })
+  add(class .. ":next" .. variant, next_fields, function(c, given, it, zk)
     soon(c, zk, function() return change(c) end)
-    return it:next(given.timeout)
+    return read(c, given, it)
   end)
   add(class .. ":each" .. variant, fields({ except = loop(), again = "CLOSED" }), function(c, _, it, zk, work)
     soon(c, zk, function() return change(c) end)
@@ -270,7 +286,9 @@ end)
 
 local function live(c) return assert(c:live("/n")) end
 
-add("Live:wait", { before = live, except = { fail_fast = NO_REQUEST } }, function(c, given, value, zk)
+add("Live:wait", { before = live, except = { fail_fast = NO_REQUEST },
+  blocked = function(_, given, value) return value:wait(idle, given.timeout) end,
+}, function(c, given, value, zk)
   soon(c, zk, function() return set_node(c) end)
   return value:wait(function(data) return data end, given.timeout)
 end)
@@ -341,7 +359,8 @@ for _, case in ipairs(LOCKS) do
   for i = 4, #case do
     local row = case[i]
     if row == "after" then
-      add(named("acquire after a holder"), { before = hand_over(take) }, function(c, given, release_soon)
+      local fields = { before = hand_over(take), blocked = take }
+      add(named("acquire after a holder"), fields, function(c, given, release_soon)
         release_soon()
         return take(c, given)
       end)
@@ -437,7 +456,8 @@ for _, case in ipairs({ { "", {}, "/top/r" }, { " in static mode", { mode = "sta
   local function latch(c, given) return new(c):latch(given) end
   add("Election:latch" .. variant, { is_uncontended = true, failover = NO_LIMIT, finish = release,
     after = is_empty(case[3]), background = notices_deletion }, latch)
-  add("Election:latch after a leader" .. variant, { before = hand_over(latch) }, function(c, given, release_soon)
+  local fields = { before = hand_over(latch), blocked = latch }
+  add("Election:latch after a leader" .. variant, fields, function(c, given, release_soon)
     release_soon()
     return latch(c, given)
   end)
@@ -450,8 +470,8 @@ for _, case in ipairs({ { "", {}, "/top/r" }, { " in static mode", { mode = "sta
       return election[name](election, given)
     end)
   end
-  add("Changes:next of an election" .. variant, { before = function(c) return latch(c) end,
-    except = { fail_fast = NO_REQUEST } }, function(c, given) return new(c):changes():next(given.timeout) end)
+  add("Changes:next of an election" .. variant, { before = function(c) return latch(c) end },
+    function(c, given) return new(c):changes():next(given.timeout) end)
   add("Election:resign" .. variant, cleanup({ before = function(c)
     local election = new(c)
     return assert(election:latch()) and election
@@ -507,6 +527,10 @@ for _, name in ipairs({ "enter", "wait" }) do
   for _, is_last in ipairs({ false, true }) do
     add(("Barrier:%s as the %s party"):format(name, is_last and "last" or "first"), {
       has_company = not is_last,
+      blocked = not is_last and function(c, given)
+        local barrier = party(c)
+        return barrier[name](barrier, given)
+      end or nil,
       except = { second_call = is_last and "the other party may have passed, and does not return" or nil },
       before = function(c, zk) return is_last and other_party(c, zk, 0, name == "wait") and zk.sleep(0.1) end,
     }, function(c, given, _, zk)
@@ -543,7 +567,9 @@ add("Gate:close", { failover = NO_LIMIT, finish = function(c)
 end }, function(c, given) return c:gate("/top/r"):close(given) end)
 add("Gate:open", { before = create("/g") }, function(c, given) return c:gate("/g"):open(given) end)
 add("Gate:wait", {}, function(c, given) return c:gate("/top/r"):wait(given) end)
-add("Gate:wait until it opens", { before = create("/g") }, function(c, given, _, zk)
+add("Gate:wait until it opens", { before = create("/g"),
+  blocked = function(c, given) return c:gate("/g"):wait(given) end,
+}, function(c, given, _, zk)
   soon(c, zk, function() return c:gate("/g"):open() end)
   return c:gate("/g"):wait(given)
 end)
@@ -555,7 +581,9 @@ add("Countdown:report", {}, function(c, given) return countdown(c, 2):report("a"
 add("Countdown:report without a name #heavy", { failover = NO_LIMIT, finish = function(c)
   assert(countdown(c):wait(0))
 end }, function(c, given) return countdown(c):report(nil, given) end)
-add("Countdown:wait", { before = report }, method("wait"))
+add("Countdown:wait", { before = report,
+  blocked = function(c, given) return c:countdown("/other", { count = 1 }):wait(given) end,
+}, method("wait"))
 add("Countdown:reports", { before = report }, method("reports"))
 
 -- Queues -----------------------------------------------------------------------------------------
@@ -598,8 +626,9 @@ add("Queue:items", { before = put, except = { limit = ENDLESS } }, function(c, _
   end
   return item
 end)
-add("Queue:each", { before = put, except = { limit = "`wait` and `timeout` limit the idle time and an attempt" },
-  failover = NO_LIMIT, after = has_items(0) }, function(c) return queue(c):each(idle, { wait = 0, tries = 2 }) end)
+add("Queue:each", { before = put, limit = "client", failover = NO_LIMIT, after = has_items(0),
+  except = { hung_server = "`wait` limits the idle time; writes for a taken item continue until its lease is lost" },
+}, function(c) return queue(c):each(idle, { wait = 0, tries = 2 }) end)
 add("Queue:peek", { before = put }, function(c, given) return queue(c):peek(given) end)
 add("Queue:size", { before = put }, function(c, given) return queue(c):size(with(given, { state = "ready" })) end)
 add("Queue:remove", { before = put, again = "NONODE" }, function(c, given, path)
@@ -631,7 +660,7 @@ for _, name in ipairs({ "release", "retry" }) do
     function(_, _, item) return item[name](item) end)
 end
 add("Item:fail without a lease", { before = take_for_good, limit = "client",
-  except = { hung_server = "it takes no time limit, and waits for the creation of the dead letters' parent" },
+  except = { hung_server = "it creates a missing PATH-failed without a time limit, because giving up loses the item" },
 }, function(_, _, item) return item:fail("why") end)
 
 local function put_with_id(c)
@@ -659,7 +688,9 @@ end }, function(c, given) return c:queue("/q", { dialect = "kazoo-locking" }):ta
 add("Queue:peek at the end of the sequence counter #heavy", { before = function(c)
   assert(c:create("/q/qn-2147483647", "a", { parents = true }) and c:create("/q/qn--2147483648", "b"))
 end }, function(c, given) return c:queue("/q"):peek(given) end)
-add("Queue:take of a later item", {}, function(c, given, _, zk)
+add("Queue:take of a later item", {
+  blocked = function(c, given) return c:queue("/q"):take(given) end,
+}, function(c, given, _, zk)
   zk.spawn(function()
     zk.sleep(0.1)
     c:queue("/q"):put("a", { timeout = 30 })
@@ -687,7 +718,7 @@ add("MemberGroup:join", { failover = NO_LIMIT, after = NO_WAITER, finish = funct
   assert(c:group("/top/r"):wait(1) and it:close())
 end }, function(c, given) return c:group("/top/r"):join("a", "a", given) end)
 add("MemberGroup:members", { before = join }, method("members"))
-add("MemberGroup:wait", { before = join }, method("wait", 1))
+add("MemberGroup:wait", { before = join, blocked = method("wait", 2) }, method("wait", 1))
 
 add("Discovery:register", { failover = NO_LIMIT, finish = function(_, it) assert(it:close()) end,
   after = is_empty("/top/r/a"),
@@ -701,7 +732,7 @@ for name, open in pairs({
   ["MemberGroup:changes"] = function(c) return c:group("/g"):changes() end,
   ["Discovery:changes"] = function(c) return c:discovery("/d"):changes("a") end,
 }) do
-  add(name, { limit = "wait", except = { fail_fast = NO_REQUEST } }, function(c, given)
+  add(name, { limit = "wait" }, function(c, given)
     return assert(open(c)):next(given.timeout)
   end)
 end
@@ -730,7 +761,7 @@ add("Settings:publish", { failover = NO_LIMIT, after = has_data("/top/r", "b"), 
 end }, function(c, given) return c:settings("/top/r"):publish("a", given) end)
 add("Settings:history", { before = published }, method("history"))
 add("Settings:roll_back", { before = published }, method("roll_back", 0))
-add("Settings:each", { before = published, except = loop() }, function(_, _, settings, _, work)
+add("Settings:each", { before = published, except = { limit = ENDLESS } }, function(_, _, settings, _, work)
   return settings:each(work)
 end)
 
@@ -762,7 +793,7 @@ add("Client:share after another caller", { before = function(c, zk)
     return done:wait() and "a"
   end)
   return began:wait() and done
-end }, function(c, given, done, zk, work)
+end, blocked = function(c, given) return c:share("/s", given, error) end }, function(c, given, done, zk, work)
   soon(c, zk, function() done:set() end)
   return c:share("/s", given, work)
 end)
@@ -771,10 +802,15 @@ add("Client:once", { except = { limit = "its `timeout` limits the job; `once:run
   failover = NO_LIMIT, finish = function(c) assert(c:once("/o", {}, idle) == false) end,
 }, function(c, _, _, _, work) return c:once("/o", {}, work) end)
 local RECORDS = "the limit is for the wait for another run; each request for the records has the client's timeout"
-add("Once:run", { is_complete = true, except = { hung_server = RECORDS, slow_server = RECORDS } },
-  function(c, given, _, _, work) return c:once("/top/r", { tries = 1 }):run(given, work) end)
+-- It continues after a timeout of an optional record, so a second request can use up the client's timeout of 1 s.
+add("Once:run", { is_complete = true, overrun = 1,
+  except = { slow_server = RECORDS, limit_after_work = "it keeps trying to record the outcome until the lock is lost" },
+}, function(c, given, _, _, work) return c:once("/top/r", { tries = 1 }):run(given, work) end)
 add("Once:run of a job that is done", { before = function(c) return assert(c:once("/o", {}, idle)) end,
-  except = { slow_server = RECORDS },
+  blocked = function(c, given, _, zk)
+    assert(zk.spawn(function() return c:lock("/o/lock"):acquire() end):wait())
+    return c:once("/o"):run(given, error)
+  end, except = { slow_server = RECORDS },
 }, function(c, given)
   local has_run, message, code = c:once("/o"):run(given, error)
   return has_run == false or nil, message, code
@@ -813,6 +849,7 @@ end)
 add("Tasks:result", { before = finished(function() return "b" end) },
   function(c, given, name) return c:tasks("/t"):result(name, given) end)
 add("Tasks:result of a running task #heavy", { before = submit, has_company = true, failover = NO_LIMIT,
+  blocked = function(c, given, name) return c:tasks("/t"):result(name, given) end,
   finish = function(_, run) assert(run.result == "b" and run.tasks:close() and run.working:wait()) end,
   except = { slow_server = "the worker's requests have the client's timeout" },
 }, function(c, given, name, zk)
@@ -840,9 +877,12 @@ local OUTLASTS = { fail_fast = "with a time limit, it repeats its function after
 add("Client:retry", { before = NODE, except = OUTLASTS }, function(c, given)
   return c:retry(given, c.get, c, "/n", { timeout = 100 })
 end)
-add("Client:wait_until", { except = OUTLASTS }, function(c, given, _, zk)
+
+local function wait_for_node(c, given) return c:wait_until(given, function(read) return read:exists("/n") end) end
+
+add("Client:wait_until", { except = OUTLASTS, blocked = wait_for_node }, function(c, given, _, zk)
   soon(c, zk, function() return set_node(c) end)
-  return c:wait_until(given, function(read) return read:exists("/n") end)
+  return wait_for_node(c, given)
 end)
 for _, name in ipairs({ "get", "exists", "children" }) do
   add("WaitReader:" .. name, { before = NODE, limit = "wait", except = OUTLASTS }, function(c, given)
@@ -856,10 +896,13 @@ add("Client:create_protected", { failover = NO_LIMIT, after = is_empty("/top"), 
   assert(#assert(node:predecessors()) == 0 and node:delete())
 end }, function(c, given) return c:create_protected("/top/r-", "a", given) end)
 add("ProtectedNode:predecessors", { before = protected }, method("predecessors"))
-add("ProtectedNode:wait_for", { before = function(c) return { protected(c), protected(c) } end },
-  function(c, given, nodes, zk)
+
+local function wait_for_first(_, given, nodes, zk) return nodes[2]:wait_for(zk.path.name(nodes[1].path), given) end
+
+add("ProtectedNode:wait_for", { before = function(c) return { protected(c), protected(c) } end,
+  blocked = wait_for_first }, function(c, given, nodes, zk)
     soon(c, zk, function() return nodes[1]:delete() end)
-    return nodes[2]:wait_for(zk.path.name(nodes[1].path), given)
+    return wait_for_first(c, given, nodes, zk)
   end)
 local ALWAYS_HOLDS = "it returns the hold even if its read fails; `held:with` then reports the failure"
 add("ProtectedNode:hold", { before = protected, limit = "client", background = notices_deletion,

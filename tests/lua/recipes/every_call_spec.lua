@@ -81,7 +81,7 @@ local function ends_within_limit(case, limit, client_timeout, timeout)
       return count == run.n and run.server:pause(2 * LIMIT) or count == 1 and run.server:pause(LIMIT - 1)
     end)
     local result, message, code, seconds = run.call(timeout)
-    assert(seconds < limit + CLEANUP, message)
+    assert(seconds < limit + (case.overrun or 0) + CLEANUP, message)
     if not result then
       assert(seconds > limit - 0.01 and TIMED_OUT[code], message)
       assert(case.has_company or run.zk.sleep(20) and #assert(run.c:ephemerals("/")) <= before, message)
@@ -203,6 +203,20 @@ for _, case in ipairs(CALLS) do
         check(at_dead_server(case, { timeout = LIMIT }, {}))
       end
     end)
+
+    if case.blocked then
+      it("fails at its time limit if its condition never comes true", function()
+        play(function(zk)
+          local limit, client_timeout = limit_of(case)
+          local c = assert(zk.connect({ timeout = client_timeout }))
+          local prepared = case.prepare(c, zk)
+          local began = zk.now()
+          local result, message, code = case.blocked(c, { timeout = limit }, prepared, zk)
+          assert(not result and TIMED_OUT[code], message)
+          assert.near(limit, zk.now() - began, 0.1)
+        end)
+      end)
+    end
 
     if case.is_uncontended then
       it("with a timeout of 0, waits for the server only up to the client's timeout", function()
