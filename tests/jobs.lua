@@ -48,7 +48,7 @@ local NOT_QUICK = {
   { "lua/recipes", "arrivals container_data crowd each election_observer expiry followers_reuse footprint" },
   { "lua/recipes", "interrupted kit lease line member once_history partition_lists queue_fleet queue_order" },
   { "lua/recipes", "queue_producer queue_remove queue_retry queue_reuse queue_worker rejoin sayings tasks_contention" },
-  { "lua/recipes", "every_call fail_fast unused_containers work_lease" },
+  { "lua/recipes", "every_call fail_fast partition_restart tasks_deploy unused_containers work_lease" },
   { "lua/session", "local memory request_max server_list" },
   { "lua/task", "bound_child child" },
   { "lua/users", "mailer" },

@@ -8,6 +8,8 @@
 --- * The group has at least its size from before the wait. A member that has just joined does not know that size.
 --- * The group is running, and the items go only to members that have none, as after their restart.
 
+local QUIET = 1 -- seconds without a change of the members, before one takes more than the others' share
+
 ---@class zklua.ShareMember
 ---@field name string
 ---@field load integer  set by a plan
@@ -17,7 +19,8 @@
 ---@field seconds number
 ---@field stats table<string, zklua.Stat>  of the members' nodes, by name
 ---@field ends_at number|nil  nil unless the member is waiting
----@field steady_at number|nil  the time of the last change, plus `seconds`
+---@field due number|nil  when `try_finish` must be called again, if nothing changes
+---@field changed_at number|nil  the time of the last change
 ---@field before { size: integer, czxid: number }|nil  the group when the last wait ended, with its latest czxid
 local Settling = {}
 Settling.__index = Settling
@@ -34,7 +37,7 @@ end
 ---@param stats table<string, zklua.Stat>
 ---@param now number
 function Settling:update(stats, now)
-  local has_changed = not self.steady_at
+  local has_changed = not self.changed_at
   for name, stat in pairs(stats) do
     has_changed = has_changed or not self.stats[name] or self.stats[name].czxid ~= stat.czxid
   end
@@ -43,20 +46,19 @@ function Settling:update(stats, now)
   end
   self.stats = stats
   if has_changed then
-    self.steady_at = now + self.seconds
-    self.ends_at = self.ends_at or self.steady_at
+    self.changed_at, self.ends_at = now, self.ends_at or now + self.seconds
   end
 end
 
--- Whether the plan looks like the end of a restart in a running group. A group is running if a member has an item, or
--- joined `seconds` before the latest. A member that gains more than the others' share may be the first of many that
--- start beside a backlog.
+-- The time from which the plan counts as the end of a restart in a running group, or math.huge. A group is running if a
+-- member has an item, or joined `seconds` before the latest. A member that gains more than the others' share may be the
+-- first of many that start beside a backlog.
 ---@param self zklua.Settling
 ---@param members zklua.ShareMember[]
 ---@param gains table<string, integer>  by member: the free items that the plan gives to it
 ---@param latest zklua.Stat
----@return boolean
-local function is_restart(self, members, gains, latest)
+---@return number
+local function restart_time(self, members, gains, latest)
   local is_running, others_share, gained_share = false, 0, 0 -- shares are per weight, with one item's tolerance
   for _, member in ipairs(members) do
     local gain = gains[member.name]
@@ -65,12 +67,15 @@ local function is_restart(self, members, gains, latest)
     elseif gain == member.load then
       gained_share = math.max(gained_share, (gain - 1) / member.weight)
     else
-      return false
+      return math.huge
     end
     is_running = is_running or not gain and member.load > 0
       or latest.ctime - self.stats[member.name].ctime >= self.seconds * 1000
   end
-  return is_running and gained_share <= others_share
+  if not is_running then
+    return math.huge
+  end
+  return self.changed_at + (gained_share > others_share and QUIET or 0)
 end
 
 --- Ends the wait if it is over, or no longer needed.
@@ -84,6 +89,7 @@ function Settling:try_finish(now, members, assignment)
     latest = stat.czxid > latest.czxid and stat or latest
   end
   local is_early = now < self.ends_at
+  self.due = self.ends_at
   if is_early and latest.czxid <= (before and before.czxid or -1) then -- no member has joined
     return nil
   end
@@ -94,8 +100,11 @@ function Settling:try_finish(now, members, assignment)
     end
     gains[move.to] = (gains[move.to] or 0) + 1
   end
-  if is_early and not (before and #members >= before.size or is_restart(self, members, gains, latest)) then
-    return nil
+  if is_early and not (before and #members >= before.size) then
+    self.due = math.min(self.due, restart_time(self, members, gains, latest))
+    if now < self.due then
+      return nil
+    end
   end
   self.ends_at, self.before = nil, { size = #members, czxid = latest.czxid }
   return moves

@@ -264,7 +264,7 @@ local function look(self, group, fn)
   settling:update(stats, now)
   local moves = settling.ends_at and settling:try_finish(now, members, self._assignment)
   if settling.ends_at then
-    return settling.ends_at - now
+    return settling.due - now
   end
   self._regroups_until = moves and now + REGROUPING or self._regroups_until
   local leaving, is_regrouping, monitor = {}, now < self._regroups_until, options.monitor
@@ -280,11 +280,11 @@ local function look(self, group, fn)
     leaving[move.name] = move.from and self._mine[move.name]
   end
   for _, name in ipairs(sorted_keys(leaving)) do
-    if not options.request_move or options.request_move(name, is_regrouping) then
+    if not options.request_move or self._leaving[name] or options.request_move(name, is_regrouping) then
       let_go(self, name)
     end
   end
-  return monitor and monitor:check(moves, members, settling.steady_at)
+  return monitor and monitor:check(moves, members, settling.changed_at + options.settle)
 end
 
 -- The run ------------------------------------------------------------------------------------------

@@ -147,6 +147,21 @@ describe("a pool of tasks", function()
     assert.same({ "a b", "a c", {} }, { workers_of("long4"), workers_of("long3"), warnings })
   end)
 
+  it("does not warn of a move to a new worker if the handler stops slowly", function()
+    worker("a", { handlers = { job = function(task)
+      task.held:sleep(100)
+      processes.a.zk.shield(processes.a.zk.sleep, 15)
+    end } })
+    submit("first 100")
+    submit("second 100")
+    pass(1)
+    worker("b")
+    pass(13)
+    submit("unhandled 0", "other")
+    pass(5)
+    assert.same({ "b", {} }, { workers_of("second"), warnings })
+  end)
+
   for _, balance in ipairs({ "default", "members" }) do
     it("balances in two rounds after a join, without a warning, with balance = " .. balance, function()
       local options = { balance = balance == "members" and balance or nil }
@@ -318,6 +333,21 @@ describe("a pool of tasks", function()
       submit("first 0")
       worker("a", { settle = 10 })
       assert.equal("a", workers_of("first"))
+    end)
+
+    it("gives a worker in a crash loop far more tasks than the others have, 1 s after each start", function()
+      worker("full", { settle = 10, tasks = 1 })
+      pass(11)
+      for i = 0, 8 do
+        submit(("job%d 100"):format(i))
+      end
+      for _ = 1, 3 do
+        worker("a", { settle = 10 })
+        pass(1)
+        processes.a:interrupt()
+        pass(1)
+      end
+      assert.equal("a a a", workers_of("job8"))
     end)
 
     it("shares a backlog among all workers that start together beside a full one", function()
