@@ -3308,6 +3308,9 @@ function Item:retry(options) end
 --- named `reason`. A reason that does not fit into the request is shortened, and ends with `[cut]`. The item's ACL
 --- applies to both nodes (see `zk.acl`).
 ---
+--- With `lease = false`, the call can fail in an outage; repeat it, or the item is lost. It waits without a time limit
+--- for the creation of a missing `PATH-failed`.
+---
 --- Errors: those of `done`, and LIMIT (the data is too large).
 ---@param reason string  why the item failed
 ---@return true|nil ok  true on success
@@ -4239,7 +4242,8 @@ function Journal:readers(options) end
 --- session ends before the result is stored.
 ---
 --- **Time limit.** `wait` also limits the wait for the server, but each request gets at least the client's `timeout`.
---- It limits neither `fn` nor the storing of its result, which continues until the hold is lost.
+--- `fn` has no limit. Neither `wait` nor `fail_fast` applies to storing its result, which continues until the hold is
+--- lost.
 ---
 --- Errors: BUSY (the wait timed out; the message names the client that is computing), TIMEOUT or NOTCONNECTED (the
 --- server did not respond in time), the error that `fn` returned.
@@ -4412,8 +4416,8 @@ function Ids:next(options) end
 --- **Restarts.** The items of a member that has left stay free for `settle` seconds. Further changes do not extend that
 --- wait. After a member has joined, with any `id`, the wait ends at once if only free items would move, and:
 ---
---- * they go to members that have none, and each gets no more than about the others' share; or
---- * the group has its earlier size again.
+--- * they go only to members that have none; or
+--- * for the members that have stayed, the group has its earlier size again.
 ---
 --- So if members restart one at a time, each gets its items back at once. If the items do not divide evenly, one may go
 --- to another member instead. If several members are down, the first to return may wait for the others, or take some of
@@ -4654,6 +4658,9 @@ function Tasks:list(options) end
 --- **Balancing.** The most recently started tasks move first. `balance = true` suits tasks that never end: it also
 --- moves a task because others have ended. If `balance` is not given, a worker logs a warning the first time that it
 --- stops a running task although no worker has joined or left.
+---
+--- **A backlog.** A new worker that would take far more tasks than the others have may be the first of many. It waits
+--- until no worker has joined or left for 1 s, or until `settle` ends.
 ---
 --- **Graceful shutdown.** With `drain`, a worker that receives SIGTERM starts no further attempt, and other workers
 --- take the new tasks. `work` returns `true` when its running tasks have ended; a failure meanwhile does not count. The

@@ -33,10 +33,10 @@ local function wait(scope, held, leases, task, limit)
     task:on_end(limit:on(function(reason) scope:cancel(reason, "CANCELLED") end))
     return task:wait()
   end
-  return task:wait(limit)
+  return task:wait(limit --[[@as number|nil]])
 end
 
---- Returns the results of `fn(a, b, ...)`; or nil, message and TIMEOUT, CANCELLED or LOST if it continues in the background.
+--- Returns the results of `fn(...)`; or nil, message and TIMEOUT, CANCELLED or LOST if it continues in the background.
 ---@param held zklua.Held
 ---@param limit number|zklua.Flag|nil  seconds to wait, or a flag that ends the wait; default: no limit
 ---@param fn function  must return when the hold's session ends

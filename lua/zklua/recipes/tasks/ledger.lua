@@ -88,8 +88,8 @@ function ledger.list(client, places, call)
   return readable.record(list)
 end
 
--- The paths of these results, the last completed first. A completion changes a node that exists, so an unchanged node is
--- a copy. Copies, and nodes that the client may not read, count as the oldest, in the order of their submission.
+-- The paths of these results, the last completed first. A completion changes a node that exists, so an unchanged node
+-- is a copy. Copies, and nodes that the client may not read, count as the oldest, in the order of their submission.
 -- A multi-read saves requests but carries the data, so large results get one `exists` each.
 ---@param names string[]
 ---@return string[]|nil
