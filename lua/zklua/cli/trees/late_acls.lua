@@ -142,7 +142,7 @@ local function apply(self, node)
 end
 
 --- When all is there, and shielded from cancellation. True, or nil, message, CODE.
----@param kept table<string, true>  whole paths of nodes that are somebody else's after all
+---@param kept table<string, true>  full paths of nodes that already existed, and keep their ACL
 ---@param current string|nil  the copy has only reached this path, so that node and its ancestors keep waiting
 function Late:set(kept, current)
   local due, all, tasks, message, code = {}, self.list, {}, nil, nil

@@ -61,7 +61,7 @@ function turn.fail(sh, args, message, code)
   return nil, code == "BUSY" and args.quiet and "" or message, code
 end
 
--- What is held; false and who has it; or nil, message, code.
+-- Returns the hold; false and a message that names the holder; or nil, message, code.
 local function take(kind, lock, args)
   local seconds, problem = turn.wait(args)
   if problem then
