@@ -10,7 +10,7 @@
 --- to their owner last: what has gone on for long goes on. After members have joined or left, each member
 --- first waits for up to `settle` seconds: see settling.lua.
 ---
---- Costs: five requests for an item that changes hands, nine for the first time, and one read by each
+--- Costs: five requests for an item that changes hands, seven for the first time, and one read by each
 --- member of what has changed. Nobody asks for what should be another's, so there is no herd. Only the items
 --- that have changed are looked at again: see assignment.lua.
 local assignments = require "zklua.contender.assignment"
@@ -225,7 +225,11 @@ local function have(self, name, fn)
     parents.ensure(client, options.locks, client:never()) -- if this fails, so does the lock
   end
   -- Items come and go, so the lock of one never stays.
-  local lock = client:lock(paths.child(options.locks, name), { id = options.id, container = true })
+  local path = paths.child(options.locks, name)
+  if not self._locks:get("/" .. name) then -- this saves the lock two requests that would fail
+    parents.ensure(parents.client_for(client, true), path)
+  end
+  local lock = client:lock(path, { id = options.id, container = true })
   local ok, result, message, code = lock:with({ wait = 0, grace = self._grace }, function(held)
     if not self._leaving[name] then
       self._held[name] = held

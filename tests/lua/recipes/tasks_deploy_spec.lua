@@ -418,6 +418,25 @@ describe("a pool of tasks", function()
       assert.is_true(received < 11 * 100000, received)
     end)
 
+    it("costs at most 16 requests for a task, including the deletion of its large result", function()
+      local requests = 0
+      local process = start("main", function(zk)
+        local c, submitter = assert(zk.connect()), assert(zk.connect()):tasks("/app")
+        zk.spawn(function()
+          c:tasks("/app"):work({ results = 10, handlers = { job = function() return ("x"):rep(50000) end } })
+        end)
+        for _ = 1, 100 do
+          assert(submitter:result(assert(submitter:submit("job"))))
+        end
+        for _, operation in pairs(c:metrics().operations) do
+          requests = requests + operation.count
+        end
+      end)
+      pass(20)
+      assert.equal(0, process.status, process.failure)
+      assert.is_true(requests <= 16 * 100, requests / 100)
+    end)
+
     it("keeps those that were submitted last in a copy, where the order of completion is lost", function()
       operate(function(_, c)
         for _, name in ipairs({ "backup-0000000002", "backup-0000000003", "zip-0000000000", "zip-0000000001" }) do
