@@ -38,7 +38,7 @@ local function watch(controller, timeout)
   end
   if runtime:now() - began >= seconds then
     has_warned = true
-    runtime:log("warning", "nothing runs zklua's event loop, so its session is about to expire: "
+    runtime:warn_now("nothing runs zklua's event loop, so its session is about to expire: "
       .. "call zk.attach(controller) before controller:loop(), and wait only inside that controller")
   end
   return timeout and math.max(0, timeout - (runtime:now() - began))

@@ -8,6 +8,7 @@ local finalizer = require "zklua.base.finalizer"
 local in_order = require "zklua.base.in_order"
 local log = require "zklua.base.log"
 local luajit = require "zklua.base.luajit"
+local messages = require "zklua.task.messages"
 local metrics = require "zklua.session.metrics"
 local check = require "zklua.base.check"
 local reasons = require "zklua.base.reasons"
@@ -40,7 +41,8 @@ local M = {}
 ---@class zklua.runtime.Options
 ---@field scheduler table|nil  default: one that is made here
 ---@field schedulers table|nil  the module that makes it; default: the one over libuv
----@field on_error fun(message: any, traceback: string, task: table|nil)|nil
+---@field on_error fun(message: any, traceback: string, task: table|nil, is_handled: boolean|nil)|nil
+---@field is_expected (fun(message: any, task: table|nil): boolean|nil)|nil  such an error is not reported
 ---@field explain (fun(error: any): string|nil)|nil  called where an error is raised; returns the text for its report
 ---@field log fun(level: string, message: string)|nil  "info", "warning", "error"
 ---@field servers string|nil  where zk.connect() goes when it names no server
@@ -53,6 +55,7 @@ function M.new(options)
   options = options or {}
   local self = setmetatable({
     on_error = options.on_error,
+    is_expected = options.is_expected,
     explain = options.explain,
     typed = nil, -- for `explain`: the source of the running code, if it is in no file
     log_hook = options.log,
@@ -64,6 +67,7 @@ function M.new(options)
     task_count = 0, -- so far
     wait_count = 0, -- calls so far that may wait; see client/mirror.lua
     connections = {}, -- those that are open -> number
+    unused_clients = {}, -- see task/messages.lua
     connection_count = 0, -- so far
     open_count = 0, -- of those in `connections`
     past = metrics.new(), -- what the others have counted
@@ -95,7 +99,7 @@ function M.new(options)
         self:report_stall(seconds, co)
       end,
       on_warning = function(message)
-        self:log("warning", message)
+        self:warn_now(message)
       end,
       on_interrupt = function()
         self.interrupted = true
@@ -345,6 +349,10 @@ function Runtime:spawn(fn, ...)
   check.value(fn, "function", "fn")
   local task = tasks.new(self)
   task.fn = fn
+  local starter = self.tasks[running()]
+  if starter and starter.handles_message then
+    task.handles_message = true -- otherwise its error would call the handler again, without end
+  end
   local parent = self.scheduler.serves_requests and self:current()
   local origin = parent and (parent.is_hosts and parent or parent.origin)
   if origin and not origin.ended then -- the request that has started it, perhaps through other tasks
@@ -457,23 +465,7 @@ end
 
 -- News -----------------------------------------------------------------------
 
---- An error nobody waits for.
-function Runtime:report(message, trace, task)
-  if self.on_error then
-    self.on_error(message, trace, task)
-  else
-    local name = task and ("task %s: "):format(task:label()) or ""
-    self.write_stderr("zklua: " .. log.escape(name .. trace) .. "\n")
-  end
-end
-
-function Runtime:log(level, message)
-  if self.log_hook then
-    self.log_hook(level, message)
-  elseif level ~= "info" then
-    self.write_stderr("zklua: " .. log.escape(message) .. "\n")
-  end
-end
+Runtime.report, Runtime.log, Runtime.warn_now = messages.report, messages.log, messages.warn_now
 
 -- Where a coroutine stands in code that is not the library's.
 local function place_of(co)

@@ -169,7 +169,11 @@ function Runtime:shield(fn, ...) end
 
 ---@param level zklua.LogLevel
 ---@param message string
-function Runtime:log(level, message) end
+---@param options { log: function|nil }|false|nil
+function Runtime:log(level, message, options) end
+
+---@param message string
+function Runtime:warn_now(message) end
 
 ---@alias zklua.LogLevel "info"|"warning"|"error"
 

@@ -27,4 +27,7 @@ function M.write(text)
   end
 end
 
+--- The `log` option of a client that the library keeps quiet. It does not count as a logger of the program.
+function M.discard() end
+
 return M

@@ -79,7 +79,7 @@ end
 ---@field size integer  of `keys`
 ---@field count integer  of the suppressed warnings
 ---@field place string|nil  of the last suppressed one
----@field log fun(level: string, message: string)|false|nil  of its client
+---@field options { log: function|nil }|false|nil  of its client
 ---@field has_flushed boolean|nil
 
 ---@class zklua.Runtime
@@ -92,11 +92,7 @@ local function log_count(runtime, period)
     local message = ("warnings about what a callback returned were suppressed: %d, the last for %s")
       :format(period.count, words(period.place))
     period.count, period.has_flushed = 0, true
-    if period.log then
-      runtime:spawn(period.log, "warning", message)
-    else
-      runtime:log("warning", message)
-    end
+    runtime:log("warning", message, period.options)
   end
 end
 
@@ -122,7 +118,8 @@ local function admit(owner, fn, effect)
   end
   local period, place = runtime.result_warnings or start_period(runtime), info.short_src .. ":" .. info.linedefined
   if period.size == WARNINGS_MAX or period.keys[place .. effect] then
-    period.count, period.place, period.log = period.count + 1, place, connection and connection.options.log
+    period.count, period.place = period.count + 1, place
+    period.options = connection and { log = connection.options.log }
     return nil
   end
   period.keys[place .. effect], period.size = true, period.size + 1

@@ -25,8 +25,10 @@ function M.new()
     scheduler = require("zklua.scheduler.ngx").new(),
     connect = { session_timeout = 10, timeout = 1, failover_delay = 0.5 }, -- a move fits in a call's timeout
     log = log,
-    on_error = function(_, trace)
-      log("error", tostring(trace))
+    on_error = function(_, trace, _, is_handled)
+      if not is_handled then
+        log("error", tostring(trace))
+      end
     end,
   })
   local zk, known, scheduler = facade.new(runtime), {}, runtime.scheduler

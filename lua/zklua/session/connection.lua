@@ -12,6 +12,8 @@ local jitter = require "zklua.base.jitter"
 local request_max = require "zklua.session.request_max"
 local returned = require "zklua.base.returned"
 local sessions = require "zklua.session.session"
+local log = require "zklua.base.log"
+local messages = require "zklua.task.messages"
 local metrics = require "zklua.session.metrics"
 local sorted_keys = require "zklua.base.sorted_keys"
 local tasks = require "zklua.task.task"
@@ -110,11 +112,7 @@ function M.new(runtime, options)
 end
 
 function Connection:log(level, message)
-  if self.options.log then
-    self.runtime:spawn(self.options.log, level, message)
-  else
-    self.runtime:log(level, message)
-  end
+  self.runtime:log(level, message, self.options)
 end
 
 -- A core client of its own; credentials go first, before anything can be asked.
@@ -333,13 +331,15 @@ function Connection:observe(fn)
 end
 
 -- An error in a handler is the client's error news, else the runtime's.
-local function run_handler(self, event, fn, ...)
+---@return boolean|nil ok
+function Connection:run_handler(event, fn, ...)
   local ok, failure, why, code = xpcall(fn, function(message)
     local text = self.runtime.explain and self.runtime.explain(message)
     return { message, debug.traceback(text or tostring(message), 2) }
   end, ...)
   if ok then
-    return returned.warn(self.session, "callback", fn, "a handler of c:on", failure, why, code)
+    returned.warn(self.session, "callback", fn, "a handler of c:on", failure, why, code)
+    return true
   end
   self:report(failure[1], failure[2], event == "error")
 end
@@ -350,15 +350,15 @@ function Connection:report(message, trace, in_handler)
   if not in_handler and not self.handlers.error:empty() then
     self:emit("error", tostring(message), trace)
   elseif self.options.on_error then
-    self.options.on_error(tostring(message), trace)
+    messages.call_on_error(self.runtime, self.options.on_error, message, trace)
   else
-    self.runtime:report(message, trace)
+    self.runtime:report(message, trace, nil, true)
   end
 end
 
 function Connection:emit(event, ...)
   for fn in self.handlers[event]:each() do
-    local task = self.runtime:spawn(run_handler, self, event, fn, ...)
+    local task = self.runtime:spawn(self.run_handler, self, event, fn, ...)
     task.name = "handler of " .. event
   end
 end
@@ -507,7 +507,7 @@ function Connection:reopen()
   for name, value in pairs(self.options) do
     options[name] = value
   end
-  options.session, options.auth, options.on_expire, options.log = nil, self.credentials, "stop", function() end
+  options.session, options.auth, options.on_expire, options.log = nil, self.credentials, "stop", log.discard
   options.endpoints, options.follow_config, options.max_block = self.endpoints, false, nil
   return M.new(self.runtime, options)
 end

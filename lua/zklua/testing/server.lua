@@ -63,7 +63,7 @@ local function check_count(count)
 end
 
 local function quiet(given)
-  local options = { log = function() end }
+  local options = { log = require("zklua.base.log").discard }
   for name, value in pairs(given or {}) do
     options[name] = value
   end

@@ -5,6 +5,7 @@
 --- that ends with it, and an error in a task that nobody waits for is the test's.
 local in_order = require "zklua.base.in_order"
 local check = require "zklua.base.check"
+local messages = require "zklua.task.messages"
 local returned = require "zklua.base.returned"
 
 local M = {}
@@ -112,7 +113,7 @@ function M.new(runtime, fn, given)
     clean_up(runtime, before)
     local unheard = ok and table.remove(errors, 1)
     for _, one in ipairs(errors) do
-      runtime:report(one.message, one.trace)
+      messages.write_error(runtime, one.message, one.trace)
     end
     if not ok then
       error(result, 0)

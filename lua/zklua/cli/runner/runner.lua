@@ -144,8 +144,11 @@ local function new_run(host, plan, auth)
     advise = not plan.compat and function(endpoints, failures)
       return require("zklua.cli.runner.refused").advice(self.runtime, endpoints, failures, plan.action == "console")
     end or nil,
-    on_error = function(message, trace, task)
-      self:task_failed(message, trace, task)
+    is_expected = function(message, task)
+      return self:is_expected(message, task)
+    end,
+    on_error = function(message, trace, task, is_handled)
+      self:task_failed(message, trace, task, is_handled)
     end,
     explain = function(failure)
       return self:explain(failure)
@@ -169,16 +172,19 @@ function Run:explain(failure)
   end
 end
 
--- Errors that nobody waited for: told at once, remembered for the exit status. A task that is
--- surprised by the end of its sessions, or of itself, is no news.
-function Run:task_failed(message, trace, task)
+-- A task that is surprised by the end of its sessions, or of itself, is no news.
+function Run:is_expected(message, task)
   local asked = self.host.signal() or task and task.code
-  if self.closing or asked and task and echoes_cancellation(message, task) then
-    return
-  end
+  return self.closing or asked and task and echoes_cancellation(message, task)
+end
+
+-- Errors that nobody waited for: told at once, remembered for the exit status.
+function Run:task_failed(message, trace, task, is_handled)
   self.failed = true
-  say(log.escape((task and "task " .. task:label() .. ": " or "") .. trim(trace or describe(message))), true,
-    self.runtime)
+  if not is_handled then
+    say(log.escape((task and "task " .. task:label() .. ": " or "") .. trim(trace or describe(message))), true,
+      self.runtime)
+  end
 end
 
 -- A lock of one user on one machine may not be what somebody means who names no server.
@@ -260,7 +266,9 @@ function Run:end_tasks()
   for _, task in ipairs(left) do
     local ok, failure = pcall(task.wait, task, math.max(0, deadline - runtime:now()))
     if not ok then -- nobody else is told, since we wait for it
-      self:task_failed(failure, task.trace, task)
+      runtime:report(failure, task.trace or describe(failure), task)
+      runtime.scheduler.sleep(0) -- starts the program's handlers, which may not wait any longer either
+      runtime:cancel_tasks("CANCELLED: the program has ended")
     end
   end
 end

@@ -1,0 +1,202 @@
+--- Routes log messages, and the errors that no caller receives, to the program's functions or to the runtime's default.
+---
+--- A client's own message goes to that client's function. Any other goes to the function of every open client, and to
+--- the default unless all of them have one.
+local in_order = require "zklua.base.in_order"
+local log = require "zklua.base.log"
+local tasks = require "zklua.task.task"
+
+-- Lua's own functions: the executable later replaces them with ones whose coroutines may wait.
+local create, resume, running = coroutine.create, coroutine.resume, coroutine.running
+
+--- A connection, or a client that connects at its first use and so far has only options.
+---@class zklua.Listener
+---@field options { log: function|nil, on_error: function|nil }
+---@field handlers { error: table }|nil
+---@field run_handler (fun(self: zklua.Listener, event: string, fn: function, ...): boolean)|nil
+---@field is_internal boolean|nil  the library has opened it for itself
+
+---@class zklua.Runtime
+---@field unused_clients table<string, zklua.Listener>  of nginx's `start`, by name
+---@field on_error_failure { [1]: any }|nil  what `on_error` has raised last into a recipe
+
+local messages = {}
+
+--- Writes a message to the default destination.
+---@param runtime zklua.Runtime
+---@param level string
+---@param message string
+function messages.write(runtime, level, message)
+  if runtime.log_hook then
+    runtime.log_hook(level, message)
+  elseif level ~= "info" then
+    runtime.write_stderr("zklua: " .. log.escape(message) .. "\n")
+  end
+end
+
+--- Passes an error to the runtime's owner, which records it even if the program's functions handle it.
+---@param runtime zklua.Runtime
+---@param message any
+---@param trace string
+---@param task zklua.Task|nil
+---@param is_handled boolean|nil  it is not to be printed
+function messages.write_error(runtime, message, trace, task, is_handled)
+  if runtime.on_error then
+    runtime.on_error(message, trace, task, is_handled)
+  elseif not is_handled then
+    runtime.write_stderr("zklua: " .. log.escape((task and ("task %s: "):format(task:label()) or "") .. trace) .. "\n")
+  end
+end
+
+-- Returns what `functions_of` finds for the open clients, each function once, and whether every client has one.
+---@param runtime zklua.Runtime
+---@param functions_of fun(client: zklua.Listener, add: fun(fn: function, wrapper: function|nil)): boolean
+---@return function[] found, boolean is_complete
+local function collect(runtime, functions_of)
+  local found, seen, is_complete = {}, {}, true
+  local function add(fn, wrapper)
+    found[#found + 1], seen[fn] = not seen[fn] and (wrapper or fn) or nil, true
+  end
+  local clients = in_order(runtime.connections)
+  for _, client in pairs(runtime.unused_clients) do
+    clients[#clients + 1] = client
+  end
+  for _, client in ipairs(clients) do
+    is_complete = (client.is_internal or functions_of(client, add)) and is_complete
+  end
+  return found, is_complete and found[1] ~= nil
+end
+
+-- Returns a function that calls `write` at most once.
+local function once(write)
+  local is_written = false
+  return function()
+    if not is_written then
+      is_written = true
+      write()
+    end
+  end
+end
+
+-- Starts a function of the program as a task, so that it may wait. `fall_back` runs if it fails or is cancelled.
+local function start(runtime, fall_back, fn, ...)
+  local task = runtime:spawn(fn, ...)
+  task.handles_message = true
+  task:on_end(function()
+    if fall_back and (task.failed or task.code) then
+      fall_back()
+    end
+  end)
+end
+
+local function log_function(client, add)
+  local fn = client.options.log
+  if fn and fn ~= log.discard then
+    add(fn)
+    return true
+  end
+  return false
+end
+
+-- Returns the functions that get a message of no client, and a function that writes it to the default.
+local function loggers(runtime, level, message)
+  local write = once(function() messages.write(runtime, level, message) end)
+  local task, found, is_complete = runtime.tasks[running()], {}, false
+  if not (task and task.handles_message) then
+    found, is_complete = collect(runtime, log_function)
+  end
+  if not is_complete then
+    write()
+  end
+  return found, write
+end
+
+--- Logs a message.
+---@param runtime zklua.Runtime
+---@param level string
+---@param message string
+---@param options { log: function|nil }|false|nil  of the client that it belongs to
+function messages.log(runtime, level, message, options)
+  if not options then
+    local found, write = loggers(runtime, level, message)
+    for _, fn in ipairs(found) do
+      start(runtime, write, fn, level, message)
+    end
+  elseif options.log then
+    start(runtime, nil, options.log, level, message)
+  else
+    messages.write(runtime, level, message)
+  end
+end
+
+--- Logs a warning that the event loop does not run. No task would start, so the functions run here, and cannot wait.
+---@param runtime zklua.Runtime
+---@param message string
+function messages.warn_now(runtime, message)
+  local found, write = loggers(runtime, "warning", message)
+  for _, fn in ipairs(found) do
+    local co = create(function() fn("warning", message) end)
+    local ok, failure = resume(co)
+    if not ok or coroutine.status(co) ~= "dead" then
+      write()
+    end
+    if not ok then
+      messages.write(runtime, "error", "error in log: " .. tostring(failure))
+    end
+  end
+end
+
+--- Calls a client's `on_error` in the running task. An error in it is raised here, and reaches no handler afterwards.
+---@param runtime zklua.Runtime
+---@param on_error function
+---@param message any
+---@param trace string
+function messages.call_on_error(runtime, on_error, message, trace)
+  local ok, failure = xpcall(on_error, tasks.keep_trace(runtime:current() or {}), tostring(message), trace)
+  if not ok then
+    runtime.on_error_failure = { failure }
+    error(failure, 0)
+  end
+end
+
+--- Reports an error that no caller receives.
+---@param runtime zklua.Runtime
+---@param message any
+---@param trace string
+---@param task zklua.Task|nil  that has failed
+---@param is_clients boolean|nil  it belongs to a client that has no handler for it
+function messages.report(runtime, message, trace, task, is_clients)
+  local raised = runtime.on_error_failure
+  if task and task.is_reported or runtime.is_expected and runtime.is_expected(message, task) then
+    return
+  elseif task then
+    task.is_reported = true -- the executable asks for the result again when the program ends
+  end
+  if is_clients or task and task.handles_message or raised and rawequal(raised[1], message) then
+    runtime.on_error_failure = nil
+    return messages.write_error(runtime, message, trace, task)
+  end
+  local write = once(function() messages.write_error(runtime, message, trace, task) end)
+  local found, is_complete = collect(runtime, function(client, add)
+    local on_error, handlers = client.options.on_error, client.handlers and client.handlers.error
+    if handlers and not handlers:empty() then
+      for fn in handlers:each() do
+        add(fn, function() return client:run_handler("error", fn, tostring(message), trace) or write() end)
+      end
+      return true
+    elseif on_error then
+      add(on_error, function() on_error(tostring(message), trace) end)
+    end
+    return on_error ~= nil
+  end)
+  if is_complete then
+    messages.write_error(runtime, message, trace, task, true)
+  else
+    write()
+  end
+  for _, fn in ipairs(found) do
+    start(runtime, write, fn)
+  end
+end
+
+return messages

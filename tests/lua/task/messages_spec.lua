@@ -1,0 +1,216 @@
+-- Where log messages go, and the errors that no caller receives.
+local facades = require("zklua.facade")
+local runtimes = require("zklua.runtime")
+local worlds = require("support.world")
+
+describe("a message", function()
+  local runtime, zk, default, heard
+
+  before_each(function()
+    runtime, default, heard = runtimes.new(), {}, {}
+    function runtime.write_stderr(text)
+      default[#default + 1] = text:match("[^\n]*"):match("[^:]*$"):sub(2)
+    end
+    zk = facades.new(runtime)
+  end)
+
+  after_each(function()
+    runtime:close(0)
+  end)
+
+  local function connect(options)
+    return assert(zk.connect("memory:", options))
+  end
+
+  local function on_error(name)
+    return function(message, traceback)
+      assert.matches("stack traceback", traceback)
+      heard[#heard + 1] = name .. " " .. message
+    end
+  end
+
+  local function log(name)
+    return function(level, message)
+      heard[#heard + 1] = level ~= "info" and ("%s %s %s"):format(name, level, message) or nil
+    end
+  end
+
+  local function settle()
+    for _ = 1, 10 do
+      zk.pause()
+    end
+  end
+
+  local function fail(message)
+    zk.spawn(error, message, 0)
+    settle()
+  end
+
+  local function warn(message)
+    runtime:log("warning", message)
+    settle()
+  end
+
+  describe("of no client", function()
+    it("goes to each client's function once, and not to the default", function()
+      local shared = { on_error = on_error("a"), log = log("a") }
+      connect(shared)
+      connect({ on_error = on_error("b"), log = log("b") })
+      connect(shared)
+      fail("bug")
+      warn("late")
+      assert.same({ "a bug", "b bug", "a warning late", "b warning late" }, heard)
+      assert.same({}, default)
+    end)
+
+    it("also goes to the default if a client has no function", function()
+      connect({ on_error = on_error("a"), log = log("a") })
+      connect()
+      fail("bug")
+      warn("late")
+      assert.same({ "a bug", "a warning late" }, heard)
+      assert.same({ "bug", "late" }, default)
+    end)
+
+    it("goes only to the default after the clients have closed", function()
+      connect({ on_error = on_error("a"), log = log("a") }):close()
+      fail("bug")
+      warn("late")
+      assert.same({}, heard)
+      assert.same({ "bug", "late" }, default)
+    end)
+
+    it("is not hidden by the quiet client of a test server", function()
+      zk.server():client()
+      warn("late")
+      assert.same({ "late" }, default)
+    end)
+
+    it("goes to the handlers of c:on instead of that client's on_error", function()
+      local c = connect({ on_error = on_error("option") })
+      local off = c:on("error", on_error("handler"))
+      fail("first")
+      off()
+      fail("second")
+      assert.same({ "handler first", "option second" }, heard)
+      assert.same({}, default)
+    end)
+
+    it("reaches functions that wait", function()
+      local c
+      c = connect({
+        on_error = function(message) assert(c:create("/error", message)) end,
+        log = function(level, message) assert(level == "info" or c:create("/log", message)) end,
+      })
+      fail("bug")
+      warn("late")
+      assert.same({ "bug", "late" }, { (c:get("/error")), (c:get("/log")) })
+    end)
+
+    it("is a string for on_error, whatever was raised", function()
+      connect({ on_error = on_error("a") })
+      fail(setmetatable({}, { __tostring = function() return "object" end }))
+      assert.same({ "a object" }, heard)
+    end)
+
+    it("is not sent for a task that is waited for or cancelled", function()
+      connect({ on_error = on_error("a") })
+      local task = zk.spawn(error, "bug")
+      assert.is_false((pcall(task.wait, task)))
+      zk.spawn(function() assert(zk.sleep(60)) end):cancel()
+      settle()
+      assert.same({ {}, {} }, { heard, default })
+    end)
+
+    it("reaches log at once if it says that the event loop does not run", function()
+      connect({ log = log("a") })
+      runtime:warn_now("stuck")
+      assert.same({ { "a warning stuck" }, {} }, { heard, default })
+    end)
+
+    it("goes to the default then if log has to wait", function()
+      connect({ log = function() zk.sleep(0) end })
+      runtime:warn_now("stuck")
+      assert.equal("stuck", default[1])
+    end)
+  end)
+
+  it("of a client reaches no other client", function()
+    connect({ on_error = on_error("other"), log = log("other") })
+    local c = connect()
+    c:on("state", function() error("bug", 0) end)
+    c.connection:log("warning", "late")
+    c:close()
+    settle()
+    assert.same({ {}, { "late", "bug" } }, { heard, default })
+  end)
+
+  describe("whose function fails", function()
+    it("goes to the default, followed by that error", function()
+      connect({ on_error = on_error("other"), log = log("other") })
+      connect({
+        on_error = function() error("in on_error", 0) end,
+        log = function(level) return level == "info" or error("in log", 0) end,
+      })
+      fail("bug")
+      warn("late")
+      assert.same({ "other bug", "other warning late" }, heard)
+      assert.same({ "bug", "in on_error", "late", "in log" }, default)
+    end)
+
+    it("does not call on_error for the log of a client's own message", function()
+      connect({ on_error = on_error("a"), log = function() error("in log", 0) end })
+      settle()
+      assert.same({ {}, { "in log" } }, { heard, default })
+    end)
+
+    it("does not call it again for a task that it has started", function()
+      connect({ on_error = function(message)
+        heard[#heard + 1] = message
+        zk.spawn(error, "in its task", 0)
+      end })
+      fail("bug")
+      assert.same({ { "bug" }, { "in its task" } }, { heard, default })
+    end)
+
+    it("passes the error of a handler of c:on to on_error", function()
+      connect({ on_error = on_error("option") }):on("error", function() error("in handler", 0) end)
+      fail("bug")
+      assert.same({ { "option in handler" }, { "bug" } }, { heard, default })
+    end)
+
+    it("ends a queue worker, whose error reaches only the default", function()
+      local queue = connect({ on_error = function(message)
+        heard[#heard + 1] = message
+        error("in on_error", 0)
+      end }):queue("/jobs")
+      assert(queue:put("job"))
+      local worker = zk.spawn(queue.each, queue, function() error("bug", 0) end)
+      repeat
+        zk.pause()
+      until worker:done()
+      settle()
+      assert.same({ { "bug" }, { "in on_error" } }, { heard, default })
+    end)
+  end)
+
+  it("that on_error handles still fails zk.test", function()
+    local ok, message = pcall(zk.test(function()
+      connect({ on_error = on_error("a") })
+      fail("bug")
+    end))
+    assert.same({ false, "bug", { "a bug" } }, { ok, message, heard })
+  end)
+
+  it("that on_error handles still counts in the simulator", function()
+    local world, _, start = worlds()
+    local process = start("a", function(simulated)
+      assert(simulated.connect({ on_error = on_error("a") }))
+      simulated.spawn(error, "bug", 0)
+      simulated.sleep(1)
+    end)
+    world:run(10)
+    assert.same({ "a bug" }, heard)
+    assert.equal(1, #process.errors)
+  end)
+end)
