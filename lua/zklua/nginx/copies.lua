@@ -370,7 +370,7 @@ local function end_first_second(self)
   end
   if core.now() >= deadline then
     self.has_waited = true
-    first_loads.warn(self.shelf, self.roots, self.is_strict)
+    first_loads.warn(self.runtime, self.shelf, self.roots, self.is_strict)
   end
 end
 

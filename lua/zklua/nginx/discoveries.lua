@@ -40,7 +40,7 @@ local function client_from_memory(self, container)
       return { deadline = options.deadline or runtime:deadline(options.timeout or self.options.timeout) }
     end,
     connection = { log = function(_, _, message)
-      ngx.log(ngx.WARN, "zklua: ", message)
+      runtime:log("warning", message)
     end },
     ---@param client { discovery: { _path: string }, whole: table|nil }
     ---@param path string

@@ -73,6 +73,7 @@ function Waiting.__index(client, key)
     return other
   end
   client.connection = ensemble:new_connection()
+  runtime.unused_clients[ensemble.name] = nil
   client.connection.is_hosts = true -- a request that closes its client would close that of all
   setmetatable(client, Client)
   return client.connection
@@ -111,7 +112,9 @@ end
 
 --- A client with a session of its own.
 function Ensemble:connect()
-  return Client.new(self:new_connection(), nil, self.client.id)
+  local connection = self:new_connection()
+  connection.is_internal = true
+  return Client.new(connection, nil, self.client.id)
 end
 
 -- What is cached ---------------------------------------------------------------
@@ -232,6 +235,7 @@ function Ensemble:start(given)
   elseif own.keep_last and own.keep_last < 0 then
     wrong(("keep_last must be 0 or more seconds, not %g"):format(own.keep_last))
   end
+  self.runtime.unused_clients[self.name] = { options = options }
   if roots[1] or next(members) then
     local called = own.dictionary or M.DICTIONARY
     local dictionary = ngx.shared[called]
@@ -251,7 +255,7 @@ function Ensemble:start(given)
     self.file = own.cache_file and cache_files.new(own.cache_file, self.name, options)
     -- A privileged agent has no worker id. It runs as root, so the workers could not read a file that it has written.
     self.is_passive = self.file and not ngx.worker.id()
-    restore(shelf, roots, not self.is_passive and self.file or nil, self.kept)
+    restore(self.runtime, shelf, roots, not self.is_passive and self.file or nil, self.kept)
     self.copies, self.reader = copies.new(self.runtime, shelf, roots, own.strict, self.kept), readers.new(self)
     timers.every(TURN, turn, self)
     timers.start(turn, self)

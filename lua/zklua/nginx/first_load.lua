@@ -84,10 +84,11 @@ function FirstLoad:await_newer()
 end
 
 --- Logs the subtrees that ZooKeeper has not sent: once for all workers.
+---@param runtime zklua.Runtime
 ---@param shelf table
 ---@param roots string[]
 ---@param is_strict boolean|nil
-function M.warn(shelf, roots, is_strict)
+function M.warn(runtime, shelf, roots, is_strict)
   local late, missing, restored = {}, {}, {}
   for _, root in ipairs(roots) do
     local known = shelf:known(root)
@@ -108,7 +109,7 @@ function M.warn(shelf, roots, is_strict)
   effects[#effects + 1] = missing[1] and (is_strict and "reads of %s fail with NOTCONNECTED"
     or "nodes in %s read as missing (use start{ strict = true } to get an error instead)")
     :format(table.concat(missing, ", "))
-  ngx.log(ngx.WARN, ("zklua: the cache has not been loaded from ZooKeeper within %d s; until it is: %s"):format(M.WAIT,
+  runtime:log("warning", ("the cache has not been loaded from ZooKeeper within %d s; until it is: %s"):format(M.WAIT,
     table.concat(effects, "; ")))
 end
 

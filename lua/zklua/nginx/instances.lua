@@ -11,6 +11,7 @@ local REMEMBERED = 90
 ---@class zklua.nginx.Instances: zklua.discovery.Host
 ---@field attempts table<string, zklua.discovery.Entry>  by IP address and port, where `balance` has sent requests
 ---@field private scope string  part of the keys of failures; before release 0.5, each worker counted its own
+---@field runtime zklua.Runtime
 ---@field private notes zklua.nginx.Notes
 ---@field private addresses zklua.nginx.Addresses
 local Instances = {}
@@ -26,7 +27,7 @@ M.PROBE = 1
 ---@return zklua.nginx.Instances
 function M.new(runtime, shelf)
   local shared = notes.new(shelf)
-  return setmetatable({ notes = shared, addresses = addresses.new(runtime.scheduler, shared),
+  return setmetatable({ runtime = runtime, notes = shared, addresses = addresses.new(runtime.scheduler, shared),
     scope = api.before(runtime, "0.5") and ngx.worker.pid() .. " " or "",
     attempts = setmetatable({}, { __mode = "v" }) }, Instances)
 end

@@ -21,6 +21,7 @@ local PROVIDERS, RULES = dialects.dubbo.folders.providers, dialects.dubbo.folder
 ---@field is_rewritten true|nil
 
 ---@class zklua.nginx.Keeper
+---@field runtime zklua.Runtime
 ---@field kept zklua.nginx.Kept
 ---@field shelf table
 ---@field deleted table<string, table<string, zklua.nginx.Deletion>>  by parent and path
@@ -36,11 +37,12 @@ local M = {}
 --- together expire up to a third of their timeout and one tick apart, and servers grant at most 40 s by default.
 M.WINDOW = 16
 
+---@param runtime zklua.Runtime
 ---@param kept zklua.nginx.Kept
 ---@return zklua.nginx.Keeper
-function M.new(kept)
-  return setmetatable({ kept = kept, shelf = kept.shelf, deleted = {}, queue = { first = 1, last = 0 }, cursors = {},
-    folders = {} }, Keeper)
+function M.new(runtime, kept)
+  return setmetatable({ runtime = runtime, kept = kept, shelf = kept.shelf, deleted = {},
+    queue = { first = 1, last = 0 }, cursors = {}, folders = {} }, Keeper)
 end
 
 -- Instances ----------------------------------------------------------------------
@@ -148,8 +150,8 @@ local function remember(self, parent, deletion)
   forget_old(self)
 end
 
-local function log(level, folder, text)
-  ngx.log(level, "zklua: keep_last: ", readable.words(folder), " ", text)
+local function log(self, level, folder, text)
+  self.runtime:log(level, ("keep_last: %s %s"):format(readable.words(folder), text))
 end
 
 local function release(self, folder)
@@ -172,7 +174,7 @@ local function keep(self, folder)
       self.deleted[folder][path] = nil
       local ok, problem = self.kept:add(path, record, since)
       if not ok then
-        log(ngx.ERR, folder, "is empty, and its last instances cannot be kept: " .. problem)
+        log(self, "error", folder, "is empty, and its last instances cannot be kept: " .. problem)
         break
       end
     end
@@ -213,7 +215,7 @@ local function review(self, folder, state)
   local records, count = self.kept:records(folder), 0
   if has_enabled(self, folder) then
     release(self, folder)
-    return not state.is_new and log(ngx.WARN, folder, "has instances again; dropping the kept ones")
+    return not state.is_new and log(self, "warning", folder, "has instances again; dropping the kept ones")
   end
   local disabled = find_disabled(self, folder, records)
   for path in pairs(records) do
@@ -226,7 +228,7 @@ local function review(self, folder, state)
   if count == 0 then
     release(self, folder)
   elseif state.is_new then
-    log(ngx.WARN, folder, ("is empty; keeping its last %s for %.0f s"):format(
+    log(self, "warning", folder, ("is empty; keeping its last %s for %.0f s"):format(
       count == 1 and "instance" or count .. " instances", state.since + self.kept.seconds - core.now()))
   end
   state.is_changed, state.is_new = nil, nil
@@ -245,7 +247,7 @@ function Keeper:turn(is_foreign)
   for folder, state in pairs(self.folders) do
     if core.now() >= state.since + self.kept.seconds then
       release(self, folder)
-      log(ngx.WARN, folder, ("is still empty after %g s; dropping its last instances"):format(self.kept.seconds))
+      log(self, "warning", folder, ("is still empty after %g s; dropping its last instances"):format(self.kept.seconds))
     elseif state.is_changed then
       review(self, folder, state)
     end

@@ -31,7 +31,7 @@ function M.new(ensemble)
   return setmetatable({ ensemble = ensemble, shelf = ensemble.shelf, runtime = ensemble.runtime,
     name = tostring(core.pid()), client = nil, since = nil, leaving = false, followed = {}, revision = nil,
     told = {}, denied = {},
-    keeper = ensemble.kept and keepers.new(ensemble.kept),
+    keeper = ensemble.kept and keepers.new(ensemble.runtime, ensemble.kept),
     saver = ensemble.file and savers.new(ensemble.runtime, ensemble.shelf, ensemble.file, ensemble.kept) }, Reader)
 end
 
@@ -39,7 +39,7 @@ end
 local function tell(self, about, message)
   if message and message ~= self.told[about] then
     self.told[about] = message
-    ngx.log(ngx.ERR, "zklua: ", message)
+    self.runtime:log("error", message)
   end
 end
 

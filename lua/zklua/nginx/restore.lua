@@ -20,9 +20,9 @@ local function pause()
   ngx.update_time() -- keys expire by nginx's clock
 end
 
-local function warn(shelf, text)
+local function warn(runtime, shelf, text)
   if shelf:add("logged/" .. ngx.md5(text), true, QUIET) ~= false then
-    ngx.log(ngx.WARN, "zklua: ", text)
+    runtime:log("warning", text)
   end
 end
 
@@ -180,12 +180,12 @@ local function load(shelf, roots, file, kept)
 end
 
 -- One worker does it, and those that start meanwhile wait for it.
-local function from_file(shelf, roots, file, kept)
+local function from_file(runtime, shelf, roots, file, kept)
   ngx.update_time()
   if missing(shelf, roots)[1] and shelf:add("restoring", true, WAIT_MAX) then
     local _, problem = pcall(load, shelf, roots, file, kept)
     if problem then
-      warn(shelf, ("ignoring cache_file %s: %s"):format(file.path, problem))
+      warn(runtime, shelf, ("ignoring cache_file %s: %s"):format(file.path, problem))
     end
     shelf:delete("restoring")
   end
@@ -212,22 +212,23 @@ local function any_time(shelf, root)
   return shelf:get("known" .. root)
 end
 
+---@param runtime zklua.Runtime
 ---@param shelf table
 ---@param roots string[]
 ---@param file zklua.nginx.CacheFile|nil
 ---@param kept zklua.nginx.Kept|nil
-return function(shelf, roots, file, kept)
+return function(runtime, shelf, roots, file, kept)
   for _, root in ipairs(roots) do
     from_wider_root(shelf, root, own_time)
   end
   if file then
-    from_file(shelf, roots, file, kept)
+    from_file(runtime, shelf, roots, file, kept)
   end
   for _, root in ipairs(roots) do
     from_wider_root(shelf, root, any_time)
     local other = shelf:other_source(root)
     if other then
-      warn(shelf, ("the cached data of %s is from %s; until the new data is loaded, %s"):format(root, other,
+      warn(runtime, shelf, ("the cached data of %s is from %s; until the new data is loaded, %s"):format(root, other,
         shelf.is_strict and "reads fail with NOTCONNECTED" or "the old values are served"))
     end
   end

@@ -50,7 +50,7 @@ end
 
 local function report(self, problem)
   if problem and problem ~= self.problem then
-    ngx.log(ngx.WARN, ("zklua: cannot write cache_file %s, will retry: %s"):format(self.file.path, problem))
+    self.runtime:log("warning", ("cannot write cache_file %s, will retry: %s"):format(self.file.path, problem))
   elseif self.problem and not problem then
     ngx.log(ngx.NOTICE, ("zklua: cache_file %s is up to date again"):format(self.file.path))
   end
@@ -198,8 +198,8 @@ end
 function Saver:wait()
   while self.is_finishing and core.now() < self.exit and self.runtime:sleep(PAUSE) do end
   if self.is_finishing then
-    ngx.log(ngx.WARN, ("zklua: cache_file %s may lack the last changes: the disk has not responded within %d s"):format(
-      self.file.path, M.EXIT))
+    self.runtime:log("warning", ("cache_file %s may lack the last changes: the disk has not responded within %d s")
+      :format(self.file.path, M.EXIT))
   end
 end
 

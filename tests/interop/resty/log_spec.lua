@@ -16,4 +16,22 @@ describe("the library's messages in nginx's log #once", function()
     assert.matches("zklua: a\\nb\\x1B", server:log(), 1, true)
     assert.matches("c\n\td\\x1B\nstack traceback:\n", server:log(), 1, true)
   end)
+
+  it("go to the log and on_error of start, even before the client's first use", function()
+    local server = nginx.start({
+      env = { LD_PRELOAD = false },
+      http = ([[lua_shared_dict zklua 1m;
+      init_worker_by_lua_block {
+        local zk = require "resty.zklua"
+        zk.start({ servers = "%s", cache = { "/zookeeper" }, cache_file = "/nonexistent/cache",
+          log = function(level, message) ngx.log(ngx.WARN, "log: ", level, ": ", message) end,
+          on_error = function(message) ngx.log(ngx.WARN, "on_error: ", message) end })
+        zk.spawn(error, "bug", 0)
+      }]]):format(require("support.zkserver").shared().connect_string),
+    })
+    finally(function() server:stop() end)
+    server:logs("on_error: bug")
+    server:logs("log: warning: cannot write cache_file")
+    assert.not_matches("zklua: ", server:log(), 1, true)
+  end)
 end)
