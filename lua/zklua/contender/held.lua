@@ -123,6 +123,7 @@ end
 --- Stops all work under the hold, and keeps its node until it is released.
 function Held:_lapse()
   if not self._over then
+    times.uncount(self)
     set_lost(self, self:_loss_message(reasons.LAPSED))
   end
 end

@@ -28,7 +28,8 @@ local function times_of(locks, what, path)
   if count == PATHS_MAX and path ~= OTHERS then
     return times_of(locks, what, OTHERS)
   end
-  locks[key] = { what = what, path = path, busy = 0, waits = distribution(), holds = distribution() }
+  locks[key] = { what = what, path = path, busy = 0, waits = distribution(), holds = distribution(),
+    held = 0, counted = {} } -- `held` is the sum of `counted`, which has the size of each hold
   return locks[key]
 end
 
@@ -38,9 +39,18 @@ local function add(distributed, seconds)
   distributed.histogram[i] = (distributed.histogram[i] or 0) + 1
 end
 
+--- Stops counting `held` among what the process holds now.
+function times.uncount(held)
+  local lock = held._times
+  if lock then
+    lock.held, lock.counted[held] = lock.held - (lock.counted[held] or 0), nil
+  end
+end
+
 --- It is over for `held`, whichever way.
 function times.ended(held)
   if held._times then
+    times.uncount(held)
     add(held._times.holds, held._client.runtime:now() - held._since)
   end
 end
@@ -57,7 +67,9 @@ function times.waited(client, seats, start, held)
   seats.times = lock
   if held then
     add(lock.waits, runtime:now() - start)
-    held._times = lock
+    local parts = rawget(held, "_parts") -- several permits
+    local size = parts and #parts or 1
+    held._times, lock.held, lock.counted[held] = lock, lock.held + size, size
     if held._over then -- lost at once
       times.ended(held)
     end

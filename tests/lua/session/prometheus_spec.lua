@@ -105,6 +105,87 @@ describe("zk.prometheus()", function()
     assert.is_true(value('zklua_lock_hold_seconds_sum{kind="lock",path="/lock"}') >= 0.05)
   end)
 
+  local function held_now(kind, path)
+    return value(('zklua_locks_held{kind="%s",path="%s"}'):format(kind, path))
+  end
+
+  it("has what the process holds now", function()
+    local lock = c:lock("/lock", { reentrant = true })
+    assert(lock:with(function()
+      assert(lock:with(function() assert.equal(1, held_now("lock", "/lock")) end))
+      assert.equal(1, held_now("lock", "/lock"))
+    end))
+    assert(c:election("/leader"):campaign(function() assert.equal(1, held_now("election", "/leader")) end))
+    assert(c:multilock({ c:lock("/a"), c:lock("/b") }):with(function()
+      assert.same({ 1, 1 }, { held_now("lock", "/a"), held_now("lock", "/b") })
+    end))
+    local permits = c:semaphore("/pool", { permits = 5 })
+    local one = assert(permits:acquire())
+    local three = assert(permits:acquire({ count = 3 }))
+    assert.equal(4, held_now("semaphore", "/pool"))
+    assert(three:release())
+    assert.equal(1, held_now("semaphore", "/pool"))
+    assert(one:release())
+    for line in zk.prometheus():gmatch("\nzklua_locks_held[^\n]*") do
+      assert.matches(" 0$", line)
+    end
+  end)
+
+  it("does not count a hold that was lost", function()
+    local other = assert(zk.connect("memory:"))
+    local deleted, closed = assert(c:lock("/deleted"):acquire()), assert(other:lock("/closed"):acquire())
+    assert(c:delete("/deleted/" .. c:children("/deleted")[1]))
+    other:close()
+    assert(deleted.lost:wait(60))
+    assert(closed.lost:wait(60))
+    assert(deleted:release())
+    assert.same({ 0, 0 }, { held_now("lock", "/deleted"), held_now("lock", "/closed") })
+  end)
+
+  it("does not count a leader that is still stopping its work in an outage", function()
+    local world, server, start = require("support.world")()
+    local samples = {}
+    start("a", function(simulated)
+      local function sample()
+        samples[#samples + 1] = simulated.prometheus():match("\nzklua_locks_held%S* (%d+)")
+      end
+      assert(simulated.connect()):election("/leader"):campaign(function()
+        sample()
+        server:crash()
+        simulated.sleep(100)
+        sample()
+      end)
+    end, 10)
+    world:run(200)
+    assert.same({ "1", "0" }, samples)
+  end)
+
+  it("answers the manual's query for an election without a leader #extra", function()
+    local guide = assert(io.open("docs/operating/monitoring.md"))
+    local query = assert(guide:read("*a"):match("```promql\n(absent[^\n]*)"))
+    guide:close()
+    local series
+    assert(c:election("/app/leader"):campaign(function()
+      series = zk.prometheus():match("\n(zklua_locks_held%S*)} 1")
+    end))
+    local function case(values, is_leaderless)
+      local inputs = {}
+      for i, each in ipairs(values) do
+        inputs[i] = ("{ series: '%s,instance=\"%d\"}', values: '%s' }"):format(series, i, each)
+      end
+      return ("- { interval: 1m, input_series: [%s],\n"
+        .. "    promql_expr_test: [{ expr: '%s', eval_time: 1m, exp_samples: [%s] }] }\n")
+        :format(table.concat(inputs, ", "), query, is_leaderless and "{ labels: '{}', value: 1 }" or "")
+    end
+    local name = os.tmpname()
+    finally(function() os.remove(name) end)
+    local file = assert(io.open(name, "w"))
+    file:write("tests:\n", case({ "1 0", "0 1" }, false), case({ "1 0", "0 0" }, true),
+      case({ "1 stale", "0 0" }, true), case({ "1 stale" }, true), case({}, true))
+    file:close()
+    assert.matches("SUCCESS", promtool.run({ "test", "rules", name }))
+  end)
+
   it("tells 30 paths apart, and no more", function()
     local view = c:at("/many")
     for i = 1, 32 do
