@@ -6,12 +6,13 @@ local transcript = require("zklua.cli.console.transcript")
 local uv = require("luv")
 
 describe("a line of the console", function()
-  local VERBS = { get = true, ls = true, find = true, lock = true }
+  local VERBS = { get = true, ls = true, find = true, lock = true, ["?"] = true }
 
   for _, case in ipairs({
     { "ls", "verb" }, { "  ls /a ", "verb", "ls /a" }, { "ls .", "verb" }, { "ls ..", "verb" },
     { "find /a -name x", "verb" }, { "!ls = 1", "verb", "ls = 1" }, { "get /a=b", "verb" },
     { "zklua ls /a", "verb", "ls /a" }, { "zklua = ls", "lua" }, { "zklua nothing", "lua" },
+    { "?", "verb" }, { " ? ls", "verb", "? ls" }, { "zklua ? ls", "verb", "? ls" },
     { "ls.x", "lua" }, { "get(1)", "lua" }, { "get (1)", "lua" }, { "get = 1", "lua" },
     { "get, set = 1, 2", "lua" }, { "lock:acquire()", "lua" }, { "ls[1]", "lua" },
     { "=ls", "lua", "return ls" }, { "print(1)", "lua" }, { "for i = 1, 2 do", "lua" }, { "", "lua" },
@@ -22,6 +23,16 @@ describe("a line of the console", function()
       assert.equal(case[3] or case[1], text)
     end)
   end
+
+  it("is a command if it starts with any alias", function()
+    local verbs = require("zklua.cli.verbs")
+    for _, group in ipairs(verbs.groups()) do
+      for alias in pairs(group.aliases or {}) do
+        assert.same({ "verb", alias }, { language.of(alias, verbs.find) })
+        assert.same({ "verb", alias .. " ls" }, { language.of(alias .. " ls", verbs.find) })
+      end
+    end
+  end)
 
   it("with an open quote wants more lines", function()
     assert.is_nil(language.words("create /a '{"))

@@ -28,11 +28,11 @@ function M.of(line, is_verb)
   elseif text:sub(1, 1) == "!" then
     return "verb", text:sub(2)
   end
-  local typed = text:match("^zklua%s+(%a.*)$") -- a line for a shell, from one of our pages
+  local typed = text:match("^zklua%s+(%S.*)$") -- a line for a shell, from one of our pages
   if typed and is_verb(typed:match("^%S+")) then
     return "verb", typed
   end
-  local name, rest = text:match("^([%a_][%w_%-]*)(.*)$")
+  local name, rest = text:match("^([%a_?][%w_%-]*)(.*)$")
   if name and not KEYWORDS[name] and not looks_like_lua(rest) and is_verb(name) then
     return "verb", text
   end
