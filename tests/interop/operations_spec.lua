@@ -274,6 +274,8 @@ local function suite(servers)
     assert.same({}, assert(c:ephemerals("/y")))
     assert.equal(2, (assert(c:count("/x"))))
     assert.equal(4, (assert(c:count("/"))))
+    assert(c:create("/xx", "", { ephemeral = true }))
+    assert.same({ "/x/a", "/x/b" }, assert(c:ephemerals("/x")))
   end)
 
   it("sync and config answer", function()

@@ -304,25 +304,34 @@ function M.attach(Client)
   end
 
   function Client:ephemerals(path, options)
-    local full = full_path(self, path or "/")
-    local all, message, code = ask(self, "ephemerals", path or "/", options, nil, true,
-      function(link, deadline, fast)
-        return link:ephemerals(full, deadline, fast)
-      end)
-    if not all then
-      return nil, message, code
-    end
-    local found = {}
-    for _, one in ipairs(all) do
-      -- The server matches a prefix of text: for the view /app it also returns /apple.
-      local inside = not self.prefix or (one .. "/"):sub(1, #self.prefix + 1) == self.prefix .. "/"
-      if inside and not repeatable.is_proof(one) then
-        found[#found + 1] = watches.relative(one, self.prefix)
-      end
-    end
-    table.sort(found)
-    return readable.names(found)
+    return M.ephemerals(self, path or "/", options)
   end
+end
+
+--- Lists the session's ephemeral nodes at or below a path.
+---@param client zklua.Client
+---@param path string
+---@param options zklua.CallOptions|nil
+---@param by_prefix boolean|nil  also those that only begin like `path`, as in Apache ZooKeeper's getEphemerals
+---@return string[]|nil, string|nil message, string|nil code
+function M.ephemerals(client, path, options, by_prefix)
+  local full = full_path(client, path)
+  local all, message, code = ask(client, "ephemerals", path, options, nil, true, function(link, deadline, fast)
+    return link:ephemerals(full, deadline, fast)
+  end)
+  if not all then
+    return nil, message, code
+  end
+  -- The server matches a prefix of text: for /app it also returns /apple.
+  local top = by_prefix and (client.prefix or "/") or full
+  local found = {}
+  for _, one in ipairs(all) do
+    if (top == "/" or (one .. "/"):sub(1, #top + 1) == top .. "/") and not repeatable.is_proof(one) then
+      found[#found + 1] = watches.relative(one, client.prefix)
+    end
+  end
+  table.sort(found)
+  return readable.names(found)
 end
 
 return M

@@ -23,6 +23,11 @@ describe("a script on standard input #once", function()
     assert.same({ 3, "", expected }, { warnings, rest, result.stdout })
   end)
 
+  it("lists ephemeral nodes by prefix with getEphemerals, and by subtree with c:ephemerals", function()
+    local result = run('create -e /a\ncreate -e /ab\ngetEphemerals /a\n#\ntable.concat(c:ephemerals("/a"), " ")\n')
+    assert.equal("/a\n/ab\n" .. "/a\n/ab\n" .. "/a\n", result.stdout)
+  end)
+
   it("may end its lines with carriage returns alone", function()
     assert.equal("b\nzookeeper\n", run("# setup\rensure /a /b\rdelete /a\rls /\r").stdout)
   end)

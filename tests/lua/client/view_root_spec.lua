@@ -83,6 +83,16 @@ for root, open in pairs(ROOTS) do
       assert(not sibling or all:delete(sibling))
     end))
 
+    it("has the ephemerals at or below a path, not those that only begin like it", with_root(function(c)
+      for _, path in ipairs({ "/1/owner", "/10/owner", "/1-old", "/2", "/20" }) do
+        assert(c:create(path, "", { ephemeral = true, parents = true }))
+      end
+      assert.same({ "/1/owner" }, c:ephemerals("/1"))
+      assert.same({ "/2" }, c:ephemerals("/2"))
+      assert.same({}, c:ephemerals("/1/own"))
+      assert.equal(5, #c:ephemerals("/"))
+    end))
+
     it("is the parent of a sequential node that a lock holder creates", with_root(function(c, _, outside)
       local held = assert(c:lock("/"):acquire())
       assert.equal("/0000000001", (held:create("/", "x", SEQUENTIAL)))

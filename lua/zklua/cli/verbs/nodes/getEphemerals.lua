@@ -1,4 +1,5 @@
 local denials = require "zklua.cli.trees.denied"
+local several = require "zklua.client.several"
 local walks = require "zklua.cli.trees.walk"
 local zkcli = require "zklua.cli.shell.zkcli"
 
@@ -18,15 +19,17 @@ end
 
 return {
   summary = "list the ephemeral nodes of this session",
-  arguments = { { "PATH?", "list only those in this subtree (default: /)" } },
+  arguments = { { "PATH?", "list only those whose path starts with this prefix (default: /)" } },
   details = [[
 Use this command in the console. Run from a shell, each command opens a new session, which has no
 ephemeral nodes yet. To find the session that owns an ephemeral node, use `stat`.
-Before ZooKeeper 3.6, zklua reads the whole subtree to find them.]],
+
+As in Apache ZooKeeper, PATH is a prefix: `/jobs/1` also matches `/jobs/10`. `c:ephemerals` lists
+only the subtree. So does this command before ZooKeeper 3.6, where it reads the whole subtree.]],
 
   run = function(sh, args)
     return sh:each({ args.path or "/" }, function(client, path)
-      local found, message, code = client:ephemerals(path)
+      local found, message, code = several.ephemerals(client, path, nil, true)
       if code == "UNIMPLEMENTED" then
         found, message, code = search(client, path)
       end
