@@ -294,7 +294,8 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---  waiting recipes rejoin the wait queue in a new position. "stop" does not, and they fail with SESSIONEXPIRED
 ---@field on_error fun(message: string, traceback: string)|nil  receives errors raised in handlers, and in tasks that
 ---  are not waited for; default: print to standard error
----@field log fun(level: string, message: string)|nil  your logger, for messages about connections and stalls
+---@field log fun(level: string, message: string)|nil  your logger. The levels are "info", "warning" and "error";
+---  default: print the last two to standard error
 ---@field id string|nil  identifies this client to others in locks and elections; default "host/pid"
 ---@field session { id: string, password: string }|nil  resume an existing session, as returned by `c:session()`,
 ---  with its ephemeral nodes. If it was closed or has expired, `zk.connect` fails with SESSIONEXPIRED
@@ -380,7 +381,17 @@ zk.coroutine = coroutine ---@type coroutinelib
 --- **Warnings.** At most 1,000 different ones about ignored arguments and semaphore sizes are logged. Those about what a
 --- callback returns are limited to one per function and 10 in all, per client and minute; the rest are counted.
 ---
---- Without `log` and `on_error`, messages go to standard error, with control characters escaped and tracebacks indented.
+--- **Messages of no client.** The error of a `zk.spawn` task, or a warning such as the end of a drain, goes to the
+--- `on_error` or `log` of every open client, once for each function. It also goes to standard error if no client is
+--- open, if one has no such function, or if a function fails. Handlers of `c:on("error")` take precedence over their
+--- client's `on_error`. A handled error of a task still makes the zklua executable exit with status 1 at its end, and
+--- fails `zk.test` and a simulation. A cancellation, as at SIGTERM, is not reported.
+---
+--- **Inside `log` and `on_error`.** They may wait, except that `log` cannot for a warning that the event loop does not
+--- run, as after a fork. An error in them, or in a task that they start, goes only to standard error. If `on_error`
+--- raises an error for a job of `queue:each`, that call raises it.
+---
+--- **Standard error.** Without `log` and `on_error`, messages go there, with control characters escaped and tracebacks indented.
 --- If it is blocked, the program waits for at most 0.1 s per second and buffers them. A full buffer drops the oldest, and
 --- the log later has `standard error was blocked; messages dropped: N`. At exit, the process waits until the buffer is
 --- written; after SIGTERM or Ctrl-C, the zklua executable waits for at most 1 s. In nginx, the messages go to the error
@@ -762,10 +773,12 @@ function zk.run(argv, options) end
 --- * Requests: `zklua_request_duration_seconds` by operation, `zklua_request_errors_total`, `zklua_requests_pending`.
 --- * Connections and sessions: `zklua_clients`, `zklua_reconnects_total`, `zklua_session_expiries_total`,
 ---   `zklua_watch_events_total`, `zklua_received_bytes_total`, `zklua_sent_bytes_total`.
---- * Locks, permits and leadership: `zklua_lock_wait_seconds`, `zklua_lock_hold_seconds`, `zklua_lock_busy_total`.
+--- * Locks, permits and leadership: `zklua_locks_held`, `zklua_lock_wait_seconds`, `zklua_lock_hold_seconds`,
+---   `zklua_lock_busy_total`.
 ---
 --- Lock metrics are labelled with `kind` and `path`. After 30 distinct paths, further ones are summed as
---- `path="other"`.
+--- `path="other"`. The series of a path begin when a wait for it first ends. `zklua_locks_held` counts each permit,
+--- and no hold that is lost.
 ---
 --- ```lua
 --- local text = zk.prometheus() -- serve this at /metrics
@@ -1497,6 +1510,16 @@ function Client:add_auth(scheme, id, options) end
 ---@return zklua.State state  the current state
 function Client:state() end
 
+--- Returns the address of the server that the client is connected to, without waiting. It is an entry of the connect
+--- string, with its port and without the chroot: "zk1:2181", "[::1]:2181", "tls:zk1:2281", "local:DIR" or "memory:".
+--- A host name is not resolved. With `follow_config`, the address can come from the ensemble's configuration.
+---
+--- ```lua
+--- print(c:server() or "not connected")
+--- ```
+---@return string|nil address  nil unless the state is "connected" or "readonly"
+function Client:server() end
+
 --- Describes the current session. After an expired session is renewed, this is the new session.
 ---
 --- ```lua
@@ -1526,7 +1549,7 @@ function Client:metrics() end
 --- |---|---|
 --- | "state" | the new state, and a human-readable reason if there is one |
 --- | "expired" | a list of the ephemeral nodes lost with the session, limited to those whose `create` was acknowledged |
---- | "error" | the error message and a traceback |
+--- | "error" | the error message and a traceback, in place of a call of `on_error` |
 ---
 --- ```lua
 --- local off = c:on("state", function(state, reason) print(state, reason) end)

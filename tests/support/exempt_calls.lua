@@ -15,7 +15,7 @@ local GROUPS = {
     Transaction:create Transaction:set Transaction:delete Transaction:check
   ]],
   ["it answers from memory"] = [[
-    zk.prometheus Client:state Client:session Client:metrics Client:resolve Live:get Live:age
+    zk.prometheus Client:state Client:server Client:session Client:metrics Client:resolve Live:get Live:age
     Cache:get Cache:children Cache:pairs Cache:list Cache:skipped Cache:age Held:valid_until Partition:mine
   ]],
   ["it changes only the client's state; any request follows in the background"] = [[

@@ -323,6 +323,11 @@ function Client:state()
   return self.connection.state
 end
 
+function Client:server()
+  local session = self.connection.session
+  return session.connected and not session:forked() and session.driver:endpoint() or nil
+end
+
 function Client:session()
   local info = self.connection.session.core:info()
   return readable.session({ id = info.session, password = info.password, timeout = info.timeout })
@@ -405,7 +410,7 @@ end
 
 -- The recipes, `get`, `exists`, `set` and `create` check their own arguments.
 colon(Client, "c", { "add_auth", "at", "cache", "children", "close", "config", "count", "delete", "ensure",
-  "ephemerals", "get_acl", "live", "metrics", "on", "read_many", "reconfig", "resolve", "root", "session", "set_acl",
-  "state", "supports", "sync", "transaction", "unwatch", "update", "watch", "whoami" })
+  "ephemerals", "get_acl", "live", "metrics", "on", "read_many", "reconfig", "resolve", "root", "server", "session",
+  "set_acl", "state", "supports", "sync", "transaction", "unwatch", "update", "watch", "whoami" })
 
 return Client

@@ -52,6 +52,14 @@ function Waiting.is_closed(client)
   return not client.ensemble.last or client.ensemble.last.closed
 end
 
+-- Unlike other calls, it does not wait for the end of the last session.
+function Waiting.server(client, ...)
+  if type(client) == "table" and client.ensemble:is_ending() then
+    return nil
+  end
+  return Client.server(client, ...)
+end
+
 function Waiting.close(client, ...)
   ignored.surplus(type(client) == "table" and client.runtime, "c:close", 1, ...)
   return true

@@ -45,15 +45,17 @@ describe("a client whose server hangs", function()
     c:on("state", function(state, reason)
       states[#states + 1] = state .. (reason and ": " .. reason or "")
     end)
-    return c, by_address[c.connection.session.driver:endpoint()]
+    return c, by_address[c:server()]
   end
 
   local function assert_moves(c, hung)
     local path, id = apache.fresh_path("failover"), c:session().id
     local held = assert(c:lock(path):acquire())
+    local first = c:server()
     zk.sleep(0.1)
     hung:pause()
     assert.equal(1, assert(c:exists(path, { timeout = 9 })).children_count)
+    assert.are_not.equal(first, assert(c:server()))
     assert.same({ "disconnected: no answer", "connected" }, states)
     assert.equal(id, c:session().id)
     assert.is_true(held:valid({ strict = true }))

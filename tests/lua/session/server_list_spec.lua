@@ -52,6 +52,15 @@ describe("a host name with several addresses", function()
     assert.equal(id, c:session().id)
   end
 
+  it("is the result of c:server(), which is nil without a connection", function()
+    local c = assert(zk.connect("zk.test/chroot", { wait = false }))
+    assert.is_nil(c:server())
+    assert(c:sync("/"))
+    assert.equal("zk.test:2181", c:at("/view"):server())
+    c:close()
+    assert.is_nil(c:server())
+  end)
+
   it("spreads its clients", function()
     local seen = {}
     for _ = 1, 60 do
