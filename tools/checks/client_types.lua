@@ -86,7 +86,7 @@ function Client:names_below(path, options) end
 ---@field kept zklua.CatchUp|nil
 ---@field main zklua.Task
 ---@field tasks table<any, zklua.Task>  by coroutine or visitor
----@field on_contend (fun(what: string): zklua.Contest|nil)|nil
+---@field on_contend (fun(what: string, client: zklua.Client, seats: table, stay: boolean): table|nil)|nil
 ---@field drains zklua.Drains|nil
 ---@field drain_period number|nil  of `zklua register`
 ---@field adapt_client (fun(client: zklua.Client): zklua.Client)|nil  see api_0_1.lua

@@ -82,9 +82,9 @@ end
 function seat.take(client, seats, deadline, stay, answered)
   local start = client.runtime:now()
   answered = answered or stay and client:answered(deadline) or deadline
-  local contest = client.runtime.on_contend and client.runtime.on_contend(seats.what)
+  local contest = client.runtime.on_contend and client.runtime.on_contend(seats.what, client, seats, stay)
   local held, message, code = take(client, seats, deadline, stay, answered)
-  if contest then -- see nginx/step_down.lua
+  if contest then -- see nginx/step_down.lua and cli/console/own_holds.lua
     contest.held = held or false
     if held then
       held._contest = contest -- keeps it from being collected

@@ -119,6 +119,47 @@ describe("the interactive console #once", function()
     enter("go:set()")
   end)
 
+  local function warning(name)
+    return ("waiting for %s, which an earlier line holds; press Ctrl-C and release it first\n"):format(name)
+  end
+
+  it("reports a wait for what an earlier line holds, and keeps waiting", function()
+    enter('h = c:lock("/a/l"):acquire()')
+    assert.equal("BUSY\tBUSY\n",
+      enter('print(select(3, c:lock("/a/l"):try()), (select(3, c:lock("/a/l"):acquire(0))))'))
+    assert.equal(warning("lock /l"), press('c:at("/a"):lock("/l"):with(print)\n', "first\r\n") .. "first\n")
+    press("\3")
+    assert.equal("true\t0\n", enter('print(h:release(), #c:lock("/a/l"):contenders())'))
+  end)
+
+  for _, case in ipairs({
+    { "rwlock /r", 'c:rwlock("/r"):read():acquire()', 'c:rwlock("/r"):write():acquire()' },
+    { "rwlock /r", 'c:rwlock("/r"):write():acquire()', 'c:rwlock("/r"):read():acquire()' },
+    { "lock /b", 'c:multilock({ "/b", "/c" }):acquire()', 'c:multilock({ "/a", "/b" }):acquire()' },
+    { "semaphore /s", 'c:create("/s", "3") and c:semaphore("/s"):acquire({ count = 2 })',
+      'c:semaphore("/s"):acquire({ count = 2 })' },
+    { "election /e", 'c:election("/e"):latch()', 'c:election("/e"):campaign(print)' },
+    { "election /e", 'c:election("/e", { mode = "static" }):latch()', 'c:election("/e", { mode = "static" }):latch()' },
+    { "lock /l", 'zk.connect("memory:"):lock("/l"):acquire()', 'c:lock("/l"):acquire(600)' },
+  }) do
+    it(("reports the wait of %s #heavy"):format(case[3]), function()
+      assert.equal("", enter(("_ = assert(%s)"):format(case[2])))
+      assert.equal(warning(case[1]), press(case[3] .. "\n", "first\r\n") .. "first\n")
+      press("\3")
+    end)
+  end
+
+  it("does not report a wait for a running task, or for a permit that one can release #heavy", function()
+    enter('go, s = zk.flag(), c:semaphore("/s", { permits = 2 }) _ = s:acquire() h = c:lock("/given"):acquire()')
+    enter('_ = zk.spawn(h.with, h, function() go:wait() end)')
+    enter('_ = zk.spawn(function() s:acquire() c:lock("/l"):acquire() has = true go:wait() end)')
+    enter("repeat zk.sleep(0.01) until has")
+    for _, recipe in ipairs({ "s", 'c:lock("/l")', 'c:lock("/given")' }) do
+      assert.equal("BUSY\n", enter(("(select(3, %s:acquire(0.7)))"):format(recipe)))
+    end
+    enter("go:set()")
+  end)
+
   it("closes the streams of interrupted loops and commands, and of spawned tasks", function()
     enter('collectgarbage("stop") watched = c.connection.watches[8]') -- the persistent watches, by path
     for _, line in ipairs({ 'for _ in assert(c:watch("/a")) do end', "watch /a", 'sh:run({ "watch", "/a" })' }) do

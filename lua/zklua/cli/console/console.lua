@@ -6,6 +6,7 @@
 local completion = require "zklua.cli.shell.completion"
 local histories = require "zklua.cli.console.history"
 local interpreters = require "zklua.cli.console.interpreter"
+local own_holds = require "zklua.cli.console.own_holds"
 local places = require "zklua.cli.console.place"
 local shells = require "zklua.cli.shell.shell"
 local terminals = require "zklua.cli.console.terminal"
@@ -56,6 +57,7 @@ function M.new(runtime, zk, options)
     return self.place:endpoints()
   end
   self.interpreter = interpreters.new(self.shell, options.verbs)
+  own_holds.follow(self)
   self.terminal = terminals.new(runtime, self.shell.screen, {
     complete = function(before) return self:complete(before) end,
     hint = function(line) return self:hint(line) end,
