@@ -28,6 +28,7 @@ function M.write(text)
 end
 
 --- The `log` option of a client that the library keeps quiet. It does not count as a logger of the program.
-function M.discard() end
+--- A standard function without effects, because each simulated process loads its own copy of this module.
+M.discard = rawequal
 
 return M

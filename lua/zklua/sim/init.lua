@@ -101,7 +101,7 @@ local function start(trial, name, options)
     end,
     arguments = options.arguments,
     servers = "10.0.0.1",
-    connect = { session_timeout = trial.session_timeout, log = function() end },
+    connect = { session_timeout = trial.session_timeout, log = require("zklua.base.log").discard },
   })
   trial.processes[#trial.processes + 1] = process
 end

@@ -6,6 +6,7 @@
 --- open, and no watch, task or request of theirs may be left. A trial that fails is had again by
 --- its seed.
 local compat = require "zklua.base.compat"
+local log = require "zklua.base.log"
 local nets = require "zklua.scheduler.sim_net"
 local operators = require "zklua.sim.operator"
 local processes = require "zklua.sim.process"
@@ -121,7 +122,7 @@ function Trial:start(name, main, options)
       await(self, zk, "over")
     end,
     servers = self.servers,
-    connect = { session_timeout = self.session_timeout, log = function() end },
+    connect = { session_timeout = self.session_timeout, log = log.discard },
   })
   self.processes[#self.processes + 1] = process
   if options and options.replaced then
@@ -451,7 +452,7 @@ function Trial:look(look)
   local results
   local process = processes.start(self.world, {
     name = "auditor", servers = self.servers,
-    connect = { session_timeout = 30, log = function() end },
+    connect = { session_timeout = 30, log = log.discard },
     main = function(zk)
       results = { look(assert(zk.connect())) }
     end,

@@ -87,6 +87,7 @@ local function start(runtime, fall_back, fn, ...)
       fall_back()
     end
   end)
+  return task
 end
 
 local function log_function(client, add)
@@ -195,7 +196,7 @@ function messages.report(runtime, message, trace, task, is_clients)
     write()
   end
   for _, fn in ipairs(found) do
-    start(runtime, write, fn)
+    start(runtime, write, fn).name = "error handler"
   end
 end
 

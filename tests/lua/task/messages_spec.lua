@@ -202,6 +202,18 @@ describe("a message", function()
     assert.same({ false, "bug", { "a bug" } }, { ok, message, heard })
   end)
 
+  it("is not hidden by the quiet clients of a simulation", function()
+    local world = worlds()
+    local process = require("zklua.sim.process").start(world, { name = "a", servers = "10.0.0.1",
+      connect = { log = require("zklua.base.log").discard },
+      main = function(simulated)
+        assert(simulated.connect())
+        simulated.runtime:log("warning", "late")
+      end })
+    world:run(10)
+    assert.equal("warning: late\n", process.output[1][3])
+  end)
+
   it("that on_error handles still counts in the simulator", function()
     local world, _, start = worlds()
     local process = start("a", function(simulated)
