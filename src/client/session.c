@@ -107,13 +107,15 @@ static int64_t lease_end(const struct zkl_session *session, int64_t now_ms, int6
 static int64_t pause_before_attempt(struct zkl_session *session, int64_t now_ms)
 {
     if (session->close_links > 0) return 0; /* a close has little time, and few attempts */
+    size_t cycle = session->failures / session->endpoints.count;
+    /* Jitter spreads the clients that have lost one server together. A new client has lost none. */
+    if (cycle == 0 && session->id == 0) return 0;
     int64_t eighth = session->timeout_ms / 8;
     int64_t lease_ms = lease_end(session, now_ms, 0) - now_ms;
     if (lease_ms > 0) eighth = lesser(eighth, greater(lease_ms / 8, BACKOFF_AT_LEASE_END_MS));
     if (session->failures == 0) {
         return zkl_random_below(&session->random, lesser(JITTER_AFTER_LOSS_MS, eighth));
     }
-    size_t cycle = session->failures / session->endpoints.count;
     if (cycle == 0) return zkl_random_below(&session->random, lesser(JITTER_IN_CYCLE_MS, eighth));
     int64_t most = cycle > 10 ? BACKOFF_MAX_MS : (int64_t)BACKOFF_FIRST_MS << (cycle - 1);
     most = lesser(most, BACKOFF_MAX_MS);

@@ -22,6 +22,7 @@
 ---   login()                  what answers the tokens of a server (login.lua), if the core was told to log in
 ---   stopped()                why who lets us in does not answer, if that can be seen
 local finalizer = require "zklua.base.finalizer"
+local jitter = require "zklua.base.jitter"
 local reasons = require "zklua.base.reasons"
 local sorted_keys = require "zklua.base.sorted_keys"
 
@@ -44,6 +45,9 @@ local OVERDUE = 0.1 -- seconds after the core's deadline from which the event lo
 --- Seconds before reconnecting after an absence that may have cost a hold, unless a call waits. A short sleep of the
 --- program then does not find the expiry, so its next call does, and fails: see absence.lua.
 local PAUSE_AFTER_ABSENCE = 0.1
+--- Seconds between attempts of the session that follows an expiry, at most. The core takes it for a new client's, and
+--- tries each server at once, but many clients may have lost their sessions together.
+local RENEWAL_JITTER = 0.1
 
 local LOOK_AFTER = 0.5 -- seconds without a connection until a first look at what keeps it away
 local PATIENCE = 1 -- and until that is told
@@ -91,6 +95,7 @@ function M.new(runtime, core, transports, timeout, handler)
     detection = nil,
     detected_at = -math.huge, -- when version detection last made a step
     closed_logins = nil, -- closed_logins.lua; the owner sets it if the core logs in
+    is_renewal = nil, -- the owner sets it if the session follows an expired one
     dropped_endpoint = nil, -- of the session's last link that has ended
     not_before = nil, -- replaces the core's time for the next attempt
   }, Driver)
@@ -425,6 +430,9 @@ function Driver:open(link, not_before)
   if self.tries_before == self.tries and self.scheduler.refresher and not self.core:valid()
     and self.handler:is_relied_on() then
     not_before = math.max(not_before, self.scheduler.now() + PAUSE_AFTER_ABSENCE)
+  end
+  if self.is_renewal and not self.worked and self.tries > 0 and self.tries < #self.transports then
+    not_before = math.max(not_before, self.scheduler.now() + jitter(math.min(RENEWAL_JITTER, self.timeout / 8)))
   end
   self.tries = self.tries + 1
   not_before, self.not_before = self.not_before or not_before, nil

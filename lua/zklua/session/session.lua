@@ -68,6 +68,7 @@ function M.new(connection, core_options)
   end)
   self.driver = drivers.new(connection.runtime, core, self.servers.transports, core_options.session_timeout, self)
   self.driver.closed_logins = core_options.login and closed_logins.new(connection.server, not core_options.session)
+  self.driver.is_renewal = connection.was_connected
   connection.server:apply(core)
   if connection.server.needs_probe then
     local is_early = not (core_options.login or core_options.session or connection.credentials[1]

@@ -503,13 +503,43 @@ describe("the session", function()
         w.client:disconnected(connect.link)
       end
       assert.are.equal(0, pauses[1])
-      assert.is_true(pauses[2] < 100)
+      assert.are.equal(0, pauses[2])
       local sum, most = 0, 0
       for i = 40, 60 do
         sum, most = sum + pauses[i], math.max(most, pauses[i])
       end
       assert.is_true(most < 5000 and most > 2500)
       assert.is_true(sum / 21 > 1000) -- less than one attempt a second
+    end)
+
+    -- Fails `count` attempts, and returns the pause after each.
+    local function pauses_after_failures(count)
+      local pauses = {}
+      for i = 1, count do
+        w:at(math.max(w.now, w.waiting_connect.not_before))
+        w.client:disconnected(w.waiting_connect.link)
+        pauses[i] = only(w:drain(), "connect")[1].not_before - w.now
+      end
+      return pauses
+    end
+
+    it("follow each other at once in a new client's first cycle", function()
+      new({ endpoints = { "a", "b", "c", "d" }, seed = 7 })
+      w:drain()
+      local pauses = pauses_after_failures(4)
+      assert.is_true(table.remove(pauses) > 0)
+      assert.are.same({ 0, 0, 0 }, pauses)
+    end)
+
+    it("have jitter in the first cycle of a reconnection", function()
+      new({ endpoints = { "a", "b", "c", "d" }, seed = 7 })
+      w:attach()
+      w:after(2000)
+      w:answer_all()
+      w:lose()
+      for _, pause in ipairs(pauses_after_failures(3)) do
+        assert.is_true(pause > 0 and pause < 100, pause)
+      end
     end)
 
     it("keep well below the timeout while a session lives", function()
