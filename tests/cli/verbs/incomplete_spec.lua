@@ -61,6 +61,22 @@ describe("a server whose four-letter commands fail #once", function()
     server:stop()
   end)
 
+  it("lists members below an unreadable child of a group, and only warns about that child", function()
+    alter = {}
+    local owner = assert(zk.connect(server.connect_string))
+    finally(function()
+      owner:set_acl("/app/secret", "open")
+      owner:delete("/app", { recursive = true })
+      owner:close()
+    end)
+    for _, path in ipairs({ "/app/monitor", "/app/secret/w1", "/app/secret/workers/w2" }) do
+      assert(owner:create(path, "", { ephemeral = true, parents = true }))
+    end
+    assert(owner:set_acl("/app/secret", { zk.acl.world("cda") }))
+    assert.matches("\n/app/secret/workers/w2 ", assert(desk:run("members /app")))
+    assert.matches("^NOAUTH: .* /app/secret", desk.said)
+  end)
+
   for name, change in pairs({
     ["is empty"] = function() return "" end,
     ["is of another product"] = function() return "Sessions dump (1):\n0x1\n" end,

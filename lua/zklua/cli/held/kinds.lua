@@ -29,14 +29,15 @@ end
 --- semaphore are no group, and the locks by which workers share out tasks are no locks of people's.
 ---@param things zklua.Finding[]  of one path, or of several in order
 ---@param kinds table<string, boolean>
----@param told table<string, boolean>  nodes, and what has only such below it; gets those of these things. false: that
+---@param told table<string, any>  nodes, and what has only such below it; gets those of these things. false: that
 ---  is asked for, and so told itself
 ---@return zklua.Finding[]
 function M.choose(things, kinds, told)
   local chosen = {}
   for _, thing in ipairs(things) do
     local first, above = thing.holders[1] or thing.waiting[1], paths.parent(thing.path)
-    local is_part = first and told[first.path] or told[above or ""] or thing.kind == "queue" and told[thing.path]
+    local is_part = first and told[first.path] or told[above or ""] == true
+      or thing.kind == "queue" and told[thing.path]
     if (kinds[thing.kind] or thing.kind == "unknown") and not is_part then
       chosen[#chosen + 1] = thing
     end
@@ -48,7 +49,7 @@ function M.choose(things, kinds, told)
     end
     -- Patroni's standbys are listed as members too, together with the leader.
     for _, one in ipairs(thing.by == "patroni" and thing.holders or everybody({ thing })) do
-      told[one.path] = true
+      told[one.path] = one.code or true -- an unreadable node may be the parent of other things
     end
   end
   return chosen

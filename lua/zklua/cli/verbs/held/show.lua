@@ -2,6 +2,7 @@
 local addresses = require "zklua.cli.held.addresses"
 local api = require "zklua.base.api"
 local denials = require "zklua.cli.trees.denied"
+local everybody = require "zklua.cli.held.everybody"
 local inspect = require "zklua.cli.held.inspect"
 local kinds = require "zklua.cli.held.kinds"
 local lines = require "zklua.cli.verbs.held.lines"
@@ -12,6 +13,7 @@ local removal = require "zklua.cli.verbs.held.removal"
 local search = require "zklua.cli.held.search"
 local shell_word = require "zklua.cli.display.shell_word"
 local view = require "zklua.cli.verbs.held.view"
+local walks = require "zklua.cli.trees.walk"
 local when = require "zklua.cli.display.when"
 
 local unpack = require("zklua.base.compat").unpack
@@ -70,6 +72,9 @@ local function show_below(self, path)
     return nil, message, code
   end
   local list, told = found.paths, { [path] = false }
+  if self.is_nested and list[1] ~= path then
+    table.insert(list, 1, path)
+  end
   for from = 1, #list, AT_ONCE do
     local things
     things, message, code =
@@ -80,16 +85,16 @@ local function show_below(self, path)
     emit(self, kinds.choose(things, self.kinds, told))
   end
   self.denied = found.denied.first and found.denied or self.denied -- a walk has met the same paths
-  self.limit, self.advice = found.stopped or self.limit, found.advice
+  self.limit, self.advice = found.stopped or self.limit, not self.is_nested and found.advice
   return true
 end
 
 -- Fails if the result is known to be incomplete. With -w that is a part of the picture, and the command continues.
--- Release 0.3 only warned.
+-- Release 0.3 only warned. So does a search below a path that is itself of the wanted kind, and was inspected in full.
 local function conclude(self)
   local sh, denied = self.sh, self.denied:message()
   sh:note(self.advice or "")
-  local only_warns = sh.args.watch or sh.is_0_3
+  local only_warns = sh.args.watch or sh.is_0_3 or self.is_nested
   if only_warns or denied and self.limit then
     sh:note(denied or "", true)
   end
@@ -109,6 +114,35 @@ local function is_at(things, path)
     end
   end
   return false
+end
+
+-- Whether a child of `path` has children that are no part of these findings, so that more may be found below it.
+local function has_subtree(self, path, things)
+  for _, thing in ipairs(things) do
+    if thing.kind == "unknown" or thing.kind == "tasks" then -- too many children, or all of them are the pool's
+      return false
+    end
+  end
+  -- A recipe's folders and unreadable nodes count as its own, except that `members` must hide no ephemeral node.
+  local own, is_members, is_found = {}, self.name == "members", false
+  for _, one in ipairs(everybody(things)) do
+    local child = path .. (one.path:sub(#path + 1):match("^/[^/]*") or "")
+    own[child] = not is_members or child == one.path and not one.code
+  end
+  local function choose(parent, names)
+    local others = {}
+    for _, name in ipairs(places.new(self.client, self.kinds):choose(parent, names)) do
+      others[#others + 1] = not own[parent .. "/" .. name] and name or nil
+    end
+    return others
+  end
+  local function closed()
+    is_found = is_found or is_members
+  end
+  walks.new(self.client, path, { depth = 1, choose = choose, closed = closed }):visit(math.huge, function(node)
+    is_found = is_found or node.depth == 1 and node.children_count > 0
+  end)
+  return is_found
 end
 
 -- Returns the elections at `path`, if an argument names that path without a wildcard. Scripts for release 0.3 find a
@@ -147,7 +181,7 @@ local function say_nothing(self, path, things)
     (self.sh.is_0_3 and ELSEWHERE_0_3 or ELSEWHERE)[self.name] or dead_letters(self, path)))
 end
 
--- What is at each of the paths that were given, or else below it.
+-- What is at and below each of the paths that were given.
 local function show(sh, name, look, owner)
   local list, shared = sh.args.path, {}
   return sh:each(list[1] and list or { "." }, function(client, path)
@@ -164,8 +198,9 @@ local function show(sh, name, look, owner)
       end
       local mine = kinds.choose(things, self.kinds, { [path] = false })
       if is_at(mine, path) then
-        emit(self, mine)
-        if not things.search_below then
+        self.is_nested = not things.search_below and has_subtree(self, path, things)
+        emit(self, self.is_nested and {} or mine)
+        if not (things.search_below or self.is_nested) then
           return conclude(self)
         end
       elseif name == "locks" and not api.before(client.runtime, "0.5") then
