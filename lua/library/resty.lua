@@ -30,6 +30,7 @@
 ---   It spares a task that takes from a `zk.channel`, or that an open request has started or waits for, and all tasks
 ---   while a request waits on a `zk.event`, flag or channel. A request that needs a task in another way can fail.
 ---   A campaign is not spared for a request that has only started it.
+---   A cancelled function has 3 s to return; otherwise its attempt at a queue item counts, as after a crash.
 ---   `worker_shutdown_timeout` aborts requests, but not timers or tasks. It also closes the connection to ZooKeeper,
 ---   which can fail calls in flight; the session reconnects.
 ---   The host's `member` nodes pass to the next worker without a gap, even if a worker is killed.
