@@ -10,6 +10,7 @@ local LOCATIONS = {
   write = [[ ngx.print(zk.client():set("/s/b", "") and "ok" or "failed") ]],
   lock = [[ ngx.print(select(3, zk.client():lock("/l"):with(function() end)) or "ok") ]],
   session = [[ ngx.print(zk.client():sync() and zk.client():session().id or "") ]],
+  server = [[ ngx.print(zk.client():server() or "none") ]],
   limits = [[ local given = zk.client().connection.options; ngx.print(given.failover_delay, " ", given.timeout) ]],
   timers = [[ ngx.print(ngx.timer.running_count()) ]],
 }
@@ -73,6 +74,16 @@ describe("nginx with a hung server #once", function()
       eventually("/limits", expected)
     end)
   end
+
+  it("names the connected server, and does not wait for one", function()
+    start()
+    assert.equal("none", (server:get("/server")))
+    eventually("/read", "a")
+    local first = server:get("/server") == routes[1].connect_string and 1 or 2
+    routes[first]:pause()
+    eventually("/read", "a")
+    assert.equal(routes[3 - first].connect_string, (server:get("/server")))
+  end)
 
   it("leaves the server after a plain write has timed out", function()
     start("session_timeout = 30")
