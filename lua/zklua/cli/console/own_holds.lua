@@ -49,7 +49,7 @@ end
 function M.follow(console)
   local runtime, contests = console.runtime, setmetatable({}, { __mode = "k" })
   function runtime.on_contend(_, client, seats, stay)
-    local task, options = assert(runtime:current()), client.connection.options
+    local task, options = runtime:waiter("acquire").root, client.connection.options
     while task.group do
       task = task.group.owner.root
     end
