@@ -25,7 +25,8 @@ struct zkl_files {
     int64_t (*write)(void *context, int file, const void *bytes, size_t size, int64_t offset);
     int (*sync)(void *context, int file); /* fdatasync: contents and size */
     int (*truncate)(void *context, int file, int64_t size);
-    /* Sets blocks and size aside, filled with zeros. -EOPNOTSUPP is no failure. */
+    /* Sets blocks and size aside, filled with zeros. -EOPNOTSUPP is no failure. After a failure the
+     * file may keep some of them: on ext4, all that were free. */
     int (*allocate)(void *context, int file, int64_t offset, int64_t size);
     int64_t (*size)(void *context, int file);
     /* What the file takes on the disk, with what was set aside for it and without its holes, and how

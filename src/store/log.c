@@ -239,11 +239,12 @@ static void set_aside(struct zkl_log *log, size_t size)
     if (log->preallocate_bytes <= 0 || needed < log->allocated) return;
     int64_t grow = log->preallocate_bytes;
     while (log->allocated + grow <= needed) grow += log->preallocate_bytes;
-    if (files->allocate(files->context, log->file, log->allocated, grow) == 0) {
-        log->allocated += grow;
-    } else {
+    if (files->allocate(files->context, log->file, log->allocated, grow) != 0) {
         log->preallocate_bytes = 0; /* no such call here, or no space: not asked again */
+        /* No entry lies beyond `allocated`. If the zeros stay, zkl_log_finish tries again. */
+        if (files->truncate(files->context, log->file, log->allocated) == 0) return;
     }
+    log->allocated += grow;
 }
 
 void zkl_log_resume(struct zkl_log *log, int64_t first_zxid, int64_t position)

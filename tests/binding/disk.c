@@ -359,9 +359,13 @@ static int disk_allocate(void *context, int file, int64_t offset, int64_t size)
     struct inode *inode = of_file(disk, file);
     int status = enter(disk, CALL_ALLOCATE);
     if (status != 0) return status;
-    if (!space_for(disk, inode, offset + size)) return -ENOSPC;
-    if (offset + size > inode->size) extend(inode, offset + size);
-    return 0;
+    int64_t end = offset + size;
+    if (!space_for(disk, inode, end)) { /* like ext4, it keeps the blocks that it got */
+        status = -ENOSPC;
+        end = inode->size + (disk->space - space_used(disk)) / SECTOR * SECTOR;
+    }
+    if (end > inode->size) extend(inode, end);
+    return status;
 }
 
 static int64_t disk_size(void *context, int file)

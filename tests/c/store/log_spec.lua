@@ -201,6 +201,41 @@ describe("a log", function()
     opened:close()
   end)
 
+  for name, step in pairs({ first = 65536, later = 16384 }) do
+    -- Fills a disk of 30,000 bytes until a preallocation fails. Returns the store and the last zxid.
+    local function exhaust(disk, truncate_fails)
+      local opened, zxid = assert(open(disk, { preallocate_bytes = step })), 0
+      disk:set({ space = 30000 })
+      if truncate_fails then
+        disk:fail("truncate", "EIO", 1, 1)
+      end
+      repeat
+        zxid = zxid + 1
+        assert.are.equal(zxid, write(opened, files.payloads(zxid, 1, 1000), zxid))
+      until disk:calls("allocate") == (name == "first" and 1 or 2)
+      return opened, zxid
+    end
+
+    it("gives back what a failed preallocation took: " .. name, function()
+      local disk = files.disk()
+      local opened, last = exhaust(disk)
+      assert.are.equal(name == "first" and #files.log(files.payloads(1, last, 1000)) or step, #log_of(disk, 1))
+      opened:close()
+    end)
+
+    it("loses no write if that fails too, and gives it back at the end: " .. name, function()
+      local disk = files.disk()
+      local opened, last = exhaust(disk, true)
+      assert.is_true(#log_of(disk, 1) > 20000)
+      assert.are.equal(last + 1, write(opened, files.payloads(last + 1, 1, 1000), last + 1))
+      local again, _, recovered = open(disk:clone())
+      assert.are.equal(last + 1, recovered.zxid)
+      again:close()
+      opened:close()
+      assert.are.equal(#files.log(files.payloads(1, last + 1, 1000)), #log_of(disk, 1))
+    end)
+  end
+
   it("gives back what a server that was killed had set aside", function()
     local disk = files.disk()
     local opened = assert(open(disk, { preallocate_bytes = 65536 }))

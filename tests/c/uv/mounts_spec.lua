@@ -57,6 +57,19 @@ describe("a server on a disk of /etc/fstab", function()
     end)
   end
 
+  for size, is_preallocated in pairs({ ["65m"] = false, ["80m"] = true }) do
+    it("preallocates its log only if that leaves room for a snapshot: " .. size, function()
+      capabilities.need(pending, "mount_namespace")
+      local result = program.run({ "unshare", "--mount", "sh", "-c", [[
+        cd "$0" && mount -t tmpfs -o "size=$2" tmpfs disk || exit 99
+        "$1" server --listen 127.0.0.1:0 --data disk 2>log & server=$!
+        while kill -0 $server && ! grep -q serving log; do sleep 0.01; done
+        "$1" -s "$(grep -o '127[0-9.]*:[0-9]*' log | head -n 1)" create /a >&2 && cat disk/version-2/log.* | wc -c
+        kill $server; wait $server]], dir, ZKLUA, size })
+      assert.equal(is_preallocated, assert(tonumber(result.stdout), result.stderr) == 64 * 1024 * 1024)
+    end)
+  end
+
   local function bound(name) -- as systemd does for ReadWritePaths
     return ("mount --rbind '%s' '%s'"):format(name, name)
   end
