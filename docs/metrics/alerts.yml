@@ -53,7 +53,8 @@ groups:
           summary: "Average write latency is {{ $value | humanize }} ms on {{ $labels.instance }}."
           description: "Run `zklua top` to find the busiest clients."
       - alert: ZooKeeperElections
-        expr: increase(election_time_count{job="zookeeper"}[30m]) > 3
+        # increase() extrapolates by up to one sample interval, which the subquery cuts to a second.
+        expr: round(increase(election_time_count{job="zookeeper"}[30m:1s])) > 3
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} took part in {{ printf \"%.0f\" $value }} leader elections in 30 minutes."
@@ -82,6 +83,7 @@ groups:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of memoryLimitInMb."
           description: "At 87.5%, writes that add data are refused. Run `zklua du` to find large subtrees, or raise the limit."
       - alert: ZooKeeperTlsExpiry
+        # No `for`: a short-lived certificate gives only five minutes' notice.
         expr: label_replace({__name__=~"tls_.+_expiring", job="zookeeper"} == 1, "what", "$1", "__name__", "tls_(.+)_expiring")
         labels: { severity: warning }
         annotations:

@@ -166,17 +166,24 @@ static void print_quorum(struct zkl_text *text, zkl_print_fact *print)
     }
 }
 
+void zkl_text_disk_facts(struct zkl_text *text, zkl_print_fact *print)
+{
+    const struct zkl_disk_health *disk = &text->server->report.disk;
+    const struct row rows[] = {
+        { "disk_log_pending_ms", disk->log_pending_ms },
+        { "disk_background_pending_ms", disk->background_pending_ms },
+    };
+    PRINT_ROWS(text, print, ZKL_FACT_GAUGE, rows);
+}
+
 /* Not in Apache. */
 static void print_health(struct zkl_text *text, zkl_print_fact *print)
 {
     const struct zkl_report *report = &text->server->report;
-    const struct row rows[] = {
-        { "recent_max_loop_turn_ms", report->longest_turn_ms },
-        { "disk_log_pending_ms", report->disk.log_pending_ms },
-        { "disk_background_pending_ms", report->disk.background_pending_ms },
-    };
+    const struct row turn = { "recent_max_loop_turn_ms", report->longest_turn_ms };
     const struct row fsync = { "recent_fsync_ms", report->disk.fsync_ms };
-    PRINT_ROWS(text, print, ZKL_FACT_GAUGE, rows);
+    print_rows(text, print, ZKL_FACT_GAUGE, &turn, 1);
+    zkl_text_disk_facts(text, print);
     if (report->disk.has_fsyncs) print_rows(text, print, ZKL_FACT_GAUGE, &fsync, 1);
 }
 

@@ -95,7 +95,10 @@ int zkl_server_metrics(struct zkl_server *server, struct zkl_clock clock, struct
     server->clock = clock;
     struct zkl_text text = zkl_text_into(server, page);
     zkl_text_facts(&text, put_fact);
-    /* An expired date may be why it does not serve, so that alert must keep firing. */
-    if (!has_gauges(server)) zkl_text_tls_facts(&text, put_gauge, false);
+    /* A hung disk or an expired date may be why it does not serve, so their alerts must fire. */
+    if (!has_gauges(server)) {
+        zkl_text_disk_facts(&text, put_gauge);
+        zkl_text_tls_facts(&text, put_gauge, false);
+    }
     return text.starved ? ZKL_E_NOMEM : ZKL_OK;
 }

@@ -68,6 +68,8 @@ struct zkl_fact {
 /* Prints each of them by `print`: mntr's lines, JSON, what Prometheus reads. */
 typedef void zkl_print_fact(struct zkl_text *text, const struct zkl_fact *fact);
 void zkl_text_facts(struct zkl_text *text, zkl_print_fact *print);
+/* Prints the ages of the pending disk operations. */
+void zkl_text_disk_facts(struct zkl_text *text, zkl_print_fact *print);
 /* Prints each TLS date and whether it is near; or only the dates that are. */
 void zkl_text_tls_facts(struct zkl_text *text, zkl_print_fact *print, bool only_near);
 void zkl_text_quorum_facts(struct zkl_text *text, zkl_print_fact *print); /* quorum_metrics.c */

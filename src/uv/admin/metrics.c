@@ -42,7 +42,20 @@ static bool put_process(struct zkl_buffer *page)
     return zkl_buffer_append(page, lines, (size_t)size);
 }
 
-/* While the disk's thread has the server there is its process alone: Prometheus knows that it lives. */
+/* While the disk's thread truncates or reloads the data, it owns the server. That job can hang too. */
+static bool put_disk(const struct zkl_host *host, int64_t now_ms, struct zkl_buffer *page)
+{
+    char lines[LINES_MAX];
+    struct zkl_disk_health disk;
+    zkl_durable_health(host->durable, now_ms, &disk);
+    int size = snprintf(
+        lines, sizeof lines,
+        "# TYPE disk_log_pending_ms gauge\ndisk_log_pending_ms %lld\n"
+        "# TYPE disk_background_pending_ms gauge\ndisk_background_pending_ms %lld\n",
+        (long long)disk.log_pending_ms, (long long)disk.background_pending_ms);
+    return zkl_buffer_append(page, lines, (size_t)size);
+}
+
 void zkl_host_say_metrics(struct zkl_host *host, struct zkl_response *response)
 {
     struct zkl_clock clock = zkl_host_clock();
@@ -51,6 +64,8 @@ void zkl_host_say_metrics(struct zkl_host *host, struct zkl_response *response)
     if (zkl_host_has_server(host)) {
         zkl_host_report(host, clock.now_ms);
         status = zkl_server_metrics(host->server, clock, response->body);
+    } else if (host->durable != NULL && !put_disk(host, clock.now_ms, response->body)) {
+        status = ZKL_E_NOMEM;
     }
     if (status == ZKL_OK && (host->options->admin.hides_process || put_process(response->body)))
         return;

@@ -104,6 +104,18 @@ describe("a bad disk #once #heavy", function()
     return server
   end
 
+  -- Starts a member that serves /metrics. Returns a function that reads one gauge from there.
+  local function start_member(group, id, disk)
+    local process = group:start(id, ALL, { env = disk.env,
+      more = "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider\n"
+        .. "metricsProvider.httpHost=127.0.0.1\nmetricsProvider.httpPort=0" })
+    return function(name)
+      process:says("admin HTTP server listening at 127%.0%.0%.1:%d+\n", "stderr")
+      local http = visitors.at(tonumber(process.stderr:match("listening at 127%.0%.0%.1:(%d+)")))
+      return tonumber(http:get("/metrics").body:match("\n" .. name .. " (%d+)\n"))
+    end
+  end
+
   local function await(server, pattern)
     assert(apache.wait_for(PATIENCE, function() return (server:four_letter("srvr") or ""):find(pattern) end), pattern)
   end
@@ -165,11 +177,56 @@ describe("a bad disk #once #heavy", function()
     end)
   end)
 
+  it("stays in /metrics while a member truncates its log", function()
+    local group, disk = Processes.new(), new_disk("truncating")
+    finally(function() group:close() end)
+    for _, id in ipairs(ALL) do
+      group:start(id, ALL)
+    end
+    local old = group:leader(ALL)
+    local others, client = { old % 3 + 1, (old + 1) % 3 + 1 }, writer(group.ports[old])
+    local function signal_others(signal)
+      for _, id in ipairs(others) do
+        group.running[id]:kill(signal)
+      end
+    end
+    -- Only the old leader logs the create, which the next leader makes it discard.
+    signal_others("sigstop")
+    client.send()
+    assert(apache.wait_for(PATIENCE, function()
+      return program.run({ "grep", "-rq", "/n[0-9]*-1", group.directory .. "/" .. old }).code == 0
+    end))
+    signal_others("sigkill")
+    group:stop(old, "sigkill")
+    for _, id in ipairs(others) do
+      group:start(id, ALL)
+    end
+    group:leader(others)
+    signal_others("sigstop")
+    local gauge = start_member(group, old, disk)
+    assert(apache.wait_for(PATIENCE, function() return gauge("election_time_count") end))
+    disk:hold("log.")
+    signal_others("sigcont")
+    assert(apache.wait_for(PATIENCE, function() return not gauge("election_time_count") end))
+    assert(apache.wait_for(PATIENCE, function() return gauge("disk_log_pending_ms") > 0 end))
+    disk:release()
+  end)
+
   -- All disks hang at once, so that the tests share the 10 s until a disk counts as hung.
   describe("that hangs #slow", function()
     local log, snapshot, disks, leader, follower
+    local quorate, gauge -- an ensemble in which only one disk hangs, and the gauges of that member
 
     setup(function()
+      local lone_disk = new_disk("lone")
+      quorate = Processes.new()
+      gauge = start_member(quorate, 1, lone_disk)
+      quorate:start(2, ALL)
+      quorate:start(3, ALL)
+      quorate:leader(ALL)
+      local healthy = writer(quorate.ports[3])
+      lone_disk:hold("log.")
+      healthy.send()
       disks = {}
       for _, id in ipairs(ALL) do
         disks[id] = new_disk("member" .. id)
@@ -192,6 +249,10 @@ describe("a bad disk #once #heavy", function()
       members:await(follower, "\nDisk: hung: ")
     end)
 
+    teardown(function()
+      quorate:close()
+    end)
+
     it("fails /ready and status of a standalone server with the default whitelist, until it recovers", function()
       local address = log.connect_string
       local doctor, page = zklua(address, "doctor", "-q", "--json"), visitors.start({ "-s", address })
@@ -207,6 +268,11 @@ describe("a bad disk #once #heavy", function()
       log.disk:release()
       log.writer.receive()
       assert.same({ 200, 0 }, { log.http:get("/ready").status, zklua(address, "status"):finish().code })
+    end)
+
+    it("stays in /metrics of a member that has stopped serving, as the alert ZooKeeperHungDisk needs", function()
+      assert(apache.wait_for(PATIENCE, function() return not gauge("znode_count") end))
+      assert(apache.wait_for(PATIENCE, function() return gauge("disk_log_pending_ms") > 10000 end))
     end)
 
     it("is only named if it holds up a snapshot", function()

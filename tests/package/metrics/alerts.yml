@@ -1,4 +1,5 @@
-# `promtool test rules`: what happens to the servers, and which alerts that causes.
+# `promtool test rules`: what happens to the servers, and which alerts that causes. A server that stops serving drops
+# its gauges (`stale`), except those of the disk and of TLS; files_spec.lua feeds the rules from real servers.
 rule_files: [../../../docs/metrics/alerts.yml]
 evaluation_interval: 1m
 tests:
@@ -24,10 +25,12 @@ tests:
               summary: Fewer than 2 followers are in sync with the leader zk1.
               description: One more failure may lose the quorum. Run `zklua status` to find the missing follower.
 
-  - name: a transaction log that hangs from the 5th minute on
+  - name: a member whose transaction log hangs from the 5th minute on, and which stops serving
     interval: 1m
     input_series:
-      - { series: 'disk_log_pending_ms{job="zookeeper",instance="zk1"}', values: 1500x4 30000+60000x10 }
+      - { series: 'up{job="zookeeper",instance="zk1"}', values: 1x15 }
+      - { series: 'znode_count{job="zookeeper",instance="zk1"}', values: 9x4 stale }
+      - { series: 'disk_log_pending_ms{job="zookeeper",instance="zk1"}', values: 0x3 1500 30000+60000x10 }
       - { series: 'disk_background_pending_ms{job="zookeeper",instance="zk1"}', values: 0x15 }
     alert_rule_test:
       - { eval_time: 4m, alertname: ZooKeeperHungDisk }
@@ -123,3 +126,65 @@ tests:
               summary: "TLS on zk1: quorum_certificate expires soon or has expired."
               description: Renew that certificate, CA or revocation list (CRL). The server log names its file and date.
       - { eval_time: 12m, alertname: ZooKeeperTlsExpiry, exp_alerts: [*quorum] }
+
+  - name: a follower that is down, a leader that is overloaded, and a client without a server
+    interval: 1m
+    input_series:
+      - { series: 'up{job="zookeeper",instance="zk1"}', values: 1x15 }
+      - { series: 'up{job="zookeeper",instance="zk2"}', values: 1x4 0x10 }
+      - { series: 'znode_count{job="zookeeper",instance="zk1"}', values: 9x15 }
+      - { series: 'znode_count{job="zookeeper",instance="zk2"}', values: 9x4 stale }
+      - { series: 'updatelatency_sum{job="zookeeper",instance="zk1"}', values: 0+2500x15 }
+      - { series: 'updatelatency_count{job="zookeeper",instance="zk1"}', values: 0+10x15 }
+      - { series: 'open_file_descriptor_count{job="zookeeper",instance="zk1"}', values: 900x15 }
+      - { series: 'max_file_descriptor_count{job="zookeeper",instance="zk1"}', values: 1024x15 }
+      - { series: 'approximate_data_size{job="zookeeper",instance="zk1"}', values: 1073741824x15 }
+      - { series: 'zklua_clients{job="shop",instance="web3",state="connected"}', values: 1x4 0x10 }
+      - { series: 'zklua_clients{job="shop",instance="web3",state="disconnected"}', values: 0x4 1x10 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: ZooKeeperServerDown }
+      - { eval_time: 4m, alertname: ZooKeeperClientCutOff }
+      - { eval_time: 9m, alertname: ZooKeeperServerWithoutLeader }
+      - eval_time: 9m
+        alertname: ZooKeeperServerDown
+        exp_alerts:
+          - exp_labels: { severity: warning, job: zookeeper, instance: zk2 }
+            exp_annotations:
+              summary: zk2 is not responding.
+              description: Start the server.
+      - eval_time: 9m
+        alertname: ZooKeeperSlowWrites
+        exp_alerts:
+          - exp_labels: { severity: warning, job: zookeeper, instance: zk1 }
+            exp_annotations:
+              summary: Average write latency is 250 ms on zk1.
+              description: Run `zklua top` to find the busiest clients.
+      - eval_time: 9m
+        alertname: ZooKeeperManyFiles
+        exp_alerts:
+          - exp_labels: { severity: warning, job: zookeeper, instance: zk1 }
+            exp_annotations:
+              summary: zk1 uses 87.89% of its file descriptor limit.
+              description: At the limit, connections are rejected. Raise LimitNOFILE, or find the clients that open many.
+      - eval_time: 9m
+        alertname: ZooKeeperMuchData
+        exp_alerts:
+          - exp_labels: { severity: warning, job: zookeeper, instance: zk1 }
+            exp_annotations:
+              summary: zk1 stores 1GiB of node data.
+              description: All node data is kept in memory. Run `zklua du` to find the largest subtrees.
+      - eval_time: 9m
+        alertname: ZooKeeperClientCutOff
+        exp_alerts:
+          - exp_labels: { severity: warning, job: shop, instance: web3, state: disconnected }
+            exp_annotations:
+              summary: web3 of shop cannot reach any ZooKeeper server.
+              description: Check the client's network.
+
+  - name: a certificate for an hour that is not renewed, which expires in the 60th minute
+    interval: 15s
+    input_series:
+      - { series: 'tls_quorum_certificate_expiring{job="zookeeper",instance="zk1"}', values: 0x220 1x30 }
+    alert_rule_test:
+      - { eval_time: 55m, alertname: ZooKeeperTlsExpiry }
+      - { eval_time: 56m, alertname: ZooKeeperTlsExpiry, exp_alerts: [*quorum] }
