@@ -827,6 +827,9 @@ local tls_context = {}
 --- Reloads files that have changed. On failure returns false and the reason, and new connections use the old contents.
 ---@return boolean, string|nil problem
 function tls_context:refresh() end
+--- Returns a warning about a revocation list that was ignored, once for each load of the trust store.
+---@return string|nil
+function tls_context:take_warning() end
 --- Returns when this side's certificate expires, in seconds since 1970, or 0 if there is none.
 ---@return number
 function tls_context:expires() end

@@ -87,6 +87,13 @@ static int context_refresh(lua_State *L)
     return 2;
 }
 
+static int context_take_warning(lua_State *L)
+{
+    char message[ZKL_TLS_MESSAGE_SIZE];
+    lua_pushstring(L, zkl_tls_context_take_warning(check_context(L), message) ? message : NULL);
+    return 1;
+}
+
 static int context_expires(lua_State *L)
 {
     lua_pushnumber(L, (lua_Number)zkl_tls_context_expires(check_context(L)));
@@ -238,6 +245,7 @@ void zkl_register_tls(lua_State *L)
     static const luaL_Reg of_contexts[] = {
         { "connection", context_connection },
         { "refresh", context_refresh },
+        { "take_warning", context_take_warning },
         { "expires", context_expires },
         { NULL, NULL },
     };

@@ -31,6 +31,7 @@ struct zkl_tls_context {
     time_t failed_at;               /* of the last reload; 0: it succeeded */
     int retry_s;
     char failure[ZKL_TLS_MESSAGE_SIZE];
+    const char *warning; /* about the trust store in use, until it is taken; or NULL */
     OPENSSL_STACK *peer_chains;
 };
 
@@ -113,7 +114,8 @@ static bool set_versions(SSL_CTX *current, const struct zkl_tls_options *options
 
 /* ---- Files. */
 
-static bool trust(SSL_CTX *current, const struct zkl_tls_options *options, char *message)
+static bool trust(SSL_CTX *current, const struct zkl_tls_options *options, const char **warning,
+                  char *message)
 {
     struct stat about;
     if (options->verify == ZKL_TLS_UNCHECKED) return true;
@@ -137,6 +139,7 @@ static bool trust(SSL_CTX *current, const struct zkl_tls_options *options, char 
         flags |= X509_V_FLAG_CRL_CHECK;
     }
     openssl.X509_STORE_set_flags(store, flags);
+    *warning = file.warning;
     zkl_tls_file_drop(&file);
     if (count == 0)
         snprintf(message, ZKL_TLS_MESSAGE_SIZE, "%s: no certificate found in this file",
@@ -154,8 +157,10 @@ static bool show(SSL_CTX *current, const struct zkl_tls_options *options, char *
 
 /* ---- All of it. */
 
-static SSL_CTX *build(const struct zkl_tls_options *options, char *message)
+static SSL_CTX *build(struct zkl_tls_context *context, char *message)
 {
+    const struct zkl_tls_options *options = &context->options;
+    const char *warning = NULL;
     SSL_CTX *current = openssl.SSL_CTX_new(options->is_server ? openssl.TLS_server_method()
                                                               : openssl.TLS_client_method());
     if (current == NULL) {
@@ -186,11 +191,12 @@ static SSL_CTX *build(const struct zkl_tls_options *options, char *message)
     }
     /* Where nobody checks, what is wrong with a certificate is no reason for what fails later. */
     openssl.SSL_CTX_set_verify(current, mode, mode != SSL_VERIFY_NONE ? zkl_tls_on_verify : NULL);
-    if (!set_versions(current, options, message) || !trust(current, options, message) ||
+    if (!set_versions(current, options, message) || !trust(current, options, &warning, message) ||
         !show(current, options, message)) {
         openssl.SSL_CTX_free(current);
         current = NULL;
     }
+    if (current != NULL) context->warning = warning;
     openssl.ERR_clear_error();
     return current;
 }
@@ -232,7 +238,7 @@ struct zkl_tls_context *zkl_tls_context_new(const struct zkl_tls_options *option
     context->options.password = copy(options->password, &ok);
     context->options.ciphers = copy(options->ciphers, &ok);
     look(context); /* first: what changes while it is read is read again */
-    if (ok) context->current = build(&context->options, message);
+    if (ok) context->current = build(context, message);
     if (context->current == NULL) {
         zkl_tls_context_free(context);
         return NULL;
@@ -263,7 +269,7 @@ bool zkl_tls_context_refresh(struct zkl_tls_context *context, bool may_retry, ch
     bool retries = may_retry && context->failed_at != 0 &&
                    llabs(time(NULL) - context->failed_at) >= context->retry_s;
     if (!has_changed && !retries) return true;
-    SSL_CTX *fresh = build(&context->options, message);
+    SSL_CTX *fresh = build(context, message);
     context->failed_at = fresh == NULL ? time(NULL) : 0;
     if (has_changed || context->retry_s < RETRY_MAX_S)
         context->retry_s = has_changed ? 0 : 2 * context->retry_s + 1;
@@ -274,6 +280,14 @@ bool zkl_tls_context_refresh(struct zkl_tls_context *context, bool may_retry, ch
     }
     openssl.SSL_CTX_free(context->current); /* connections keep theirs */
     context->current = fresh;
+    return true;
+}
+
+bool zkl_tls_context_take_warning(struct zkl_tls_context *context, char *message)
+{
+    if (context->warning == NULL) return false;
+    snprintf(message, ZKL_TLS_MESSAGE_SIZE, "%.300s: %s", context->options.ca, context->warning);
+    context->warning = NULL;
     return true;
 }
 

@@ -75,11 +75,30 @@ static bool read_pem(struct zkl_tls_reading *reading, struct zkl_slice bytes)
     while ((one = openssl.PEM_read_bio_X509_CRL(text, NULL, NULL, password)) != NULL) {
         openssl.OPENSSL_sk_push(file->revocations, one);
     }
+    if (ERR_GET_REASON(openssl.ERR_peek_last_error()) != PEM_R_NO_START_LINE)
+        file->warning =
+            "a damaged revocation list (CRL) is ignored, as are those after it; replace it";
     openssl.BIO_free(text);
     openssl.ERR_clear_error();
     EVP_PKEY *key = NULL;
     return read_pem_key(reading, bytes, &key) &&
            (key == NULL || zkl_tls_add_identity(reading, key) != NULL);
+}
+
+/* OpenSSL's PEM reader skips such a list like a comment. */
+static bool has_der_crl(struct zkl_slice bytes)
+{
+    enum { HEAD_SIZE = 24 }; /* has the tag of the signature's algorithm, which no text contains */
+    bool is_found = false;
+    for (size_t i = 0; !is_found && i + HEAD_SIZE <= bytes.size; i++) {
+        const uint8_t *at = bytes.base + i;
+        if (*at != der[0] || memchr(at, V_ASN1_OBJECT, HEAD_SIZE) == NULL) continue;
+        X509_CRL *list = openssl.d2i_X509_CRL(NULL, &at, (long)(bytes.size - i));
+        is_found = list != NULL;
+        openssl.X509_CRL_free(list);
+    }
+    openssl.ERR_clear_error();
+    return is_found;
 }
 
 /* A BCFKS store opens three sequences and then names PBES2. */
@@ -197,6 +216,7 @@ bool zkl_tls_file_read(struct zkl_tls_file *file, enum zkl_tls_use use, const ch
     struct zkl_slice bytes = { all, size };
     bool is_pem = !BEGINS_WITH(bytes, jks) && !BEGINS_WITH(bytes, jceks) &&
                   !BEGINS_WITH(bytes, der);
+    bool ignores_crl = is_pem && has_der_crl(bytes); /* before its bytes are tidied as text */
     const char *problem = is_pem ? zkl_pem_tidy(all, &bytes.size) : NULL;
     if (problem != NULL) say(message, name, problem);
     bool done = problem == NULL &&
@@ -204,6 +224,9 @@ bool zkl_tls_file_read(struct zkl_tls_file *file, enum zkl_tls_use use, const ch
                  parse_with_tidy_password(file, use, bytes, name, password, message));
     if (!done && problem == NULL) name_invisible(password, message);
     zkl_input_file_free(text, size);
+    if (done && ignores_crl)
+        file->warning = "a revocation list (CRL) in DER format is ignored, so it revokes nothing; "
+                        "replace it with the output of `openssl crl -inform DER -in LIST`";
     if (!done || file->key_count == 0 || !zkl_secret_is_public(name, message, ZKL_TLS_MESSAGE_SIZE))
         return done;
     zkl_tls_file_drop(file);

@@ -72,7 +72,7 @@
     X(EVP_Q_digest) \
     /* certificates */ \
     X(PEM_read_bio_X509) X(PEM_read_bio_X509_CRL) X(PEM_read_bio_PrivateKey) \
-    X(EVP_PKEY_free) X(X509_free) X(X509_CRL_free) \
+    X(EVP_PKEY_free) X(X509_free) X(X509_CRL_free) X(d2i_X509_CRL) \
     X(X509_STORE_add_cert) X(X509_STORE_add_crl) X(X509_STORE_set_flags) \
     X(X509_STORE_CTX_get_ex_data) X(X509_STORE_CTX_get_error) X(X509_STORE_CTX_set_error) X(X509_STORE_CTX_get_current_cert) \
     X(X509_STORE_CTX_get_error_depth) X(X509_check_host) X(a2i_IPADDRESS) \

@@ -205,6 +205,8 @@ static void review_trust_store(struct review *review)
         if (!contains(anchors, at(all, i))) review_untrusted(review, at(all, i), anchors);
     }
     openssl.OPENSSL_sk_free(anchors);
+    if (review->trusted.warning != NULL)
+        add(review, true, NULL, "%s: %s", review->options->ca, review->trusted.warning);
     if (openssl.OPENSSL_sk_num(review->trusted.revocations) > 0) {
         add(review, false, "keep the lists current, or remove them from the file",
             "%s has revocation lists (CRLs), which Apache ZooKeeper ignores. zklua rejects revoked "

@@ -84,16 +84,22 @@ function M.context(runtime, options)
   end
   local key = table.concat(words, "\0")
   local context = runtime.tls_contexts[key]
-  local message
-  if not context then
+  local ok, message
+  if context then
+    ok, message = context:refresh()
+    if not ok then
+      runtime:log("warning", ("tls: %s; continuing with the previously loaded files"):format(message))
+    end
+  else
     context, message = M.new_context(options)
+    if not context then
+      return nil, message
+    end
     runtime.tls_contexts[key] = context
-    return context, message
   end
-  local ok
-  ok, message = context:refresh()
-  if not ok then
-    runtime:log("warning", ("tls: %s; continuing with the previously loaded files"):format(message))
+  local warning = context:take_warning()
+  if warning then
+    runtime:log("warning", "tls: " .. warning)
   end
   return context
 end

@@ -79,6 +79,8 @@ void zkl_tls_context_free(struct zkl_tls_context *context);
  * cannot be used, `message` says why, and new connections go on with what was read before. Later calls
  * with `may_retry` repeat that reload with a backoff, and return false only for a new cause. */
 bool zkl_tls_context_refresh(struct zkl_tls_context *context, bool may_retry, char *message);
+/* True, once for each load of a trust store with a revocation list that was ignored: see `message`. */
+bool zkl_tls_context_take_warning(struct zkl_tls_context *context, char *message);
 /* The context's own copy of its options. */
 const struct zkl_tls_options *zkl_tls_context_options(const struct zkl_tls_context *context);
 

@@ -51,6 +51,45 @@ local function int32(number)
   return string.char(0, math.floor(number / 65536), math.floor(number / 256) % 256, number % 256)
 end
 
+describe("a PEM trust store", function()
+  local folder, ca, pem, der
+
+  setup(function()
+    folder = certificates.new()
+    folder:crl("list", "ca", -1, 30)
+    folder:openssl("crl -in list.pem -outform DER -out list.der")
+    ca, pem, der = folder:read("ca.pem"), folder:read("list.pem"), folder:read("list.der")
+  end)
+
+  teardown(function()
+    folder:remove()
+  end)
+
+  local function warning(text)
+    return assert(core.tls({ ca = folder:write("trust", text) })):take_warning()
+  end
+
+  it("loads with a warning if it has a revocation list in DER format", function()
+    for _, text in ipairs({ ca .. der, ca .. der .. ca, ca .. pem .. der .. "\n", ca .. "# 2030\r\n" .. der .. der }) do
+      assert.matches("trust: a revocation list (CRL) in DER format is ignored", warning(text), 1, true)
+    end
+  end)
+
+  it("loads with a warning if it has a damaged revocation list", function()
+    assert.matches("a damaged revocation list", warning(ca .. pem:gsub("\n[^\n]+", "", 1)))
+  end)
+
+  it("loads without a warning whatever text surrounds its entries", function()
+    folder:openssl("x509 -in ca.pem -text -out ca.txt")
+    folder:openssl("crl -in list.pem -text -out list.txt")
+    for _, text in ipairs({ ca, ca .. pem, folder:read("ca.txt") .. folder:read("list.txt"), ca .. "\0\26",
+      "Bag Attributes\n    localKeyID: 30 82 06\n" .. ca, "\239\187\191" .. (ca .. pem):gsub("\n", "\r\n"),
+      "# 2030\226\130\172 J\195\188rgen, 0\130\252\n" .. ca, ca .. folder:read("ca.key"):gsub("PRIVATE", "OTHER") }) do
+      assert.is_nil(warning(text))
+    end
+  end)
+end)
+
 describe("key stores", function()
   setup(function()
     made = certificates.keytool_stores()

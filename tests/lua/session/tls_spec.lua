@@ -9,6 +9,7 @@ local nginx = require "support.nginx"
 local patience = require "support.patience"
 local program = require "support.program"
 local runtimes = require "zklua.runtime"
+local tls = require "zklua.session.tls"
 local uv = require "luv"
 
 local made, zk
@@ -44,6 +45,20 @@ describe("through TLS", function()
 
   after_each(function()
     zk.runtime:close(1)
+  end)
+
+  it("a client logs once for each load that its CA file has a revocation list in DER format", function()
+    made:crl("list", "ca", -1, 30)
+    made:openssl("crl -in list.pem -outform DER -out list.der")
+    local lines, text = {}, made:read("ca.pem") .. made:read("list.der")
+    local runtime = runtimes.new({ log = function(_, line) lines[#lines + 1] = line end })
+    finally(function() runtime:close(1) end)
+    for load = 1, 2 do
+      local options = { ca = made:write("mixed.pem", text .. ("\n"):rep(load)) }
+      assert(tls.context(runtime, options) and tls.context(runtime, options))
+      assert.equal(load, #lines)
+      assert.matches("mixed.pem: a revocation list (CRL) in DER format is ignored", lines[load], 1, true)
+    end
   end)
 
   describe("to Apache's server #slow", function()
