@@ -23,8 +23,9 @@ static void add_date(struct search *search, enum zkl_tls_part part, const ASN1_T
 {
     struct zkl_tls_date *date = &search->dates.of[part];
     int64_t left = expires - search->now, lifetime = expires - zkl_tls_seconds(from);
+    /* Agents renew earlier: Vault's with a tenth of the lifetime left, SPIRE's with half. */
     bool is_near = left <= ZKL_TLS_NOTICE_MIN_S ||
-                   (left <= ZKL_TLS_NOTICE_MAX_S && left <= lifetime / 4);
+                   (left <= ZKL_TLS_NOTICE_MAX_S && left <= lifetime / 12);
     bool is_first = is_near == date->is_near ? expires < date->expires : is_near;
     if (expires == 0 || (date->expires != 0 && !is_first)) return;
     *date = (struct zkl_tls_date) { expires, is_near, is_in_trust_store, "" };

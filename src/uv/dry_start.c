@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "ensemble/membership/config.h"
 #include "tls/review.h"
@@ -122,10 +123,13 @@ static void try_server_hello(const struct review *review, struct zkl_tls_context
     zkl_tls_context_free(calling);
 }
 
-static void describe_context(const struct zkl_tls_context *context,
-                             struct zkl_credential *credential, char ciphers[CIPHERS_SIZE])
+static void describe_context(struct zkl_tls_context *context, struct zkl_credential *credential,
+                             char ciphers[CIPHERS_SIZE])
 {
-    credential->expires = zkl_tls_context_expires(context);
+    struct zkl_tls_dates dates = { 0 };
+    zkl_tls_find_dates(context, NULL, time(NULL), &dates);
+    credential->expires = dates.of[ZKL_TLS_CERTIFICATE].expires;
+    credential->is_expiring = dates.of[ZKL_TLS_CERTIFICATE].is_near;
     zkl_tls_unusable_ciphers(context, ciphers, CIPHERS_SIZE);
     if (ciphers[0] != '\0') credential->unusable_ciphers = ciphers;
 }

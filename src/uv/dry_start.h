@@ -14,6 +14,7 @@ struct zkl_credential {
     bool is_wrong_host;    /* the reason is the host that the certificate is for */
     const char *unusable_ciphers; /* configured cipher suites that are never selected; or NULL */
     int64_t expires;       /* seconds since 1970; 0: no certificate */
+    bool is_expiring;      /* a running server would report that date as near */
 };
 
 /* A finding about the certificates of a TLS port, as `preflight` prints it. */

@@ -140,6 +140,7 @@ static void on_credential(void *user, const struct zkl_credential *credential)
     set_flag(L, "is_untrusted", credential->is_untrusted);
     set_flag(L, "is_wrong_host", credential->is_wrong_host);
     set_text(L, "unusable_ciphers", credential->unusable_ciphers);
+    set_flag(L, "is_expiring", credential->is_expiring);
     if (credential->expires != 0) set_integer(L, "expires", credential->expires);
     append(L, "credentials");
 }

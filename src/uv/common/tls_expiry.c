@@ -38,8 +38,8 @@ void zkl_tls_expiry_warn(struct zkl_tls_expiry_log *log, enum zkl_tls_port port,
         const struct zkl_tls_date *date = &dates->of[part];
         int64_t last = log->warned[part].at;
         bool is_over = date->expires <= now;
-        /* These two certificates get the longest notice, whatever their lifetime. */
-        bool is_near = part == ZKL_TLS_CERTIFICATE && port != ZKL_TLS_ADMIN_PORT
+        /* As in doctor, this certificate gets the longest notice, whatever its lifetime. */
+        bool is_near = part == ZKL_TLS_CERTIFICATE && port == ZKL_TLS_CLIENT_PORT
                            ? date->expires != 0 && date->expires - now <= ZKL_TLS_NOTICE_MAX_S
                            : date->is_near;
         bool is_logged = log->warned[part].expires == date->expires &&

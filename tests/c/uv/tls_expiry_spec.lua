@@ -32,13 +32,15 @@ describe("TLS expiry dates", function()
     end
     made:issue("soon", { hosts = "DNS:localhost", from = -300, to = 5 })
     made:issue("weekly", { hosts = "DNS:localhost", from = -1, to = 6 })
-    for name, dates in pairs({ late = { -24, 6 }, early = { -22, 8 }, over = { -31, -1 }, far = { -900, 31 },
-      future = { 8, 38 }, hourly = { -HOUR / 6, HOUR * 0.9 }, daily = { -0.7, 0.3 } }) do
+    made:issue("hour", { hosts = "DNS:localhost", from = -HOUR / 60, to = HOUR * 59 / 60 })
+    made:issue("month", { hosts = "DNS:localhost", from = -27, to = 3 })
+    for name, dates in pairs({ late = { -70, 6 }, early = { -84, 8 }, over = { -31, -1 }, far = { -900, 31 },
+      future = { 8, 38 }, brief = { -HOUR / 60, HOUR / 12 }, daily = { -0.7, 0.3 } }) do
       made:crl(name, "ca", dates[1], dates[2])
     end
     made:crl("rekeyed_crl", "rekeyed", -1, 300)
-    made:crl("old_crl", "old", -26, 4)
-    made:crl("sub_crl", "sub", -27, 3)
+    made:crl("old_crl", "old", -56, 4)
+    made:crl("sub_crl", "sub", -57, 3)
   end)
 
   teardown(function()
@@ -132,7 +134,7 @@ describe("TLS expiry dates", function()
     { "the clients' only CA, and its CRL", "client_port", "server", "dead old old_crl",
       "client_port_ca 9, client_port_crl 4", "CA certificate CN=old" },
     { "a CRL that has expired", "client_port", "server", "ca over", "client_port_crl -1", "trust expired on" },
-    { "a new CRL with less than an hour", "client_port", "server", "ca hourly", "client_port_crl 0", "%(CRL%)" },
+    { "a new CRL with less than five minutes", "client_port", "server", "ca brief", "client_port_crl 0", "%(CRL%)" },
     { "a CRL beside that of the CA's next key", "client_port", "server", "ca rekeyed late rekeyed_crl",
       "client_port_crl 6", "%(CRL%)" },
     { "a CRL beside one that is not valid yet", "client_port", "server", "ca late future", "client_port_crl 6",
@@ -150,9 +152,11 @@ describe("TLS expiry dates", function()
     { "a CA beside its renewal", "quorum", "of_old old", "old renewed", "" },
     { "CRLs beside a newer one", "client_port", "server", "ca over early late", "" },
     { "the CRL of a root that has issued no leaf", "quorum", "of_sub sub", "ca over", "" },
-    { "a CRL with more than a quarter left", "client_port", "server", "ca daily", "" },
+    { "a CRL with more than a twelfth left", "client_port", "server", "ca early", "" },
     { "a CRL with more than 30 days left", "client_port", "server", "ca far", "" },
     { "a new certificate for a week", "quorum", "weekly", "ca", "" },
+    { "a new certificate for an hour", "quorum", "hour", "ca", "" },
+    { "a certificate for a month with a tenth left", "admin", "month", "ca", "" },
   }) do
     it((case[6] and "include " or "leave out ") .. case[1], function()
       serve(case[2], case[3], case[4])
@@ -161,6 +165,7 @@ describe("TLS expiry dates", function()
         server:logs(case[6])
       else
         assert.not_matches("Expiring", server:four_letter("srvr"))
+        assert.not_matches("expires on", server:stop().stderr)
       end
     end)
   end
@@ -263,11 +268,40 @@ describe("TLS expiry dates", function()
   it("are logged by an idle server when they come near, and when they pass", function()
     local suspend = suspended(made.directory)
     serve("client_port", "server", "ca daily", { env = suspend.env })
-    suspend:set(DAY / 10)
+    suspend:set(DAY / 4)
     server:logs("%(CRL%) of %S+ in %S+ expires on")
     suspend:set(DAY / 3)
     server:logs("%(CRL%) of %S+ in %S+ expired on")
   end)
+
+  it("include a certificate for an hour that is not renewed, five minutes ahead", function()
+    local suspend = suspended(made.directory)
+    made:issue("unrenewed", { hosts = "DNS:localhost", from = 0, to = HOUR })
+    serve("quorum", "unrenewed", "ca", { env = suspend.env })
+    assert.equal("", near())
+    suspend:set(55 * 60)
+    server:logs("certificate in %S+keys expires on")
+    becomes("quorum_certificate 0")
+  end)
+
+  it("are logged 30 days ahead for the client port's certificate, whatever its lifetime", function()
+    serve("client_port", "weekly", "ca")
+    assert.equal("", near())
+    server:logs("certificate in %S+keys expires on")
+  end)
+
+  for port in pairs(CONFIG) do
+    it("leave out a CRL in DER format, of which each load warns once: " .. port, function()
+      made:openssl("crl -in over.pem -outform DER -out der.pem")
+      serve(port, "server", "ca der")
+      server:logs("trust: a revocation list %(CRL%) in DER format is ignored")
+      fill("trust", "ca late")
+      becomes(port .. "_crl 6")
+      fill("trust", "ca der")
+      becomes("")
+      assert.equal(2, select(2, server:stop().stderr:gsub("DER format", "")))
+    end)
+  end
 
   it("stay in /metrics while a member has no quorum", function()
     serve("quorum", "soon", "ca")
@@ -287,7 +321,7 @@ describe("TLS expiry dates", function()
   end)
 
   it("are found by doctor with the default whitelist, also from the data directory", function()
-    serve("quorum", "soon", "ca hourly", { words = "srvr" })
+    serve("quorum", "soon", "ca brief", { words = "srvr" })
     local expected = { "now a revocation list (CRL) of the quorum ports expires, "
       .. "soon the TLS certificate of the quorum ports expires", 1 }
     assert.same(expected, { doctor(server.connect_string) })

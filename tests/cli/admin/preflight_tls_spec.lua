@@ -131,6 +131,26 @@ describe("preflight with TLS #once", function()
     end)
   end
 
+  it("warns of a member's certificate in the last twelfth of its lifetime, of the client port's for 14 days", function()
+    local function outcomes(from, to)
+      local keys = join("dated.both", issue("dated", { by = "ca", from = from, to = to,
+        extensions = "subjectAltName=IP:127.0.0.1\n" }), "dated.key")
+      local found = preflight(client(made:file("ca.pem"), keys) .. quorum(made:file("ca.pem"), keys))
+      return { found["warning client-tls"] ~= nil, found["warning quorum-tls"] ~= nil }
+    end
+    assert.same({ true, false }, outcomes(-25, 5))
+    assert.same({ true, true }, outcomes(-28, 2))
+    assert.same({ false, true }, outcomes(-345, 20))
+  end)
+
+  it("warns of a CRL in DER format in a PEM trust store", function()
+    made:crl("list", "ca", -1, 30)
+    made:openssl("crl -in list.pem -outform DER -out list.der")
+    assert.matches("in DER format is ignored", trusting("list.der")["warning client-certificates"])
+    assert.matches("in DER format is ignored",
+      preflight(quorum(join("trust", "ca.pem", "list.der")))["warning quorum-certificates"])
+  end)
+
   it("does not report an expired CA beside its renewal, unless the key is new", function()
     issue("old", { subject = "root", from = -9, to = -1 })
     issue("renewed", { subject = "root", key = "old.key" })

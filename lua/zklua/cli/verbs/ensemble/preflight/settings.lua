@@ -6,7 +6,7 @@ local when = require "zklua.cli.display.when"
 local M = {}
 
 local OTHER_LAUNCHERS = { JAVA_OPTS = true, KAFKA_OPTS = true }
-local EXPIRY_NOTICE = 14 * 86400 -- seconds
+local EXPIRY_NOTICE = 14 * 86400 -- seconds, for the client port's certificate, whatever its lifetime
 
 ---@class zklua.preflight.Setting
 ---@field name string        "": a finding about the whole configuration
@@ -55,6 +55,7 @@ local EXPIRY_NOTICE = 14 * 86400 -- seconds
 ---@field is_wrong_host boolean|nil
 ---@field unusable_ciphers string|nil
 ---@field expires integer|nil
+---@field is_expiring boolean|nil  a running server would report that date as near
 
 ---@class zklua.preflight.Installation
 ---@field error string|nil   why the flags or environment files could not be read
@@ -85,6 +86,10 @@ end
 ---@param credential zklua.preflight.Credential
 local function check_credential(report, credential)
   local check, expires = credential.check, credential.expires
+  local is_expiring = credential.is_expiring
+  if check == "client-tls" then
+    is_expiring = expires ~= nil and expires < os.time() + EXPIRY_NOTICE
+  end
   if credential.problem then
     report:add("refused", check, credential.problem)
   elseif credential.handshake then
@@ -93,7 +98,7 @@ local function check_credential(report, credential)
       credential.is_wrong_host and "issue the certificate for the host of this member's server.N entry or for an "
         .. "address of that host, or write a name from the certificate in that entry"
         or "each certificate must be valid for clients and servers, and be trusted by the other members")
-  elseif expires and expires < os.time() + EXPIRY_NOTICE then
+  elseif expires and is_expiring then
     report:add("warning", check, ("the certificate in %s is valid until %s"):format(credential.file,
       when.exact(expires * 1000)), "renew it")
   else
