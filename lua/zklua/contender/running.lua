@@ -45,6 +45,10 @@ local function await_start(held, grace, deadline)
     local margin = graces.margins(grace, held._node.session.timeout)
     message, code = select(2, fresh_lease.await(held, margin, deadline))
   end
+  local task = not code and held._client.runtime:current()
+  if task and select(2, task:interrupted(true)) == "CANCELLED" then -- after the reply that has granted the hold
+    message, code = task:interrupted()
+  end
   return code and { n = 4, true, nil, message, code, is_skipped = true } or nil
 end
 
