@@ -13,6 +13,7 @@ local in_order = require "zklua.base.in_order"
 local nodes = require "zklua.client.nodes"
 local streams = require "zklua.client.stream"
 local updater = require "zklua.client.updater"
+local warn_if_forked = require "zklua.client.forked"
 local wrong = require "zklua.base.wrong"
 
 local LEASE_REUSE = 0.1 -- seconds for which reads of `stale` do not ask the session again
@@ -52,6 +53,24 @@ function M.state(runtime, path, what)
   }, Mirror)
 end
 
+--- Returns the function to call before each read from memory. It refreshes, and warns in a forked child.
+---@param client zklua.Client
+---@param state table|nil  no warning once it has ended
+---@return zklua.Refresh
+function M.reader(client, state)
+  local refresher = client.runtime.scheduler.refresher
+  if not refresher then
+    return nothing
+  end
+  local connection = client.connection
+  local function check_fork()
+    if not (state and state.ended) then
+      warn_if_forked(connection)
+    end
+  end
+  return api.before(client.runtime, "0.6") and check_fork or refresher.reader(connection.session.forks, check_fork)
+end
+
 --- One for `path` of `client`'s view, with a queue of what its watch says.
 function M.new(client, path, recursive, what)
   local connection = client.connection
@@ -60,7 +79,7 @@ function M.new(client, path, recursive, what)
   queue.path = nodes.full_path(client, path)
   queue.without_children, queue.state_only = true, true
   local self = M.state(connection.runtime, path, what)
-  self.connection, self.client, self.queue = connection, client, queue
+  self.connection, self.client, self.queue, self.refresh = connection, client, queue, M.reader(client, self)
   local runtime = connection.runtime
   local refresher = not api.before(runtime, "0.6") and runtime.scheduler.refresher
   if refresher then
@@ -68,7 +87,7 @@ function M.new(client, path, recursive, what)
       return runtime.kept ~= nil
     end
     self.refresher, queue.refresher, self.leased_until = refresher, refresher, 0
-    self.refresh, self.stop_refreshes = refresher.refresh, refresher.add_user()
+    self.stop_refreshes = refresher.add_user()
   end
   self.unobserve = connection:observe(function()
     if not connection.session.connected then
@@ -188,6 +207,9 @@ end
 --- meanwhile: who waits in it has not dropped it.
 function Mirror:wait_change(seen, deadline, handle)
   local event = self.runtime:event()
+  if self.connection and not self.ended then
+    warn_if_forked(self.connection)
+  end
   while self.revision == seen or self.ended and self.ended[2] == "CLOSED" do -- a close also drops an unseen change
     if self.ended then
       return nil, self.ended[1], self.ended[2]

@@ -8,6 +8,7 @@ local colon = require "zklua.base.colon"
 local emulated_watch = require "zklua.session.emulated_watch"
 local readable = require "zklua.base.readable"
 local stream_class = require "zklua.base.stream_class"
+local warn_if_forked = require "zklua.client.forked"
 local watches = require "zklua.session.watches"
 local wrong = require "zklua.base.wrong"
 
@@ -158,6 +159,7 @@ local Stream = stream_class()
 --- The next event; calling the stream does the same. After `closed` comes nothing.
 function Stream:next(timeout)
   local queue = self._queue
+  warn_if_forked(queue.connection)
   return queue:next(queue.runtime:deadline(timeout), "the stream of " .. self.path, self)
 end
 

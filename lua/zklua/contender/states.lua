@@ -5,6 +5,7 @@
 --- sessions are the cache's affair.
 local colon = require "zklua.base.colon"
 local in_order = require "zklua.base.in_order"
+local mirrors = require "zklua.client.mirror"
 local stream_class = require "zklua.base.stream_class"
 
 local Changes = stream_class()
@@ -17,7 +18,7 @@ local M = {}
 ---@param shared boolean|nil  the cache goes on when the stream ends
 function M.new(of, cache, read, shared)
   local stream = setmetatable({ _of = of, _cache = cache, _read = read, _shared = shared, _waits = 0,
-    _scopes = setmetatable({}, { __mode = "k" }) }, Changes)
+    _refresh = mirrors.reader(of._client), _scopes = setmetatable({}, { __mode = "k" }) }, Changes)
   return stream, nil, nil, stream
 end
 
@@ -51,11 +52,8 @@ function Changes:next(timeout)
   if self._closed then
     return nil, ("CLOSED: the %s were closed"):format(tostring(self)), "CLOSED"
   end
-  local runtime = self._cache._state.runtime
-  if runtime.scheduler.refresher then
-    runtime.scheduler.refresher.refresh()
-  end
-  return runtime:scope(await, self, timeout)
+  self._refresh()
+  return self._cache._state.runtime:scope(await, self, timeout)
 end
 
 function Changes:close()

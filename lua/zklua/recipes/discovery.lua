@@ -17,6 +17,7 @@ local dialects = require "zklua.layouts.services"
 local ignored = require "zklua.base.ignored"
 local in_order = require "zklua.base.in_order"
 local metadata = require "zklua.layouts.metadata"
+local mirrors = require "zklua.client.mirror"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
 local requests = require "zklua.recipes.discovery.request"
@@ -48,7 +49,7 @@ function M.new(client, path, options)
   end
   return setmetatable({ _client = client, _path = path, _layout = layout, _followed = {}, _host = client.discovery_host,
     _surveys = setmetatable({}, { __mode = "k" }), _survey_count = 0,
-    _refresher = client.runtime.scheduler.refresher }, Discovery)
+    _refresher = client.runtime.scheduler.refresher, _refresh = mirrors.reader(client) }, Discovery)
 end
 
 local function path_of(self, service)
@@ -169,10 +170,8 @@ end
 
 -- The view for a call, which waits the first time until the service was read.
 local function look(self, service, options, kinds)
-  local client, refresher = self._client, self._refresher
-  if refresher then
-    refresher.refresh(kinds == INSTANCES)
-  end
+  local client = self._client
+  self._refresh(kinds == INSTANCES)
   if client.connection.closed then
     local _, message, code = client.connection:enter("discovery")
     return nil, message, code

@@ -14,8 +14,11 @@ local counters = require "zklua.recipes.counter"
 local flags = require "zklua.task.flag"
 local ignored = require "zklua.base.ignored"
 local mutex = require "zklua.task.mutex"
+local warn_if_forked = require "zklua.client.forked"
 local writer = require "zklua.recipes.counter.writer"
 local wrong = require "zklua.base.wrong"
+
+local forks = require("zklua.core").forks
 
 local BLOCK = 1000
 
@@ -31,6 +34,7 @@ local function new(client, path, options)
   return setmetatable({
     _client = client,
     _path = path,
+    _forks = forks(),
     _counter = counters.new(client, path, { encoding = options.encoding }),
     _block = options.block or BLOCK,
     _next = 1, _last = 0, -- what is left of the present one
@@ -90,6 +94,9 @@ function Ids:next(options)
       ignored.options(self, "ids:next", options, check.WAIT)
     elseif options and type(options) ~= "number" then
       ignored.argument(self, "ids:next", 1, options)
+    end
+    if self._forks ~= forks() then -- checked here, which costs less than the call
+      warn_if_forked(self._client.connection)
     end
     return take(self)
   end

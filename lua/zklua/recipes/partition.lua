@@ -22,6 +22,7 @@ local paths = require "zklua.base.path"
 local returned = require "zklua.base.returned"
 local shares = require "zklua.contender.shares"
 local stored = require "zklua.base.stored"
+local warn_if_forked = require "zklua.client.forked"
 local wrong = require "zklua.base.wrong"
 
 local OPTIONS = { id = "string", weight = "seconds", settle = "seconds", container = "boolean", grace = "grace" }
@@ -115,6 +116,7 @@ end
 
 --- The items that are ours now, sorted.
 function Partition:mine()
+  warn_if_forked(self._client.connection)
   return self._shares:mine()
 end
 

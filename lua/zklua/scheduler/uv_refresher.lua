@@ -17,13 +17,16 @@ local QUEUED_MAX = 10000 -- tasks and callbacks that wait for the loop; with as 
 -- Without a wait, `max_block` may prevent so many refreshes for so long until a warning. One long call causes none.
 local REFUSALS_MAX, REFUSED_SECONDS_MAX = 2, 10
 
+--- Called before each read. Its argument is true if the read's result will be one of `iterables`.
+---@alias zklua.Refresh fun(may_begin_loop: boolean|nil)
+
 ---@class zklua.Refresher
 ---@field limit number  seconds that data may be behind before it is stale
 ---@field polled_at number  all input up to this time has been read
 ---@field is_refreshing boolean  set by uv.lua
 ---@field has_keepalive fun(): boolean  whether a `max_block` thread keeps any session; set by client/mirror.lua
 ---@field iterables table<any, true>  a `for` over one of these keys defers refreshes
----@field refresh fun(may_begin_loop: boolean|nil)  for each read; true if its result will be one of `iterables`
+---@field reader fun(forks: integer, on_forked: fun()): zklua.Refresh
 ---@field add_user fun(): fun()  the timer runs until each user has called the result
 ---@field start_preemption_timer fun(): fun(): number
 
@@ -100,10 +103,11 @@ function M.new(scheduler, waits, run_daemons, warn)
   local polled_in -- the second of the last record; no refresh is due in it
   local refusals, refused_since = 0, 0 -- refreshes that `max_block` has prevented since the loop last ran
   local has_warned_of_max_block = false
+  local forks_seen = core.forks() -- at the last record or refresh, so that a read need not call C for it
 
   local function record_poll(second, time)
     self.polled_at = math.max(self.polled_at, time)
-    due, polled_in = time + ABSENCE, second
+    due, polled_in, forks_seen = time + ABSENCE, second, core.forks()
     retry_at = due
   end
 
@@ -136,7 +140,7 @@ function M.new(scheduler, waits, run_daemons, warn)
 
   local function refresh_now()
     local time = now()
-    retry_at = time + REFRESH_INTERVAL
+    retry_at, forks_seen = time + REFRESH_INTERVAL, core.forks()
     if waits.postponed() >= QUEUED_MAX then
       if not has_warned then
         has_warned = true
@@ -157,9 +161,16 @@ function M.new(scheduler, waits, run_daemons, warn)
     end
   end
 
-  function self.refresh(may_begin_loop)
-    if whole_seconds() ~= polled_in and now() >= (may_begin_loop and due or retry_at) and not self.is_refreshing then
-      refresh_now()
+  -- Returns the refresh for data of the process whose `core.forks()` is `forks`. In a child of that process it also
+  -- calls `on_forked`, at the latest when the data is ABSENCE seconds old.
+  function self.reader(forks, on_forked)
+    return function(may_begin_loop)
+      if whole_seconds() ~= polled_in and now() >= (may_begin_loop and due or retry_at) and not self.is_refreshing then
+        refresh_now()
+      end
+      if forks < forks_seen then
+        on_forked()
+      end
     end
   end
 

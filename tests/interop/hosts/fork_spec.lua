@@ -86,4 +86,91 @@ describe("a forked child", function()
   it("does not disturb a connection in cqueues", function()
     check("zklua.cqueues", server.connect_string)
   end)
+
+  describe("that reads from memory", function()
+    local WARNING = "zklua: this process uses a client of its parent: [^\n]*; connect again after fork\n"
+    local READER = [[
+      package.path, package.cpath = %q, %q
+      local zk, uv, host = require("zklua"), require("luv"), require("zklua_testing").host
+      local warnings = 0
+      zk.runtime.write_stderr = function(text)
+        warnings = warnings + 1
+        io.stderr:write(text)
+      end
+      local c = assert(zk.connect("memory:"))
+      assert(c:ensure("/a"))
+      local live, cache, closed = assert(c:live("/a")), c:cache("/a"), assert(c:live("/a"))
+      local services, ids, stream = c:discovery("/services"), c:ids("/ids"), assert(c:watch("/a"))
+      local members, leaders = c:group("/group"):changes(), c:election("/election"):changes()
+      local partition = c:partition("/partition", { "a" })
+      assert(services:register("web", { address = "127.0.0.1", port = 1 }))
+      assert(cache:ready(30) and services:pick("web") and ids:next() and members:next() and leaders:next() == false)
+      closed:close()
+      local function in_child(fn)
+        local child = host.split()
+        if child == 0 then
+          fn()
+          os.exit(0)
+        end
+        return child
+      end
+      -- Returns a function that reads until it is warned, and once more.
+      local function until_warned(read, pause)
+        return function()
+          local limit = zk.now() + 30
+          repeat
+            read()
+            pause()
+          until warnings > 0 or zk.now() > limit
+          read()
+        end
+      end
+      local function block() uv.sleep(20) end
+      local function wait() zk.sleep(0.02) end
+      %s]]
+
+    local function run(code, api)
+      local result = program.run({ LUA, "-" },
+        { stdin = READER:format(package.path, package.cpath, code), env = { ZKLUA_API = api } })
+      assert.equal(0, result.code, result.stderr)
+      return result.stderr:gsub(WARNING, "")
+    end
+
+    for _, api in ipairs({ false, "0.5" }) do
+      it("is warned once, whether or not it runs the loop" .. (api and ", with ZKLUA_API=" .. api or ""), function()
+        assert.same({ "", 22 }, { run([[
+          local children = {}
+          for _, read in ipairs({
+            function() assert(live.data) end, function() assert(live:get()) end, function() assert(cache:get("/")) end,
+            function() assert(services:pick("web")) end, function() assert(ids:next()) end,
+            function() assert(partition:mine()) end, function() assert(cache:list()) end,
+          }) do
+            children[#children + 1] = in_child(until_warned(read, block))
+            children[#children + 1] = in_child(until_warned(read, wait))
+          end
+          for _, next in ipairs({
+            function(seconds) return live:wait(nil, seconds) end, function(seconds) return stream:next(seconds) end,
+            function(seconds) return members:next(seconds) end, function(seconds) return leaders:next(seconds) end,
+          }) do
+            children[#children + 1] = in_child(function() next(0.01) end)
+            children[#children + 1] = in_child(function() next(0.01) next(0.01) end)
+          end
+          for _, child in ipairs(children) do
+            assert(host.wait(child) == 0)
+          end]], api) })
+      end)
+    end
+
+    it("is not warned about its own client or a closed value, and neither is the parent", function()
+      assert.same({ "", 0 }, { run([[
+        assert(host.wait(in_child(function()
+          local own = assert(assert(zk.connect(]] .. ("%q"):format(server.connect_string) .. [[)):live("/"))
+          zk.sleep(0.3) -- the refresher notices the fork
+          assert(own.data and closed.data)
+        end)) == 0)
+        os.execute("true")
+        io.popen("true"):close()
+        assert(live.data and cache:get("/") and services:pick("web") and ids:next())]]) })
+    end)
+  end)
 end)

@@ -9,6 +9,7 @@ local colon = require "zklua.base.colon"
 local recheck = require "zklua.client.recheck"
 local retry = require "zklua.contender.retry"
 local stream_class = require "zklua.base.stream_class"
+local warn_if_forked = require "zklua.client.forked"
 
 local Changes = stream_class()
 
@@ -66,6 +67,7 @@ end
 function Changes:next(timeout)
   local client = self._client
   local deadline = client:deadline({ timeout = timeout or math.huge })
+  warn_if_forked(client.connection)
   while not self._closed do
     local value, message, code
     if self._stale ~= false then
