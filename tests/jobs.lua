@@ -236,6 +236,7 @@ local FILES = {
   { "interop/differential/config", "*", "apache" },
   { "interop/hosts", "*", "hosts luajit sanitize", "hosts utilities" },
   { "interop/hosts", "hosts lease", "hosts luajit", "hosts utilities" },
+  { "interop/hosts", "tarantool", "hosts", "tarantool" },
   { "interop/membership", "*", "system" },
   { "interop/membership", "locks", "apache" },
   { "interop/old_servers", "*", "apache" },

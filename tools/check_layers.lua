@@ -76,6 +76,8 @@ local LUA_LAYERS = {
   scripts = { "face", "outside" },
   -- The packages install it with the library, and it reads an instance's metadata as `pick` does.
   apisix = { "face", "base", "layouts", "outside" },
+  -- An example of an adapter for another event loop.
+  adapter = { "face", "scheduler", "outside" },
 
   -- The executable's folders. The library's packages do not contain them, so no layer above lists one.
   ["cli.display"] = { "core", "base", "outside" },
@@ -392,7 +394,7 @@ end
 
 local function group_of_file(file)
   if file:find("^scripts/") then
-    return file:find("^scripts/nginx/apisix/") and "apisix" or "scripts"
+    return file:find("^scripts/nginx/apisix/") and "apisix" or file == "scripts/tarantool.lua" and "adapter" or "scripts"
   end
   local name = file:gsub("^lua/", ""):gsub("%.lua$", ""):gsub("/init$", ""):gsub("/", ".")
   if name:find("^resty%.") then

@@ -13,4 +13,9 @@ if not loaded then
   error(other_lua and ("zklua's C module was built for another Lua than %s: install zklua for this Lua, and check "
     .. "LUA_CPATH (%s)"):format(compat.jit and "LuaJIT" or _VERSION, problem) or problem, 0)
 end
-return require("zklua.facade").new(require("zklua.runtime").new())
+local runtime = require("zklua.runtime").new()
+if rawget(_G, "_TARANTOOL") then
+  runtime:log("warning", "without an adapter, each wait of zklua blocks all of Tarantool's fibers: copy zklua's "
+    .. 'scripts/tarantool.lua to zklua/tarantool.lua on the Lua path, and require "zklua.tarantool" instead')
+end
+return require("zklua.facade").new(runtime)

@@ -29,7 +29,8 @@ local LAST_WORDS = 1
 local LAST_CONNECTION = 3
 
 local NEEDS_ADAPTER = '. If the coroutine belongs to another event loop, zklua needs an adapter for that loop, such as '
-  .. 'zklua.cqueues or resty.zklua: see "Embedding in a Lua program" in the manual'
+  .. 'zklua.cqueues, zklua.tarantool or resty.zklua; HAProxy and Copas are not supported. See "Embedding in a Lua '
+  .. 'program" in the manual'
 
 local WEAK_KEYS = { __mode = "k" }
 
@@ -81,6 +82,7 @@ function M.new(options)
     tls_contexts = {}, -- options -> what connections with the same ones share
     warned = { keys = {}, count = 0 }, -- see base/ignored.lua
     told_of_max_block = false, -- see session/keepalive.lua
+    told_of_fork = nil, -- see client/forked.lua
     kept = nil, -- see session/catch_up.lua; nil: no session has had a keepalive thread
     on_local = options.on_local,
     advise = options.advise,

@@ -86,6 +86,7 @@ local PROBES = {
       .. " { echo 5.19; uname -r; } | sort -CV") },
   setuid = { "cannot run a setuid program",
     shell(('chmod 711 .; cp "$(command -v id)" .; chmod 4755 id; test "$(%s ./id -u)" = 0'):format(AS_NOBODY)) },
+  tarantool = { "Tarantool is not installed", shell(require("support.unpacked").tarantool() .. " --version") },
   tested_libuv = { "the standby thread is not used with this version of libuv", has_tested_libuv },
   user_binfmt = { "cannot register an emulator in a user namespace, which needs Linux 6.7",
     shell("mkdir disk; unshare --map-root-user --mount mount -t binfmt_misc none disk") },

@@ -35,4 +35,10 @@ function unpacked.luajit()
   return root .. "/usr/bin/luajit"
 end
 
+--- Returns the path of Tarantool, which may not exist.
+---@return string
+function unpacked.tarantool()
+  return unpacked.root("tarantool") .. "/usr/bin/tarantool"
+end
+
 return unpacked

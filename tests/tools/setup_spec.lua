@@ -68,8 +68,8 @@ describe("tools/setup #once", function()
 
   it("lists its groups", function()
     assert.equal(
-      "busted utilities sasl apache luajit hosts nginx browser clickhouse prometheus redis spin clang package chroot "
-        .. "lua55 zig static lint release vm ",
+      "busted utilities sasl apache luajit hosts nginx browser clickhouse prometheus redis tarantool spin clang "
+        .. "package chroot lua55 zig static lint release vm ",
       (setup_with({}, "--list").stdout:gsub("\n", " ")))
   end)
 
@@ -112,7 +112,7 @@ describe("tools/setup #once", function()
 
   it("installs no server and no LuaJIT", function()
     for name in pairs(asked_for("--bench")) do
-      for part in ("luajit nginx resty clickhouse redis prometheus krb5-kdc krb5-admin"):gmatch("%S+") do
+      for part in ("luajit nginx resty clickhouse redis tarantool prometheus krb5-kdc krb5-admin"):gmatch("%S+") do
         assert.is_nil(name:find(part, 1, true), name)
       end
     end

@@ -28,6 +28,7 @@ M.WAIT = WAIT
 ---@field in_callback fun(): boolean  whether the main thread is inside the loop, and cannot wait
 ---@field is_hosts (fun(co: thread): boolean)|nil  whether this one, which runs, is the host's own
 ---@field park fun(co: thread)|nil  a wait of such a one
+---@field switches_stacks boolean|nil  `park` and `pump` wait without a Lua yield, so also where Lua cannot yield
 ---@field foreign any  what functions of the host yield first, to whoever turns its loop
 
 ---@param host zklua.scheduler.coroutines.Host
@@ -49,6 +50,11 @@ function M.new(host)
     return not resumers[co]
   end
 
+  -- Whether the running coroutine `co` can be suspended at this place.
+  local function can_suspend(co)
+    return isyieldable() or host.switches_stacks and resumers[co] == HOSTS
+  end
+
   --- The coroutine that a wait would park here, or MAIN; or nil and why there is none.
   function self.base()
     local co, main = running()
@@ -57,7 +63,7 @@ function M.new(host)
         return nil, reasons.IN_PLAIN_COROUTINE
       elseif resumers[co] == CLOSING then
         return nil, "inside coroutine.close"
-      elseif not isyieldable() then
+      elseif not can_suspend(co) then
         return nil, reasons.IN_C_FUNCTION
       end
       while type(resumers[co]) == "thread" do
@@ -127,7 +133,7 @@ function M.new(host)
       by = MAIN
     elseif is_strange(by) then
       return resume(co, ...)
-    elseif not isyieldable() then
+    elseif not can_suspend(by) then
       by = IN_C
     end
     resumers[co] = by

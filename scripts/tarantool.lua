@@ -1,0 +1,91 @@
+-- An adapter that lets every fiber of Tarantool call zklua, and wait without blocking the others.
+--
+-- Copy this file to zklua/tarantool.lua on the Lua path. It needs zklua's library for LuaJIT, and luv.
+--
+--   local zk = require "zklua.tarantool"
+--   local c = assert(zk.connect())
+--   assert(c:lock("/jobs/nightly"):with(function() require("fiber").sleep(1) end))
+--   c:close()
+--   os.exit(0) -- the adapter's fiber would keep Tarantool running
+local fiber = require "fiber"
+local socket = require "socket"
+local WAIT = require("zklua.scheduler.coroutines").WAIT
+local schedulers = require "zklua.scheduler.uv"
+local uv = require("zklua.scheduler.uv_load").luv
+
+local runtime ---@type zklua.Runtime
+
+-- Waits for `cond`. In a cancelled fiber, zklua's calls must clean up and return CANCELLED, not raise.
+---@param cond any  a fiber.cond
+local function wait(cond)
+  pcall(cond.wait, cond)
+  if not pcall(fiber.testcancel) then runtime:current():cancel("CANCELLED: the fiber was cancelled") end
+end
+
+---@param options zklua.scheduler.uv.Options
+---@return zklua.Scheduler
+local function new_scheduler(options)
+  local scheduler, loop_fiber, is_polling
+  local parked, visited = {}, fiber.cond() -- `parked` maps a coroutine to the condition that it waits for
+  local outer = { switches_stacks = true }
+
+  function outer.changed()
+    if is_polling then loop_fiber:wakeup() end
+  end
+
+  function outer.turn(seconds) -- a wait of the main script
+    if seconds == 0 then outer.changed() end
+    wait(visited)
+  end
+
+  function outer.is_hosts() -- Lua can yield in a coroutine, but not in a fiber
+    return not coroutine.isyieldable()
+  end
+
+  function outer.park(co)
+    parked[co] = fiber.cond()
+    outer.changed()
+    while parked[co] do wait(parked[co]) end
+  end
+
+  function outer.wake(co)
+    parked[co]:signal()
+    parked[co] = nil
+  end
+
+  -- A task that waits inside a transaction keeps its fiber, or box.commit would miss the rollback.
+  local function run_task(co)
+    while select(2, coroutine.resume(co)) == WAIT and type(box.cfg) == "table" and box.is_in_txn() do
+      outer.park(co)
+    end
+    outer.changed()
+  end
+
+  -- A task runs in a fiber of its own, so that its calls of box or socket do not delay heartbeats.
+  function outer.resume(co)
+    if scheduler.refresher.is_refreshing then -- inside a read of a cache, which must not yield
+      return coroutine.resume(co)
+    end
+    if parked[co] then outer.wake(co) else fiber.create(run_task, co) end
+    return true, WAIT
+  end
+
+  scheduler = schedulers.new(options, outer)
+  scheduler.sigterm = nil -- Tarantool handles the signal
+  loop_fiber = fiber.new(function()
+    while true do
+      local seconds = scheduler.visit() or 60
+      visited:broadcast()
+      is_polling = seconds > 0
+      if is_polling then socket.iowait(uv.backend_fd(), "R", seconds) else fiber.sleep(0) end
+      is_polling = false
+    end
+  end)
+  loop_fiber:name("zklua")
+  return scheduler
+end
+
+runtime = require("zklua.runtime").new({ schedulers = { new = new_scheduler } })
+local zk = require("zklua.facade").new(runtime)
+package.loaded.zklua = package.loaded.zklua or zk -- for modules that require "zklua"
+return zk

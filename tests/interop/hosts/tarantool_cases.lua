@@ -1,0 +1,242 @@
+--- Runs in Tarantool, for tarantool_spec.lua: `tarantool tarantool_cases.lua GROUP` prints "NAME: ok", or the failure,
+--- for each case of the group.
+local fiber = require("fiber")
+local runtimes = require("zklua.runtime")
+
+-- The contract needs schedulers of its own, and the adapter gives their constructor only to the runtime.
+local new_runtime, schedulers = runtimes.new, nil
+function runtimes.new(options)
+  schedulers = options.schedulers
+  return new_runtime(options)
+end
+local zk = require("zklua.tarantool")
+runtimes.new = new_runtime
+
+local luassert = require("luassert")
+local same, matches = luassert.same, luassert.matches
+
+local WAIT = 30
+
+local function it(name, fn)
+  local ok, failure = pcall(fn)
+  print(name .. ": " .. (ok and "ok" or tostring(failure):gsub("\n", "; ")))
+end
+
+local function start(fn, ...)
+  local started = fiber.new(fn, ...)
+  started:set_joinable(true)
+  return started
+end
+
+local function join(started)
+  return select(2, assert(started:join()))
+end
+
+local function await(condition)
+  local limit = zk.now() + WAIT
+  while not condition() do
+    assert(zk.now() < limit, "the condition does not come true")
+    fiber.sleep(0.001)
+  end
+end
+
+local GROUPS = {}
+
+function GROUPS.contract()
+  local run = require("lua.scheduler.run")
+  for name, runner in pairs({ main = run, fiber = function(...) join(start(run, ...)) end }) do
+    require("lua.scheduler.contract")(function(_, fn) fn() end, it, luassert,
+      { name = name, make = schedulers.new, run = runner, listen = require("lua.scheduler.listen") })
+  end
+end
+
+function GROUPS.recipes()
+  join(start(require("interop.hosts.play"), zk, nil, print))
+end
+
+function GROUPS.fibers()
+  local c, other = assert(zk.connect()), assert(zk.connect())
+  local function count(path)
+    return #(c:children(path) or {})
+  end
+
+  it("is what other modules get from require", function()
+    assert(require("zklua") == zk)
+  end)
+
+  it("lets a fiber wake the main script", function()
+    local event = zk.event()
+    start(event.set, event)
+    same(true, event:wait()) -- without a deadline, which would wake it too
+  end)
+
+  it("lets a fiber wait in a coroutine and in a C function", function()
+    same({ "a", "b" }, { join(start(function()
+      return zk.coroutine.wrap(function() return c:exists("/") and "a" end)(),
+        (("x"):gsub("x", function() return c:exists("/") and "b" end))
+    end)) })
+  end)
+
+  it("gives a lock to one of many fibers at a time, and lets them pass a barrier", function()
+    local fibers, total = {}, 0
+    for i = 1, 50 do
+      fibers[i] = start(function()
+        assert(c:lock("/many"):with(function()
+          local before = total
+          fiber.sleep(0)
+          total = before + 1
+        end))
+        assert(c:barrier("/barrier", { parties = #fibers, id = "fiber" .. i }):wait(WAIT))
+        return total
+      end)
+    end
+    for _, one in ipairs(fibers) do
+      same(#fibers, join(one))
+    end
+  end)
+
+  -- For each recipe: `block` makes `wait` wait, until `release` is called on its result.
+  local RECIPES = {
+    lock = { block = function(path) return assert(other:lock(path):acquire()) end,
+      wait = function(path, fn) return c:lock(path):with(fn) end },
+    election = { block = function(path) return assert(other:election(path):latch()) end,
+      wait = function(path, fn) return c:election(path):campaign(fn) end },
+    semaphore = { block = function(path) return assert(other:semaphore(path, { permits = 1 }):acquire()) end,
+      wait = function(path, fn) return c:semaphore(path, { permits = 1 }):with(fn) end },
+    queue = { block = function(path) return { release = function() return other:queue(path):put("item") end } end,
+      wait = function(path, fn) return c:queue(path):each(fn) end,
+      uses_tasks = true }, -- the cancellation reaches them one iteration of the loop later
+  }
+  local function ephemerals(path)
+    local found = {}
+    for _, one in ipairs(assert(c:ephemerals("/"))) do
+      found[#found + 1] = one:find(path, 1, true) == 1 and one or nil
+    end
+    return found
+  end
+  -- Returns whether the function had started before the cancellation.
+  local function cancel_after(recipe, path, steps)
+    local blocker, has_started, waiter = recipe.block(path), false, nil
+    local releaser = start(blocker.release, blocker)
+    local canceller = start(function()
+      for _ = 1, steps do
+        assert(c:exists("/")) -- both fibers get replies at once, so the waiter is ready to run when it is cancelled
+      end
+      waiter:cancel()
+      return has_started
+    end)
+    waiter = start(recipe.wait, path, function()
+      has_started = true
+      return zk.sleep(WAIT)
+    end)
+    local was_in_time = join(canceller)
+    local ok, _, code = join(waiter)
+    assert(has_started == was_in_time or recipe.uses_tasks, "the function has started in a cancelled fiber")
+    assert(has_started or not ok and code == "CANCELLED", code)
+    assert(join(releaser))
+    return was_in_time
+  end
+  for name, recipe in pairs(RECIPES) do
+    it(name .. " stops a fiber that is cancelled at any step", function()
+      local steps = 0
+      repeat
+        steps = steps + 1
+      until cancel_after(recipe, ("/cancel-%s-%d-"):format(name, steps), steps)
+      await(function() return not ephemerals("/cancel-" .. name)[1] end)
+    end)
+  end
+
+  it("takes a cancelled fiber out of a wait queue and a barrier", function()
+    local held = assert(other:lock("/waits"):acquire())
+    local waiter = start(function() return c:lock("/waits"):acquire() end)
+    local party = start(function() return c:barrier("/alone", { parties = 2 }):enter() end)
+    await(function() return count("/waits") == 2 and ephemerals("/alone")[1] end)
+    for _, one in ipairs({ waiter, party }) do
+      one:cancel()
+      same("CANCELLED", select(3, join(one)))
+    end
+    await(function() return count("/waits") == 1 and not ephemerals("/alone")[1] end)
+    assert(held:release())
+  end)
+
+  it("releases the lock of a fiber that is cancelled or fails inside with", function()
+    local is_inside = false
+    local holder = start(c:lock("/with").with, c:lock("/with"), function()
+      is_inside = true
+      fiber.sleep(WAIT)
+    end)
+    await(function() return is_inside end)
+    holder:cancel()
+    matches("fiber is cancelled", tostring(select(2, holder:join())))
+    same(0, count("/with"))
+    holder = start(c:lock("/with").with, c:lock("/with"), function() error("failed") end)
+    matches("failed", tostring(select(2, holder:join())))
+    same(0, count("/with"))
+  end)
+
+  it("keeps the lock of a fiber that dies after acquire, until its client is closed", function()
+    local own = assert(zk.connect())
+    assert(not start(function() error(own:lock("/dead"):acquire() and "failed") end):join())
+    collectgarbage()
+    same(false, (other:lock("/dead"):try()))
+    own:close()
+    assert(other:lock("/dead"):try())
+  end)
+
+  it("serves other fibers while a task waits for a socket under a lock", function()
+    local socket = require("socket")
+    local server = assert(socket.tcp_server("127.0.0.1", 0, function(peer)
+      peer:write(assert(other:get("/greeting")) .. "\n")
+    end))
+    assert(c:create("/greeting", "hello"))
+    local task = zk.spawn(function()
+      return c:lock("/socket"):with(function()
+        return assert(socket.tcp_connect("127.0.0.1", server:name().port)):read("\n", WAIT)
+      end)
+    end)
+    same({ true, true, "hello\n" }, { task:wait(WAIT) })
+    server:close()
+  end)
+
+  it("leaves SIGTERM to Tarantool", function()
+    local queue = c:queue("/drain")
+    matches("drain is not supported", select(2, pcall(queue.each, queue, print, { drain = 1 })))
+  end)
+
+  box.cfg({ log = "tarantool.log", memtx_memory = 32 * 1024 * 1024 })
+  local space = box.schema.space.create("test")
+  space:create_index("primary")
+  local live = assert(c:live("/greeting"))
+  for name, run in pairs({
+    fiber = function(fn) return join(start(fn)) end,
+    task = function(fn) return select(2, assert(zk.spawn(fn):wait(WAIT))) end,
+  }) do
+    it(("commits a %s's transaction under a lock, with reads from memory"):format(name), function()
+      space:truncate()
+      assert(run(function()
+        return c:lock("/box"):with(function()
+          box.atomic(function() space:insert({ 1 }) space:insert({ 2, live.data }) end)
+        end)
+      end))
+      same("hello", space:get(2)[2])
+    end)
+
+    it(("fails the commit of a %s that waits inside a transaction"):format(name), function()
+      space:truncate()
+      local _, failure = run(function()
+        return pcall(box.atomic, function()
+          space:insert({ 1 })
+          assert(c:exists("/"))
+          space:insert({ 2 })
+        end)
+      end)
+      matches("aborted by a fiber yield", tostring(failure))
+      same(0, space:count())
+    end)
+  end
+end
+
+GROUPS[arg[1]]()
+print("done: ok")
+io.stdout:flush()
+os.exit(0)
