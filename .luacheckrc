@@ -22,7 +22,7 @@ files["lua/zklua/scheduler/ngx*.lua"] = { std = "ngx_lua" }
 files["lua/zklua/nginx"] = { std = "ngx_lua" }
 files["scripts/nginx"] = { std = "ngx_lua" }
 files["scripts/nginx_*.lua"] = { read_globals = { table = { fields = { "unpack" } } } }
-files["scripts/tarantool.lua"] = { std = "luajit", read_globals = { "box" } }
+files["scripts/tarantool.lua"] = { std = "luajit" }
 files["tests"] = { std = "max+busted", globals = { "_G" } }
 files["tests/lua/scheduler/ngx_cases.lua"] = { std = "+ngx_lua" }
 files["tests/interop/resty/overload.lua"] = { std = "+ngx_lua" }

@@ -7,8 +7,8 @@
 --   assert(c:lock("/jobs/nightly"):with(function() require("fiber").sleep(1) end))
 --   c:close()
 --   os.exit(0) -- the adapter's fiber would keep Tarantool running
-local fiber = require "fiber"
-local socket = require "socket"
+local fiber, socket = require "fiber", require "socket"
+local box = require "box"
 local WAIT = require("zklua.scheduler.coroutines").WAIT
 local schedulers = require "zklua.scheduler.uv"
 local uv = require("zklua.scheduler.uv_load").luv
