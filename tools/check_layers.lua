@@ -394,7 +394,8 @@ end
 
 local function group_of_file(file)
   if file:find("^scripts/") then
-    return file:find("^scripts/nginx/apisix/") and "apisix" or file == "scripts/tarantool.lua" and "adapter" or "scripts"
+    return file:find("^scripts/nginx/apisix/") and "apisix"
+      or file == "scripts/tarantool.lua" and "adapter" or "scripts"
   end
   local name = file:gsub("^lua/", ""):gsub("%.lua$", ""):gsub("/init$", ""):gsub("/", ".")
   if name:find("^resty%.") then
