@@ -8,7 +8,7 @@ local MESSAGE = "waiting for %s %s, which an earlier line holds; press Ctrl-C an
 ---@class zklua.console.Contest  one call that acquires, and then its hold
 ---@field task zklua.Task
 ---@field place string  the servers and the full path
----@field held zklua.Held|false|nil  set by contender/seat.lua: nil while the call waits, false if it has failed
+---@field held table|false|nil  set by contender/seat.lua: nil while the call waits, false if it has failed
 
 -- Returns the holds at a place that no running task will release.
 ---@param contests table<zklua.console.Contest, true>
