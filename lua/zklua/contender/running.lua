@@ -45,7 +45,7 @@ local function await_start(held, grace, deadline)
     local margin = graces.margins(grace, held._node.session.timeout)
     message, code = select(2, fresh_lease.await(held, margin, deadline))
   end
-  local task = not code and held._client.runtime:current()
+  local task = not code and held._depth == 1 and held._client.runtime:current() -- cleanup code may re-enter a lock
   if task and select(2, task:interrupted(true)) == "CANCELLED" then -- after the reply that has granted the hold
     message, code = task:interrupted()
   end

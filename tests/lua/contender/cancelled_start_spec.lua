@@ -34,3 +34,15 @@ describe("a task that is cancelled at the end of any wait of an acquisition", fu
     end)
   end
 end)
+
+describe("a cancelled task that holds a lock", function()
+  it("can enter it again to clean up", zk.test(function()
+    local lock = zk.server():client():lock("/lock", { reentrant = true })
+    local task
+    task = zk.spawn(lock.with, lock, function()
+      task:cancel()
+      return lock:with(function() return "saved" end)
+    end)
+    assert.same({ true, true, true, "saved" }, { task:wait() })
+  end))
+end)
