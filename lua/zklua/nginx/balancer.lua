@@ -59,7 +59,8 @@ local function warn_of_unreachable(view)
     if not entry.is_reachable and not entry.is_resolving and not entry.is_reported then
       local one = entry.instance
       entry.is_reported = true
-      view.host.runtime:log("warning", ("%s gets no traffic: %s"):format(readable.words(one.path),
+      local host = view.host ---@type zklua.nginx.Instances
+      host.runtime:log("warning", ("%s gets no traffic: %s"):format(readable.words(one.path),
         one.ip and "it has no port from 1 to 65535"
         or one.address and ('cannot resolve its host name "%s"'):format(readable.words(one.address))
         or "it has no address"))

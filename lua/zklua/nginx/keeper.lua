@@ -150,6 +150,10 @@ local function remember(self, parent, deletion)
   forget_old(self)
 end
 
+---@param self zklua.nginx.Keeper
+---@param level zklua.LogLevel
+---@param folder string
+---@param text string
 local function log(self, level, folder, text)
   self.runtime:log(level, ("keep_last: %s %s"):format(readable.words(folder), text))
 end

@@ -20,6 +20,9 @@ local function pause()
   ngx.update_time() -- keys expire by nginx's clock
 end
 
+---@param runtime zklua.Runtime
+---@param shelf table
+---@param text string
 local function warn(runtime, shelf, text)
   if shelf:add("logged/" .. ngx.md5(text), true, QUIET) ~= false then
     runtime:log("warning", text)

@@ -48,6 +48,8 @@ function M.new(runtime, shelf, file, kept)
     cost = 1 }, Saver)
 end
 
+---@param self zklua.nginx.Saver
+---@param problem string|nil
 local function report(self, problem)
   if problem and problem ~= self.problem then
     self.runtime:log("warning", ("cannot write cache_file %s, will retry: %s"):format(self.file.path, problem))

@@ -16,7 +16,19 @@ local create, resume, running = coroutine.create, coroutine.resume, coroutine.ru
 ---@field run_handler (fun(self: zklua.Listener, event: string, fn: function, ...): boolean)|nil
 ---@field is_internal boolean|nil  the library has opened it for itself
 
+---@class zklua.Task
+---@field handles_message boolean|nil  it runs a handler or logger of the program, or was started by one
+---@field is_reported boolean|nil
+---@field failed boolean|nil
+---@field name string|nil
+---@field label fun(self: zklua.Task): string
+
 ---@class zklua.Runtime
+---@field connections table<zklua.Connection, integer>  the open ones, in order
+---@field log_hook fun(level: string, message: string)|nil  replaces standard error
+---@field write_stderr fun(text: string)
+---@field on_error fun(message: any, trace: string, task: zklua.Task|nil, is_handled: boolean|nil)|nil
+---@field is_expected (fun(message: any, task: zklua.Task|nil): boolean|nil)|nil
 ---@field unused_clients table<string, zklua.Listener>  of nginx's `start`, by name
 ---@field on_error_failure { [1]: any }|nil  what `on_error` has raised last into a recipe
 
@@ -57,7 +69,7 @@ local function collect(runtime, functions_of)
   local function add(fn, wrapper)
     found[#found + 1], seen[fn] = not seen[fn] and (wrapper or fn) or nil, true
   end
-  local clients = in_order(runtime.connections)
+  local clients = in_order(runtime.connections) ---@type zklua.Listener[]
   for _, client in pairs(runtime.unused_clients) do
     clients[#clients + 1] = client
   end
@@ -79,6 +91,11 @@ local function once(write)
 end
 
 -- Starts a function of the program as a task, so that it may wait. `fall_back` runs if it fails or is cancelled.
+---@param runtime zklua.Runtime
+---@param fall_back fun()|nil
+---@param fn function
+---@param ... any
+---@return zklua.Task
 local function start(runtime, fall_back, fn, ...)
   local task = runtime:spawn(fn, ...)
   task.handles_message = true
@@ -90,6 +107,9 @@ local function start(runtime, fall_back, fn, ...)
   return task
 end
 
+---@param client zklua.Listener
+---@param add fun(fn: function)
+---@return boolean
 local function log_function(client, add)
   local fn = client.options.log
   if fn and fn ~= log.discard then
@@ -100,6 +120,10 @@ local function log_function(client, add)
 end
 
 -- Returns the functions that get a message of no client, and a function that writes it to the default.
+---@param runtime zklua.Runtime
+---@param level string
+---@param message string
+---@return function[] found, fun() write
 local function loggers(runtime, level, message)
   local write = once(function() messages.write(runtime, level, message) end)
   local task, found, is_complete = runtime.tasks[running()], {}, false
@@ -175,7 +199,8 @@ function messages.report(runtime, message, trace, task, is_clients)
   end
   if is_clients or task and task.handles_message or raised and rawequal(raised[1], message) then
     runtime.on_error_failure = nil
-    return messages.write_error(runtime, message, trace, task)
+    messages.write_error(runtime, message, trace, task)
+    return
   end
   local write = once(function() messages.write_error(runtime, message, trace, task) end)
   local found, is_complete = collect(runtime, function(client, add)
