@@ -62,33 +62,23 @@ describe("verbs for what is held", function()
       run("locks -l /b"))
   end)
 
-  it("list what is nested below a path that is of their kind itself", function()
+  it("list the groups that are nested below a group", function()
     other = connect("ann")
     for _, path in ipairs({ "/app/monitor", "/app/workers/w1", "/app/run-1700000000/deep/w2" }) do
       assert(other:create(path, "", { ephemeral = true, parents = true }))
     end
-    for _, path in ipairs({ "/db", "/db/table" }) do
-      assert(other:lock("/locks" .. path):acquire())
-      assert(other:election("/elections" .. path):latch())
-      assert(other:queue("/queues" .. path):put("x"))
-    end
-    assert(other:semaphore("/locks/db/limit", { permits = 2 }):acquire())
-    for verb, path in pairs({ members = "/app", locks = "/locks/db", elections = "/elections/db",
-      queues = "/queues/db" }) do
-      assert.equal(run(verb), run(verb .. " " .. path))
-    end
+    assert.equal(run("members"), run("members /app"))
     assert.matches("^/app/monitor .*\n/app/run%-1700000000/deep/w2 .*\n/app/workers/w1 ", run("members /app"))
   end)
 
-  it("do not search below a path that has only the nodes of its recipe", function()
+  it("do not search below a group without subtrees, or below a lock that is held", function()
     other = connect("ann")
     assert(other:member("/group/ann", ""))
     assert(other:lock("/lock"):acquire())
-    assert(other:semaphore("/limit", { permits = 2 }):acquire())
-    assert(other:queue("/jobs", { dialect = "kazoo" }):put("x"))
+    assert(other:lock("/lock/nested"):acquire())
     local search = spy.on(require("zklua.cli.held.search"), "find")
     finally(function() search:revert() end)
-    for _, line in ipairs({ "members /group", "locks /lock", "locks /limit", "queues /jobs" }) do
+    for _, line in ipairs({ "members /group", "locks /lock" }) do
       assert.matches(line:match("/.*"), run(line))
     end
     assert.spy(search).was_not_called()

@@ -19,11 +19,10 @@ Times are measured from when a client joined the wait queue: ZooKeeper does not 
 ]] .. removal.DETAILS .. [[
 
 
-Locks below PATH are found with the four-letter command `dump`. If the server does not
+Unless PATH is itself a lock, locks are found with the four-letter command `dump`. If the server does not
 answer it in full, the first 100,000 nodes are searched instead. If that limit or an ACL may have hidden
 something, the command prints what it found, reports why and exits with status 1; so do `elections`,
-`queues`, `tasks`, `members` and `services`. If PATH is itself of the listed kind, that is only a warning.
-With --json, each object has the fields that `c:inspect` returns.]],
+`queues`, `tasks`, `members` and `services`. With --json, each object has the fields that `c:inspect` returns.]],
 
   run = show.run("locks"),
   text = show.text,

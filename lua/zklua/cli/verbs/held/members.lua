@@ -6,11 +6,11 @@ return {
   options = { show.LONG, show.WATCH },
   details = [[
 members            list all members, one per line: node, host, age, session
-members /servers   list the members under /servers
+members /servers   list the members under /servers, also those of nested groups
 
 Every ephemeral node that is not part of a lock, election, queue, task or service is listed as a
 member, so no ephemeral node stays hidden. To list all nodes of one session, use
-`find / --owner ID`.]],
+`find / --owner ID`. If PATH has members itself, an incomplete search below it is only a warning.]],
 
   run = show.run("members"),
   text = show.text,

@@ -90,7 +90,7 @@ local function show_below(self, path)
 end
 
 -- Fails if the result is known to be incomplete. With -w that is a part of the picture, and the command continues.
--- Release 0.3 only warned. So does a search below a path that is itself of the wanted kind, and was inspected in full.
+-- Release 0.3 only warned. So does the search below a group whose own members were all read.
 local function conclude(self)
   local sh, denied = self.sh, self.denied:message()
   sh:note(self.advice or "")
@@ -116,28 +116,26 @@ local function is_at(things, path)
   return false
 end
 
--- Whether a child of `path` has children that are no part of these findings, so that more may be found below it.
+-- Whether a child of the group at `path` has children or may have some, so that more members may be found below it.
 local function has_subtree(self, path, things)
   for _, thing in ipairs(things) do
-    if thing.kind == "unknown" or thing.kind == "tasks" then -- too many children, or all of them are the pool's
+    if thing.kind == "unknown" then -- too many children
       return false
     end
   end
-  -- A recipe's folders and unreadable nodes count as its own, except that `members` must hide no ephemeral node.
-  local own, is_members, is_found = {}, self.name == "members", false
+  local is_member, is_found = {}, false
   for _, one in ipairs(everybody(things)) do
-    local child = path .. (one.path:sub(#path + 1):match("^/[^/]*") or "")
-    own[child] = not is_members or child == one.path and not one.code
+    is_member[one.path] = not one.code
   end
   local function choose(parent, names)
     local others = {}
     for _, name in ipairs(places.new(self.client, self.kinds):choose(parent, names)) do
-      others[#others + 1] = not own[parent .. "/" .. name] and name or nil
+      others[#others + 1] = not is_member[parent .. "/" .. name] and name or nil
     end
     return others
   end
   local function closed()
-    is_found = is_found or is_members
+    is_found = true
   end
   walks.new(self.client, path, { depth = 1, choose = choose, closed = closed }):visit(math.huge, function(node)
     is_found = is_found or node.depth == 1 and node.children_count > 0
@@ -181,7 +179,7 @@ local function say_nothing(self, path, things)
     (self.sh.is_0_3 and ELSEWHERE_0_3 or ELSEWHERE)[self.name] or dead_letters(self, path)))
 end
 
--- What is at and below each of the paths that were given.
+-- What is at each of the paths that were given, or else below it. `members` lists both, to hide no ephemeral node.
 local function show(sh, name, look, owner)
   local list, shared = sh.args.path, {}
   return sh:each(list[1] and list or { "." }, function(client, path)
@@ -198,7 +196,7 @@ local function show(sh, name, look, owner)
       end
       local mine = kinds.choose(things, self.kinds, { [path] = false })
       if is_at(mine, path) then
-        self.is_nested = not things.search_below and has_subtree(self, path, things)
+        self.is_nested = name == "members" and not things.search_below and has_subtree(self, path, things)
         emit(self, self.is_nested and {} or mine)
         if not (things.search_below or self.is_nested) then
           return conclude(self)
