@@ -67,8 +67,10 @@
 --- * **Length.** `#queue` is `queue:size()`, and `#channel` is the number of buffered values. For other objects,
 ---   such as groups and caches, `#` is 0: count a list instead, such as the result of `group:members()`. A LuaJIT
 ---   built without Lua 5.2 compatibility ignores `__len` on tables, so there `#` is 0 for queues and channels too.
---- * **Fork.** In a child forked from the process that connected, every call on the parent's clients raises an error.
----   The child has no copy of the parent's connections, so it can connect again or exit without affecting the parent.
+--- * **Fork.** In a child forked from the process that connected, every request on the parent's clients raises an
+---   error. Their caches, live values, discoveries and streams stop changing, and their ID generators can repeat the
+---   parent's IDs; using them logs one warning. The child has no copy of the parent's connections, so it can connect
+---   again or exit without affecting the parent.
 ---
 --- ## What a callback returns
 ---
@@ -391,11 +393,12 @@ zk.coroutine = coroutine ---@type coroutinelib
 --- run, as after a fork. An error in them, or in a task that they start, goes only to standard error. If `on_error`
 --- raises an error for a job of `queue:each`, that call raises it.
 ---
---- **Standard error.** Without `log` and `on_error`, messages go there, with control characters escaped and tracebacks indented.
---- If it is blocked, the program waits for at most 0.1 s per second and buffers them. A full buffer drops the oldest, and
---- the log later has `standard error was blocked; messages dropped: N`. At exit, the process waits until the buffer is
---- written; after SIGTERM or Ctrl-C, the zklua executable waits for at most 1 s. In nginx, the messages go to the error
---- log without that buffer, which can block the worker.
+--- **Standard error.** Without `log` and `on_error`, messages go there, with control characters escaped and
+--- tracebacks indented. If it is blocked, the program waits for at most 0.1 s per second and buffers them. A full buffer
+--- drops the oldest, and the log later has `standard error was blocked; messages dropped: N`. At exit, the process waits
+--- until the buffer is written; after SIGTERM or Ctrl-C, the zklua executable waits for at most 1 s. In nginx, the error
+--- log takes the place of standard error, without that buffer, which can block the worker. A request's failure in
+--- `balance` always goes to the error log.
 ---
 --- Errors: TIMEOUT (the message gives the cause, such as an unresolved host name, a refused connection or a peer that
 --- is not ZooKeeper), NOTCONNECTED (returned immediately if `local:` is unavailable: the directory belongs to another
@@ -445,6 +448,7 @@ function Task:wait(timeout) end
 
 --- Cancels the task: its current wait and all later waits fail with CANCELLED. The task is not killed and runs until
 --- its function returns. Cleanup code can still wait inside `zk.shield`. Has no effect on a finished task.
+--- A task that is cancelled while it acquires does not start the function of `with` or `campaign`.
 ---
 --- ```lua
 --- local task = zk.spawn(function() assert(zk.event():wait()) end)
@@ -3168,7 +3172,8 @@ function Queue:remove(item, options) end
 --- number. It counts if `fn` releases the item itself, also with a delay, and if the consumer is killed or loses its
 --- session. It does not count if the consumer is cancelled, if it fails during a `drain`, or if the session survives
 --- a lapse (see `zklua.Grace`). With `lease = false` an item is never retried: a failed item is dead-lettered, and an
---- item that may have been lost (see `take`) is logged.
+--- item that may have been lost (see `take`) is logged. In nginx, an attempt also counts if `fn` has not returned 3 s
+--- after a reload has cancelled it.
 ---
 --- After two counted attempts in a row that a crash or a session expiry has ended, or one before its last attempt, an
 --- item runs alone among its client's items of this queue. A busy client may first leave it to others for 30 to 60 s.
