@@ -99,6 +99,30 @@
 --- `true, nil, message` and the result of a failed command are treated like `false, message`. A plain `false` logs no
 --- warning, and neither does the `false` of `c:exists` or `once:run`.
 ---
+--- ## Log messages and unhandled errors
+---
+--- A client's messages go to the options `log` and `on_error` of `zk.connect`.
+---
+--- **Warnings.** At most 1,000 different ones about ignored arguments and semaphore sizes are logged. Those about what a
+--- callback returns are limited to one per function and 10 in all, per client and minute; the rest are counted.
+---
+--- **Messages of no client.** The error of a `zk.spawn` task, or a warning such as the end of a drain, goes to the
+--- `on_error` or `log` of every open client, once for each function. It also goes to standard error if no client is
+--- open, if one has no such function, or if a function fails. Handlers of `c:on("error")` take precedence over their
+--- client's `on_error`. A handled error of a task still makes the zklua executable exit with status 1 at its end, and
+--- fails `zk.test` and a simulation. A cancellation, as at SIGTERM, is not reported.
+---
+--- **Inside `log` and `on_error`.** They may wait, except that `log` cannot for a warning that the event loop does not
+--- run, as after a fork. An error in them, or in a task that they start, goes only to standard error. If `on_error`
+--- raises an error for a job of `queue:each`, that call raises it.
+---
+--- **Standard error.** Without `log` and `on_error`, messages go there, with control characters escaped and
+--- tracebacks indented. If it is blocked, the program waits for at most 0.1 s per second and buffers them. A full buffer
+--- drops the oldest, and the log later has `standard error was blocked; messages dropped: N`. At exit, the process waits
+--- until the buffer is written; after SIGTERM or Ctrl-C, the zklua executable waits for at most 1 s. In nginx, the error
+--- log takes the place of standard error, without that buffer, which can block the worker. A request's failure in
+--- `balance` always goes to the error log.
+---
 --- ## Defaults
 ---
 --- The manual's page "Limits" (docs/reference/limits.md) lists the limits on sizes and counts.
@@ -295,7 +319,7 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---@field on_expire "renew"|"stop"|nil  what to do when the session expires. "renew" (default) opens a new session, and
 ---  waiting recipes rejoin the wait queue in a new position. "stop" does not, and they fail with SESSIONEXPIRED
 ---@field on_error fun(message: string, traceback: string)|nil  receives errors raised in handlers, and in tasks that
----  are not waited for; default: print to standard error
+---  are not waited for; default: print to standard error. See "Log messages and unhandled errors"
 ---@field log fun(level: string, message: string)|nil  your logger. The levels are "info", "warning" and "error";
 ---  default: print the last two to standard error
 ---@field id string|nil  identifies this client to others in locks and elections; default "host/pid"
@@ -379,26 +403,6 @@ zk.coroutine = coroutine ---@type coroutinelib
 --- **Probes.** The probe of `failover_delay` costs two writes, and a server that requires authentication logs a rejection.
 --- A standalone server is recognized by its zxids. Before its first reply, or if its data comes from an ensemble, it is
 --- probed like a member; on a slow disk, that can double the wait for a request.
----
---- **Warnings.** At most 1,000 different ones about ignored arguments and semaphore sizes are logged. Those about what a
---- callback returns are limited to one per function and 10 in all, per client and minute; the rest are counted.
----
---- **Messages of no client.** The error of a `zk.spawn` task, or a warning such as the end of a drain, goes to the
---- `on_error` or `log` of every open client, once for each function. It also goes to standard error if no client is
---- open, if one has no such function, or if a function fails. Handlers of `c:on("error")` take precedence over their
---- client's `on_error`. A handled error of a task still makes the zklua executable exit with status 1 at its end, and
---- fails `zk.test` and a simulation. A cancellation, as at SIGTERM, is not reported.
----
---- **Inside `log` and `on_error`.** They may wait, except that `log` cannot for a warning that the event loop does not
---- run, as after a fork. An error in them, or in a task that they start, goes only to standard error. If `on_error`
---- raises an error for a job of `queue:each`, that call raises it.
----
---- **Standard error.** Without `log` and `on_error`, messages go there, with control characters escaped and
---- tracebacks indented. If it is blocked, the program waits for at most 0.1 s per second and buffers them. A full buffer
---- drops the oldest, and the log later has `standard error was blocked; messages dropped: N`. At exit, the process waits
---- until the buffer is written; after SIGTERM or Ctrl-C, the zklua executable waits for at most 1 s. In nginx, the error
---- log takes the place of standard error, without that buffer, which can block the worker. A request's failure in
---- `balance` always goes to the error log.
 ---
 --- Errors: TIMEOUT (the message gives the cause, such as an unresolved host name, a refused connection or a peer that
 --- is not ZooKeeper), NOTCONNECTED (returned immediately if `local:` is unavailable: the directory belongs to another

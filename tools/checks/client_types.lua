@@ -167,13 +167,15 @@ function Runtime:timeout(seconds, fn, ...) end
 ---@return true, any ...
 function Runtime:shield(fn, ...) end
 
+---@param runtime zklua.Runtime
 ---@param level zklua.LogLevel
 ---@param message string
 ---@param options { log: function|nil }|false|nil
-function Runtime:log(level, message, options) end
+function Runtime.log(runtime, level, message, options) end
 
+---@param runtime zklua.Runtime
 ---@param message string
-function Runtime:warn_now(message) end
+function Runtime.warn_now(runtime, message) end
 
 ---@alias zklua.LogLevel "info"|"warning"|"error"
 
