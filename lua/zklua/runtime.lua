@@ -8,7 +8,7 @@ local finalizer = require "zklua.base.finalizer"
 local in_order = require "zklua.base.in_order"
 local log = require "zklua.base.log"
 local luajit = require "zklua.base.luajit"
-local messages = require "zklua.task.messages"
+local messages = require "zklua.session.messages"
 local metrics = require "zklua.session.metrics"
 local check = require "zklua.base.check"
 local reasons = require "zklua.base.reasons"
@@ -68,7 +68,7 @@ function M.new(options)
     task_count = 0, -- so far
     wait_count = 0, -- calls so far that may wait; see client/mirror.lua
     connections = {}, -- those that are open -> number
-    unused_clients = {}, -- see task/messages.lua
+    unused_clients = {}, -- see session/messages.lua
     connection_count = 0, -- so far
     open_count = 0, -- of those in `connections`
     past = metrics.new(), -- what the others have counted

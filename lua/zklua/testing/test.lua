@@ -5,7 +5,7 @@
 --- that ends with it, and an error in a task that nobody waits for is the test's.
 local in_order = require "zklua.base.in_order"
 local check = require "zklua.base.check"
-local messages = require "zklua.task.messages"
+local messages = require "zklua.session.messages"
 local returned = require "zklua.base.returned"
 
 local M = {}

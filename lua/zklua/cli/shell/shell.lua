@@ -377,7 +377,7 @@ function Shell:undisturbed(fn, ...)
     held[#held + 1] = { say, text, is_problem }
   end
   runtime.log_hook = function(level, message)
-    held[#held + 1] = { require("zklua.task.messages").write, runtime, level, message }
+    held[#held + 1] = { require("zklua.session.messages").write, runtime, level, message }
   end
   local result, message, code = fn(...)
   root._say, runtime.log_hook = say, hook
