@@ -68,7 +68,7 @@ function M.new(options)
     task_count = 0, -- so far
     wait_count = 0, -- calls so far that may wait; see client/mirror.lua
     connections = {}, -- those that are open -> number
-    unused_clients = {}, -- see session/messages.lua
+    unconnected_clients = {}, -- see session/messages.lua
     connection_count = 0, -- so far
     open_count = 0, -- of those in `connections`
     past = metrics.new(), -- what the others have counted
@@ -82,7 +82,7 @@ function M.new(options)
     tls_contexts = {}, -- options -> what connections with the same ones share
     warned = { keys = {}, count = 0 }, -- see base/ignored.lua
     told_of_max_block = false, -- see session/keepalive.lua
-    told_of_fork = nil, -- see client/forked.lua
+    warned_at_forks = nil, -- see client/forked.lua
     kept = nil, -- see session/catch_up.lua; nil: no session has had a keepalive thread
     on_local = options.on_local,
     advise = options.advise,
@@ -353,7 +353,7 @@ function Runtime:spawn(fn, ...)
   task.fn = fn
   local starter = self.tasks[running()]
   if starter and starter.handles_message then
-    task.handles_message = true -- otherwise its error would call the handler again, without end
+    task.error_series = starter.error_series -- see session/messages.lua
   end
   local parent = self.scheduler.serves_requests and self:current()
   local origin = parent and (parent.is_hosts and parent or parent.origin)

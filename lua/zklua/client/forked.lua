@@ -2,14 +2,14 @@
 local core = require "zklua.core"
 
 ---@class zklua.Runtime
----@field told_of_fork integer|nil  `core.forks()` of the process that was warned last
+---@field warned_at_forks integer|nil  `core.forks()` of the process that was warned last
 
 --- Warns once in each process, if `connection` is open and belongs to a parent process.
 ---@param connection zklua.Connection
 return function(connection)
   local runtime, forks = connection.runtime, core.forks()
-  if connection.session:forked() and runtime.told_of_fork ~= forks and not connection.closed then
-    runtime.told_of_fork = forks
+  if connection.session:forked() and runtime.warned_at_forks ~= forks and not connection.closed then
+    runtime.warned_at_forks = forks
     runtime:warn_now("this process uses a client of its parent: its caches, live values and discoveries are "
       .. "no longer updated, and its ID generators can repeat the parent's IDs; connect again after fork")
   end

@@ -52,7 +52,7 @@ function Waiting.is_closed(client)
   return not client.ensemble.last or client.ensemble.last.closed
 end
 
--- Unlike other calls, it does not wait for the end of the last session.
+-- `c:server` never waits, not even while the worker closes its previous session.
 function Waiting.server(client, ...)
   if type(client) == "table" and client.ensemble:is_ending() then
     return nil
@@ -81,7 +81,7 @@ function Waiting.__index(client, key)
     return other
   end
   client.connection = ensemble:new_connection()
-  runtime.unused_clients[ensemble.name] = nil
+  runtime.unconnected_clients[ensemble.name] = nil
   client.connection.is_hosts = true -- a request that closes its client would close that of all
   setmetatable(client, Client)
   return client.connection
@@ -243,7 +243,7 @@ function Ensemble:start(given)
   elseif own.keep_last and own.keep_last < 0 then
     wrong(("keep_last must be 0 or more seconds, not %g"):format(own.keep_last))
   end
-  self.runtime.unused_clients[self.name] = { options = options }
+  self.runtime.unconnected_clients[self.name] = { options = options }
   if roots[1] or next(members) then
     local called = own.dictionary or M.DICTIONARY
     local dictionary = ngx.shared[called]

@@ -9,15 +9,19 @@ local tasks = require "zklua.task.task"
 -- Lua's own functions: the executable later replaces them with ones whose coroutines may wait.
 local create, resume, running = coroutine.create, coroutine.resume, coroutine.running
 
+-- If a task that an error handler has started fails, the handler is called again, and may start another.
+local SERIES_MAX, SERIES_GAP = 10, 60 -- such calls in a row, and the seconds without one that end a series
+
 --- A connection, or a client that connects at its first use and so far has only options.
 ---@class zklua.Listener
 ---@field options { log: function|nil, on_error: function|nil }
 ---@field handlers { error: table }|nil
 ---@field run_handler (fun(self: zklua.Listener, event: string, fn: function, ...): boolean)|nil
----@field is_internal boolean|nil  the library has opened it for itself
+---@field is_internal boolean|nil  another listener stands for it, so it is skipped
 
 ---@class zklua.Task
----@field handles_message boolean|nil  it runs a handler or logger of the program, or was started by one
+---@field handles_message boolean|nil  it runs an error handler or a logger of the program
+---@field error_series { count: integer, last: number }|nil  of such a task, and of those that it starts
 ---@field is_reported boolean|nil
 ---@field failed boolean|nil
 ---@field name string|nil
@@ -29,8 +33,8 @@ local create, resume, running = coroutine.create, coroutine.resume, coroutine.ru
 ---@field write_stderr fun(text: string)
 ---@field on_error fun(message: any, trace: string, task: zklua.Task|nil, is_handled: boolean|nil)|nil
 ---@field is_expected (fun(message: any, task: zklua.Task|nil): boolean|nil)|nil
----@field unused_clients table<string, zklua.Listener>  of nginx's `start`, by name
----@field on_error_failure { [1]: any }|nil  what `on_error` has raised last into a recipe
+---@field unconnected_clients table<string, zklua.Listener>  of nginx's `start`, by name
+---@field on_error_trace string|nil  of the last error that `on_error` has raised into a recipe
 
 local messages = {}
 
@@ -67,10 +71,12 @@ end
 local function collect(runtime, functions_of)
   local found, seen, is_complete = {}, {}, true
   local function add(fn, wrapper)
-    found[#found + 1], seen[fn] = not seen[fn] and (wrapper or fn) or nil, true
+    if not seen[fn] then
+      found[#found + 1], seen[fn] = wrapper or fn, true
+    end
   end
   local clients = in_order(runtime.connections) ---@type zklua.Listener[]
-  for _, client in pairs(runtime.unused_clients) do
+  for _, client in pairs(runtime.unconnected_clients) do
     clients[#clients + 1] = client
   end
   for _, client in ipairs(clients) do
@@ -166,7 +172,7 @@ function messages.warn_now(runtime, message)
       write()
     end
     if not ok then
-      messages.write(runtime, "error", "error in log: " .. tostring(failure))
+      messages.write(runtime, "error", "error in log, which must not wait for this warning: " .. tostring(failure))
     end
   end
 end
@@ -177,9 +183,10 @@ end
 ---@param message any
 ---@param trace string
 function messages.call_on_error(runtime, on_error, message, trace)
-  local ok, failure = xpcall(on_error, tasks.keep_trace(runtime:current() or {}), tostring(message), trace)
+  local task = assert(runtime:current())
+  local ok, failure = xpcall(on_error, tasks.keep_trace(task), tostring(message), trace)
   if not ok then
-    runtime.on_error_failure = { failure }
+    runtime.on_error_trace = task.trace
     error(failure, 0)
   end
 end
@@ -189,16 +196,18 @@ end
 ---@param message any
 ---@param trace string
 ---@param task zklua.Task|nil  that has failed
----@param is_clients boolean|nil  it belongs to a client that has no handler for it
-function messages.report(runtime, message, trace, task, is_clients)
-  local raised = runtime.on_error_failure
+---@param belongs_to_client boolean|nil  to one that has no handler for it
+function messages.report(runtime, message, trace, task, belongs_to_client)
   if task and task.is_reported or runtime.is_expected and runtime.is_expected(message, task) then
     return
   elseif task then
     task.is_reported = true -- the executable asks for the result again when the program ends
   end
-  if is_clients or task and task.handles_message or raised and rawequal(raised[1], message) then
-    runtime.on_error_failure = nil
+  local now = runtime:now()
+  local series = task and task.error_series or { count = 0, last = now }
+  series.count, series.last = now - series.last < SERIES_GAP and series.count + 1 or 1, now
+  if belongs_to_client or task and task.handles_message or trace == runtime.on_error_trace
+    or series.count > SERIES_MAX then
     messages.write_error(runtime, message, trace, task)
     return
   end
@@ -221,7 +230,8 @@ function messages.report(runtime, message, trace, task, is_clients)
     write()
   end
   for _, fn in ipairs(found) do
-    start(runtime, write, fn).name = "error handler"
+    local handler = start(runtime, write, fn)
+    handler.name, handler.error_series = "error handler", series
   end
 end
 

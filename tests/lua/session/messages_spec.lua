@@ -164,15 +164,6 @@ describe("a message", function()
       assert.same({ {}, { "in log" } }, { heard, default })
     end)
 
-    it("does not call it again for a task that it has started", function()
-      connect({ on_error = function(message)
-        heard[#heard + 1] = message
-        zk.spawn(error, "in its task", 0)
-      end })
-      fail("bug")
-      assert.same({ { "bug" }, { "in its task" } }, { heard, default })
-    end)
-
     it("passes the error of a handler of c:on to on_error", function()
       connect({ on_error = on_error("option") }):on("error", function() error("in handler", 0) end)
       fail("bug")
@@ -192,6 +183,39 @@ describe("a message", function()
       settle()
       assert.same({ { "bug" }, { "in on_error" } }, { heard, default })
     end)
+
+    it("still hears of another task's error with the same text", function()
+      local queue = connect({ on_error = function(message)
+        heard[#heard + 1] = message
+        error(message, 0)
+      end }):queue("/jobs")
+      assert(queue:put("job"))
+      assert.is_false((pcall(queue.each, queue, function() error("down", 0) end)))
+      fail("down")
+      assert.same({ "down", "down" }, heard)
+    end)
+  end)
+
+  it("of a task that on_error restarts reaches it again, but only 10 times in quick succession", function()
+    local function count_calls(lifetime)
+      local world, _, start = worlds()
+      local calls = 0
+      start("a", function(simulated)
+        local function work()
+          simulated.sleep(lifetime)
+          error("bug")
+        end
+        assert(simulated.connect({ on_error = function()
+          calls = calls + 1
+          simulated.spawn(work)
+        end }))
+        simulated.spawn(work)
+        simulated.sleep(2050)
+      end)
+      world:run(2050)
+      return calls
+    end
+    assert.same({ 10, 10, 20 }, { count_calls(0), count_calls(50), count_calls(100) })
   end)
 
   it("that on_error handles still fails zk.test", function()
