@@ -56,7 +56,7 @@ function M.start(world, servers, paths)
     end
   end
   return { sessions = sessions, process = processes.start(world, { name = NAME, main = main, servers = servers,
-    connect = { session_timeout = SESSION_TIMEOUT, log = function() end } }) }
+    connect = { session_timeout = SESSION_TIMEOUT, log = require("zklua.base.log").discard } }) }
 end
 
 return M

@@ -2,6 +2,7 @@
 --- is needed where a server may be asked `conf`: who has no majority grants none, and that is when one asks.
 local connect_string = require "zklua.session.connect_string"
 local each = require "zklua.task.each"
+local log = require "zklua.base.log"
 local reports = require "zklua.cli.admin.reports"
 local rosters = require "zklua.cli.admin.roster"
 local words = require "zklua.cli.admin.words"
@@ -114,7 +115,7 @@ function M.find(sh, session)
     roster.read_config = function(one)
       local is_read_only = one ~= nil and one.srvr.mode == "read-only"
       return read_config(sh, (is_read_only or not (is_wanted or sh.root._client))
-        and { servers = one.record.server, readonly = is_read_only, log = function() end } or nil)
+        and { servers = one.record.server, readonly = is_read_only, log = log.discard } or nil)
     end
   end
   roster:learn(seen)
