@@ -35,7 +35,7 @@ describe("TLS expiry dates", function()
     made:issue("hour", { hosts = "DNS:localhost", from = -HOUR / 60, to = HOUR * 59 / 60 })
     made:issue("month", { hosts = "DNS:localhost", from = -27, to = 3 })
     for name, dates in pairs({ late = { -70, 6 }, early = { -84, 8 }, over = { -31, -1 }, far = { -900, 31 },
-      future = { 8, 38 }, brief = { -HOUR / 60, HOUR / 12 }, daily = { -0.7, 0.3 } }) do
+      future = { 8, 38 }, daily = { -0.7, 0.3 } }) do
       made:crl(name, "ca", dates[1], dates[2])
     end
     made:crl("rekeyed_crl", "rekeyed", -1, 300)
@@ -71,6 +71,9 @@ describe("TLS expiry dates", function()
 
   local function serve(port, keys, trust, options)
     options, ports = options or {}, { zkserver.unused_port(), zkserver.unused_port(), zkserver.unused_port() }
+    if trust:find("brief") then -- issued here, because it lasts only five minutes
+      made:crl("brief", "ca", -HOUR / 60, HOUR / 12)
+    end
     fill("keys", keys)
     fill("trust", trust)
     assert(uv.fs_mkdir(made:file("data"), tonumber("700", 8)))

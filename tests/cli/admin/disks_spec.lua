@@ -208,7 +208,7 @@ describe("a bad disk #once #heavy", function()
     disk:hold("log.")
     signal_others("sigcont")
     assert(apache.wait_for(PATIENCE, function() return not gauge("election_time_count") end))
-    assert(apache.wait_for(PATIENCE, function() return gauge("disk_log_pending_ms") > 0 end))
+    assert(apache.wait_for(PATIENCE, function() return (gauge("disk_log_pending_ms") or 0) > 0 end))
     disk:release()
   end)
 
@@ -272,7 +272,7 @@ describe("a bad disk #once #heavy", function()
 
     it("stays in /metrics of a member that has stopped serving, as the alert ZooKeeperHungDisk needs", function()
       assert(apache.wait_for(PATIENCE, function() return not gauge("znode_count") end))
-      assert(apache.wait_for(PATIENCE, function() return gauge("disk_log_pending_ms") > 10000 end))
+      assert(apache.wait_for(PATIENCE, function() return (gauge("disk_log_pending_ms") or 0) > 10000 end))
     end)
 
     it("is only named if it holds up a snapshot", function()

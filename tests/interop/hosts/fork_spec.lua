@@ -110,7 +110,7 @@ describe("a forked child", function()
         local child = host.split()
         if child == 0 then
           fn()
-          os.exit(0)
+          os.exit(warnings)
         end
         return child
       end
@@ -156,7 +156,7 @@ describe("a forked child", function()
             children[#children + 1] = in_child(function() next(0.01) next(0.01) end)
           end
           for _, child in ipairs(children) do
-            assert(host.wait(child) == 0)
+            assert(host.wait(child) == 1)
           end]], api) })
       end)
     end
