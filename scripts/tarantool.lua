@@ -1,6 +1,7 @@
 -- An adapter that lets every fiber of Tarantool call zklua, and wait without blocking the others.
 --
--- Copy this file to zklua/tarantool.lua on the Lua path. It needs zklua's library for LuaJIT, and luv.
+-- Copy this file to zklua/tarantool.lua on the Lua path, again after each upgrade: it uses zklua's internal modules.
+-- It needs zklua's library for LuaJIT, and luv.
 --
 --   local zk = require "zklua.tarantool"
 --   local c = assert(zk.connect())

@@ -69,8 +69,8 @@
 ---   built without Lua 5.2 compatibility ignores `__len` on tables, so there `#` is 0 for queues and channels too.
 --- * **Fork.** In a child forked from the process that connected, every request on the parent's clients raises an
 ---   error. Their caches, live values, discoveries and streams stop changing, and their ID generators can repeat the
----   parent's IDs; using them logs one warning. The child has no copy of the parent's connections, so it can connect
----   again or exit without affecting the parent.
+---   parent's IDs; using them logs one warning, for caches from about a second after the fork. The child has no copy of
+---   the parent's connections, so it can connect again or exit without affecting the parent.
 ---
 --- ## What a callback returns
 ---
@@ -106,22 +106,23 @@
 --- **Warnings.** At most 1,000 different ones about ignored arguments and semaphore sizes are logged. Those about what a
 --- callback returns are limited to one per function and 10 in all, per client and minute; the rest are counted.
 ---
---- **Messages of no client.** The error of a `zk.spawn` task, or a warning such as the end of a drain, goes to the
---- `on_error` or `log` of every open client, once for each function. It also goes to standard error if no client is
---- open, if one has no such function, or if a function fails. Handlers of `c:on("error")` take precedence over their
---- client's `on_error`. A handled error of a task still makes the zklua executable exit with status 1 at its end, and
---- fails `zk.test` and a simulation. A cancellation, as at SIGTERM, is not reported.
+--- **Messages that belong to no client.** The error of a `zk.spawn` task, or a warning such as an exceeded drain limit,
+--- goes to the `on_error` or `log` of every open client, once for each function. It also goes to standard error if no
+--- client is open, if one has no such function, or if a function fails. Handlers of `c:on("error")` take precedence
+--- over their client's `on_error`. A handled error of a task still makes the zklua executable exit with status 1 at its
+--- end, and fails `zk.test` and a simulation. A cancellation, as at SIGTERM, is not reported.
 ---
---- **Inside `log` and `on_error`.** They may wait, except that `log` cannot for a warning that the event loop does not
---- run, as after a fork. An error in them, or in a task that they start, goes only to standard error. If `on_error`
---- raises an error for a job of `queue:each`, that call raises it.
+--- **Inside `log` and `on_error`.** Both functions may wait, but `log` cannot if the warning reports that the event
+--- loop is not running, as after a fork. An error in either goes only to standard error; if `on_error` raises it for a
+--- job of `queue:each` or `tasks:work`, that call raises it. If `on_error` restarts a task that keeps failing within a
+--- minute, it is called 10 times, and the next error goes only to standard error.
 ---
 --- **Standard error.** Without `log` and `on_error`, messages go there, with control characters escaped and
 --- tracebacks indented. If it is blocked, the program waits for at most 0.1 s per second and buffers them. A full buffer
 --- drops the oldest, and the log later has `standard error was blocked; messages dropped: N`. At exit, the process waits
 --- until the buffer is written; after SIGTERM or Ctrl-C, the zklua executable waits for at most 1 s. In nginx, the error
---- log takes the place of standard error, without that buffer, which can block the worker. A request's failure in
---- `balance` always goes to the error log.
+--- log takes the place of standard error, without that buffer, which can block the worker. Failures of nginx's timers, and of
+--- a request in `balance` or a name lookup, always go to the error log, as does the recovery of `cache_file`.
 ---
 --- ## Defaults
 ---
@@ -785,8 +786,8 @@ function zk.run(argv, options) end
 ---   `zklua_lock_busy_total`.
 ---
 --- Lock metrics are labelled with `kind` and `path`. After 30 distinct paths, further ones are summed as
---- `path="other"`. The series of a path begin when a wait for it first ends. `zklua_locks_held` counts each permit,
---- and no hold that is lost.
+--- `path="other"`. The series of a path begin when a wait for it first ends. `zklua_locks_held` counts each permit
+--- separately, and excludes lost locks.
 ---
 --- ```lua
 --- local text = zk.prometheus() -- serve this at /metrics

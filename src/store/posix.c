@@ -123,7 +123,8 @@ static int posix_truncate(void *context, int file, int64_t size)
     return status == 0 ? 0 : failure();
 }
 
-/* A new log begins together with a snapshot, which fails if the disk is full even for a moment. */
+/* Refuses unless an eighth of `size` stays free. A new log begins together with a snapshot, which
+ * fails if the disk is full even for a moment. */
 static int posix_allocate(void *context, int file, int64_t offset, int64_t size)
 {
     (void)context;

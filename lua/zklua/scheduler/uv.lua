@@ -48,7 +48,7 @@ local function nothing() end
 ---@class zklua.scheduler.uv.Outer
 ---@field turn fun(seconds: number|nil)  one turn of it, for the main thread, which waits
 ---@field changed fun()  there is to do, perhaps earlier than `visit` has said
----@field switches_stacks boolean|nil  see coroutines.lua; another fiber then calls `visit` while the main thread waits
+---@field switches_stacks boolean|nil  see coroutines.lua. If true, the host also calls `visit` while `turn` waits
 
 ---@param options zklua.scheduler.uv.Options|nil
 ---@param outer zklua.scheduler.uv.Outer|nil
@@ -64,7 +64,7 @@ local function new(options, outer)
   local kept, closing, turned_at = 0, 0, now()
   local last -- what the main thread is to do now, as the last thing of the program
   local changed = outer.changed or nothing
-  local wake_loop_fiber = outer.switches_stacks and changed or nothing
+  local wake_outer = outer.switches_stacks and changed or nothing
   local timer, idle, check = uv.new_timer(), uv.new_idle(), uv.new_check()
   local keeper = uv.new_async(nothing)
   -- The handles whose callbacks run nothing of the program's, and how many requests they have in flight.
@@ -329,7 +329,7 @@ local function new(options, outer)
     check_stall(nil)
     keep(1)
     local caught = catch_ctrl_c()
-    wake_loop_fiber()
+    wake_outer()
     while event.waiter do
       if outer.turn then
         outer.turn()
@@ -438,7 +438,7 @@ local function new(options, outer)
       if pumping then
         uv.stop() -- timers that are late run before the poll, which would then block all the same
       end
-      wake_loop_fiber()
+      wake_outer()
     end,
     keep = keep,
     ran = check_stall,

@@ -45,8 +45,8 @@ local OVERDUE = 0.1 -- seconds after the core's deadline from which the event lo
 --- Seconds before reconnecting after an absence that may have cost a hold, unless a call waits. A short sleep of the
 --- program then does not find the expiry, so its next call does, and fails: see absence.lua.
 local PAUSE_AFTER_ABSENCE = 0.1
---- Seconds between attempts of the session that follows an expiry, at most. The core takes it for a new client's, and
---- tries each server at once, but many clients may have lost their sessions together.
+--- Seconds between attempts of the session that follows an expiry, at most. The core tries each server at once
+--- for any new session, but many clients may have lost their sessions together.
 local RENEWAL_JITTER = 0.1
 
 local LOOK_AFTER = 0.5 -- seconds without a connection until a first look at what keeps it away

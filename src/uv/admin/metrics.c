@@ -42,7 +42,8 @@ static bool put_process(struct zkl_buffer *page)
     return zkl_buffer_append(page, lines, (size_t)size);
 }
 
-/* While the disk's thread truncates or reloads the data, it owns the server. That job can hang too. */
+/* Prints the gauges of zkl_text_disk_facts without the server, which the disk's thread owns while it
+ * truncates or reloads the data. That job can hang too. */
 static bool put_disk(const struct zkl_host *host, int64_t now_ms, struct zkl_buffer *page)
 {
     char lines[LINES_MAX];

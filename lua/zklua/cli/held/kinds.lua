@@ -30,7 +30,7 @@ end
 ---@param things zklua.Finding[]  of one path, or of several in order
 ---@param kinds table<string, boolean>
 ---@param told table<string, any>  nodes, and what has only such below it; gets those of these things. false: that
----  is asked for, and so told itself
+---  is asked for, and so told itself. An error code: that node is unreadable
 ---@return zklua.Finding[]
 function M.choose(things, kinds, told)
   local chosen = {}

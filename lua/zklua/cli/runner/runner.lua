@@ -172,13 +172,13 @@ function Run:explain(failure)
   end
 end
 
--- A task that is surprised by the end of its sessions, or of itself, is no news.
+-- Whether an error only results from the program's shutdown or from the task's cancellation.
 function Run:is_expected(message, task)
   local asked = self.host.signal() or task and task.code
   return self.closing or asked and task and echoes_cancellation(message, task)
 end
 
--- Errors that nobody waited for: told at once, remembered for the exit status.
+-- Records an unhandled error for the exit status, and prints it unless the program's handlers get it.
 function Run:task_failed(message, trace, task, is_handled)
   self.failed = true
   if not is_handled then

@@ -25,7 +25,7 @@ Use this command in the console. Run from a shell, each command opens a new sess
 ephemeral nodes yet. To find the session that owns an ephemeral node, use `stat`.
 
 As in Apache ZooKeeper, PATH is a prefix: `/jobs/1` also matches `/jobs/10`. `c:ephemerals` lists
-only the subtree. So does this command before ZooKeeper 3.6, where it reads the whole subtree.]],
+only the subtree. Before ZooKeeper 3.6, this command reads and lists only the subtree too.]],
 
   run = function(sh, args)
     return sh:each({ args.path or "/" }, function(client, path)
