@@ -5,6 +5,7 @@ local core = require "zklua.core"
 local deadlines = require "zklua.task.deadline"
 local events = require "zklua.task.event"
 local finalizer = require "zklua.base.finalizer"
+local handlers = require "zklua.base.handlers"
 local in_order = require "zklua.base.in_order"
 local log = require "zklua.base.log"
 local luajit = require "zklua.base.luajit"
@@ -68,7 +69,7 @@ function M.new(options)
     task_count = 0, -- so far
     wait_count = 0, -- calls so far that may wait; see client/mirror.lua
     connections = {}, -- those that are open -> number
-    unconnected_clients = {}, -- see session/messages.lua
+    unconnected_clients = {}, handling = handlers.new(), -- see session/messages.lua
     connection_count = 0, -- so far
     open_count = 0, -- of those in `connections`
     past = metrics.new(), -- what the others have counted
@@ -351,7 +352,7 @@ function Runtime:spawn(fn, ...)
   check.value(fn, "function", "fn")
   local task = tasks.new(self)
   task.fn = fn
-  local starter = self.tasks[running()]
+  local starter = not self.handling:empty() and self:current()
   if starter and starter.handles_message then
     task.error_series = starter.error_series -- see session/messages.lua
   end
@@ -577,6 +578,7 @@ function Runtime:leave(done)
       end
     end
     self:close(LAST_WORDS)
+    messages.flush(self)
     done()
   end)
 end

@@ -2,12 +2,14 @@
 ---
 --- A client's own message goes to that client's function. Any other goes to the function of every open client, and to
 --- the default unless all of them have one.
+local finalizer = require "zklua.base.finalizer"
+local handlers = require "zklua.base.handlers"
 local in_order = require "zklua.base.in_order"
 local log = require "zklua.base.log"
 local tasks = require "zklua.task.task"
 
 -- Lua's own functions: the executable later replaces them with ones whose coroutines may wait.
-local create, resume, running = coroutine.create, coroutine.resume, coroutine.running
+local create, resume, running, status = coroutine.create, coroutine.resume, coroutine.running, coroutine.status
 
 -- If a task that an error handler has started fails, the handler is called again, and may start another.
 local SERIES_MAX, SERIES_GAP = 10, 60 -- such calls in a row, and the seconds without one that end a series
@@ -22,6 +24,8 @@ local SERIES_MAX, SERIES_GAP = 10, 60 -- such calls in a row, and the seconds wi
 ---@class zklua.Task
 ---@field handles_message boolean|nil  it runs an error handler or a logger of the program
 ---@field error_series { count: integer, last: number }|nil  of such a task, and of those that it starts
+---@field connection zklua.Listener|nil  the only client that its error concerns
+---@field co thread|nil
 ---@field is_reported boolean|nil
 ---@field failed boolean|nil
 ---@field name string|nil
@@ -34,6 +38,8 @@ local SERIES_MAX, SERIES_GAP = 10, 60 -- such calls in a row, and the seconds wi
 ---@field on_error fun(message: any, trace: string, task: zklua.Task|nil, is_handled: boolean|nil)|nil
 ---@field is_expected (fun(message: any, task: zklua.Task|nil): boolean|nil)|nil
 ---@field unconnected_clients table<string, zklua.Listener>  of nginx's `start`, by name
+---@field handling table  a list of base/handlers.lua: the `fall_back` of each unfinished task that has one
+---@field flush_at_close any  calls `flush` when Lua ends
 ---@field on_error_trace string|nil  of the last error that `on_error` has raised into a recipe
 
 local messages = {}
@@ -67,8 +73,9 @@ end
 -- Returns what `functions_of` finds for the open clients, each function once, and whether every client has one.
 ---@param runtime zklua.Runtime
 ---@param functions_of fun(client: zklua.Listener, add: fun(fn: function, wrapper: function|nil)): boolean
+---@param only zklua.Listener|nil  to ask in place of the open clients
 ---@return function[] found, boolean is_complete
-local function collect(runtime, functions_of)
+local function collect(runtime, functions_of, only)
   local found, seen, is_complete = {}, {}, true
   local function add(fn, wrapper)
     if not seen[fn] then
@@ -79,7 +86,7 @@ local function collect(runtime, functions_of)
   for _, client in pairs(runtime.unconnected_clients) do
     clients[#clients + 1] = client
   end
-  for _, client in ipairs(clients) do
+  for _, client in ipairs(only and { only } or clients) do
     is_complete = (client.is_internal or functions_of(client, add)) and is_complete
   end
   return found, is_complete and found[1] ~= nil
@@ -96,7 +103,19 @@ local function once(write)
   end
 end
 
--- Starts a function of the program as a task, so that it may wait. `fall_back` runs if it fails or is cancelled.
+--- Writes the messages whose functions have not finished to the default, because the program ends.
+---@param runtime zklua.Runtime
+function messages.flush(runtime)
+  for fall_back, task in runtime.handling:each() do
+    local is_exiting = task.co and (task.co == running() or status(task.co) == "normal") -- it has called os.exit
+    if not is_exiting then
+      fall_back()
+    end
+  end
+  runtime.handling = handlers.new()
+end
+
+-- Starts a function of the program as a task, so that it may wait. `fall_back` runs if it fails or does not finish.
 ---@param runtime zklua.Runtime
 ---@param fall_back fun()|nil
 ---@param fn function
@@ -105,11 +124,16 @@ end
 local function start(runtime, fall_back, fn, ...)
   local task = runtime:spawn(fn, ...)
   task.handles_message = true
-  task:on_end(function()
-    if fall_back and (task.failed or task.code) then
-      fall_back()
-    end
-  end)
+  if fall_back then
+    local remove = runtime.handling:add(fall_back, task)
+    runtime.flush_at_close = runtime.flush_at_close or finalizer(function() messages.flush(runtime) end)
+    task:on_end(function()
+      remove()
+      if task.failed or task.code then
+        fall_back()
+      end
+    end)
+  end
   return task
 end
 
@@ -142,6 +166,19 @@ local function loggers(runtime, level, message)
   return found, write
 end
 
+-- Takes what `pcall` or `resume` has returned for a logger. Its error is only logged, so that no exit status changes.
+---@param runtime zklua.Runtime
+---@param write fun()
+---@param prefix string
+---@param ok boolean
+---@param failure any
+local function check_logger(runtime, write, prefix, ok, failure)
+  if not ok then
+    write()
+    messages.write(runtime, "error", prefix .. tostring(failure))
+  end
+end
+
 --- Logs a message.
 ---@param runtime zklua.Runtime
 ---@param level string
@@ -151,7 +188,14 @@ function messages.log(runtime, level, message, options)
   if not options then
     local found, write = loggers(runtime, level, message)
     for _, fn in ipairs(found) do
-      start(runtime, write, fn, level, message)
+      local function call()
+        check_logger(runtime, write, "error in log: ", pcall(fn, level, message))
+      end
+      if runtime.scheduler.waiting() == "pump" then -- the main thread may never run the event loop again
+        call()
+      else
+        start(runtime, write, call)
+      end
     end
   elseif options.log then
     start(runtime, nil, options.log, level, message)
@@ -168,12 +212,8 @@ function messages.warn_now(runtime, message)
   for _, fn in ipairs(found) do
     local co = create(function() fn("warning", message) end)
     local ok, failure = resume(co)
-    if not ok or coroutine.status(co) ~= "dead" then
-      write()
-    end
-    if not ok then
-      messages.write(runtime, "error", "error in log, which must not wait for this warning: " .. tostring(failure))
-    end
+    check_logger(runtime, write, "error in log, which must not wait for this warning: ",
+      ok and status(co) == "dead", failure)
   end
 end
 
@@ -223,7 +263,7 @@ function messages.report(runtime, message, trace, task, belongs_to_client)
       add(on_error, function() on_error(tostring(message), trace) end)
     end
     return on_error ~= nil
-  end)
+  end, task and task.connection)
   if is_complete then
     messages.write_error(runtime, message, trace, task, true)
   else

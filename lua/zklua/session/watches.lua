@@ -125,9 +125,10 @@ local function call(self, watcher, event)
   elseif type(target) == "function" then
     local copy = { type = event.type, zxid = event.zxid, code = event.code }
     copy.path = relative(event.path, watcher.prefix)
-    self.runtime:spawn(function(given)
+    local task = self.runtime:spawn(function(given)
       returned.warn(self, "watch", target, "a watch function", target(given))
-    end, readable.event(copy)).fn = target -- which names the task
+    end, readable.event(copy))
+    task.fn, task.connection = target, self.connection -- `fn` names the task; see messages.lua for the other
   else
     target:set()
   end

@@ -39,11 +39,24 @@ describe("a script with on_error and log #once", function()
   end)
 
   it("prints the error if the program ends while on_error waits", function()
-    for _, task in ipairs({ "error, 'bug', 0", "function() zk.sleep(60) error('bug', 0) end" }) do
-      local result = outcome(start(("zk.spawn(%s)"):format(task), "zk.sleep(60)"))
+    for _, code in ipairs({ "zk.spawn(error, 'bug', 0)", "zk.spawn(function() zk.sleep(60) error('bug', 0) end)",
+      "zk.spawn(error, 'bug', 0) zk.pause() os.exit(1)" }) do
+      local result = outcome(start(code, "zk.sleep(60)"))
       assert.equal(1, result[1])
       assert.matches("^zklua: task [^\n]*: bug\n", result[3])
     end
+  end)
+
+  it("also prints it then in a plain interpreter, unless on_error itself exits", function()
+    local function stderr(in_on_error)
+      return program.run({ rawget(_G, "jit") and "luajit" or "lua5.4", "-" }, { stdin = ([[
+        package.path, package.cpath = %q, %q
+        local zk = require "zklua"
+        %s zk.spawn(error, "bug", 0) zk.pause()]]):format(package.path, package.cpath, CONNECT:format(in_on_error)),
+      }).stderr
+    end
+    assert.matches("^zklua: task [^\n]*: bug\n", stderr("zk.sleep(60)"))
+    assert.equal("", stderr("os.exit(0, true)"))
   end)
 
   it("does not hear of the tasks that SIGTERM cancels or interrupts", function()
@@ -61,6 +74,12 @@ describe("a script with on_error and log #once", function()
     local result = outcome(start("error('bug', 0)"))
     assert.same({ 1, "" }, { result[1], result[2] })
     assert.matches("^zklua: bug\n", result[3])
+  end)
+
+  it("keeps its exit status if log fails for a warning that belongs to no client", function()
+    local result = outcome(start("zk.now(1) print = nil"))
+    assert.equal(0, result[1])
+    assert.matches("zk.now ignores argument 1[^\n]*\nzklua: error in log: ", result[3])
   end)
 
   it("logs the end of a drain", function()

@@ -47,7 +47,7 @@ describe("a message", function()
   end
 
   local function warn(message)
-    runtime:log("warning", message)
+    zk.spawn(runtime.log, runtime, "warning", message)
     settle()
   end
 
@@ -122,6 +122,12 @@ describe("a message", function()
       assert.same({ {}, {} }, { heard, default })
     end)
 
+    it("reaches log at once from the main thread, which may exit next", function()
+      connect({ log = log("a") })
+      runtime:log("warning", "late")
+      assert.same({ "a warning late" }, heard)
+    end)
+
     it("reaches log at once if it says that the event loop does not run", function()
       connect({ log = log("a") })
       runtime:warn_now("stuck")
@@ -143,6 +149,16 @@ describe("a message", function()
     c:close()
     settle()
     assert.same({ {}, { "late", "bug" } }, { heard, default })
+  end)
+
+  it("about a watch function reaches only the client of that watch", function()
+    connect({ on_error = on_error("other") })
+    connect()
+    local c = connect({ on_error = on_error("own") })
+    c:exists("/watched", { watch = function() error("bug", 0) end })
+    assert(c:create("/watched"))
+    settle()
+    assert.same({ { "own bug" }, {} }, { heard, default })
   end)
 
   describe("whose function fails", function()
@@ -207,7 +223,7 @@ describe("a message", function()
         end
         assert(simulated.connect({ on_error = function()
           calls = calls + 1
-          simulated.spawn(work)
+          simulated.coroutine.wrap(simulated.spawn)(work)
         end }))
         simulated.spawn(work)
         simulated.sleep(2050)

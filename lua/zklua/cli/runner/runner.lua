@@ -12,6 +12,7 @@ local invisible = require "zklua.cli.shell.invisible"
 local invisible_settings = require("zklua.cli.runner.invisible_settings")
 local log = require "zklua.base.log"
 local lua_source = require "zklua.base.lua_source"
+local messages = require "zklua.session.messages"
 local reasons = require "zklua.base.reasons"
 local statuses = require("zklua.cli.shell.status")
 local tasks = require("zklua.task.task")
@@ -267,8 +268,6 @@ function Run:end_tasks()
     local ok, failure = pcall(task.wait, task, math.max(0, deadline - runtime:now()))
     if not ok then -- nobody else is told, since we wait for it
       runtime:report(failure, task.trace or describe(failure), task)
-      runtime.scheduler.sleep(0) -- starts the program's handlers, which may not wait any longer either
-      runtime:cancel_tasks("CANCELLED: the program has ended")
     end
   end
 end
@@ -280,6 +279,7 @@ function Run:close()
   if not ok then
     complain("cannot close sessions: " .. describe(message))
   end
+  messages.flush(self.runtime)
 end
 
 -- The main task yields to nobody: it is told so, as by Lua's own, where it would stand for good.
