@@ -34,6 +34,18 @@ local function call_in_scope(scope, lease, fn, ...)
   return fn(lease.held, ...)
 end
 
+-- Whether the task held all of it before, as when its cleanup code takes a reentrant lock again.
+---@param held zklua.Held
+---@return boolean
+local function is_reentered(held)
+  for _, single in ipairs(held:_singles()) do
+    if single._depth == 1 then
+      return false
+    end
+  end
+  return true
+end
+
 -- Returns nothing when the work may start, or else results as if its first wait had failed.
 ---@param held zklua.Held
 ---@param grace zklua.Grace
@@ -45,9 +57,9 @@ local function await_start(held, grace, deadline)
     local margin = graces.margins(grace, held._node.session.timeout)
     message, code = select(2, fresh_lease.await(held, margin, deadline))
   end
-  local task = not code and held._depth == 1 and held._client.runtime:current() -- cleanup code may re-enter a lock
-  if task and select(2, task:interrupted(true)) == "CANCELLED" then -- after the reply that has granted the hold
-    message, code = task:interrupted()
+  local task = not code and held._client.runtime:current()
+  if task and select(2, task:interrupted(true)) == "CANCELLED" and not is_reentered(held) then
+    message, code = task:interrupted() -- it came after the reply that has granted the hold
   end
   return code and { n = 4, true, nil, message, code, is_skipped = true } or nil
 end
