@@ -149,6 +149,15 @@ describe("the interactive console #once", function()
     end)
   end
 
+  it("reports the wait of the command lock #heavy", function()
+    local server = require("support.zkserver").shared()
+    enter("connect " .. server.connect_string)
+    local path = "/" .. folder:match("[^/]*$")
+    enter(("h = assert(c:lock(%q):acquire())"):format(path))
+    assert.equal(warning("lock " .. path), press(("lock %s -- true\n"):format(path), "first\r\n") .. "first\n")
+    press("\3")
+  end)
+
   it("does not report a wait for a running task, or for a permit that one can release #heavy", function()
     enter('go, s = zk.flag(), c:semaphore("/s", { permits = 2 }) _ = s:acquire() h = c:lock("/given"):acquire()')
     enter('_ = zk.spawn(h.with, h, function() go:wait() end)')
