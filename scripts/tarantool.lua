@@ -5,7 +5,7 @@
 --
 --   local zk = require "zklua.tarantool"
 --   local c = assert(zk.connect())
---   assert(c:lock("/jobs/nightly"):with(function() require("fiber").sleep(1) end))
+--   assert(c:lock("/jobs/nightly"):with(function() zk.sleep(1) end))
 --   c:close()
 --   os.exit(0) -- the adapter's fiber would keep Tarantool running
 local fiber, socket = require "fiber", require "socket"
@@ -15,12 +15,19 @@ local schedulers = require "zklua.scheduler.uv"
 local uv = require("zklua.scheduler.uv_load").luv
 
 local runtime ---@type zklua.Runtime
+local is_stopped = false -- Tarantool has cancelled the loop's fiber to shut down, so no wait would end
 
--- Waits for `cond`. In a cancelled fiber, zklua's calls must clean up and return CANCELLED, not raise.
+-- In a cancelled fiber, zklua's calls must clean up and return CANCELLED, not raise.
+local function notice_cancellation()
+  local task = not pcall(fiber.testcancel) and runtime:current()
+  if task then task:cancel("CANCELLED: the fiber was cancelled") end
+end
+
 ---@param cond any  a fiber.cond
 local function wait(cond)
-  pcall(cond.wait, cond)
-  if not pcall(fiber.testcancel) then runtime:current():cancel("CANCELLED: the fiber was cancelled") end
+  if not is_stopped then pcall(cond.wait, cond) end
+  if is_stopped then error("fiber is cancelled", 0) end
+  notice_cancellation()
 end
 
 ---@param options zklua.scheduler.uv.Options
@@ -73,7 +80,7 @@ local function new_scheduler(options)
 
   scheduler = schedulers.new(options, outer)
   scheduler.sigterm = nil -- Tarantool handles the signal
-  loop_fiber = fiber.new(function()
+  local function run_loop()
     while true do
       local seconds = scheduler.visit() or 60
       visited:broadcast()
@@ -81,12 +88,24 @@ local function new_scheduler(options)
       if is_polling then socket.iowait(uv.backend_fd(), "R", seconds) else fiber.sleep(0) end
       is_polling = false
     end
+  end
+  loop_fiber = fiber.new(function()
+    local _, failure = pcall(run_loop)
+    is_stopped, is_polling = true, false
+    visited:broadcast()
+    for _, cond in pairs(parked) do cond:signal() end
+    error(failure, 0)
   end)
   loop_fiber:name("zklua")
   return scheduler
 end
 
 runtime = require("zklua.runtime").new({ schedulers = { new = new_scheduler } })
+local waiter = runtime.waiter -- every call that may wait begins with it
+rawset(runtime, "waiter", function(...)
+  notice_cancellation()
+  return waiter(...)
+end)
 local zk = require("zklua.facade").new(runtime)
 package.loaded.zklua = package.loaded.zklua or zk -- for modules that require "zklua"
 return zk

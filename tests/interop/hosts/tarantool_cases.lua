@@ -159,6 +159,19 @@ function GROUPS.fibers()
     assert(held:release())
   end)
 
+  it("does not start held:with in a fiber that was cancelled outside zklua's calls", function()
+    local held
+    local holder = start(function()
+      held = assert(c:lock("/late"):acquire())
+      pcall(fiber.sleep, WAIT)
+      return held:with(error)
+    end)
+    await(function() return held end)
+    holder:cancel()
+    same("CANCELLED", select(3, join(holder)))
+    assert(held:release())
+  end)
+
   it("releases the lock of a fiber that is cancelled or fails inside with", function()
     local is_inside = false
     local holder = start(c:lock("/with").with, c:lock("/with"), function()

@@ -52,6 +52,27 @@ describe("Tarantool", function()
     assert.matches("^false.*zklua.tarantool", result.stdout)
   end)
 
+  it("lets all fibers end when they are cancelled together, as newer versions do to shut down", function()
+    local result = start("-e", [[
+      local fiber, zk = require "fiber", require "zklua.tarantool"
+      local c = assert(zk.connect())
+      local fibers = {}
+      for i = 1, 2 do
+        fibers[i] = fiber.new(function() c:lock("/lock"):with(function() zk.sleep(600) end) end)
+        fibers[i]:set_joinable(true)
+      end
+      repeat zk.sleep(0.01) until #assert(c:lock("/lock"):contenders()) == 2
+      for id in pairs(fiber.info()) do
+        if fiber.find(id):name() == "zklua" then fiber.kill(id) end
+      end
+      for _, one in ipairs(fibers) do
+        one:cancel()
+        print((one:join()))
+      end
+      os.exit(0)]]):finish()
+    assert.same({ 0, "false\nfalse\n" }, { result.code, result.stdout })
+  end)
+
   for name, case in pairs({ ["leaves its locks to expire"] = { "", 1 },
     ["can release its locks in on_shutdown"] = { "box.ctl.on_shutdown(function() c:close() end)", 0 } }) do
     it(name .. " at SIGTERM", function()
