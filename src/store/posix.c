@@ -123,15 +123,14 @@ static int posix_truncate(void *context, int file, int64_t size)
     return status == 0 ? 0 : failure();
 }
 
-/* Refuses unless an eighth of `size` stays free. A new log begins together with a snapshot, which
- * fails if the disk is full even for a moment. */
+/* Refuses unless as much again stays free. A new log begins together with a snapshot, which fails
+ * if the disk is full even for a moment. */
 static int posix_allocate(void *context, int file, int64_t offset, int64_t size)
 {
     (void)context;
     struct statvfs disk;
     bool is_known = fstatvfs(file, &disk) == 0 && disk.f_blocks > 0 && disk.f_frsize > 0;
-    if (is_known && disk.f_bavail < ((uint64_t)size + (uint64_t)size / 8) / disk.f_frsize)
-        return -ENOSPC;
+    if (is_known && disk.f_bavail < 2 * (uint64_t)size / disk.f_frsize) return -ENOSPC;
     int status;
     do status = fallocate(file, 0, offset, size); while (status < 0 && errno == EINTR);
     return status == 0 ? 0 : failure();

@@ -86,7 +86,8 @@ M.APPLIED = {
       .. "(../operating/storage.md#retention-of-snapshots-and-transaction-logs), unless "
       .. "this is 0."
       .. " They then come when the log has grown by four times the size of the data, and by at least 3 MiB." },
-    { "preAllocSize", "Step in KiB by which a transaction log is preallocated; 0 or less disables this." },
+    { "preAllocSize", "Step in KiB by which a transaction log is preallocated while two steps are free; 0 or less "
+      .. "disables this." },
     { "txnLogSizeLimitInKb", "Start a new transaction log file at this size in KiB; 0 or less means no limit." },
     { "autopurge.purgeInterval", "Time between purges of old snapshots and logs: hours, or a duration such as `90m`; 0 "
       .. "never purges." },

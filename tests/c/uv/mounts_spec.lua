@@ -57,7 +57,7 @@ describe("a server on a disk of /etc/fstab", function()
     end)
   end
 
-  for size, is_preallocated in pairs({ ["65m"] = false, ["80m"] = true }) do
+  for size, is_preallocated in pairs({ ["80m"] = false, ["140m"] = true }) do
     it("preallocates its log only if that leaves room for a snapshot: " .. size, function()
       capabilities.need(pending, "mount_namespace")
       local result = program.run({ "unshare", "--mount", "sh", "-c", [[
