@@ -108,9 +108,10 @@
 ---
 --- **Messages that belong to no client.** The error of a `zk.spawn` task, or a warning such as an exceeded drain limit,
 --- goes to the `on_error` or `log` of every open client, once for each function. It also goes to standard error if no
---- client is open, if one has no such function, or if a function fails. Handlers of `c:on("error")` take precedence
---- over their client's `on_error`. A handled error of a task still makes the zklua executable exit with status 1 at its
---- end, and fails `zk.test` and a simulation. A cancellation, as at SIGTERM, is not reported.
+--- client is open, if one has no such function, or if a function fails or is still waiting when the program ends;
+--- `os.exit` in a plain Lua interpreter skips that. Handlers of `c:on("error")` take precedence over their client's
+--- `on_error`. A handled error of a task still makes the zklua executable exit with status 1 at its end, and fails
+--- `zk.test` and a simulation. A cancellation, as at SIGTERM, is not reported.
 ---
 --- **Inside `log` and `on_error`.** Both functions may wait, but `log` cannot if the warning reports that the event
 --- loop is not running, as after a fork. An error in either goes only to standard error; if `on_error` raises it for a
@@ -121,8 +122,8 @@
 --- tracebacks indented. If it is blocked, the program waits for at most 0.1 s per second and buffers them. A full buffer
 --- drops the oldest, and the log later has `standard error was blocked; messages dropped: N`. At exit, the process waits
 --- until the buffer is written; after SIGTERM or Ctrl-C, the zklua executable waits for at most 1 s. In nginx, the error
---- log takes the place of standard error, without that buffer, which can block the worker. Failures of nginx's timers, and of
---- a request in `balance` or a name lookup, always go to the error log, as does the recovery of `cache_file`.
+--- log takes the place of standard error, without that buffer, which can block the worker. Some messages always go to the error
+--- log: failures of timers, name lookups and `balance`, sessions left at exit, and the recovery of `cache_file`.
 ---
 --- ## Defaults
 ---
@@ -320,7 +321,7 @@ zk.coroutine = coroutine ---@type coroutinelib
 ---@field on_expire "renew"|"stop"|nil  what to do when the session expires. "renew" (default) opens a new session, and
 ---  waiting recipes rejoin the wait queue in a new position. "stop" does not, and they fail with SESSIONEXPIRED
 ---@field on_error fun(message: string, traceback: string)|nil  receives errors raised in handlers, and in tasks that
----  are not waited for; default: print to standard error. See "Log messages and unhandled errors"
+---  nothing waits for when they fail; default: print to standard error. See "Log messages and unhandled errors"
 ---@field log fun(level: string, message: string)|nil  your logger. The levels are "info", "warning" and "error";
 ---  default: print the last two to standard error
 ---@field id string|nil  identifies this client to others in locks and elections; default "host/pid"

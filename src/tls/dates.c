@@ -23,7 +23,7 @@ static void add_date(struct search *search, enum zkl_tls_part part, const ASN1_T
 {
     struct zkl_tls_date *date = &search->dates.of[part];
     int64_t left = expires - search->now, lifetime = expires - zkl_tls_seconds(from);
-    /* Agents renew earlier: Vault's with a tenth of the lifetime left, SPIRE's with half. */
+    /* Agents renew earlier: Vault's with about a tenth of the lifetime left, SPIRE's with half. */
     bool is_near = left <= ZKL_TLS_NOTICE_MIN_S ||
                    (left <= ZKL_TLS_NOTICE_MAX_S && left <= lifetime / 12);
     bool is_first = is_near == date->is_near ? expires < date->expires : is_near;
