@@ -1,12 +1,13 @@
 --- A Debian machine of tools/vm. /share/new has the package under test and the texts of its manual, /share/old those of
---- release 1.0, and /share/upgrade the upgrade steps. ZKLUA_SPECS_COMMIT tests a commit instead of the working tree.
+--- release 1.0, /share/1.1 those of 1.1, and /share/upgrade the steps that only the working tree has.
+--- ZKLUA_SPECS_COMMIT tests a commit instead of the working tree.
 local certificates = require("support.certificates")
 local files = require("support.file")
 local manual = require("package.systemd.manual")
 local program = require("support.program")
 local uv = require("luv")
 
-local RELEASE_1_0 = "5d0fcf08"
+local RELEASE_1_0, RELEASE_1_1 = "5d0fcf08", "f3f89b09"
 local NOT_ON_MIRROR = 69 -- the exit status of tools/vm_image
 
 local Guest = {}
@@ -60,6 +61,7 @@ function Guest:boot(suite)
   self:vm("new", output({ "tools/vm_image", suite }))
   share_version(share .. "/new", os.getenv("ZKLUA_SPECS_COMMIT"))
   share_version(share .. "/old", RELEASE_1_0)
+  share_version(share .. "/1.1", RELEASE_1_1)
   write_all(share .. "/upgrade", manual.upgrade_steps())
   local made = certificates.new():issue("zk1", { hosts = "DNS:zk1" })
   write_all(share .. "/secrets", { password = "digest:jobs:secret\n", ["ca.pem"] = made:read("ca.pem"),

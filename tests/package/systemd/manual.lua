@@ -31,10 +31,18 @@ function manual.setups(tree)
   }
 end
 
---- Returns the working tree's commands for a machine that was set up with release 1.0, by file name.
+--- Returns the working tree's commands for a machine that is already set up, by file name.
 function manual.upgrade_steps()
-  local checks = files.read("CHANGELOG.md"):match("### Upgrade from 1%.0\n(.-)\n##"):gmatch("Check:%s+`(.-)`")
-  local texts = { ["rescue.txt"] = assert(files.read("docs/operating/server.md"):match("### Move data out(.-)\n##")) }
+  local changelog, server = files.read("CHANGELOG.md"), files.read("docs/operating/server.md")
+  local backup = files.read("docs/operating/backup.md")
+  local texts = {
+    ["rescue.txt"] = assert(server:match("### Move data out(.-)\n##")),
+    ["switch.sh"] = assert(block(server, "### Switch to or from", "sh")),
+    ["restore.sh"] = assert(backup:match("```sh restore\n(.-)```")),
+    ["check_state.sh"] = assert(changelog:match("### Upgrade from 1%.1\n(.-)\n##")
+      :match("Check:%s+`([^`]*DynamicUser[^`]*)`"), "CHANGELOG.md has no check for: state"),
+  }
+  local checks = changelog:match("### Upgrade from 1%.0\n(.-)\n##"):gmatch("Check:%s+`(.-)`")
   for _, name in ipairs({ "tmp", "password", "disk" }) do
     texts["check_" .. name .. ".sh"] = assert(checks(), "CHANGELOG.md has no check for: " .. name)
   end

@@ -1,11 +1,19 @@
 -- The Debian package and the manual's units, on a booted systemd. The scripts run in the guest: guest/steps.bash has
 -- their functions, and manual.lua their files. All cases are in one file, so that only one guest runs at a time.
 local Guest = require("package.systemd.guest")
+local files = require("support.file")
 local manual = require("package.systemd.manual")
 
 it("the manual and the changelog have the texts that the job systemd runs", function()
   assert.matches("ReadWritePaths", manual.setups(".").log_settings)
   assert.matches("kill %-STOP.*systemctl restart", manual.upgrade_steps()["rescue.txt"])
+end)
+
+it("the zoo.cfg override leaves the stock unit's directory alone, and creates the one that stops that unit", function()
+  local override = manual.setups(".")["zoo_cfg.conf"]
+  local own = assert(override:match("\nStateDirectory=\nStateDirectory=(%S+)\n"), "it keeps the stock StateDirectory")
+  assert.matches("\nAssertPathExists=!%S/" .. own .. "\n", files.read("packaging/zklua-server.service"), 1, true)
+  assert.matches("\nEnvironment=KRB5RCACHEDIR=%S/" .. own .. "\n", override, 1, true)
 end)
 
 if not os.getenv("ZKLUA_SPECS_VM") then -- only the job systemd boots a guest
@@ -52,7 +60,7 @@ describe("on Debian 12,", function()
     add_node kept
     systemctl restart zklua-server
     has_node kept
-    for check in tmp password disk; do not affected $check; done]])
+    for check in tmp password disk state; do not affected $check; done]])
 
   credential_cases()
 
@@ -170,10 +178,149 @@ describe("on Debian 12,", function()
 
     case("the service refuses Debian's dataDir in /tmp", [[
       data_directory /tmp/zookeeper{,/version-2}
+      ln -sf conf/zoo.cfg /etc/zookeeper/zoo.cfg
       override new/{zoo_cfg,take_over}.conf
       does_not_start
       logged /tmp/zookeeper]])
+
+    case("the service can write Kerberos' replay cache", [[
+      override new/zoo_cfg.conf
+      systemctl start zklua-server
+      pid=$(property MainPID)
+      cache=$(grep -zoP '^KRB5RCACHEDIR=\K.*' /proc/$pid/environ | tr -d '\0')
+      nsenter -t $pid -m -S "$(id -u zookeeper)" touch "$cache/krb5.rcache2"]])
+
+    case("the take-over does not replace the nodes", [[
+      override new/zoo_cfg.conf
+      systemctl start zklua-server
+      add_node kept
+      override new/{zoo_cfg,take_over}.conf
+      not bash new/take_over.sh
+      refuses
+      override new/zoo_cfg.conf
+      keeps kept]])
+
+    local RETURN_WITH_LOG_DIRECTORY = [[
+      data_directory /srv/log
+      zoo_cfg dataDir=/var/lib/zookeeper dataLogDir=/srv/log
+      override <(sed -E "s,^($(<new/log_settings))=,&/srv/log ," new/zoo_cfg.conf)
+      systemctl start zklua-server
+      add_node kept
+      systemctl stop zklua-server
+      no_override
+    ]]
+
+    case("the stock unit has the nodes after the files of a dataLogDir are moved", RETURN_WITH_LOG_DIRECTORY .. [[
+      mv /srv/log/version-2/* /var/lib/zookeeper/version-2
+      switch_from /var/lib/zookeeper
+      has_node kept]])
+
+    case("the stock unit does not start without the files of a dataLogDir", RETURN_WITH_LOG_DIRECTORY .. [[
+      not switch_from /var/lib/zookeeper
+      logged 'its transaction logs are in /srv/log']])
+
+    case("each side starts empty after the path that the guide names is renamed", [[
+      start_empty() {
+        refuses
+        mv "$1" /srv
+        systemctl start zklua-server
+        equal zookeeper "$(zklua ls /)"
+      }
+      systemctl start zklua-server
+      add_node kept
+      override new/zoo_cfg.conf
+      start_empty $STOCK/version-2
+      no_override
+      start_empty /var/lib/zklua-server-cfg]])
   end)
+
+  for _, disk in ipairs({ { "without a separate disk", ":", "/dev/vda" }, { "with a separate disk", "stock_disk",
+    "/dev/vdb" } }) do
+    local function begin(version)
+      return ("begin %s; %s; device=%s; . new/enable.sh; add_node kept\n"):format(version, disk[2], disk[3])
+    end
+
+    describe(disk[1] .. ",", function()
+      case("the password and TLS overrides keep the nodes, and so does their removal", begin("new") .. [[
+        override new/password.conf
+        ZKLUA_AUTH=@/etc/zklua/password keeps kept
+        override new/{password,tls}.conf
+        ZKLUA_AUTH=@/etc/zklua/password ZKLUA_TLS_CA=/etc/zklua/ca.pem ZKLUA_SERVER=tls:zk1:2281 keeps kept
+        no_override
+        keeps kept]])
+
+      case("a zoo.cfg does not start beside the stock unit's nodes", begin("new") .. [[
+        for directory in /var/lib/{zookeeper,zklua-server} $STOCK; do
+          zoo_cfg dataDir=$directory
+          override <(sed "s,/var/lib/zookeeper,$directory," new/zoo_cfg.conf)
+          refuses
+        done
+        ln -sf conf/zoo.cfg /etc/zookeeper/zoo.cfg
+        override new/{zoo_cfg,take_over}.conf
+        refuses
+        no_override
+        keeps kept]])
+
+      it("the guide's commands move the nodes to a zoo.cfg and back, and no reboot starts empty", function()
+        local function reboot(script)
+          guest:vm("reboot")
+          guest:run("device=" .. disk[3] .. "; find_disk; systemctl is-system-running --wait || true\n" .. script)
+        end
+        guest:run(begin("new") .. "zoo_cfg dataDir=/var/lib/zookeeper; override new/zoo_cfg.conf")
+        reboot([[
+          has_refused
+          bash upgrade/switch.sh
+          has_node kept
+          equal $device "$(data_device /var/lib/zookeeper)"
+          not affected state
+          add_node later]])
+        reboot("has_node later; override new/password.conf; refuses; no_override; refuses")
+        reboot([[
+          has_refused
+          switch_from /var/lib/zookeeper
+          has_node later
+          equal $device "$(data_device $STOCK)"]])
+        reboot("has_node kept; add_node last; override new/zoo_cfg.conf; refuses")
+      end)
+
+      case("the guide's commands start nothing without the override, and overwrite no data", begin("new") .. [[
+        not bash upgrade/switch.sh
+        has_refused
+        mkdir -p $STOCK/version-2
+        not switch_from /var/lib/zookeeper
+        rmdir $STOCK/version-2
+        switch_from /var/lib/zookeeper
+        has_node kept]])
+
+      case("the upgrade from 1.1 keeps the nodes of the stock unit", begin("1.1") .. [[
+        not affected state
+        install_package new
+        test "/proc/$(property MainPID)/exe" -ef /usr/bin/zklua
+        has_node kept]])
+    end)
+  end
+
+  case("a restored zklua.auth requires the password only if the override is restored first", [[
+    begin new
+    override new/password.conf
+    systemctl start zklua-server
+    ZKLUA_AUTH=@/etc/zklua/password add_node kept
+    systemctl stop zklua-server
+    zklua server --salvage $STOCK /srv/backup
+    restore_on_new_host() {
+      systemctl stop zklua-server
+      rm -r /var/lib/{,private/}zklua-server
+      mkdir /var/lib/zklua-server
+      (cd /srv && bash -e <(sed '/^mv /d; s/zookeeper/zklua-server/g' /share/upgrade/restore.sh))
+      test -e /var/lib/zklua-server/zklua.auth
+      systemctl start zklua-server
+    }
+    restore_on_new_host
+    needs_password guest:2181
+    no_override
+    restore_on_new_host
+    has_node kept
+    not test -e $STOCK/zklua.auth]])
 
   describe("after the take-over of zookeeperd,", function()
     lazy_setup(function()
@@ -191,6 +338,14 @@ describe("on Debian 12,", function()
 
     case("zklua has Apache's nodes", "has_node apache; equal 0 $(property NRestarts); not affected tmp")
     case("a restart keeps the nodes", "add_node restart; systemctl restart zklua-server; has_node restart")
+
+    case("the zoo.cfg override alone keeps the nodes, and the stock unit does not start", [[
+      override new/zoo_cfg.conf
+      keeps apache
+      no_override
+      refuses
+      override new/{zoo_cfg,take_over}.conf
+      keeps apache]])
 
     it("a reboot keeps the nodes", function()
       guest:run("add_node reboot")
@@ -213,6 +368,53 @@ describe("on Debian 12,", function()
     rescue upgrade/rescue.txt
     has_node kept
     not affected tmp]])
+
+  describe("the upgrade from 1.1", function()
+    for _, directory in ipairs({ "/var/lib/zookeeper", "/var/lib/zklua-server" }) do
+      case("keeps a zoo.cfg's nodes under both overrides, and on the way back from " .. directory,
+        "directory=" .. directory .. [[
+
+        begin 1.1
+        zoo_cfg dataDir=$directory
+        override 1.1/zoo_cfg.conf
+        systemctl start zklua-server
+        add_node kept
+        not affected state
+        install_package new
+        test "/proc/$(property MainPID)/exe" -ef /usr/bin/zklua
+        has_node kept
+        override <(sed "s,/var/lib/zookeeper,$directory," new/zoo_cfg.conf)
+        keeps kept
+        no_override
+        refuses
+        switch_from $directory
+        has_node kept]])
+    end
+
+    case("has a check for a server that is or will be empty beside its disk, and a remedy", [[
+      begin 1.1
+      stock_disk
+      systemctl start zklua-server
+      add_node kept
+      zoo_cfg dataDir=/var/lib/zklua-server
+      override 1.1/zoo_cfg.conf
+      affected state
+      not systemctl restart zklua-server
+      eventually systemctl is-active zklua-server
+      equal zookeeper "$(zklua ls /)"
+      add_node beside
+      affected state
+      install_package new
+      has_node beside
+      affected state
+      systemctl stop zklua-server
+      mv /var/lib/zklua-server{,.old}
+      zoo_cfg dataDir=/var/lib/zookeeper
+      override new/zoo_cfg.conf
+      bash upgrade/switch.sh
+      has_node kept
+      not affected state]])
+  end)
 
   describe("the upgrade from 1.0", function()
     case("does not restart a server with data in its private /tmp, and prints commands that rescue the nodes", [[
@@ -258,6 +460,24 @@ describe("on Debian 11,", function()
   boots("bullseye", 247)
 
   credential_cases()
+
+  case("a switch to a zoo.cfg and back waits for the guide's commands, which move the disk", [[
+    begin new
+    useradd -r zookeeper
+    mkdir /etc/zookeeper
+    stock_disk
+    systemctl start zklua-server
+    add_node kept
+    zoo_cfg dataDir=/var/lib/zookeeper
+    override new/zoo_cfg.conf
+    refuses
+    bash upgrade/switch.sh
+    has_node kept
+    no_override
+    refuses
+    switch_from /var/lib/zookeeper
+    has_node kept
+    rm -r /etc/zookeeper]])
 
   case("1.0's password override leaves the server open, which its log and the changelog's check report", [[
     begin new

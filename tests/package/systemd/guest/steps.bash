@@ -4,6 +4,7 @@ trap '[ $? = 0 ] || { echo "failed: $BASH_COMMAND"; journalctl -n 25 -o cat; }' 
 cd /share
 export ZKLUA_SERVER=127.0.0.1:2181
 OVERRIDE=/etc/systemd/system/zklua-server.service.d/override.conf
+STOCK=/var/lib/private/zklua-server
 
 # Assertions. `set -e` ignores a command that starts with `!`.
 
@@ -30,14 +31,33 @@ needs_password() { # SERVER
     zklua -s "$1" --auth @/etc/zklua/password create /authenticated
 }
 does_not_start() { ! systemctl start zklua-server || fail "it started, with these nodes: $(zklua ls /)"; }
+keeps() { systemctl restart zklua-server; has_node "$1"; }
+# A failed assertion of the unit runs no process, and schedules no automatic restart.
+has_refused() {
+    equal inactive "$(property ActiveState)"
+    journalctl --sync
+    journalctl -b -u zklua-server -o cat -n 1 | grep 'Assertion failed'
+}
+refuses() { systemctl stop zklua-server; does_not_start; has_refused; }
+data_device() { findmnt -no SOURCE -T "$1/version-2"; }
 
 # Actions.
 
 add_node() { zklua create "/$1" "$1"; }
-install_package() { dpkg -i "$1"/zklua_*.deb && echo "$1" >/root/installed; } # old | new
+install_package() { dpkg -i "$1"/zklua_*.deb && echo "$1" >/root/installed; } # old | 1.1 | new
 override() { cat "$@" >$OVERRIDE && systemctl daemon-reload; }
+no_override() { rm $OVERRIDE && systemctl daemon-reload; }
+switch_to() { bash <(sed "/^from=/c from=\$stock to=$1" upgrade/switch.sh); } # DATA_DIR
+switch_from() { bash <(sed "/^from=/c from=$1 to=\$stock" upgrade/switch.sh); } # DATA_DIR
 zoo_cfg() { printf '%s\n' clientPort=2181 "$@" >/etc/zookeeper/zoo.cfg; }
 data_disk() { echo "$1 /var/lib/zookeeper $2,nofail" >>/etc/fstab; } # SOURCE 'TYPE OPTIONS'
+find_disk() { udevadm trigger --settle -c add /dev/vdb; }
+stock_disk() {
+    mount /dev/vdb /mnt; find /mnt -mindepth 1 -delete; mkdir /mnt/lost+found; chown root: /mnt; umount /mnt
+    echo "/dev/vdb $STOCK ext4 defaults,nofail" >>/etc/fstab
+    systemctl daemon-reload
+    find_disk
+}
 data_directory() { install -d -o zookeeper -g zookeeper "$@"; }
 
 prepare_machine() {
@@ -52,12 +72,14 @@ prepare_machine() {
 }
 
 # Undoes the previous case, which is much faster than a boot, and installs the package.
-begin() { # old | new
+begin() { # old | 1.1 | new
     systemctl stop zklua-server zookeeper outbox fetchmail.{timer,service} var-lib-zookeeper.mount 2>/dev/null || true
+    umount -qA /dev/vdb || true
     systemctl reset-failed
     rm -rf $OVERRIDE /etc/systemd/system/*.wants/{zklua-server,zookeeper,outbox,fetchmail}.* /usr/sbin/policy-rc.d \
-        /var/lib/{,private/}{zklua-server,fetchmail} /var/lib/zookeeper/{version-2,data} /tmp/zookeeper /srv/*
-    sed -i /zookeeper/d /etc/fstab
+        /var/lib/{,private/}{zklua-server,fetchmail} /var/lib/zklua-server{-cfg,.old} /tmp/zookeeper /srv/* \
+        /var/lib/zookeeper/{version-2,data,zklua.*} /etc/zookeeper/zoo.cfg
+    sed -i '/zookeeper\|zklua-server/d' /etc/fstab
     [ ! -d /etc/zookeeper ] || cp /root/stock.cfg /etc/zookeeper/conf/zoo.cfg
     if [ "$(</root/installed)" = "$1" ]; then systemctl daemon-reload; else install_package "$1" >/dev/null; fi
     echo "$EPOCHREALTIME" >/run/case_start
