@@ -253,9 +253,9 @@ function messages.report(runtime, message, trace, task, belongs_to_client)
   end
   local write = once(function() messages.write_error(runtime, message, trace, task) end)
   local found, is_complete = collect(runtime, function(client, add)
-    local on_error, handlers = client.options.on_error, client.handlers and client.handlers.error
-    if handlers and not handlers:empty() then
-      for fn in handlers:each() do
+    local on_error, registered = client.options.on_error, client.handlers and client.handlers.error
+    if registered and not registered:empty() then
+      for fn in registered:each() do
         add(fn, function() return client:run_handler("error", fn, tostring(message), trace) or write() end)
       end
       return true
