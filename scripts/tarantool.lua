@@ -1,7 +1,7 @@
 -- An adapter that lets every fiber of Tarantool call zklua, and wait without blocking the others.
 --
--- Copy this file to zklua/tarantool.lua on the Lua path, again after each upgrade: it uses zklua's internal modules.
--- It needs zklua's library for LuaJIT, and luv.
+-- Copy this file to zklua/tarantool.lua on the Lua path, again after each upgrade: it uses zklua's
+-- internal modules. It needs zklua's library for LuaJIT, and luv.
 --
 --   local zk = require "zklua.tarantool"
 --   local c = assert(zk.connect())
@@ -100,7 +100,7 @@ local function new_scheduler(options)
   return scheduler
 end
 
-runtime = require("zklua.runtime").new({ schedulers = { new = new_scheduler } })
+runtime = require("zklua.runtime").new({ schedulers = { new = new_scheduler } }) ---@type zklua.Runtime
 local waiter = runtime.waiter -- every call that may wait begins with it
 rawset(runtime, "waiter", function(...)
   notice_cancellation()

@@ -45,6 +45,7 @@
 ---@field _lose_because fun(self: zklua.Held, reason: string)
 ---@field _ignores_lease fun(self: zklua.Held): boolean
 ---@field _has_lease fun(self: zklua.Held): boolean
+---@field _singles fun(self: zklua.Held): zklua.Held[]
 ---@field _lease_end fun(self: zklua.Held): number
 ---@field _lapse fun(self: zklua.Held)
 ---@field _drop fun(self: zklua.Held)
