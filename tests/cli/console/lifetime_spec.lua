@@ -156,6 +156,7 @@ describe("the interactive console #once", function()
     enter(("h = assert(c:lock(%q):acquire())"):format(path))
     assert.equal(warning("lock " .. path), press(("lock %s -- true\n"):format(path), "first\r\n") .. "first\n")
     press("\3")
+    assert.not_matches("waiting", enter(("once %s -- sleep 0.7"):format(path)))
   end)
 
   it("does not report a wait for a running task, or for a permit that one can release #heavy", function()

@@ -41,7 +41,7 @@ local function are_blocking(holds, client, seats)
     end
     return false
   end
-  return holds[1] ~= nil
+  return holds[1] ~= nil and holds[1]._of.what ~= "semaphore" -- its permits block only a semaphore
 end
 
 --- Starts to follow the calls that acquire, in all tasks of the console.

@@ -125,8 +125,8 @@ local function elsewhere(sh, args)
   for i, credential in ipairs(client.connection.credentials) do
     logins[i] = credential[1] .. ":" .. credential[2]
   end
-  local what = sh.words[1] == "elect" and "election" or "lock"
-  local contest = args.path and sh.runtime.on_contend -- see console/own_holds.lua
+  local what = ({ lock = "lock", elect = "election" })[sh.words[1]]
+  local contest = what and sh.runtime.on_contend -- see console/own_holds.lua
     and sh.runtime.on_contend(what, client, { what = what, path = sh:path(args.path) }, true) or {}
   status, message, code = programs.run(sh, uv.exepath(), line, { ZKLUA_AUTH = table.concat(logins, "\n") })
   contest.held = false
