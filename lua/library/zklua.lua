@@ -115,8 +115,8 @@
 ---
 --- **Inside `log` and `on_error`.** Both functions may wait, but `log` cannot if the warning reports that the event
 --- loop is not running, as after a fork. An error in either goes only to standard error; if `on_error` raises it for a
---- job of `queue:each` or `tasks:work`, that call raises it. If `on_error` restarts a task that keeps failing within a
---- minute, it is called 10 times, and the next error goes only to standard error.
+--- job of `queue:each` or `tasks:work`, that call raises it. `on_error` may restart a task. If such tasks keep failing
+--- within a minute, it is called 100 times, and further errors go only to standard error.
 ---
 --- **Standard error.** Without `log` and `on_error`, messages go there, with control characters escaped and
 --- tracebacks indented. If it is blocked, the program waits for at most 0.1 s per second and buffers them. A full buffer

@@ -352,9 +352,9 @@ function Runtime:spawn(fn, ...)
   check.value(fn, "function", "fn")
   local task = tasks.new(self)
   task.fn = fn
-  local starter = not self.handling:empty() and self:current()
-  if starter and starter.handles_message then
-    task.error_series = starter.error_series -- see session/messages.lua
+  local starter = self.has_causes and self:current()
+  if starter then
+    task.cause = starter.cause -- see session/messages.lua
   end
   local parent = self.scheduler.serves_requests and self:current()
   local origin = parent and (parent.is_hosts and parent or parent.origin)

@@ -12,7 +12,8 @@ local tasks = require "zklua.task.task"
 local create, resume, running, status = coroutine.create, coroutine.resume, coroutine.running, coroutine.status
 
 -- If a task that an error handler has started fails, the handler is called again, and may start another.
-local SERIES_MAX, SERIES_GAP = 10, 60 -- such calls in a row, and the seconds without one that end a series
+-- One error may cause SERIES_MAX such calls. A failure SERIES_GAP seconds after the handler's call counts as a new one.
+local SERIES_MAX, SERIES_GAP = 100, 60
 
 --- A connection, or a client that connects at its first use and so far has only options.
 ---@class zklua.Listener
@@ -23,7 +24,7 @@ local SERIES_MAX, SERIES_GAP = 10, 60 -- such calls in a row, and the seconds wi
 
 ---@class zklua.Task
 ---@field handles_message boolean|nil  it runs an error handler or a logger of the program
----@field error_series { count: integer, last: number }|nil  of such a task, and of those that it starts
+---@field cause { series: { count: integer }, time: number }|nil  of an error handler, and of the tasks below it
 ---@field connection zklua.Listener|nil  the only client that its error concerns
 ---@field co thread|nil
 ---@field is_reported boolean|nil
@@ -40,6 +41,7 @@ local SERIES_MAX, SERIES_GAP = 10, 60 -- such calls in a row, and the seconds wi
 ---@field unconnected_clients table<string, zklua.Listener>  of nginx's `start`, by name
 ---@field handling table  a list of base/handlers.lua: the `fall_back` of each unfinished task that has one
 ---@field flush_at_close any  calls `flush` when Lua ends
+---@field has_causes boolean|nil  a task has got a `cause`, so `spawn` must pass it on
 ---@field on_error_trace string|nil  of the last error that `on_error` has raised into a recipe
 
 local messages = {}
@@ -188,14 +190,9 @@ function messages.log(runtime, level, message, options)
   if not options then
     local found, write = loggers(runtime, level, message)
     for _, fn in ipairs(found) do
-      local function call()
+      start(runtime, write, function()
         check_logger(runtime, write, "error in log: ", pcall(fn, level, message))
-      end
-      if runtime.scheduler.waiting() == "pump" then -- the main thread may never run the event loop again
-        call()
-      else
-        start(runtime, write, call)
-      end
+      end)
     end
   elseif options.log then
     start(runtime, nil, options.log, level, message)
@@ -243,9 +240,9 @@ function messages.report(runtime, message, trace, task, belongs_to_client)
   elseif task then
     task.is_reported = true -- the executable asks for the result again when the program ends
   end
-  local now = runtime:now()
-  local series = task and task.error_series or { count = 0, last = now }
-  series.count, series.last = now - series.last < SERIES_GAP and series.count + 1 or 1, now
+  local now, cause = runtime:now(), task and task.cause
+  local series = cause and now - cause.time < SERIES_GAP and cause.series or { count = 0 }
+  series.count = series.count + 1
   if belongs_to_client or task and task.handles_message or trace == runtime.on_error_trace
     or series.count > SERIES_MAX then
     messages.write_error(runtime, message, trace, task)
@@ -271,7 +268,7 @@ function messages.report(runtime, message, trace, task, belongs_to_client)
   end
   for _, fn in ipairs(found) do
     local handler = start(runtime, write, fn)
-    handler.name, handler.error_series = "error handler", series
+    handler.name, handler.cause, runtime.has_causes = "error handler", { series = series, time = now }, true
   end
 end
 

@@ -47,7 +47,7 @@ describe("a message", function()
   end
 
   local function warn(message)
-    zk.spawn(runtime.log, runtime, "warning", message)
+    runtime:log("warning", message)
     settle()
   end
 
@@ -122,9 +122,12 @@ describe("a message", function()
       assert.same({ {}, {} }, { heard, default })
     end)
 
-    it("reaches log at once from the main thread, which may exit next", function()
-      connect({ log = log("a") })
+    it("does not hold up its caller while log waits", function()
+      local go = zk.flag()
+      connect({ log = function(...) return go:wait() and log("a")(...) end })
       runtime:log("warning", "late")
+      go:set()
+      settle()
       assert.same({ "a warning late" }, heard)
     end)
 
@@ -212,7 +215,7 @@ describe("a message", function()
     end)
   end)
 
-  it("of a task that on_error restarts reaches it again, but only 10 times in quick succession", function()
+  it("of a task that on_error restarts reaches it again, but only 100 times in quick succession", function()
     local function count_calls(lifetime)
       local world, _, start = worlds()
       local calls = 0
@@ -223,15 +226,15 @@ describe("a message", function()
         end
         assert(simulated.connect({ on_error = function()
           calls = calls + 1
-          simulated.coroutine.wrap(simulated.spawn)(work)
+          simulated.coroutine.wrap(simulated.spawn)(simulated.spawn, work)
         end }))
         simulated.spawn(work)
-        simulated.sleep(2050)
+        simulated.sleep(6500)
       end)
-      world:run(2050)
+      world:run(6500)
       return calls
     end
-    assert.same({ 10, 10, 20 }, { count_calls(0), count_calls(50), count_calls(100) })
+    assert.same({ 100, 100, 106 }, { count_calls(0), count_calls(50), count_calls(61) })
   end)
 
   it("that on_error handles still fails zk.test", function()
