@@ -285,6 +285,9 @@ describe("on Debian 12,", function()
 
       case("the guide's commands start nothing without the override, and overwrite no data", begin("new") .. [[
         not bash upgrade/switch.sh
+        has_node kept
+        zoo_cfg dataDir=/var/lib/zookeeper
+        not bash upgrade/switch.sh
         has_refused
         mkdir -p $STOCK/version-2
         not switch_from /var/lib/zookeeper
@@ -300,6 +303,33 @@ describe("on Debian 12,", function()
     end)
   end
 
+  case("the guide's commands read dataDir, and return beside an old state directory", [[
+    begin new
+    systemctl start zklua-server
+    add_node kept
+    zoo_cfg dataDir=/var/lib/zookeeper/data
+    override new/zoo_cfg.conf
+    bash upgrade/switch.sh
+    has_node kept
+    rm /var/lib/zklua-server
+    mkdir -p /var/lib/zklua-server/version-2
+    no_override
+    bash <(sed '/^from=/c from=$data to=$stock' upgrade/switch.sh)
+    has_node kept]])
+
+  case("the guide's commands leave a disk that is not in /etc/fstab mounted", [[
+    begin new
+    stock_disk
+    systemctl start zklua-server
+    add_node kept
+    sed -i /zklua-server/d /etc/fstab
+    zoo_cfg dataDir=/var/lib/zookeeper
+    override new/zoo_cfg.conf
+    not bash upgrade/switch.sh
+    refuses
+    no_override
+    keeps kept]])
+
   case("a restored zklua.auth requires the password only if the override is restored first", [[
     begin new
     override new/password.conf
@@ -310,9 +340,9 @@ describe("on Debian 12,", function()
     restore_on_new_host() {
       systemctl stop zklua-server
       rm -r /var/lib/{,private/}zklua-server
-      mkdir /var/lib/zklua-server
-      (cd /srv && bash -e <(sed '/^mv /d; s/zookeeper/zklua-server/g' /share/upgrade/restore.sh))
-      test -e /var/lib/zklua-server/zklua.auth
+      mkdir $STOCK
+      (cd /srv && bash -e <(sed '/^mv /d; s,zookeeper,private/zklua-server,g' /share/upgrade/restore.sh))
+      test -e $STOCK/zklua.auth
       systemctl start zklua-server
     }
     restore_on_new_host
@@ -383,6 +413,8 @@ describe("on Debian 12,", function()
         install_package new
         test "/proc/$(property MainPID)/exe" -ef /usr/bin/zklua
         has_node kept
+        systemctl stop zklua-server
+        chown -R zookeeper: $directory
         override <(sed "s,/var/lib/zookeeper,$directory," new/zoo_cfg.conf)
         keeps kept
         no_override

@@ -47,7 +47,6 @@ add_node() { zklua create "/$1" "$1"; }
 install_package() { dpkg -i "$1"/zklua_*.deb && echo "$1" >/root/installed; } # old | 1.1 | new
 override() { cat "$@" >$OVERRIDE && systemctl daemon-reload; }
 no_override() { rm $OVERRIDE && systemctl daemon-reload; }
-switch_to() { bash <(sed "/^from=/c from=\$stock to=$1" upgrade/switch.sh); } # DATA_DIR
 switch_from() { bash <(sed "/^from=/c from=$1 to=\$stock" upgrade/switch.sh); } # DATA_DIR
 zoo_cfg() { printf '%s\n' clientPort=2181 "$@" >/etc/zookeeper/zoo.cfg; }
 data_disk() { echo "$1 /var/lib/zookeeper $2,nofail" >>/etc/fstab; } # SOURCE 'TYPE OPTIONS'
@@ -77,7 +76,7 @@ begin() { # old | 1.1 | new
     umount -qA /dev/vdb || true
     systemctl reset-failed
     rm -rf $OVERRIDE /etc/systemd/system/*.wants/{zklua-server,zookeeper,outbox,fetchmail}.* /usr/sbin/policy-rc.d \
-        /var/lib/{,private/}{zklua-server,fetchmail} /var/lib/zklua-server{-cfg,.old} /tmp/zookeeper /srv/* \
+        /var/lib/{,private/}{zklua-server,fetchmail} /var/lib/zklua-server{-cfg,.old*} /tmp/zookeeper /srv/* \
         /var/lib/zookeeper/{version-2,data,zklua.*} /etc/zookeeper/zoo.cfg
     sed -i '/zookeeper\|zklua-server/d' /etc/fstab
     [ ! -d /etc/zookeeper ] || cp /root/stock.cfg /etc/zookeeper/conf/zoo.cfg
