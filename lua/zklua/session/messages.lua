@@ -41,6 +41,7 @@ local SERIES_MAX, SERIES_GAP = 100, 60
 ---@field unconnected_clients table<string, zklua.Listener>  of nginx's `start`, by name
 ---@field handling table  a list of base/handlers.lua: the `fall_back` of each unfinished task that has one
 ---@field flush_at_close any  calls `flush` when Lua ends
+---@field restore_exit fun()|nil
 ---@field has_causes boolean|nil  a task has got a `cause`, so `spawn` must pass it on
 ---@field on_error_trace string|nil  of the last error that `on_error` has raised into a recipe
 
@@ -117,6 +118,21 @@ function messages.flush(runtime)
   runtime.handling = handlers.new()
 end
 
+-- Makes `os.exit` flush first, since it runs no finalizer. Returns a function that undoes this.
+---@param runtime zklua.Runtime
+---@return fun()
+local function intercept_exit(runtime)
+  local exit = os.exit
+  local function flush_and_exit(...)
+    messages.flush(runtime)
+    return exit(...)
+  end
+  rawset(os, "exit", exit and flush_and_exit)
+  return function()
+    rawset(os, "exit", os.exit == flush_and_exit and exit or os.exit)
+  end
+end
+
 -- Starts a function of the program as a task, so that it may wait. `fall_back` runs if it fails or does not finish.
 ---@param runtime zklua.Runtime
 ---@param fall_back fun()|nil
@@ -127,10 +143,16 @@ local function start(runtime, fall_back, fn, ...)
   local task = runtime:spawn(fn, ...)
   task.handles_message = true
   if fall_back then
+    if runtime.handling:empty() and not runtime.on_error then -- a runtime's owner flushes at exit by itself
+      runtime.restore_exit = intercept_exit(runtime)
+    end
     local remove = runtime.handling:add(fall_back, task)
     runtime.flush_at_close = runtime.flush_at_close or finalizer(function() messages.flush(runtime) end)
     task:on_end(function()
       remove()
+      if runtime.handling:empty() and runtime.restore_exit then
+        runtime.restore_exit()
+      end
       if task.failed or task.code then
         fall_back()
       end

@@ -18,7 +18,7 @@ local function outcome(running)
   return { result.signal == 0 and result.code or "signal", result.stdout, result.stderr }
 end
 
-describe("a script with on_error and log #once", function()
+describe("a script with on_error and log", function()
   it("hears of a failed task, and still exits with status 1", function()
     assert.same({ 1, "on_error bug\n", "" }, outcome(start("zk.spawn(error, 'bug', 0)")))
   end)
@@ -48,15 +48,19 @@ describe("a script with on_error and log #once", function()
   end)
 
   it("also prints it then in a plain interpreter, unless on_error itself exits", function()
-    local function stderr(in_on_error)
+    local function stderr(in_on_error, last)
       return program.run({ rawget(_G, "jit") and "luajit" or "lua5.4", "-" }, { stdin = ([[
         package.path, package.cpath = %q, %q
         local zk = require "zklua"
-        %s zk.spawn(error, "bug", 0) zk.pause()]]):format(package.path, package.cpath, CONNECT:format(in_on_error)),
+        %s zk.spawn(error, "bug", 0) zk.pause() %s]]):format(package.path, package.cpath, CONNECT:format(in_on_error),
+        last or ""),
       }).stderr
     end
     assert.matches("^zklua: task [^\n]*: bug\n", stderr("zk.sleep(60)"))
+    assert.matches("^zklua: task [^\n]*: bug\n", stderr("zk.sleep(60)", "os.exit(0)"))
+    assert.matches("^zklua: [^\n]*zk.now ignores", stderr("", "zk.now(1) os.exit(0)"))
     assert.equal("", stderr("os.exit(0, true)"))
+    assert.equal("", stderr("", "zk.pause() assert(debug.getinfo(os.exit).what == 'C')"))
   end)
 
   it("does not hear of the tasks that SIGTERM cancels or interrupts", function()
