@@ -232,7 +232,7 @@ local FILES = {
   { "interop", "clickhouse", "apache", "clickhouse" },
   { "interop", "http_backup", "apache", "utilities" },
   { "interop/differential", "*", "core" },
-  { "interop/differential", "differential", "apache" },
+  { "interop/differential", "differential late_count", "apache" },
   { "interop/differential/config", "*", "apache" },
   { "interop/hosts", "*", "hosts luajit sanitize", "hosts utilities" },
   { "interop/hosts", "hosts lease", "hosts luajit", "hosts utilities" },

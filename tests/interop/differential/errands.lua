@@ -4,7 +4,7 @@
 ---                                                time, how many never
 ---   { kind = "word", word =, text =, names =, sessions = }   an answer; names: of ports, and the
 ---                                                sequence's names of sessions by their hex ids
----   { kind = "silence", missing = 1 }            connections that have gone stay counted
+---   { kind = "silence", missing = 1 }            closed connections stay counted, or an open one stays busy
 local link = require("interop.differential.link")
 local uv = require("luv")
 
@@ -95,6 +95,18 @@ local function ask(self, word)
   return table.concat(pieces), port
 end
 
+-- Apache counts a reply as sent after it has written it. Until then, `stat` shows other interest
+-- operations for that connection than [1], which means that it only waits for a request.
+local function are_all_idle(self)
+  local text, asker = ask(self, "stat")
+  for port, interest in text:gmatch(":(%d+)%[(%x+)%]%(") do
+    if interest ~= "1" and tonumber(port) ~= asker then
+      return false
+    end
+  end
+  return true
+end
+
 -- Connections that we closed are there until the server has noticed.
 local function wait_noticed(self, run)
   local open = 2 -- the janitor's and that which asks
@@ -105,7 +117,7 @@ local function wait_noticed(self, run)
   local deadline_ms = now_ms() + LIMIT_MS
   repeat
     local text = ask(self, "srvr")
-    if tonumber(text:match("Connections: (%d+)")) == open then
+    if tonumber(text:match("Connections: (%d+)")) == open and are_all_idle(self) then
       return
     end
     link.pause(self, 1)
@@ -113,17 +125,10 @@ local function wait_noticed(self, run)
   run.aside[#run.aside + 1] = { kind = "silence", missing = 1 }
 end
 
--- Of those that list connections: Apache notes what a connection has done after it has answered.
-local SETTLE_MS = 50
-local LISTS = { cons = true, stat = true }
-
 --- Step: asks `words` one after the other.
 function errands.word(self, run, step)
   wait_noticed(self, run)
   for _, word in ipairs(step.words) do
-    if LISTS[word] then
-      link.pause(self, SETTLE_MS)
-    end
     local text, port = ask(self, word)
     local names = { [port or 0] = "asker" }
     names[self.janitor.peer.link:port() or 0] = "janitor"

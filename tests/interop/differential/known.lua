@@ -349,8 +349,8 @@ local function below(left, right)
   return left ~= nil and right ~= nil and tonumber(right) < tonumber(left)
 end
 
---- Each explains one value of an answer: `explains(name, left, right, of_left)`, with the name and the two
---- values that words.lua gave it, and all that Apache has said.
+--- Each explains one value of an answer: `explains(name, left, right)`, with the name and the two
+--- values that words.lua gave it.
 known.words = {
   {
     name = "what a connection at work is interested in", words = { stat = true, cons = true },
@@ -358,15 +358,6 @@ known.words = {
       .. "and shows that.",
     explains = function(name, left, right)
       return name:match(" interest$") and left ~= "1" and right == "1"
-    end,
-  },
-  {
-    name = "when an answer counts as sent", words = { stat = true, cons = true },
-    reason = "Apache counts it when it has written it, and may be about to; a `crst` in between is followed by 1.",
-    explains = function(name, left, right, of_left)
-      -- `stat` shows no last operation.
-      local is_reset = of_left[name:gsub(" sent$", " lop")] == "NA" or of_left[name:gsub(" sent$", " recved")] == "0"
-      return name:match(" sent$") and (below(right, left) or is_reset and left == "1" and right == "0")
     end,
   },
   {
@@ -487,7 +478,7 @@ local function word_explanations(frame, context)
     end
     for _, rule in ipairs(known.words) do
       if rule.words[frame.left.word] and applies(rule, context)
-        and rule.explains(name, frame.left.values[name], frame.right.values[name], frame.left.values) then
+        and rule.explains(name, frame.left.values[name], frame.right.values[name]) then
         by = rule.name
       end
     end

@@ -159,32 +159,10 @@ local function last_zxid(left, right)
   return frame
 end
 
-local function behind_crst(...)
-  local frame = value("cons", ...)
-  frame.left.values["connection 1 lop"] = "NA"
-  return frame
-end
-
-local function stat_sent(received, left, right)
-  local frame = value("stat", "connection 1 sent", left, right)
-  frame.left.values["connection 1 recved"] = received
-  return frame
-end
-
 local WORD_CASES = {
   ["what a connection at work is interested in"] = {
     { value("stat", "asker interest", "0", "1"), true },
     { value("stat", "asker interest", "1", "0") },
-  },
-  ["when an answer counts as sent"] = {
-    { value("cons", "connection 1 sent", "37", "38"), true },
-    { value("cons", "connection 1 sent", "38", "37") },
-    { value("cons", "connection 1 sent", "1", "0") },
-    { behind_crst("connection 1 sent", "1", "0"), true },
-    { behind_crst("connection 1 sent", "2", "0") },
-    { stat_sent("0", "1", "0"), true },
-    { stat_sent("1", "1", "0") },
-    { value("cons", "connection 1 recved", "37", "38") },
   },
   ["what is outstanding"] = {
     { value("srvr", "Outstanding", "-1", "0"), true },
@@ -270,6 +248,13 @@ describe("the known differences", function()
     local frame = reply(EXISTS_OPEN, { code = 0, zxid = "0x7" }, { code = 0, zxid = "0x6" }, { "zxid" })
     local context = { observer = true, at_least = function(version) return version <= "3.9.3" end }
     assert.same({ "writes that would end the leader" }, known.explanations(frame, context))
+  end)
+
+  it("include no count of requests or replies", function()
+    for _, name in ipairs({ "connection 1 recved", "connection 1 sent" }) do
+      assert.is_nil(known.explanations(value("cons", name, "37", "38"), CONTEXT))
+      assert.is_nil(known.explanations(value("stat", name, "1", "0"), CONTEXT))
+    end
   end)
 
   it("of a word's answer explain all of it, or nothing", function()
