@@ -441,6 +441,7 @@ function Task:on_end(fn) end
 ---@field sleep fun(seconds: number)
 ---@field daemon fun(fn: function, ...)
 ---@field background fun(fn: function, ...)|nil
+---@field run_newest fun()|nil
 ---@field refresher zklua.Refresher|nil
 ---@field stopped boolean|nil
 ---@field event fun(): zklua.SchedulerEvent

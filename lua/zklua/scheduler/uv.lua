@@ -42,6 +42,7 @@ local function nothing() end
 ---@field on_stall fun(seconds: number, co: thread|nil)|nil  who kept the loop from turning
 ---@field on_warning fun(message: string)|nil
 ---@field on_interrupt fun()|nil  Ctrl-C while the main thread of lua5.4 or luajit waited
+---@field on_main fun()|nil  a wait of the main thread has ended
 
 --- Another loop, which this one is a guest in: it has libuv's descriptor among its own, and calls
 --- `visit`. See also waiting.lua for what is_hosts, park, wake, foreign and resume are.
@@ -63,7 +64,7 @@ local function new(options, outer)
   local armed_for, rings_at -- the deadline that the timer is for; when it comes round
   local kept, closing, turned_at = 0, 0, now()
   local last -- what the main thread is to do now, as the last thing of the program
-  local changed = outer.changed or nothing
+  local changed, on_main = outer.changed or nothing, options.on_main or nothing
   local wake_outer = outer.switches_stacks and changed or nothing
   local timer, idle, check = uv.new_timer(), uv.new_idle(), uv.new_check()
   local keeper = uv.new_async(nothing)
@@ -427,7 +428,8 @@ local function new(options, outer)
     on_error = options.on_error,
     create = coroutine.create,
     pump = function(event)
-      return (event and pump or poll)(event)
+      (event and pump or poll)(event)
+      on_main()
     end,
     in_callback = function()
       return waits.turning or loop_mode() ~= nil
@@ -446,6 +448,8 @@ local function new(options, outer)
   waits.guard = finalizer(function()
     scheduler.stopped = true
   end)
+
+  scheduler.run_newest = not outer.turn and waits.run_newest or nil -- a guest's tasks need the outer loop
 
   --- Like `daemon`, for work that must not run during a refresh.
   function scheduler.background(fn, ...)

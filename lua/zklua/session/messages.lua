@@ -41,8 +41,9 @@ local SERIES_MAX, SERIES_GAP = 100, 60
 ---@field unconnected_clients table<string, zklua.Listener>  of nginx's `start`, by name
 ---@field handling table  a list of base/handlers.lua: the `fall_back` of each unfinished task that has one
 ---@field flush_at_close any  calls `flush` when Lua ends
----@field restore_exit fun()|nil
+---@field restore_exit fun()|nil  set while a message is pending in a runtime that has no owner to flush it at exit
 ---@field has_causes boolean|nil  a task has got a `cause`, so `spawn` must pass it on
+---@field notice_stall fun(self: zklua.Runtime)
 ---@field on_error_trace string|nil  of the last error that `on_error` has raised into a recipe
 
 local messages = {}
@@ -106,7 +107,7 @@ local function once(write)
   end
 end
 
---- Writes the messages whose functions have not finished to the default, because the program ends.
+--- Writes the messages whose functions have not finished to the default, because the program ends or may end.
 ---@param runtime zklua.Runtime
 function messages.flush(runtime)
   for fall_back, task in runtime.handling:each() do
@@ -116,9 +117,13 @@ function messages.flush(runtime)
     end
   end
   runtime.handling = handlers.new()
+  if runtime.restore_exit then
+    runtime.restore_exit()
+  end
 end
 
--- Makes `os.exit` flush first, since it runs no finalizer. Returns a function that undoes this.
+-- Makes `os.exit` in a task flush first, since it runs no finalizer. Returns a function that undoes this.
+-- The main thread flushes whenever it continues: in `os.exit(main())`, it has fetched the function too early.
 ---@param runtime zklua.Runtime
 ---@return fun()
 local function intercept_exit(runtime)
@@ -129,6 +134,7 @@ local function intercept_exit(runtime)
   end
   rawset(os, "exit", exit and flush_and_exit)
   return function()
+    runtime.restore_exit = nil
     rawset(os, "exit", os.exit == flush_and_exit and exit or os.exit)
   end
 end
@@ -211,10 +217,20 @@ end
 function messages.log(runtime, level, message, options)
   if not options then
     local found, write = loggers(runtime, level, message)
+    local may_exit = not runtime.on_error and runtime.scheduler.waiting() == "pump" -- and never run the loop again
     for _, fn in ipairs(found) do
+      if may_exit then
+        runtime:notice_stall() -- or the logger's task would be blamed for it
+      end
       start(runtime, write, function()
         check_logger(runtime, write, "error in log: ", pcall(fn, level, message))
       end)
+      if may_exit and runtime.scheduler.run_newest then
+        runtime.scheduler.run_newest()
+      end
+    end
+    if may_exit then
+      messages.flush(runtime)
     end
   elseif options.log then
     start(runtime, nil, options.log, level, message)

@@ -47,20 +47,51 @@ describe("a script with on_error and log", function()
     end
   end)
 
-  it("also prints it then in a plain interpreter, unless on_error itself exits", function()
-    local function stderr(in_on_error, last)
-      return program.run({ rawget(_G, "jit") and "luajit" or "lua5.4", "-" }, { stdin = ([[
+  describe("in a plain interpreter", function()
+    -- Returns standard output and standard error.
+    local function run(code, in_on_error)
+      local result = program.run({ rawget(_G, "jit") and "luajit" or "lua5.4", "-" }, { stdin = ([[
         package.path, package.cpath = %q, %q
-        local zk = require "zklua"
-        %s zk.spawn(error, "bug", 0) zk.pause() %s]]):format(package.path, package.cpath, CONNECT:format(in_on_error),
-        last or ""),
-      }).stderr
+        local exit, zk = os.exit, require "zklua"
+        %s %s]]):format(package.path, package.cpath, CONNECT:format(in_on_error or ""), code) })
+      return result.stdout, result.stderr
     end
-    assert.matches("^zklua: task [^\n]*: bug\n", stderr("zk.sleep(60)"))
-    assert.matches("^zklua: task [^\n]*: bug\n", stderr("zk.sleep(60)", "os.exit(0)"))
-    assert.matches("^zklua: [^\n]*zk.now ignores", stderr("", "zk.now(1) os.exit(0)"))
-    assert.equal("", stderr("os.exit(0, true)"))
-    assert.equal("", stderr("", "zk.pause() assert(debug.getinfo(os.exit).what == 'C')"))
+
+    for _, ending in ipairs({ "", "os.exit(0)", "exit(0)", "os.execute('kill -TERM $PPID; sleep 1')",
+      "zk.spawn(function() os.exit(0) end) zk.sleep(60)" }) do
+      it("prints the error once if on_error waits, and the program ends with: " .. ending, function()
+        local wait = ending:find("spawn") and "" or "zk.pause() "
+        local _, stderr = run("zk.spawn(error, 'bug', 0) " .. wait .. ending, "zk.sleep(60)")
+        assert.matches("^zklua: task [^\n]*: bug\n", stderr)
+        assert.equal(1, select(2, stderr:gsub("zklua: task", "")))
+      end)
+
+      it("passes the main thread's warning only to log, if the program ends with: " .. ending, function()
+        local stdout, stderr = run("zk.now(1) " .. ending)
+        assert.matches("^warning [^\n]*zk.now ignores[^\n]*\n$", stdout)
+        assert.equal("", stderr)
+      end)
+    end
+
+    it("prints a task's warning if that task exits before log has run", function()
+      local _, stderr = run("zk.spawn(function() zk.now(1) os.exit(0) end) zk.sleep(60)")
+      assert.matches("^zklua: [^\n]*zk.now ignores", stderr)
+    end)
+
+    it("prints nothing if on_error itself exits, or ends while the main thread waits", function()
+      for _, in_on_error in ipairs({ "os.exit(0, true)", "zk.sleep(0.01) os.exit(0)", "zk.sleep(0.01) done:set()" }) do
+        assert.same({ "on_error bug\n", "" },
+          { run("done = zk.flag() zk.spawn(error, 'bug', 0) done:wait()", in_on_error) })
+      end
+    end)
+
+    it("leaves os.exit as it was", function()
+      for _, in_on_error in ipairs({ "", "zk.sleep(60)" }) do
+        assert.equal("on_error a\non_error b\ntrue\n", (run([[
+          zk.spawn(error, "a", 0) zk.pause() zk.spawn(error, "b", 0) zk.pause() print(os.exit == exit)
+        ]], in_on_error)))
+      end
+    end)
   end)
 
   it("does not hear of the tasks that SIGTERM cancels or interrupts", function()
