@@ -98,6 +98,7 @@ end
 -- Apache counts a reply as sent after it has written it. Until then, `stat` shows other interest
 -- operations for that connection than [1], which means that it only waits for a request.
 local function are_all_idle(self)
+  self.janitor:missing({ "/" }) -- one thread queues all replies, so it has finished with the earlier ones after this
   local text, asker = ask(self, "stat")
   for port, interest in text:gmatch(":(%d+)%[(%x+)%]%(") do
     if interest ~= "1" and tonumber(port) ~= asker then
