@@ -317,6 +317,20 @@ describe("on Debian 12,", function()
     bash <(sed '/^from=/c from=$data to=$stock' upgrade/switch.sh)
     has_node kept]])
 
+  case("the guide's commands move a disk and back if dataDir ends in a slash, and leave no second link to it", [[
+    begin new
+    stock_disk
+    systemctl start zklua-server
+    add_node kept
+    zoo_cfg dataDir=/var/lib/zookeeper/
+    override new/zoo_cfg.conf
+    bash upgrade/switch.sh
+    has_node kept
+    no_override
+    bash <(sed '/^from=/c from=$data to=$stock' upgrade/switch.sh)
+    has_node kept
+    not test -L /var/lib/zklua-server.old]])
+
   case("the guide's commands leave a disk that is not in /etc/fstab mounted", [[
     begin new
     stock_disk
