@@ -113,9 +113,6 @@
 --- the zklua executable exit with status 1 at its end, and fails `zk.test` and a simulation. A cancellation, as at
 --- SIGTERM, is not reported.
 ---
---- **A plain interpreter** can exit without notice. So such a message also goes to standard error if the main thread
---- continues before the function has returned.
----
 --- **Inside `log` and `on_error`.** Both functions may wait, but `log` cannot if the warning reports that the event
 --- loop is not running, as after a fork. An error in either goes only to standard error; if `on_error` raises it for a
 --- job of `queue:each` or `tasks:work`, that call raises it. `on_error` may restart a task. If such tasks, or any that

@@ -108,11 +108,6 @@ function M.new(options)
         self.interrupted = true
         self.main:cancel(reasons.SIGNAL)
       end,
-      on_main = function()
-        if self.restore_exit then -- a message is pending, and the main thread may exit next
-          messages.flush(self)
-        end
-      end,
     })
   self.now = self.scheduler.now -- seconds, monotonic, counting suspend
   self.main = tasks.new(self, "main")

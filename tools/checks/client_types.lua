@@ -441,9 +441,9 @@ function Task:on_end(fn) end
 ---@field sleep fun(seconds: number)
 ---@field daemon fun(fn: function, ...)
 ---@field background fun(fn: function, ...)|nil
----@field run_newest fun()|nil
 ---@field refresher zklua.Refresher|nil
 ---@field stopped boolean|nil
+---@field switches_stacks boolean|nil  a coroutine can wait without a Lua yield
 ---@field event fun(): zklua.SchedulerEvent
 ---@field waiting fun(): "park"|"pump"|nil, string|nil
 ---@field resolve fun(name: string, deadline?: number, session?: zklua.core.Client): zklua.Addresses?, string?, string?

@@ -42,7 +42,6 @@ local function nothing() end
 ---@field on_stall fun(seconds: number, co: thread|nil)|nil  who kept the loop from turning
 ---@field on_warning fun(message: string)|nil
 ---@field on_interrupt fun()|nil  Ctrl-C while the main thread of lua5.4 or luajit waited
----@field on_main fun()|nil  a wait of the main thread has ended
 
 --- Another loop, which this one is a guest in: it has libuv's descriptor among its own, and calls
 --- `visit`. See also waiting.lua for what is_hosts, park, wake, foreign and resume are.
@@ -57,14 +56,14 @@ local function new(options, outer)
   core.survive_broken_pipes() -- luv's writes raise the signal
   core.isolate_loop(uv.run)
   options, outer = options or {}, outer or {}
-  local scheduler = { stopped = false }
+  local scheduler = { stopped = false, switches_stacks = outer.switches_stacks }
   local waits -- what is ready and what waits, see waiting.lua
   local deferred, pumping = false, false
   local refresher -- see uv_refresher.lua
   local armed_for, rings_at -- the deadline that the timer is for; when it comes round
   local kept, closing, turned_at = 0, 0, now()
   local last -- what the main thread is to do now, as the last thing of the program
-  local changed, on_main = outer.changed or nothing, options.on_main or nothing
+  local changed = outer.changed or nothing
   local wake_outer = outer.switches_stacks and changed or nothing
   local timer, idle, check = uv.new_timer(), uv.new_idle(), uv.new_check()
   local keeper = uv.new_async(nothing)
@@ -428,8 +427,7 @@ local function new(options, outer)
     on_error = options.on_error,
     create = coroutine.create,
     pump = function(event)
-      (event and pump or poll)(event)
-      on_main()
+      return (event and pump or poll)(event)
     end,
     in_callback = function()
       return waits.turning or loop_mode() ~= nil
@@ -448,8 +446,6 @@ local function new(options, outer)
   waits.guard = finalizer(function()
     scheduler.stopped = true
   end)
-
-  scheduler.run_newest = not outer.turn and waits.run_newest or nil -- a guest's tasks need the outer loop
 
   --- Like `daemon`, for work that must not run during a refresh.
   function scheduler.background(fn, ...)

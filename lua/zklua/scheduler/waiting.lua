@@ -404,15 +404,6 @@ function M.attach(scheduler, host)
 
   waits.start = start
 
-  --- Runs only the coroutine that `spawn` has just started, until its first wait. For the main thread.
-  function waits.run_newest()
-    tail = tail - 1
-    local co = ready[tail]
-    ready[tail] = nil
-    local _, message = resume(co)
-    yielded[co] = message ~= WAIT and resumers[co] == OWN or nil
-  end
-
   --- What stands for a coroutine of the host's own: itself, for it runs to its end once. Nil for others.
   function scheduler.visitor(co)
     return resumers[co] == HOSTS and co or nil

@@ -2,6 +2,7 @@
 ---
 --- A client's own message goes to that client's function. Any other goes to the function of every open client, and to
 --- the default unless all of them have one.
+local core = require "zklua.core"
 local finalizer = require "zklua.base.finalizer"
 local handlers = require "zklua.base.handlers"
 local in_order = require "zklua.base.in_order"
@@ -41,12 +42,17 @@ local SERIES_MAX, SERIES_GAP = 100, 60
 ---@field unconnected_clients table<string, zklua.Listener>  of nginx's `start`, by name
 ---@field handling table  a list of base/handlers.lua: the `fall_back` of each unfinished task that has one
 ---@field flush_at_close any  calls `flush` when Lua ends
----@field restore_exit fun()|nil  set while a message is pending in a runtime that has no owner to flush it at exit
 ---@field has_causes boolean|nil  a task has got a `cause`, so `spawn` must pass it on
----@field notice_stall fun(self: zklua.Runtime)
 ---@field on_error_trace string|nil  of the last error that `on_error` has raised into a recipe
 
 local messages = {}
+
+---@param text string
+---@param task zklua.Task|nil  that has failed
+---@return string
+local function line_of(text, task)
+  return "zklua: " .. log.escape((task and ("task %s: "):format(task:label()) or "") .. text) .. "\n"
+end
 
 --- Writes a message to the default destination.
 ---@param runtime zklua.Runtime
@@ -56,7 +62,7 @@ function messages.write(runtime, level, message)
   if runtime.log_hook then
     runtime.log_hook(level, message)
   elseif level ~= "info" then
-    runtime.write_stderr("zklua: " .. log.escape(message) .. "\n")
+    runtime.write_stderr(line_of(message))
   end
 end
 
@@ -70,7 +76,7 @@ function messages.write_error(runtime, message, trace, task, is_handled)
   if runtime.on_error then
     runtime.on_error(message, trace, task, is_handled)
   elseif not is_handled then
-    runtime.write_stderr("zklua: " .. log.escape((task and ("task %s: "):format(task:label()) or "") .. trace) .. "\n")
+    runtime.write_stderr(line_of(trace, task))
   end
 end
 
@@ -107,7 +113,7 @@ local function once(write)
   end
 end
 
---- Writes the messages whose functions have not finished to the default, because the program ends or may end.
+--- Writes the messages whose functions have not finished to the default, because the program ends.
 ---@param runtime zklua.Runtime
 function messages.flush(runtime)
   for fall_back, task in runtime.handling:each() do
@@ -117,54 +123,46 @@ function messages.flush(runtime)
     end
   end
   runtime.handling = handlers.new()
-  if runtime.restore_exit then
-    runtime.restore_exit()
-  end
 end
 
--- Makes `os.exit` in a task flush first, since it runs no finalizer. Returns a function that undoes this.
--- The main thread flushes whenever it continues: in `os.exit(main())`, it has fetched the function too early.
----@param runtime zklua.Runtime
----@return fun()
-local function intercept_exit(runtime)
-  local exit = os.exit
-  local function flush_and_exit(...)
-    messages.flush(runtime)
-    return exit(...)
-  end
-  rawset(os, "exit", exit and flush_and_exit)
-  return function()
-    runtime.restore_exit = nil
-    rawset(os, "exit", os.exit == flush_and_exit and exit or os.exit)
-  end
-end
+local function nothing() end
 
--- Starts a function of the program as a task, so that it may wait. `fall_back` runs if it fails or does not finish.
+-- Starts functions of the program as tasks, so that they may wait. `write` runs if one fails or does not finish.
 ---@param runtime zklua.Runtime
----@param fall_back fun()|nil
----@param fn function
----@param ... any
----@return zklua.Task
-local function start(runtime, fall_back, fn, ...)
-  local task = runtime:spawn(fn, ...)
-  task.handles_message = true
-  if fall_back then
-    if runtime.handling:empty() and not runtime.on_error then -- a runtime's owner flushes at exit by itself
-      runtime.restore_exit = intercept_exit(runtime)
-    end
+---@param functions function[]
+---@param write fun()
+---@param line string|false  what `write` would write to standard error
+---@return zklua.Task[]
+local function start(runtime, functions, write, line)
+  local started, unfinished, withdraw, begin = {}, #functions, nothing, nothing
+  if line and unfinished > 0 and not runtime.on_error then -- a runtime's owner flushes at exit by itself
+    withdraw, begin = core.exit_message(line)
+  end
+  local function fall_back()
+    withdraw()
+    write()
+  end
+  for i, fn in ipairs(functions) do
+    local task = runtime:spawn(function()
+      if #functions == 1 and not runtime.scheduler.switches_stacks then -- otherwise the text is written at any exit
+        begin()
+      end
+      fn()
+    end)
+    started[i], task.handles_message = task, true
     local remove = runtime.handling:add(fall_back, task)
     runtime.flush_at_close = runtime.flush_at_close or finalizer(function() messages.flush(runtime) end)
     task:on_end(function()
       remove()
-      if runtime.handling:empty() and runtime.restore_exit then
-        runtime.restore_exit()
-      end
+      unfinished = unfinished - 1
       if task.failed or task.code then
         fall_back()
+      elseif unfinished == 0 then
+        withdraw()
       end
     end)
   end
-  return task
+  return started
 end
 
 ---@param client zklua.Listener
@@ -183,7 +181,7 @@ end
 ---@param runtime zklua.Runtime
 ---@param level string
 ---@param message string
----@return function[] found, fun() write
+---@return function[] found, fun() write, boolean is_complete
 local function loggers(runtime, level, message)
   local write = once(function() messages.write(runtime, level, message) end)
   local task, found, is_complete = runtime.tasks[running()], {}, false
@@ -193,7 +191,7 @@ local function loggers(runtime, level, message)
   if not is_complete then
     write()
   end
-  return found, write
+  return found, write, is_complete
 end
 
 -- Takes what `pcall` or `resume` has returned for a logger. Its error is only logged, so that no exit status changes.
@@ -216,24 +214,15 @@ end
 ---@param options { log: function|nil }|false|nil  of the client that it belongs to
 function messages.log(runtime, level, message, options)
   if not options then
-    local found, write = loggers(runtime, level, message)
-    local may_exit = not runtime.on_error and runtime.scheduler.waiting() == "pump" -- and never run the loop again
-    for _, fn in ipairs(found) do
-      if may_exit then
-        runtime:notice_stall() -- or the logger's task would be blamed for it
-      end
-      start(runtime, write, function()
+    local found, write, is_complete = loggers(runtime, level, message)
+    for i, fn in ipairs(found) do
+      found[i] = function()
         check_logger(runtime, write, "error in log: ", pcall(fn, level, message))
-      end)
-      if may_exit and runtime.scheduler.run_newest then
-        runtime.scheduler.run_newest()
       end
     end
-    if may_exit then
-      messages.flush(runtime)
-    end
+    start(runtime, found, write, is_complete and level ~= "info" and line_of(message))
   elseif options.log then
-    start(runtime, nil, options.log, level, message)
+    runtime:spawn(options.log, level, message).handles_message = true
   else
     messages.write(runtime, level, message)
   end
@@ -304,8 +293,7 @@ function messages.report(runtime, message, trace, task, belongs_to_client)
   else
     write()
   end
-  for _, fn in ipairs(found) do
-    local handler = start(runtime, write, fn)
+  for _, handler in ipairs(start(runtime, found, write, is_complete and line_of(trace, task))) do
     handler.name, handler.cause, runtime.has_causes = "error handler", { series = series, time = now }, true
   end
 end

@@ -57,39 +57,39 @@ describe("a script with on_error and log", function()
       return result.stdout, result.stderr
     end
 
-    for _, ending in ipairs({ "", "os.exit(0)", "exit(0)", "os.execute('kill -TERM $PPID; sleep 1')",
-      "zk.spawn(function() os.exit(0) end) zk.sleep(60)" }) do
+    -- `exit` stands for os.exit(main()) too, which fetches the function before main runs.
+    for _, ending in ipairs({ "", "os.exit(0)", "os.exit(0, true)", "exit(0)", "zk.spawn(exit, 0) zk.sleep(60)",
+      "zk.spawn(require('luv').stop) require('luv').run() exit(0)" }) do
       it("prints the error once if on_error waits, and the program ends with: " .. ending, function()
-        local wait = ending:find("spawn") and "" or "zk.pause() "
-        local _, stderr = run("zk.spawn(error, 'bug', 0) " .. wait .. ending, "zk.sleep(60)")
-        assert.matches("^zklua: task [^\n]*: bug\n", stderr)
-        assert.equal(1, select(2, stderr:gsub("zklua: task", "")))
-      end)
-
-      it("passes the main thread's warning only to log, if the program ends with: " .. ending, function()
-        local stdout, stderr = run("zk.now(1) " .. ending)
-        assert.matches("^warning [^\n]*zk.now ignores[^\n]*\n$", stdout)
-        assert.equal("", stderr)
+        for _, second in ipairs({ "", "zk.connect('memory:', { on_error = function() zk.sleep(60) end })",
+          "zk.connect('memory:', { on_error = function() end })", "zk.connect('memory:')" }) do
+          local _, stderr = run(second .. " zk.spawn(error, 'bug', 0) zk.pause() " .. ending, "zk.sleep(60)")
+          assert.matches("^zklua: task [^\n]*: bug\n", stderr)
+          assert.equal(1, select(2, stderr:gsub("zklua: task", "")))
+        end
       end)
     end
 
-    it("prints a task's warning if that task exits before log has run", function()
-      local _, stderr = run("zk.spawn(function() zk.now(1) os.exit(0) end) zk.sleep(60)")
-      assert.matches("^zklua: [^\n]*zk.now ignores", stderr)
+    for _, code in ipairs({ "zk.now(1)", "zk.now(1) exit(0)", "coroutine.wrap(function() zk.now(1) end)() exit(0)",
+      "zk.spawn(function() zk.now(1) exit(0) end) zk.sleep(60)" }) do
+      it("prints a warning once if the program ends before log has run: " .. code, function()
+        local stdout, stderr = run(code)
+        assert.equal("", stdout)
+        assert.matches("^zklua: [^\n]*zk.now ignores[^\n]*\n$", stderr)
+      end)
+    end
+
+    it("prints no warning that log has received", function()
+      local stdout, stderr = run("zk.now(1) zk.pause() exit(0)")
+      assert.matches("^warning [^\n]*zk.now ignores[^\n]*\n$", stdout)
+      assert.equal("", stderr)
     end)
 
-    it("prints nothing if on_error itself exits, or ends while the main thread waits", function()
-      for _, in_on_error in ipairs({ "os.exit(0, true)", "zk.sleep(0.01) os.exit(0)", "zk.sleep(0.01) done:set()" }) do
+    it("prints nothing if on_error itself exits, or has returned", function()
+      for _, in_on_error in ipairs({ "os.exit(0, true)", "os.exit(0)", "zk.sleep(0.01) exit(0)",
+        "zk.sleep(0.01) done:set()" }) do
         assert.same({ "on_error bug\n", "" },
-          { run("done = zk.flag() zk.spawn(error, 'bug', 0) done:wait()", in_on_error) })
-      end
-    end)
-
-    it("leaves os.exit as it was", function()
-      for _, in_on_error in ipairs({ "", "zk.sleep(60)" }) do
-        assert.equal("on_error a\non_error b\ntrue\n", (run([[
-          zk.spawn(error, "a", 0) zk.pause() zk.spawn(error, "b", 0) zk.pause() print(os.exit == exit)
-        ]], in_on_error)))
+          { run("done = zk.flag() zk.spawn(error, 'bug', 0) done:wait() exit(0)", in_on_error) })
       end
     end)
   end)

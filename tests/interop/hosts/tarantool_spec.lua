@@ -52,6 +52,17 @@ describe("Tarantool", function()
     assert.matches("^false.*zklua.tarantool", result.stdout)
   end)
 
+  it("prints a task's error at exit if on_error still waits for Tarantool", function()
+    local result = start("-e", [[
+      local zk = require "zklua.tarantool"
+      assert(zk.connect(nil, { on_error = function() require("fiber").sleep(600) end }))
+      zk.spawn(error, "bug", 0)
+      zk.sleep(0.1)
+      os.exit(0)]]):finish()
+    assert.matches("^zklua: task [^\n]*: bug\n", result.stderr)
+    assert.equal(0, result.code)
+  end)
+
   it("lets all fibers end when they are cancelled together, as newer versions do to shut down", function()
     local result = start("-e", [[
       local fiber, zk = require "fiber", require "zklua.tarantool"

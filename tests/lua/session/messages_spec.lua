@@ -126,22 +126,9 @@ describe("a message", function()
       local go = zk.flag()
       connect({ log = function(...) return go:wait() and log("a")(...) end })
       runtime:log("warning", "late")
-      assert.same({ "late" }, default) -- the main thread could exit now
       go:set()
       settle()
-      assert.same({ { "a warning late" }, { "late" } }, { heard, default })
-    end)
-
-    it("reaches log at once from the main thread, and no other task runs meanwhile", function()
-      local go, order = zk.flag(), {}
-      connect({ log = function(level) return level == "info" or table.insert(order, "log") or go:set() end })
-      zk.spawn(function() return go:wait() and table.insert(order, "woken") end)
-      settle()
-      zk.spawn(table.insert, order, "spawned")
-      runtime:log("warning", "late")
-      table.insert(order, "main")
-      settle()
-      assert.same({ { "log", "main", "spawned", "woken" }, {} }, { order, default })
+      assert.same({ "a warning late" }, heard)
     end)
 
     it("reaches log at once if it says that the event loop does not run", function()
