@@ -109,9 +109,9 @@
 --- **Messages that belong to no client.** The error of a `zk.spawn` task, or a warning such as an exceeded drain limit,
 --- goes to the `on_error` or `log` of every open client, once for each function. It also goes to standard error if no
 --- client is open, if one has no such function, or if a function fails or is still waiting when the program ends.
---- Handlers of `c:on("error")` take precedence over their client's `on_error`. A handled error of a task still makes
---- the zklua executable exit with status 1 at its end, and fails `zk.test` and a simulation. A cancellation, as at
---- SIGTERM, is not reported.
+--- In Tarantool, `os.exit` is such a wait. Handlers of `c:on("error")` take precedence over their client's `on_error`.
+--- A handled error of a task still makes the zklua executable exit with status 1 at its end, and fails `zk.test` and a
+--- simulation. A cancellation, as at SIGTERM, is not reported.
 ---
 --- **Inside `log` and `on_error`.** Both functions may wait, but `log` cannot if the warning reports that the event
 --- loop is not running, as after a fork. An error in either goes only to standard error; if `on_error` raises it for a

@@ -109,6 +109,8 @@ function M.new(options)
         self.main:cancel(reasons.SIGNAL)
       end,
     })
+  -- Lua runs finalizers in reverse order, so this one comes after the program's and just before the scheduler stops.
+  self.flush_at_close = finalizer(function() messages.flush(self) end)
   self.now = self.scheduler.now -- seconds, monotonic, counting suspend
   self.main = tasks.new(self, "main")
   self.scheduler.on_gone = function(visitor)

@@ -4,7 +4,7 @@
 --- The function leaves a mark and does nothing else (what hangs on one is done by
 --- `Runtime:when_dropped`): the collector comes in the middle of anything, and LuaJIT may never
 --- return from a `pairs` in a finalizer (luajit.lua tells why). Two have to do more at the end of the
---- Lua state, those of the driver and of session/messages.lua; they call nothing that has a `pairs`.
+--- Lua state, those of the driver and of runtime.lua; they call nothing that has a `pairs`.
 local compat = require "zklua.base.compat"
 
 return function(fn)

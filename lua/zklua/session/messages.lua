@@ -3,7 +3,6 @@
 --- A client's own message goes to that client's function. Any other goes to the function of every open client, and to
 --- the default unless all of them have one.
 local core = require "zklua.core"
-local finalizer = require "zklua.base.finalizer"
 local handlers = require "zklua.base.handlers"
 local in_order = require "zklua.base.in_order"
 local log = require "zklua.base.log"
@@ -41,7 +40,6 @@ local SERIES_MAX, SERIES_GAP = 100, 60
 ---@field is_expected (fun(message: any, task: zklua.Task|nil): boolean|nil)|nil
 ---@field unconnected_clients table<string, zklua.Listener>  of nginx's `start`, by name
 ---@field handling table  a list of base/handlers.lua: the `fall_back` of each unfinished task that has one
----@field flush_at_close any  calls `flush` when Lua ends
 ---@field has_causes boolean|nil  a task has got a `cause`, so `spawn` must pass it on
 ---@field on_error_trace string|nil  of the last error that `on_error` has raised into a recipe
 
@@ -129,7 +127,7 @@ local function nothing() end
 
 -- Starts functions of the program as tasks, so that they may wait. `write` runs if one fails or does not finish.
 ---@param runtime zklua.Runtime
----@param functions function[]
+---@param functions (fun(fall_back: fun()))[]  one that catches a failure calls its argument
 ---@param write fun()
 ---@param line string|false  what `write` would write to standard error
 ---@return zklua.Task[]
@@ -144,14 +142,13 @@ local function start(runtime, functions, write, line)
   end
   for i, fn in ipairs(functions) do
     local task = runtime:spawn(function()
-      if #functions == 1 and not runtime.scheduler.switches_stacks then -- otherwise the text is written at any exit
+      if unfinished == 1 and not runtime.scheduler.switches_stacks then -- otherwise the text is written at any exit
         begin()
       end
-      fn()
+      fn(fall_back)
     end)
     started[i], task.handles_message = task, true
     local remove = runtime.handling:add(fall_back, task)
-    runtime.flush_at_close = runtime.flush_at_close or finalizer(function() messages.flush(runtime) end)
     task:on_end(function()
       remove()
       unfinished = unfinished - 1
@@ -216,8 +213,8 @@ function messages.log(runtime, level, message, options)
   if not options then
     local found, write, is_complete = loggers(runtime, level, message)
     for i, fn in ipairs(found) do
-      found[i] = function()
-        check_logger(runtime, write, "error in log: ", pcall(fn, level, message))
+      found[i] = function(fall_back)
+        check_logger(runtime, fall_back, "error in log: ", pcall(fn, level, message))
       end
     end
     start(runtime, found, write, is_complete and level ~= "info" and line_of(message))
@@ -280,7 +277,7 @@ function messages.report(runtime, message, trace, task, belongs_to_client)
     local on_error, registered = client.options.on_error, client.handlers and client.handlers.error
     if registered and not registered:empty() then
       for fn in registered:each() do
-        add(fn, function() return client:run_handler("error", fn, tostring(message), trace) or write() end)
+        add(fn, function(fall_back) return client:run_handler("error", fn, tostring(message), trace) or fall_back() end)
       end
       return true
     elseif on_error then

@@ -62,10 +62,10 @@ describe("a script with on_error and log", function()
       "zk.spawn(require('luv').stop) require('luv').run() exit(0)" }) do
       it("prints the error once if on_error waits, and the program ends with: " .. ending, function()
         for _, second in ipairs({ "", "zk.connect('memory:', { on_error = function() zk.sleep(60) end })",
-          "zk.connect('memory:', { on_error = function() end })", "zk.connect('memory:')" }) do
+          "zk.connect('memory:', { on_error = function() end })", "zk.connect('memory:')",
+          "zk.connect('memory:'):on('error', function() error('in the handler') end)" }) do
           local _, stderr = run(second .. " zk.spawn(error, 'bug', 0) zk.pause() " .. ending, "zk.sleep(60)")
-          assert.matches("^zklua: task [^\n]*: bug\n", stderr)
-          assert.equal(1, select(2, stderr:gsub("zklua: task", "")))
+          assert.equal(1, select(2, stderr:gsub("zklua: task [^\n]*: bug\n", "")))
         end
       end)
     end
@@ -78,6 +78,20 @@ describe("a script with on_error and log", function()
         assert.matches("^zklua: [^\n]*zk.now ignores[^\n]*\n$", stderr)
       end)
     end
+
+    it("prints nothing if one on_error has returned and another exits", function()
+      assert.same({ "on_error bug\n", "" },
+        { run("zk.connect('memory:', { on_error = function() exit(0) end }) zk.spawn(error, 'bug', 0) zk.sleep(60)") })
+    end)
+
+    it("writes to the program's io.stderr if a task fails inside a finalizer", function()
+      local stdout, stderr = run([[
+        io.stderr = io.stdout
+        last = require("zklua.base.finalizer")(function() zk.spawn(error, "bug", 0) zk.sleep(0.05) end)
+      ]], "zk.sleep(60)")
+      assert.matches("^on_error bug\nzklua: task [^\n]*: bug\n", stdout)
+      assert.equal("", stderr)
+    end)
 
     it("prints no warning that log has received", function()
       local stdout, stderr = run("zk.now(1) zk.pause() exit(0)")
