@@ -113,6 +113,8 @@
 --- A handled error of a task still makes the zklua executable exit with status 1 at its end, and fails `zk.test` and a
 --- simulation. A cancellation, as at SIGTERM, is not reported.
 ---
+--- **A replaced `io.stderr`.** In a plain interpreter, it gets such a message as soon as a function waits.
+---
 --- **Inside `log` and `on_error`.** Both functions may wait, but `log` cannot if the warning reports that the event
 --- loop is not running, as after a fork. An error in either goes only to standard error; if `on_error` raises it for a
 --- job of `queue:each` or `tasks:work`, that call raises it. `on_error` may restart a task. If such tasks, or any that

@@ -159,6 +159,9 @@ local function start(runtime, functions, write, line)
       end
     end)
   end
+  if withdraw ~= nothing and log.is_redirected() then -- exit() cannot write there, so a function's wait is enough
+    runtime:spawn(function() return unfinished > 0 and fall_back() end)
+  end
   return started
 end
 

@@ -84,13 +84,24 @@ describe("a script with on_error and log", function()
         { run("zk.connect('memory:', { on_error = function() exit(0) end }) zk.spawn(error, 'bug', 0) zk.sleep(60)") })
     end)
 
-    it("writes to the program's io.stderr if a task fails inside a finalizer", function()
+    it("prints the error of a task that fails inside a finalizer before the Lua state is gone", function()
       local stdout, stderr = run([[
-        io.stderr = io.stdout
-        last = require("zklua.base.finalizer")(function() zk.spawn(error, "bug", 0) zk.sleep(0.05) end)
+        last = require("zklua.base.finalizer")(function()
+          zk.spawn(error, "bug", 0)
+          zk.sleep(0.05)
+          io.stderr = io.stdout -- which exit() could not write to
+        end)
       ]], "zk.sleep(60)")
       assert.matches("^on_error bug\nzklua: task [^\n]*: bug\n", stdout)
       assert.equal("", stderr)
+    end)
+
+    it("writes the error to a replaced io.stderr if on_error waits, and only then", function()
+      local code = "io.stderr = io.stdout zk.spawn(error, 'bug', 0) zk.pause() exit(0)"
+      local stdout, stderr = run(code, "zk.sleep(60)")
+      assert.matches("^on_error bug\nzklua: task [^\n]*: bug\n", stdout)
+      assert.equal("", stderr)
+      assert.same({ "on_error bug\n", "" }, { run(code) })
     end)
 
     it("prints no warning that log has received", function()
