@@ -88,7 +88,7 @@ describe("a script with on_error and log", function()
       local stdout, stderr = run([[
         last = require("zklua.base.finalizer")(function()
           zk.spawn(error, "bug", 0)
-          zk.sleep(0.05)
+          zk.pause()
           io.stderr = io.stdout -- which exit() could not write to
         end)
       ]], "zk.sleep(60)")

@@ -55,9 +55,10 @@ describe("Tarantool", function()
   it("prints a task's error at exit if on_error still waits for Tarantool", function()
     local result = start("-e", [[
       local zk = require "zklua.tarantool"
-      assert(zk.connect(nil, { on_error = function() require("fiber").sleep(600) end }))
+      local called = zk.flag()
+      assert(zk.connect(nil, { on_error = function() called:set() require("fiber").sleep(600) end }))
       zk.spawn(error, "bug", 0)
-      zk.sleep(0.1)
+      called:wait()
       os.exit(0)]]):finish()
     assert.matches("^zklua: task [^\n]*: bug\n", result.stderr)
     assert.equal(0, result.code)
