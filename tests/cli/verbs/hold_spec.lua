@@ -2,6 +2,7 @@
 -- processes are killed and stopped is in hold_storm_spec.lua. #once
 local program = require("support.program")
 local file = require("support.file")
+local ports = require("support.ports")
 local proxies = require("support.proxy")
 local suspended = require("support.suspend")
 local terminal = require("support.terminal")
@@ -124,14 +125,22 @@ describe("a command under a lock #once", function()
   end)
 
   it("needs a server that is named, and one that answers", function()
-    local nobody = { ZKLUA_SERVER = false, HOME = dir, XDG_CONFIG_HOME = false }
-    local result = program.run({ ZKLUA, "lock", path, "--", "true" }, { env = nobody })
-    assert.equal(64, result.code)
-    assert.matches("^zklua: no server specified, .* set one with %-s HOST:PORT, ZKLUA_SERVER.*"
-      .. "%-s local: to coordinate only your own processes on this host\n$", result.stderr)
-    result = program.run({ ZKLUA, "-s", "127.0.0.1:1", "-timeout", "300", "lock", path, "--", "true" })
+    -- The invalid delay fails every connection, so this cannot reach the user's own `local:` if the check is broken.
+    local nobody = { ZKLUA_SERVER = false, HOME = dir, XDG_CONFIG_HOME = false, ZKLUA_FAILOVER_DELAY = "invalid" }
+    for _, line in ipairs({ { ZKLUA, "lock", path, "--", "true" }, { ZKLUA, "lock", "-w", "30", path, "--", "true" },
+      { ZKLUA, "register", "web", "127.0.0.1:80", "--", "true" } }) do
+      local result = program.run(line, { env = nobody })
+      assert.equal(64, result.code)
+      assert.matches("^zklua: no server specified, .* set one with %-s HOST:PORT, ZKLUA_SERVER.*"
+        .. "%-s local: to coordinate only your own processes on this host\n$", result.stderr)
+    end
+    nobody.ZKLUA_SERVER = "local:"
+    assert.matches("^zklua: ZKLUA_FAILOVER_DELAY must be",
+      program.run({ ZKLUA, "lock", path, "--", "true" }, { env = nobody }).stderr)
+    local dead = "127.0.0.1:" .. ports.reserve(1)[1]
+    local result = program.run({ ZKLUA, "-s", dead, "-timeout", "300", "lock", path, "--", "true" })
     assert.equal(69, result.code)
-    result = program.run({ ZKLUA, "-s", "127.0.0.1:1", "lock", "-w", "0.5", path, "--", "true" })
+    result = program.run({ ZKLUA, "-s", dead, "lock", "-w", "0.5", path, "--", "true" })
     assert.same({ 69, "zklua: TIMEOUT: could not connect to a server within 1 s\n" }, { result.code, result.stderr })
     for _, words in ipairs({ { "lock", path }, { "lock", path, "--" }, { "lock", "--", "true" },
       { "lock", "-x", path, "--", "true" } }) do
