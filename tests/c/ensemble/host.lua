@@ -9,6 +9,7 @@ host.__index = host
 
 local WALL = 1700000000
 host.BASE = { zxid = 0, tree = leaders.new():tree() } -- of a new server
+host.EMPTY = { zxid = -1, tree = host.BASE.tree } -- of a directory without a snapshot
 
 ---@param options table  leader=; observer=; split: bytes arrive one by one; disk: of an earlier one;
 ---  id=, members=, list_version=, reconfig_enabled=, ignores_digests=, read_only=: its configuration; now=;
@@ -16,7 +17,7 @@ host.BASE = { zxid = 0, tree = leaders.new():tree() } -- of a new server
 function host.new(options)
   local self = setmetatable({
     options = options, leader = options.leader, now = options.now or 1,
-    channels = {}, electors = {}, clients = {}, news = {}, jobs = {},
+    channels = {}, electors = {}, clients = {}, news = {}, jobs = {}, dials = {},
     disk = options.disk or { base = host.BASE, entries = {}, accepted_epoch = 0, current_epoch = 0 },
     received = 0, -- bytes of the leader's
   }, host)
@@ -57,7 +58,7 @@ function host:held()
 end
 
 function host:recover()
-  self.server:restore(self.disk.base.zxid, self.disk.base.tree)
+  self.server:restore(math.max(self.disk.base.zxid, 0), self.disk.base.tree)
   for _, entry in ipairs(self.disk.entries) do
     self.server:replay(entry.payload)
   end
@@ -178,8 +179,14 @@ local function dial(self)
   local found = self.member:next_dial()
   if not found then
     return false
-  elseif self.options.dial then
+  end
+  if found.port == "quorum" then
+    self.dials[#self.dials + 1], found.at = found, self.now
+  end
+  if self.options.dial then
     self.options.dial(self, found)
+  elseif found.port == "quorum" and self.leader.unreachable then
+    return true
   elseif found.port == "quorum" and self.leader.down then
     self.member:failed(found.number, "refuses")
   else
@@ -276,7 +283,7 @@ end
 local function listen(self)
   local kind, state, id, number, detail = self.member:event()
   if kind then
-    self.news[#self.news + 1] = { kind = kind, state = state, id = id, number = number, detail = detail }
+    self.news[#self.news + 1] = { kind = kind, state = state, id = id, number = number, detail = detail, at = self.now }
   end
   return kind
 end

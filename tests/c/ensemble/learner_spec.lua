@@ -1,5 +1,5 @@
--- A follower and an observer, with a leader by script. Each way of a sync, what is said before and after
--- the disk has answered, and what becomes of them when the leader is lost at any point.
+-- A follower and an observer with a scripted leader: the data that they end up with, also if the leader or the power
+-- is lost at any point. join_spec.lua checks the packets of a join, and learner_timeouts_spec.lua the timeouts.
 local codec = require("c.wire.codec")
 local host = require("c.ensemble.host")
 local leaders = require("support.leader")
@@ -49,40 +49,6 @@ describe("a learner", function()
     h:settle()
     leader:write("set", "/a", ("x"):rep(3 * 1024 * 1024))
     h:settle()
-    assert_same(leader, h)
-  end)
-
-  both("says nothing of its disk that the disk has not answered", function(observer)
-    local leader = new_leader()
-    local h = host.new({ leader = leader, observer = observer })
-    local hello = observer and "OBSERVERINFO" or "FOLLOWERINFO"
-    h:settle(false)
-    assert.equal(hello, h:seen():said())
-    assert.equal("epochs", h:work().kind)
-    h:settle(false)
-    assert.equal(hello .. " ACKEPOCH", h:seen():said())
-    for _ = 1, 3 do
-      assert.equal("append", h:work().kind)
-      h:settle(false)
-    end
-    assert.equal(hello .. " ACKEPOCH", h:seen():said())
-    assert.equal(0, h.disk.current_epoch)
-    assert.equal("epochs", h:work().kind)
-    assert.equal(1, h.disk.current_epoch)
-    h:settle(false)
-    assert.equal(hello .. " ACKEPOCH ACK 1:0 ACK 1:0", h:seen():said())
-    leader:propose("set", "/a", "5")
-    leader:propose("set", "/a", "6")
-    h:settle(false)
-    h:work()
-    h:settle(false)
-    if not observer then
-      assert.equal(hello .. " ACKEPOCH ACK 1:0 ACK 1:0 ACK 1:4", h:seen():said())
-    end
-    leader:commit()
-    h:settle()
-    assert.equal(hello .. " ACKEPOCH ACK 1:0 ACK 1:0" .. (observer and "" or " ACK 1:4 ACK 1:5"),
-      h:seen():said())
     assert_same(leader, h)
   end)
 
@@ -192,20 +158,6 @@ describe("a learner", function()
     assert.is_truthy(h:seen():said():find("ACKEPOCH ACK 1:0 PING$"))
   end)
 
-  it("calls a leader that has not opened its port yet, and then looks for another", function()
-    local leader = new_leader()
-    leader.down = true
-    local h = host.new({ leader = leader })
-    h:settle()
-    h:after(1)
-    assert.equal("", h:told("lost"))
-    h:after(1)
-    assert.equal("refuses", h:told("lost"))
-    leader.down = false
-    h:after(1)
-    assert_same(leader, h)
-  end)
-
   it("probes an older leader with the question for pings, which waits for no commit there", function()
     local h = host.new({ leader = new_leader() })
     h:settle()
@@ -220,32 +172,14 @@ describe("a learner", function()
     assert.equal(("\255"):rep(8 * #asked), table.concat(asked))
   end)
 
-  describe("leaves a leader that", function()
-    for _, case in ipairs({
-      { "is silent before it says which epoch", { silent = "FOLLOWERINFO" }, 20 },
-      { "is silent before it says what is to be done", { silent = "ACKEPOCH" }, 20 },
-      { "never says that all is well", { waits = true }, 20 },
-      { "is silent later", { silent = "REVALIDATE" }, 10 },
-    }) do
-      it(case[1], function()
-        local h = host.new({ leader = new_leader(case[2]) })
-        h:settle()
-        h:after(case[3] - 0.01)
-        assert.equal("", h:told("lost"))
-        h:after(0.01)
-        assert.equal(case[3] == 10 and "no response within syncLimit" or "no response within initLimit", h:told("lost"))
-      end)
-    end
-
-    it("hangs up", function()
-      local h = host.new({ leader = new_leader() })
-      h:settle()
-      h:close(next(h.channels))
-      h.leader = new_leader():successor({})
-      h:settle()
-      assert.equal("closed by peer", h:told("lost"))
-      assert_same(h.leader, h)
-    end)
+  it("follows the next leader when its own closes the connection", function()
+    local h = host.new({ leader = new_leader() })
+    h:settle()
+    h:close(next(h.channels))
+    h.leader = new_leader():successor({})
+    h:settle()
+    assert.equal("closed by peer", h:told("lost"))
+    assert_same(h.leader, h)
   end)
 
   -- --- a leader that is lost ----------------------------------------------------------------------
@@ -327,7 +261,6 @@ describe("a learner", function()
 
   -- --- what is wrong ----------------------------------------------------------------------------------
 
-  local VOTERS = "server.1=one:2888:3888:participant\nserver.2=two:2888:3888:participant\n"
   local function live(speak)
     return function(h)
       h:settle()
@@ -336,15 +269,6 @@ describe("a learner", function()
   end
 
   for _, case in ipairs({
-    { "an epoch that is older than one it has accepted",
-      "its epoch is older than one that was accepted here: has one of the two the data of another ensemble?",
-      disk = { accepted_epoch = 2, current_epoch = 1 } },
-    { "an epoch out of reach", "its epoch is impossible: its file acceptedEpoch, or the one here, is damaged",
-      options = { epoch = 2000000 } },
-    { "a static list with a voter outside its groups", "its member list is invalid, or has more than 254 servers",
-      options = { config = VOTERS .. "group.1=1\nversion=0" } },
-    { "a packet in the wrong place", "what it sent does not belong there",
-      live(function(learner) learner:say("DIFF", 1) end) },
     { "an unknown packet", "what it sent does not belong there",
       live(function(learner) learner:write(leaders.int(77) .. leaders.packet("ACK", 0):sub(5)) end) },
     { "no packet", "what it sent is no packet, or is longer than 64 MiB",
@@ -359,22 +283,12 @@ describe("a learner", function()
       live(function(learner)
         learner:say("PROPOSAL", leaders.zxid(2, 1), leaders.txn(leaders.zxid(2, 1), -1, leaders.int(-5)))
       end) },
-    { "a tree of no time", "it begins with a zxid that no leader has given", options = { silent = "ACKEPOCH" },
-      live(function(learner) learner:say("SNAP", -1) end) },
-    { "a tree of the future", "it begins with a zxid that no leader has given", options = { silent = "ACKEPOCH" },
-      live(function(learner) learner:say("SNAP", leaders.zxid(2, 1)) end) },
     { "a session that is cut off", "what it says of a session is too short",
       live(function(learner) learner:say("REVALIDATE", 0, "1234") end) },
   }) do
     it("refuses " .. case[1] .. ", and says so once", function()
-      local leader = new_leader(case.options)
-      local h = host.new({ leader = leader, disk = case.disk and {
-        base = host.BASE, entries = {}, accepted_epoch = case.disk.accepted_epoch,
-        current_epoch = case.disk.current_epoch,
-      } })
-      if case[3] then
-        case[3](h)
-      end
+      local h = host.new({ leader = new_leader() })
+      case[3](h)
       h:settle(nil, 100) -- it comes again, and again
       assert.equal(case[2], h:told("refused"))
     end)

@@ -1,0 +1,150 @@
+-- The real executable as a follower of a scripted leader on loopback, for what only it does: it sets aside the data
+-- that a snapshot replaces, and it serves observers.
+local Processes = require("c.ensemble.processes")
+local codec = require("c.wire.codec")
+local leaders = require("support.leader")
+local learners = require("c.ensemble.learner")
+local program = require("support.program")
+local store = require("zklua_testing").store
+local talk = require("support.talk")
+local uv = require("luv")
+
+local LEADER, MEMBER, OBSERVER = 1, 2, 3
+local OP_SYNC = 9
+
+describe("a member process #once", function()
+  local servers, handles
+
+  local function await(what, condition)
+    assert(program.turn_until(condition), what .. "\n" .. servers.running[MEMBER].stderr)
+  end
+
+  local function new_socket()
+    handles[#handles + 1] = uv.new_tcp()
+    return handles[#handles]
+  end
+
+  --- `peer` reads what arrives. `peer.flush` sends what `take` returns.
+  local function attach(socket, peer, take)
+    function peer.flush()
+      socket:write(take(peer))
+    end
+    socket:read_start(function(_, bytes)
+      if bytes then
+        peer:feed(bytes)
+        peer.flush()
+      end
+    end)
+  end
+
+  local function listen(port, accept)
+    local listener = new_socket()
+    assert(listener:bind("127.0.0.1", tonumber(port)))
+    assert(listener:listen(8, function()
+      local socket, peer = new_socket(), accept()
+      listener:accept(socket)
+      attach(socket, peer, peer.take)
+    end))
+  end
+
+  --- Starts the member with the log of `past`, and waits until it serves under `leader`.
+  local function follow(leader, past, more)
+    local directory = ("%s/%d"):format(servers.directory, MEMBER)
+    local opened = assert(store.open({ directory = directory }))
+    for _, entry in ipairs(past.log) do
+      assert(opened:append(entry.zxid, entry.payload))
+    end
+    opened:seal()
+    assert(opened:flush())
+    opened:close()
+    local quorum_port, election_port = servers:line(LEADER):match(":(%d+):(%d+):participant")
+    listen(quorum_port, function() return leader:accept() end)
+    listen(election_port, function() return leader:accept_elector() end)
+    servers:start(MEMBER, { LEADER, MEMBER }, { more = more }):says("serving at", "stderr")
+    return directory
+  end
+
+  before_each(function()
+    servers, handles = Processes.new("syncLimit=1000\ninitLimit=1000\nfailoverDelay=0"), {}
+  end)
+
+  after_each(function()
+    servers:close()
+    for _, handle in ipairs(handles) do
+      handle:close()
+    end
+    uv.run("nowait")
+  end)
+
+  --- A leader of epoch 3 with these writes: "1:1 create /a, ...".
+  local function with_log(writes, options)
+    options = options or {}
+    options.epoch = 3
+    local leader = leaders.new(options)
+    for epoch, counter, what, path in writes:gmatch("(%d+):(%d+) (%a+) ([^,]+)") do
+      leader:append(leaders.zxid(tonumber(epoch), tonumber(counter)), leaders.long(0), 0, what, path, "")
+    end
+    leader.committed = #leader.log
+    return leader
+  end
+
+  for _, case in ipairs({
+    { "is as old as its log", false, "1:1 create /a, 1:2 set /a", "1:1 create /a, 1:2 set /a" },
+    { "continues its log", false, "1:1 create /a", "1:1 create /a, 2:1 create /b" },
+    { "is older than its log", true, "1:1 create /a, 1:2 set /a", "1:1 create /a" },
+    { "lacks one of its nodes", true, "1:1 create /a, 1:2 create /b", "1:1 create /a, 2:1 set /a" },
+    { "follows a TRUNC to a zxid that it lacks", true, "1:1 create /a, 2:1 set /a, 2:2 set /a",
+      "1:1 create /a, 1:2 set /a, 3:1 set /a", truncates = leaders.zxid(1, 2) },
+  }) do
+    it(("%s its data if a snapshot %s"):format(case[2] and "sets aside" or "deletes", case[1]), function()
+      local leader = with_log(case[4], { sync = "SNAP" })
+      function leader:way_for(zxid)
+        if case.truncates and zxid ~= -1 then
+          return "TRUNC", case.truncates, self.committed
+        end
+        return leaders.way_for(self, zxid)
+      end
+      local directory = follow(leader, with_log(case[3]))
+      assert.matches("SNAP", servers.running[MEMBER].stderr, 1, true)
+      assert.equal(case[2], uv.fs_stat(directory .. "/zklua.replaced") ~= nil)
+    end)
+  end
+
+  it("gives the answers to its own client's sync and to an observer's in the order of the requests", function()
+    local leader, port = with_log("1:1 create /a"), servers.ports[5] -- no member has that client port
+    follow(leader, leader, "observerMasterPort=" .. port)
+    servers.running[MEMBER]:says("serving observers on port", "stderr")
+    local observer, socket = learners.new({ id = OBSERVER, observer = true }), new_socket()
+    socket:connect("127.0.0.1", port, function()
+      attach(socket, observer, function()
+        local bytes = observer.output
+        observer.output = ""
+        return bytes
+      end)
+      observer:introduce()
+      observer.flush()
+    end)
+    await("the observer does not join", function() return observer.live end)
+    assert.equal(3, observer.epoch)
+
+    local client, seen = talk.open(servers.ports[MEMBER]), leader.learners[1]
+    finally(function() client:close() end)
+    client:handshake()
+    leader.options.silent = "REQUEST"
+    local function await_requests(count)
+      await("a sync is not forwarded", function() return select(2, seen:said():gsub("REQUEST", "")) == count end)
+    end
+    client:send(1, OP_SYNC, codec.str("/"))
+    await_requests(2) -- the first one has created the session
+    observer:request(OP_SYNC, 1, 7)
+    observer.flush()
+    await_requests(3)
+    seen:say("SYNC", 0)
+    local zxid = leader:write("set", "/a", "")
+    seen:say("SYNC", 0)
+    seen.flush()
+    await("the observer lacks an answer", function() return observer.synced == 1 and observer.zxid == zxid end)
+    assert.equal("INFORM SYNC", table.concat(observer.heard, " ", #observer.heard - 1))
+    assert.equal(0, (select(2, client:reply())))
+  end)
+end)
