@@ -190,7 +190,9 @@ local function take(self)
   local data = size >= 0 and self.input:sub(17, last) or nil
   self.input = self.input:sub(last + 5)
   local name = assert(names[kind], "a packet that is none")
-  if name ~= "PING" then
+  if name == "PING" then
+    self.last_ping = zxid
+  else
     self.heard[#self.heard + 1] = name
   end
   if name ~= self.stops then

@@ -21,6 +21,7 @@ end
 ---@field log integer[]|nil  zxids of transactions that its disk holds
 ---@field accepted integer|nil, epoch integer|nil  and its epochs
 ---@field history integer|nil  bytes; default 1000000
+---@field lists string|nil, reconfig_enabled boolean|nil  as in zklua.core.MemberOptions
 ---@field early tests.LearnerOptions|nil  comes before the election is over, and is `early` of the result
 
 ---@param options tests.LedOptions|nil
@@ -33,7 +34,7 @@ function led.new(options)
   self.core.set_time(0, 1700000000)
   self.id = options.voters or 3
   self.server = self.core.server({ log = true, id = self.id, history = options.history or 1000000, tick_time = 2,
-    four_letter_commands = true })
+    four_letter_commands = true, reconfig_enabled = options.reconfig_enabled, skip_acl = options.reconfig_enabled })
   local last = 0
   for _, zxid in ipairs(options.log or {}) do
     self.server:replay(led.txn(zxid))
@@ -45,7 +46,7 @@ function led.new(options)
   end
   self.held = { accepted_epoch = options.accepted or 0, current_epoch = options.epoch or 0, zxid = last }
   self.member = self.server:member({ id = self.id, members = members, held = self.held, tick_time = 2,
-    lists = options.lists })
+    lists = options.lists, reconfig_enabled = options.reconfig_enabled })
   self.early = options.early and assert(self:join(options.early))
   self:turn()
   while self:status().state ~= "leading" do
@@ -105,7 +106,8 @@ local function vote(self, channel)
   return true
 end
 
-local function exchange(self)
+--- Bytes go both ways, and the leader does not get its turn. Returns whether any did.
+function led:exchange()
   local worked = false
   for dial in function() return self.member:next_dial() end do
     self.voters[self.member:connected(dial.number)] = false
@@ -160,7 +162,7 @@ function led:turn()
     self.member:tick()
     take_jobs(self)
     local worked = self.disk and work(self)
-    worked = exchange(self) or worked
+    worked = self:exchange() or worked
     answer_clients(self)
   until not worked
   for kind, _, id, number, detail in function() return self.member:event() end do
