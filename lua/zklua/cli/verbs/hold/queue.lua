@@ -75,6 +75,18 @@ local function empty_message(path)
   return ("EMPTY: queue %s is empty, or all its items are leased or delayed"):format(path)
 end
 
+-- After `queue:close()`, `queue:each` does not return the error of an acknowledgement. So `run.refusal` gets it.
+---@param item zklua.Item
+---@param run { refusal: { message: string, code: string }|nil }
+local function record_refusal(item, run)
+  local done = item.done
+  rawset(item, "done", function(self)
+    local ok, message, code = done(self)
+    run.refusal = not ok and { message = message, code = code } or nil
+    return ok, message, code
+  end)
+end
+
 -- One item, or each that comes, under a lease: done when the command succeeds, else given back.
 local work = hold.apart(function(sh, args, client, command, wait)
   local path = sh:path(args.path)
@@ -109,6 +121,7 @@ local work = hold.apart(function(sh, args, client, command, wait)
     if not hold.is_done(result) then
       return nil, problem or hold.describe(result)
     end
+    record_refusal(item, last)
   end
   local options = { tries = args.tries, wait = wait, pause = args.all and not args.backoff and 1 or 0,
     backoff = args.backoff, max_backoff = args.max_backoff, timeout = args.timeout,
@@ -125,6 +138,8 @@ local work = hold.apart(function(sh, args, client, command, wait)
     return hold.not_noted(last.lost.reason, "LOST")
   elseif drain and command.asked() and (args.all or not last or drain.is_cancelled) then
     return hold.finish(sh, command, { signal = command.asked() })
+  elseif last and last.refusal then
+    return hold.not_noted(last.refusal.message, last.refusal.code)
   elseif last then
     return hold.finish_work(sh, command, last[1], last[2], last[3])
   end
