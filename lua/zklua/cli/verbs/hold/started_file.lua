@@ -28,7 +28,8 @@ local function replace(name, size)
       local is_truncated, why = uv.fs_ftruncate(descriptor, done and size or math.min(size, stat.size))
       done, problem = done and is_truncated, problem or why
     end
-    uv.fs_close(descriptor)
+    local is_closed, reason = uv.fs_close(descriptor) -- a network file system may report a failed write only now
+    done, problem = done and is_closed, problem or reason
   end
   if not (stat and done) then
     local reason = tostring(problem):match("^E%u+: ([^:]*)") or problem
