@@ -1,4 +1,5 @@
 -- SASL between members, with real processes: zklua alone, and beside Apache ZooKeeper 3.9.
+-- c/sasl/accepting_member_spec.lua and connecting_member_spec.lua test each step against a mock member.
 local apache = require("support.apache")
 local certificates = require("support.certificates")
 local java = require("support.java")
@@ -16,7 +17,6 @@ local KERBEROS = [[
   keyTab="%s" principal="%s"; };
 ]]
 local KEYS = { "enableSasl", "learnerRequireSasl", "serverRequireSasl" }
-local MAGIC = 0x5f2435013501edcc
 
 describe("SASL between members #once", function()
   local members, kdc, made
@@ -58,16 +58,12 @@ describe("SASL between members #once", function()
     return DIGEST:format(accepted or "secret", own or accepted or "secret")
   end
 
-  local function kerberos(server, learner)
-    local text = {}
-    for section, name in pairs({ QuorumServer = server, QuorumLearner = learner or server }) do
-      local keytab = kdc:file(name:gsub("/", "_") .. ".keytab")
-      if not uv.fs_stat(keytab) then
-        kdc:add(name .. "@" .. kdcs.REALM, (name:gsub("/", "_")))
-      end
-      text[#text + 1] = KERBEROS:format(section, keytab, name .. "@" .. kdcs.REALM)
+  local function kerberos(name)
+    local keytab, principal = kdc:file("member.keytab"), name .. "@" .. kdcs.REALM
+    if not uv.fs_stat(keytab) then
+      kdc:add(principal, "member")
     end
-    return table.concat(text)
+    return KERBEROS:format("QuorumServer", keytab, principal) .. KERBEROS:format("QuorumLearner", keytab, principal)
   end
 
   local function logs(id, text)
@@ -127,29 +123,6 @@ describe("SASL between members #once", function()
     logs(2, "it does not take part in the exchange; set quorum.auth.enableSasl=true on it")
   end)
 
-  --- What the leader's quorum port sends in reply to `bytes` until it closes the connection.
-  local function reply_to(bytes)
-    local socket, received, closed = uv.new_tcp(), "", false
-    socket:connect("127.0.0.1", tonumber(members:line(2):match(":(%d+):")), function()
-      socket:write(bytes)
-      socket:read_start(function(_, data)
-        received, closed = received .. (data or ""), not data
-      end)
-    end)
-    assert(apache.wait_for(60, function() return uv.run("nowait") ~= nil and closed end))
-    socket:close()
-    return received
-  end
-
-  it("closes the quorum port on a learner that skips it, and on a token that is too long", function()
-    start(1, { 1, 2, 3 }, digest())
-    start(2, { 1, 2, 3 }, digest())
-    members:leader({ 1, 2 })
-    assert.equal("", reply_to(require("c.ensemble.learner").packet("OBSERVERINFO", 0, (">i8i4i8"):pack(3, 0x10000, 0))))
-    assert.equal("", reply_to((">i8i4i4"):pack(MAGIC, 0, 64 * 1024 + 1)))
-    logs(2, "a token above 64 KiB")
-  end)
-
   it("keeps at most 64 silent connections, and admits a member beside them", function()
     start(2, { 1, 2 }, digest())
     logs(2, "LOOKING")
@@ -183,15 +156,11 @@ describe("SASL between members #once", function()
 
   local HOST = "quorum.auth.kerberos.servicePrincipal=zkquorum/_HOST"
 
-  it("accepts only Kerberos principals of the members' hosts", function()
+  it("works with Kerberos", function()
     kdc = kdcs.new()
-    start(1, { 1, 2 }, kerberos("zkquorum/127.0.0.1"), { more = HOST })
-    for _, name in ipairs({ "zkquorum/elsewhere", "bob" }) do
-      start(2, { 1, 2 }, kerberos("zkquorum/127.0.0.1", name), { more = HOST })
-      logs(1, name .. "@" .. kdcs.REALM .. " is not a member's principal")
+    for id = 1, 2 do
+      start(id, { 1, 2 }, kerberos("zkquorum/127.0.0.1"), { more = HOST })
     end
-    assert.is_nil(members.running[1].stderr:find("voting for server 2"))
-    start(2, { 1, 2 }, kerberos("zkquorum/127.0.0.1"), { more = HOST })
     replicates({ 1, 2 })
   end)
 
