@@ -1,5 +1,5 @@
--- Logins by SASL that come to nothing: servers that know none or do not stop asking, options that do not fit, and
--- what is never told of them.
+-- Logins by SASL that come to nothing: servers that know none or send malformed tokens, options that do not fit, and
+-- what is never told of them. c/sasl/false_server_spec.lua has the servers that do not prove their identity.
 local facades = require "zklua.facade"
 local frames = require "support.frames"
 local patience = require "support.patience"
@@ -31,12 +31,12 @@ describe("who logs in by SASL", function()
     return code .. " " .. message
   end
 
-  -- A server that grants a session, and answers each token with what `answer(round)` gives: the bytes behind the
+  -- A server that grants a session, and answers each token with what `answer()` gives: the bytes behind the
   -- header.
   local function serve(answer)
     local listener = uv.new_tcp()
     assert(listener:bind("127.0.0.1", 0))
-    local self = { connect_string = "127.0.0.1:" .. listener:getsockname().port, rounds = 0, listener = listener }
+    local self = { connect_string = "127.0.0.1:" .. listener:getsockname().port, listener = listener }
     listener:listen(8, function()
       local peer, input, greeted = uv.new_tcp(), "", false
       listener:accept(peer)
@@ -58,8 +58,7 @@ describe("who logs in by SASL", function()
             greeted = true
             body = frames.i32(0) .. frames.i32(10000) .. frames.i64(7) .. frames.string(("p"):rep(16)) .. "\0"
           else
-            self.rounds = self.rounds + 1
-            body = xid .. frames.i64(0) .. frames.i32(0) .. answer(self.rounds)
+            body = xid .. frames.i64(0) .. frames.i32(0) .. answer()
           end
           peer:write(frames.i32(#body) .. body)
         end
@@ -78,20 +77,6 @@ describe("who logs in by SASL", function()
       { sasl = { user = "bob", password = PASSWORD, required = false } }))
     assert(c:exists("/"))
     server:stop()
-  end)
-
-  local CHALLENGE = 'realm="x",nonce="n",charset=utf-8,algorithm=md5-sess'
-
-  it("leaves a server that does not stop asking, or is somebody else", function()
-    for _, last in ipairs({ CHALLENGE, "", "rspauth=" .. ("0"):rep(32), ("x"):rep(65537) }) do
-      local server = serve(function(round)
-        return frames.string(round == 1 and CHALLENGE or last)
-      end)
-      assert.matches("^AUTHFAILED AUTHFAILED: SASL authentication failed at 127", refused(server.connect_string,
-        { sasl = BOB }))
-      assert.equal(2, server.rounds)
-      server.listener:close()
-    end
   end)
 
   it("takes no token of a wrong length for one", function()
