@@ -4,7 +4,7 @@ local group = require("c.ensemble.group")
 local led = require("c.ensemble.led")
 
 local zxid = led.zxid
-local OP_PING, OP_RECONFIG = 11, 16
+local OP_SYNC, OP_PING, OP_RECONFIG = 9, 11, 16
 
 local function ask(stage, client, xid, op, record)
   stage.server:feed(client, (">s4"):pack((">i4i4"):pack(xid, op) .. (record or "")))
@@ -224,27 +224,63 @@ describe("a leader", function()
     assert.same({ true, 1 }, { one.closed, stage:answered(client) })
   end)
 
-  for _, order in ipairs({ { 2, 5 }, { 5, 6, 2 } }) do
-    it(("confirms a session during a reconfig only with both quorums: %s"):format(table.concat(order, ", ")), function()
-      local stage, learners = led.new({ reconfig_enabled = true }), {}
-      for _, id in ipairs({ 1, 2, 5, 6 }) do
-        learners[id] = stage:join({ id = id })
-      end
-      local admin = stage:connect()
-      stage.client = stage:connect()
-      set(learners, "lazy", true)
-      ask(stage, admin, 1, OP_RECONFIG, (">s4i4i4i8"):pack(group.line(5) .. "," .. group.line(6), -1, -1, -1))
+  it("counts the answer to a later round for an earlier one", function()
+    local stage = led.new({ voters = 5 })
+    local one, two = stage:join({ id = 1 }), stage:join({ id = 2 })
+    local client = stage:connect()
+    two.stops = "PING"
+    for _ = 1, 2 do
+      ask(stage, client, 1, OP_SYNC, (">s4"):pack("/"))
       stage:turn()
-      assert.not_equal(0, stage:status().proposed_version)
-      CONFIRM.begin(stage, learners)
-      for _, id in ipairs(order) do
-        stage:turn()
-        assert.is_false(CONFIRM.is_done(stage))
-        CONFIRM.answer(learners[id])
-      end
+    end
+    assert.same({ two.last_ping - 1, 1 }, { one.last_ping, stage:answered(client) })
+    CONFIRM.answer(two)
+    stage:turn()
+    assert.equal(2, stage:answered(client))
+  end)
+
+  it("opens the epoch with an observer that the proposed list makes a voter", function()
+    local stage = led.new({ accepted = 1, lists = GROWING, reconfig_enabled = true })
+    local learners = {
+      stage:join({ id = 2, stops = "NEWLEADER" }), stage:join({ id = 5, observer = true, stops = "NEWLEADER" }),
+    }
+    for _, learner in ipairs(learners) do
+      assert.equal("syncing", stage:status().phase)
+      learner.deaf = true
+      OPEN.answer(learner)
       stage:turn()
-      assert.is_true(CONFIRM.is_done(stage))
-    end)
+    end
+    assert.equal(zxid(1, 1), stage:status().list_version)
+  end)
+
+  local RECONFIGURE = {
+    name = "commits the change", begin = function(_, learners) set(learners, "deaf", true) end, answer = COMMIT.answer,
+    is_done = function(stage) return stage:status().proposed_version == 0 end,
+  }
+  for _, step in ipairs({ RECONFIGURE, CONFIRM }) do
+    for _, order in ipairs({ { 2, 5 }, { 5, 6, 2 } }) do
+      it(("whose 3 voters become 5 %s only with both quorums: %s"):format(step.name, table.concat(order, ", ")),
+        function()
+          local stage, learners = led.new({ reconfig_enabled = true }), {}
+          for _, id in ipairs({ 1, 2, 5, 6 }) do
+            learners[id] = stage:join({ id = id })
+          end
+          local admin = stage:connect()
+          stage.client = stage:connect()
+          set(learners, "lazy", true)
+          ask(stage, admin, 1, OP_RECONFIG, (">s4i4i4i8"):pack(group.line(5) .. "," .. group.line(6), -1, -1, -1))
+          stage:turn()
+          assert.is_false(RECONFIGURE.is_done(stage))
+          step.begin(stage, learners)
+          for _, id in ipairs(order) do
+            stage:turn()
+            assert.is_false(step.is_done(stage))
+            step.answer(learners[id])
+          end
+          stage:turn()
+          assert.is_true(step.is_done(stage))
+        end)
+    end
   end
 end)
 

@@ -30,9 +30,9 @@ end
 function host:start()
   local id, enabled = self.options.id or 2, self.options.reconfig_enabled
   self.server = self.core.server({
-    id = id, log = true, tick_time = 2, reconfig_enabled = enabled, skip_acl = enabled, history = enabled and 65536,
-    ignores_digests = self.options.ignores_digests, secret = ("s"):rep(20), four_letter_commands = true,
-    step_time_us = self.options.step_time_us,
+    id = id, log = true, tick_time = 2, reconfig_enabled = enabled, skip_acl = enabled,
+    history = enabled and 65536 or nil, ignores_digests = self.options.ignores_digests, secret = ("s"):rep(20),
+    four_letter_commands = true, step_time_us = self.options.step_time_us,
   })
   self:recover()
   self.member = self.server:member({

@@ -121,6 +121,13 @@ local function send(h, packets)
   end
 end
 
+local function srvr(h)
+  local connection = assert(h.server:accept())
+  h.server:feed(connection, "srvr")
+  h.server:changed()
+  return h.server:output(connection)
+end
+
 local function after(h, seconds)
   h:set_time(h.now + seconds)
   return trace(h)
@@ -186,6 +193,7 @@ describe("a learner joins", function()
         local status = h.member:status()
         assert.same({ observer and "observing" or "following", "serving" }, { status.state, status.phase })
         assert.equal(h.leader:last_committed(), (h.server:tree()))
+        assert.matches(observer and "Mode: observer" or "Mode: follower", srvr(h), 1, true)
         local event = h.news[#h.news]
         assert.same({ "serves", 1, EPOCH }, { event.kind, event.id, event.number })
       end)
@@ -210,6 +218,31 @@ describe("a learner joins", function()
     local client = h:connect()
     assert.same({ "" }, { trace(h), client.session })
   end)
+
+  it("and closes the connections that it has kept before a snapshot replaces their sessions", function()
+    local h = member({})
+    h:settle()
+    local client = h:connect()
+    h:settle()
+    h.leader.options.silent = "ACKEPOCH"
+    h:close(next(h.channels))
+    h:settle()
+    assert.is_nil(client.ended)
+    h.member:feed(next(h.channels), leaders.packet("SNAP", START))
+    local number, _, ending = h.server:changed()
+    assert.same({ client.number, "at once" }, { number, ending })
+  end)
+
+  for enabled, proposed in pairs({ [true] = zxid(1, 3), [false] = 0 }) do
+    it("and takes a snapshot's member list at most as a proposal: reconfigEnabled=" .. tostring(enabled), function()
+      local h = asking({ committed = "1:1 1:2 1:3", reconfig = "1:3", reconfig_enabled = enabled })
+      send(h, "SNAP 1:3")
+      h:seen():write(h.leader:tree())
+      trace(h)
+      local status = h.member:status()
+      assert.same({ 0, proposed }, { status.list_version, status.proposed_version })
+    end)
+  end
 
   it("an epoch that is a million after the one that it has accepted", function()
     assert.matches("ACK 1000003:0$", trace(member({ leader = { epoch = 1000003 } })))
@@ -267,6 +300,35 @@ describe("a learner asks again, as a server without data,", function()
       send(h, case[2])
       assert.equal(case[3], trace(h))
       assert_takes_snapshot(h, "its DIFF omits transactions")
+    end)
+  end
+
+  --- The leader sends a transaction whose digest is not that of the member's tree.
+  local function send_mismatch(h, number)
+    h:seen():say("PROPOSAL", number, leaders.txn(number, -10, int(10000), long(number)) .. int(2) .. long(77))
+    h:seen():say("COMMIT", number)
+  end
+
+  it("if a digest after a TRUNC does not match", function()
+    local h = asking()
+    send(h, "TRUNC 1:1")
+    send_mismatch(h, zxid(1, 2))
+    send(h, "NEWLEADER 5:0")
+    assert.equal("truncate 5 2 1:1, append 1:2, epochs 5 5 1:2", trace(h))
+    assert.matches("digest mismatch", h:told("lost"), 1, true)
+    assert.equal(AGAIN, after(h, 0.1))
+  end)
+
+  for _, way in ipairs({ "DIFF 5:1", "TRUNC 1:2" }) do
+    it("and leaves its log alone, if it knows of a mismatch and gets " .. way, function()
+      local h = member({})
+      trace(h)
+      send_mismatch(h, zxid(5, 1))
+      h.leader.options.silent = "ACKEPOCH"
+      assert.matches("ACKEPOCH 5:1 epoch=%-1$", trace(h))
+      send(h, way .. ", NEWLEADER 5:0")
+      assert.equal("", trace(h))
+      assert.equal(AGAIN, after(h, 0.1))
     end)
   end
 

@@ -1,5 +1,5 @@
 -- The real executable as a follower of a scripted leader on loopback, for what only it does: it sets aside the data
--- that a snapshot replaces, and it serves observers.
+-- that a snapshot replaces, has an ensemble's identity, and serves observers.
 local Processes = require("c.ensemble.processes")
 local codec = require("c.wire.codec")
 local leaders = require("support.leader")
@@ -109,6 +109,12 @@ describe("a member process #once", function()
       assert.equal(case[2], uv.fs_stat(directory .. "/zklua.replaced") ~= nil)
     end)
   end
+
+  it("sends the identity of its ensemble in FOLLOWERINFO", function()
+    local leader = with_log("1:1 create /a")
+    follow(leader, leader)
+    assert.equal((">i8i4i8c4i4i8"):pack(MEMBER, 0x10000, 0, "zkid", 0, 0), leader.learners[1].heard[1].data)
+  end)
 
   it("gives the answers to its own client's sync and to an observer's in the order of the requests", function()
     local leader, port = with_log("1:1 create /a"), servers.ports[5] -- no member has that client port
