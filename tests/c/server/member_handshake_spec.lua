@@ -1,0 +1,184 @@
+-- A handshake at a member waits for the leader and its quorum. What happens to the session meanwhile?
+local ensemble = require("c.server.ensemble")
+
+local TIMEOUT, TICK = 9000, 2000
+
+for _, role in ipairs({ "leader", "follower" }) do
+  describe("a handshake at a " .. role, function()
+    local e, h, learner, owner
+
+    --- `owner` has a session at the third member.
+    local function new(options)
+      if e then
+        e:free()
+      end
+      e = ensemble.new(2, options)
+      learner = e.learners[1]
+      h = role == "leader" and e.leader or learner.host
+      owner = assert(e:attach(e.learners[2].host, { timeout_ms = TIMEOUT }))
+    end
+
+    before_each(new)
+    after_each(function()
+      e:free()
+      e = nil
+    end)
+
+    local function handshake(kind, fields, c)
+      c, fields = c or h:connect(), fields or {}
+      fields.timeout_ms = fields.timeout_ms or TIMEOUT
+      if kind == "resumed" then
+        fields.session_id, fields.password = owner.session, owner.password
+      end
+      c:handshake(fields)
+      return c
+    end
+
+    --- Lets time pass on each member, in which they exchange no messages.
+    local function partition(ms)
+      for _, member in ipairs(e.members) do
+        member:set_time(member.now + ms)
+        member.server:tick()
+        member:drain()
+      end
+    end
+
+    local function assert_closed_silently(c)
+      assert.same({ {}, "at once" }, { c:brief(), c.gone })
+    end
+
+    for _, kind in ipairs({ "new", "resumed" }) do
+      describe("for a " .. kind .. " session", function()
+        it("is answered after the quorum, and then the request that came with it", function()
+          local c = handshake(kind)
+          c:create("/a")
+          assert.same({}, c:brief())
+          e:settle()
+          assert.same({ "session", "1 OK" }, c:brief())
+        end)
+
+        it("gives the leader the timeout that the client is told", function()
+          local c = handshake(kind, { timeout_ms = 1000000 })
+          e:settle()
+          local answer = c:receive()[1]
+          assert.equal(40000, answer.timeout)
+          e.leader:after(40000)
+          assert.is_true(e.leader.server:has_session(answer.session))
+          e.leader:after(TICK)
+          assert.is_false(e.leader.server:has_session(answer.session))
+        end)
+
+        it("gets no response if the member has paused for as long as the session's timeout", function()
+          local c = handshake(kind)
+          e:forward(learner)
+          e:answer(learner)
+          h:set_time(h.now + TIMEOUT)
+          e:settle()
+          assert_closed_silently(c)
+        end)
+
+        it("is closed at once, or succeeds with a lease, whichever allocation fails", function()
+          local is_served
+          for at = 1, 8 do
+            new()
+            local c = h:connect()
+            h.server:fail(at, at)
+            handshake(kind, nil, c)
+            h.server:fail(0, 0)
+            is_served = not c.gone
+            if is_served then
+              e:settle()
+              assert.same({ "session" }, c:brief())
+              partition(TIMEOUT - 1)
+            end
+            assert_closed_silently(c)
+          end
+          assert.is_true(is_served)
+        end)
+
+        if role == "follower" then
+          it("is closed without a question to the leader if a confirmation is overdue", function()
+            local other = assert(e:attach(h, { timeout_ms = 40000 }))
+            other:send("ping")
+            e:forward(learner)
+            partition(TIMEOUT / 3 - 1)
+            local patient = handshake(kind)
+            assert.is_nil(patient.gone)
+            patient:close()
+            e:forward(learner)
+            partition(1)
+            assert_closed_silently(handshake(kind))
+            assert.is_nil(h.server:next_forward())
+          end)
+        end
+      end)
+    end
+
+    for name, before in pairs({ ["before it arrives"] = true, ["while it waits"] = false }) do
+      it("reports an expiry that is proposed " .. name .. " only once that is committed", function()
+        local c = not before and handshake("resumed")
+        e.leader.server:expire(owner.session)
+        e:propose()
+        e:hear(learner)
+        c = c or handshake("resumed")
+        e:confirm()
+        e:forward(learner)
+        repeat until not (e:answer(learner) or e:hear(learner))
+        assert.same({ {} }, { c:brief(), c.gone })
+        e:settle()
+        assert.same({ { "refused" }, "after output" }, { c:brief(), c.gone })
+      end)
+    end
+
+    it("reports an expiry that is committed while it waits", function()
+      local c = handshake("resumed")
+      e.leader.server:expire(owner.session)
+      e:propose()
+      e:commit()
+      repeat until not (e:hear(learner) or e:sync(learner))
+      assert.same({}, c:brief())
+      e:settle()
+      assert.same({ { "refused" }, "after output" }, { c:brief(), c.gone })
+    end)
+
+    it("keeps a session alive that is about to expire", function()
+      partition(TIMEOUT)
+      local c = handshake("resumed")
+      e:forward(learner)
+      e:answer(learner)
+      partition(TICK)
+      e:settle()
+      assert.same({ { "session" } }, { c:brief(), c.gone })
+    end)
+
+    it("resumes a session with a negative id, which servers from 128 on give", function()
+      new({ server_id = 200 })
+      assert.matches("^0xc8", owner.session)
+      local c = handshake("resumed")
+      e:settle()
+      assert.same({ "session" }, c:brief())
+    end)
+
+    if role == "leader" then
+      it("does not take over a session without logging the move, whichever allocation fails", function()
+        local is_served
+        for at = 1, 6 do
+          new()
+          local c = handshake("resumed")
+          h.server:fail(at, at)
+          e:confirm()
+          h.server:fail(0, 0)
+          is_served = not c.gone
+          local has_moved = e:propose()
+          assert.is_true(has_moved or not is_served)
+          e:settle()
+          assert.same(is_served and { "session" } or {}, c:brief())
+          owner:create("/a")
+          e:settle()
+          assert.same(has_moved and {} or { "1 OK" }, owner:brief())
+        end
+        assert.is_true(is_served)
+      end)
+    end
+  end)
+end
