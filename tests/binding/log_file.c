@@ -166,16 +166,21 @@ static int writer_abandon(lua_State *L)
     return 0;
 }
 
-/* entry(payload): its entry, and the size and zxid that are read back from that */
+/* entry(payload, room): its entry, appended to a buffer with so many free bytes, and the size and
+ * zxid that are read back from the entry */
 static int make_entry(lua_State *L)
 {
     struct zkl_testing_allocator memory = { 0 };
     struct zkl_allocator allocator = zkl_testing_hook(&memory);
     struct zkl_buffer buffer;
     zkl_buffer_init(&buffer, &allocator);
+    size_t room = (size_t)to_number(L, 2);
+    if (!zkl_buffer_reserve(&buffer, room)) return 0;
+    size_t used = buffer.capacity - room;
+    zkl_buffer_commit(&buffer, used);
     if (!zkl_log_append(&buffer, zkl_testing_to_guarded(L, 1))) return 0;
-    const uint8_t *bytes = zkl_buffer_start(&buffer);
-    lua_pushlstring(L, (const char *)bytes, zkl_buffer_size(&buffer));
+    const uint8_t *bytes = zkl_buffer_start(&buffer) + used;
+    lua_pushlstring(L, (const char *)bytes, zkl_buffer_size(&buffer) - used);
     push_number(L, (int64_t)zkl_log_entry_size(bytes));
     push_number(L, zkl_log_entry_zxid(bytes));
     zkl_buffer_free(&buffer);

@@ -182,7 +182,8 @@ static int hooked_close(int file)
 #define rename(from, to) HOOKED(rename(from, to), "rename %s %s", from, to)
 #define stat(path, about) HOOKED(edit_stat(stat(path, about), about), "stat %s", path)
 #define statx(file, path, flags, mask, brief)                                                      \
-    HOOKED(edit_statx(statx(file, path, flags, mask, brief), brief), "statx %s", path)
+    HOOKED(edit_statx(statx(file, path, flags, mask, brief), brief), "statx%s %s",                 \
+           (mask) == STATX_INO ? "" : "+more", path)
 #define unlink(path) HOOKED(unlink(path), "unlink %s", path)
 
 #include "store/posix.c" /* NOLINT(bugprone-suspicious-include) */

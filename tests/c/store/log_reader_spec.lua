@@ -55,7 +55,7 @@ describe("the log reader", function()
   before_each(system.reset)
   after_each(system.remove)
 
-  it("returns each entry with its offset and zxid, and opens the file read-only", function()
+  it("returns each entry with its offset and zxid, with one read of the file", function()
     local shortest = files.payload({ zxid = ZXID + 2, body = "" })
     store(files.log({ FIRST, SECOND, shortest }))
     local function check()
@@ -70,7 +70,7 @@ describe("the log reader", function()
     end
     local calls = system.record(function() end, check)
     assert.are.equal("open $/log.2a00000001 O_NONBLOCK O_CLOEXEC 0", calls[1])
-    assert.is_nil(table.concat(calls):find("<closed>"))
+    assert.are.equal("open fstat fstat pread close", (table.concat(calls, "\n"):gsub(" [^\n]*", ""):gsub("\n", " ")))
     system.without_stdin(check)
   end)
 
@@ -198,7 +198,7 @@ describe("the log reader", function()
       for _, second in ipairs({ E.EIO, { size = 0 } }) do
         local reader = open()
         assert.are.equal(BYTES:sub(1, 40), reader:view(0, 40))
-        system.record(function(_, index) return index == 1 and { size = 5 } or second end, function()
+        system.record(function(_, index) return index == 1 and { size = 39 } or second end, function()
           assert.are.equal(-E.EIO, reader:view(BUFFER_SIZE - 11, 40))
         end)
         assert.are.equal(BYTES:sub(BUFFER_SIZE - 10, BUFFER_SIZE + 29), reader:view(BUFFER_SIZE - 11, 40))
@@ -208,7 +208,7 @@ describe("the log reader", function()
 
     it("returns the bytes at any offset, and keeps its buffer small", function()
       local reader = open()
-      for _, at in ipairs({ 17, 16, BUFFER_SIZE - 4, BUFFER_SIZE - 3, 0, #BYTES - 20, 2 * BUFFER_SIZE - 20 }) do
+      for _, at in ipairs({ 100, 99, BUFFER_SIZE + 79, BUFFER_SIZE + 80, 0, #BYTES - 20, 2 * BUFFER_SIZE - 20 }) do
         assert.are.equal(BYTES:sub(at + 1, at + 20), reader:view(at, 20), at)
       end
       assert.are.same({ 1, -1 }, { reader:blank(3 * BUFFER_SIZE - 9999, #BYTES) })

@@ -135,6 +135,19 @@ describe("a log", function()
       end
     end)
 
+  it("stops the store if its file is removed or replaced", function()
+    for _, replacement in ipairs({ false, GOLDEN }) do
+      for _, is_idle in ipairs({ false, true }) do
+        local disk = files.disk()
+        local opened = assert(open(disk))
+        assert.are.equal(1, write(opened, { SESSION }, 1))
+        disk:write(files.DIRECTORY, "log.1", replacement or nil)
+        assert.are.equal(-116, is_idle and opened:mark(1e6) or select(2, write(opened, { CREATE }, 2))) -- ESTALE
+        opened:close()
+      end
+    end
+  end)
+
   it("is made while the one before is written", function()
     local disk = files.disk()
     local opened = assert(open(disk))

@@ -76,10 +76,10 @@ describe("the log writer", function()
   local LATER_WRITE = { "pwrite <LOG> 200 at 116", "fdatasync <LOG>" }
   local OK = { 0, false }
 
-  it("encodes entries of any size", function()
-    for size = 32, 1100 do
+  it("encodes entries of any size, also at the end of a buffer", function()
+    for size = 32, 300 do
       local payload = files.payload({ zxid = ZXID, body = ("\255"):rep(size - 32) })
-      local bytes, entry_size, zxid = log_file.entry(payload)
+      local bytes, entry_size, zxid = log_file.entry(payload, 100)
       assert(bytes == files.entry(payload) and entry_size == size + 13 and zxid == ZXID, size)
     end
   end)
@@ -87,7 +87,7 @@ describe("the log writer", function()
   it("syncs a new log, renames it, and syncs its directory; then syncs each write", function()
     local function check()
       start(NONE)
-      assert.are.same({}, finish())
+      assert.are.same({ {}, { 0, 0 } }, { finish(), { writer:position() } })
       assert.are.same({ OK, FIRST_WRITE }, { write(A, ZXID) })
       assert.are.same({ ZXID, 116 }, { writer:position() })
       assert.are.same({ OK, LATER_WRITE }, { write(B, ZXID + 1) })
@@ -161,6 +161,12 @@ describe("the log writer", function()
       assert.are.equal(HEADER .. A .. B, content(NAME))
     end)
   end
+
+  it("fails if the system writes nothing and reports no error", function()
+    start(NONE)
+    write(A, ZXID)
+    assert.are.same({ { -E.EIO, false }, { LATER_WRITE[1] } }, { write(B, ZXID + 1, { pwrite = true }) })
+  end)
 
   it("preallocates whole steps, before less than 4 KiB would be left", function()
     start(STEP)

@@ -243,6 +243,7 @@ describe("a real file operation", function()
       { { "lock", "$/d", "new", true }, E.ENOENT }, { { "open", "$", "d", "read" }, E.EMEDIUMTYPE },
       { { "open", "/dev", "null", "write" }, E.EMEDIUMTYPE }, { { "sync_directory", "$/d/file" }, E.ENOTDIR },
       { { "make_directory", "$/d/file" }, E.ENOTDIR }, { { "make_directory", "$/d/file/a" }, E.ENOTDIR },
+      { { "make_directory", "/dev/null" }, E.ENOTDIR },
     }) do
       local results, calls = run(case[1], function(line) return line == "geteuid" and { uid = 0 } end)
       assert.are.equal(-case[2], results[1], table.concat(calls, "\n"))
@@ -372,6 +373,7 @@ describe("a real file operation", function()
     local call = { "same", "<$/d/file>", "$/d", "file" }
     local _, calls = run(call)
     assert.are.equal(2, #calls)
+    assert.is_nil(table.concat(calls):find("statx%+"))
     assert.are.equal(0, status_of(call, function(line) return line == "statx " and E.ENOSYS end))
   end)
 
@@ -390,7 +392,10 @@ describe("a real file operation", function()
       return function(line) return line:find(pattern) and code end
     end
     assert.are.same({ link, "$/d" }, locate())
-    assert(os.rename(real("$/d"), real("$/moved")))
+    local long = "$/" .. ("n"):rep(200)
+    assert(os.rename(real("$/d"), real(long)))
+    assert.are.same({ link, long }, locate())
+    assert(os.rename(real(long), real("$/moved")))
     assert.are.same({ link, "$/moved" }, locate())
     assert.are.same({ "unchanged", "unchanged" }, locate(failing("^readlink", E.ENOENT)))
     assert.are.same({ "unchanged", "$/moved" }, locate(failing("stat%l* /proc", E.ENOENT)))

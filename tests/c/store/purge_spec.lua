@@ -216,4 +216,22 @@ describe("the past", function()
     assert.is_true(recovered.zxid >= zxid - 1)
     again:close()
   end)
+
+  -- The second sync would succeed, although the first one may have dropped data.
+  for _, fault in ipairs({ { "sync", "ENOSPC" }, { "sync", "EIO" }, { "write", "EIO" } }) do
+    it(("is not removed to repeat a %s that failed with %s"):format(fault[1], fault[2]), function()
+      local disk = six_days()
+      local opened = open(disk, { history_bytes = 1e9 })
+      local function write(zxid)
+        opened:append(zxid, files.payloads(zxid, 1)[1])
+        opened:seal()
+        return (opened:flush())
+      end
+      assert.are.equal(61, write(61))
+      disk:fail(fault[1], fault[2], 1, 1)
+      assert.is_nil(write(62))
+      assert.are.equal(0, opened:made_room())
+      opened:close()
+    end)
+  end
 end)
