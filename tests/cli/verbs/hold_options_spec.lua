@@ -66,6 +66,35 @@ describe("a command that holds something #once", function()
     assert.matches("exited with status 1", sh([[echo "lock -n -E 1 --quiet $P -- false" | "$Z"]]).stderr, 1, true)
   end)
 
+  describe("among piped commands, where it has a process of its own,", function()
+    it("keeps the chroot, the current path and the words of COMMAND", function()
+      local result = sh([[echo "create -p /dir
+        cd /dir
+        lock job -- sh -c 'echo \$0; \$Z lock -n $P/dir/job -- true 2>&-; echo \$?' job" |
+        { z create $P >/dev/null; z -s $ZKLUA_SERVER$P; }]])
+      assert.matches("job\n75\n$", result.stdout)
+      assert.same({ 0, "" }, { result.code, result.stderr })
+    end)
+
+    it("does not take a path that equals the command's name for that name", function()
+      local result = sh([[printf '%s\n' "create $P" "cd $P" "lock lock -- $Z ls $P" | z]])
+      assert.matches("\nlock\n$", "\n" .. result.stdout)
+    end)
+
+    for options, expected in pairs({
+      ["-n $P -- true"] = "^zklua: BUSY[^\n]*\n[^\n]*lock exited with status 75\n$",
+      ["-n --quiet $P -- true"] = "^$",
+      ["-n --quiet -E 75 $P -- true"] = "^[^\n]*lock exited with status 75\n$",
+      ["-n --quiet $P-free -- false"] = "^[^\n]*lock exited with status 1\n$",
+    }) do
+      it("reports the failure of lock " .. options, function()
+        local result = sh(([[echo "lock %s" | z lock $P -- "$Z"]]):format(options))
+        assert.equal(1, result.code)
+        assert.matches(expected, result.stderr)
+      end)
+    end
+  end)
+
   for line, expected in pairs({
     ["lock -n --quiet $P -- no-such-command"] = { 127, "command not found" },
     ["create $P '' world:anyone:r; z lock -n --quiet $P/a -- true"] = { 1, "NOAUTH" },

@@ -252,19 +252,6 @@ sys.stdin.read()]]):format(stuck) }, { stdin = true })
         ("if grep -qs '^State:.[^ZX]' /proc/%s/status; then echo overlap; else echo alone; fi"):format(child) })
     end
 
-    it("delay the next command until the front alone has killed what was left #heavy", function()
-      local guard = child_of(keeper, "zk-guard")
-      uv.kill(keeper, "sigstop")
-      assert(zkserver.wait_for(25, function() return state_of(keeper) == "T" end))
-      uv.kill(guard, "sigkill")
-      uv.kill(keeper, "sigkill")
-      local following = start_next()
-      following:says("waiting for the processes of an earlier command to exit", "stderr")
-      assert.is_true(lives(child))
-      holder:kill("sigcont")
-      assert.equal("alone\n", following:finish().stdout)
-    end)
-
     it("do not wait for a stopped front when the guard has killed what was left", function()
       uv.kill(keeper, "sigkill")
       assert.equal("alone\n", start_next():finish().stdout)
@@ -353,6 +340,21 @@ sys.stdin.read()]]):format(stuck) }, { stdin = true })
       assert.same({ 126, "" }, { result.code, result.stdout })
       assert.matches("^zklua: cannot run the command: /proc does not list zklua's processes", result.stderr)
     end
+  end)
+
+  it("run no command if /proc cannot be read", function()
+    local source = file.write(dir .. "/no_proc.c", [[
+      #include <errno.h>
+      #include <string.h>
+      int openat(int directory, const char *name, int flags, ...);
+      int open(const char *name, int flags, int mode) {
+        return strncmp(name, "/proc/", 6) == 0 ? errno = ENOENT, -1 : openat(-100, name, flags, mode);
+      }
+      int open64(const char *name, int flags, int mode) { return open(name, flags, mode); }]])
+    assert(os.execute(("cc -shared -fPIC -o '%s.so' '%s'"):format(source, source)))
+    local result = start({ "lock", path, "--", "echo", "never" }, { env = { LD_PRELOAD = source .. ".so" } }):finish()
+    assert.same({ 126, "" }, { result.code, result.stdout })
+    assert.matches("^zklua: cannot run the command: /proc does not list zklua's processes", result.stderr)
   end)
 
   it("run no command where they cannot become subreapers, and name the cause", function()

@@ -2,10 +2,18 @@
 local file = require("support.file")
 local ports = require("support.ports")
 local program = require("support.program")
-local slow_disk = require("support.slow_disk")
 local uv = require("luv")
 local verbs = require("zklua.cli.verbs")
 local zkserver = require("support.zkserver")
+
+describe("the exit status of a command that holds something", function()
+  it("is the documented one for each of zklua's own errors", function()
+    for _, name in ipairs({ "lock", "semaphore", "elect", "once", "member", "register", "queue" }) do
+      assert.same({ USAGE = 64, NOTCONNECTED = 69, CONNECTIONLOSS = 69, TIMEOUT = 69, LOST = 70, SESSIONEXPIRED = 70,
+        BUSY = 75, EMPTY = 75, NODEEXISTS = 75, EXHAUSTED = 76 }, verbs.find(name).status(), name)
+    end
+  end)
+end)
 
 describe("--started-file #once", function()
   local server, dir, path, marker
@@ -26,9 +34,8 @@ describe("--started-file #once", function()
   end)
 
   -- Starts a shell line in which `z` is zklua, $P a new path, and $S the option with its file.
-  local function start(line, stdin, env)
-    env = env or {}
-    env.Z, env.P, env.S, env.ZKLUA_SERVER = program.zklua(), path, "--started-file " .. marker, server.connect_string
+  local function start(line, stdin)
+    local env = { Z = program.zklua(), P = path, S = "--started-file " .. marker, ZKLUA_SERVER = server.connect_string }
     return program.start({ "sh", "-c", 'z() { "$Z" "$@"; }; ' .. line }, { stdin = stdin, cwd = dir, env = env })
   end
 
@@ -82,25 +89,6 @@ describe("--started-file #once", function()
       assert.same({ "", "" }, { waiter:finish().stdout, file.read(marker) })
       holder:kill("sigterm")
       holder:finish()
-    end)
-
-    it("keeps " .. name .. " from starting the command after it was killed with the file still empty #heavy", function()
-      local disk = slow_disk(assert(uv.fs_mkdtemp(dir .. "/disk-XXXXXX")))
-      local holder = start(('exec "$Z" %s $P -- sh -c "echo mine; cat"'):format(name), true)
-      holder:says("mine")
-      local waiter = start(('exec "$Z" %s $S $P -- echo never'):format(name), nil, disk.env)
-      assert.is_true(zkserver.wait_for(60, function() return file.read(marker) == "" end) and true)
-      disk:hold("started")
-      holder:kill("sigterm")
-      holder:finish()
-      assert.is_true(zkserver.wait_for(60, function() return disk:reached() end) and true)
-      waiter:kill("sigkill")
-      assert.is_true(zkserver.wait_for(60, function()
-        uv.run("nowait")
-        return not uv.kill(waiter.pid, 0)
-      end) and true)
-      disk:release()
-      assert.same({ "", "" }, { waiter:finish().stdout, file.read(marker) })
     end)
 
     it("must be a regular file that " .. name .. " can write" .. (name == "lock" and "" or " #heavy"), function()

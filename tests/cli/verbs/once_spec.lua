@@ -62,10 +62,6 @@ describe("zklua once #once", function()
     expect("z once $P --force --timeout 1h -- sh -c 'exit 3'", 3, "", "")
   end)
 
-  it("kills a run that ignores the SIGTERM of --timeout #slow", function()
-    assert.equal(124, run([[z once $P --timeout 0.5 -- sh -c 'trap "" TERM; sleep 600']]).code)
-  end)
-
   it("runs an exhausted or done job with --force", function()
     expect("z once $P -t 1 -- false; z once $P -t 1 -- echo never 2>/dev/null", 76, "", "")
     expect("z once $P -t 1 --backoff 1h --force -- echo 1; z once $P --force -- echo 2; z once $P -t 1 -- echo never",

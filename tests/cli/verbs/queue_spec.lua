@@ -261,14 +261,6 @@ describe("zklua queue #once", function()
     end)
   end
 
-  it("kills a job that ignores SIGTERM after --timeout, and exits with 124 #heavy", function()
-    run(0, "put /q a")
-    local out, said = run(124, "take -t 9 --timeout 1 /q -- sh -c", "trap '' TERM; sleep 600 & echo $!; wait")
-    assert.matches("exceeded its time limit of 1 s", said, 1, true)
-    assert.is_nil((uv.kill(tonumber(out), 0)))
-    assert.equal("a2 ", remaining())
-  end)
-
   describe("--drain", function()
     -- Starts a worker, and sends SIGTERM during its first job. Returns the job's process id.
     local function draining(options)

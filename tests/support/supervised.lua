@@ -1,0 +1,216 @@
+--- Runs `zklua lock -- COMMAND` and the like on a manual clock, and observes their processes. Sessions last 60 s, so
+--- on a standalone server a command gets SIGTERM 40 s after the last renewal of its lease, and SIGKILL after 50 s.
+--- src/main/supervisor/front.h explains front, keeper and guard.
+local manual_clock = require("support.manual_clock")
+local program = require("support.program")
+local proxies = require("support.proxy")
+local uv = require("luv")
+local zk = require("zklua")
+local zkserver = require("support.zkserver")
+
+local LIMIT = 25 -- seconds of real time for each wait
+local TICK = 0.002 -- seconds between two checks of a condition
+
+local M = {}
+
+--- The commands that run a program under a lease.
+M.HOLDERS = { "lock /p", "semaphore /p 1", "elect /p", "once /p", "queue take -t 1 /q" }
+
+local function proc(pid, name)
+  local file = io.open(("/proc/%s/%s"):format(pid, name))
+  local text = file and file:read("*a")
+  if file then
+    file:close()
+  end
+  return text or ""
+end
+
+local function state(pid)
+  return proc(pid, "status"):match("\nState:%s*(%a)") or "X"
+end
+
+local function child_of(pid)
+  return tonumber(proc(pid, ("task/%d/children"):format(pid)):match("%d+"))
+end
+
+--- Whether the process exists, and has not been sent SIGKILL.
+---@param pid integer|string
+---@return boolean
+function M.lives(pid)
+  local pending = proc(pid, "status"):match("\nShdPnd:%s*%x-(%x)%x%x\n")
+  return pending ~= nil and tonumber(pending, 16) % 2 == 0 and not state(pid):find("[ZX]")
+end
+
+--- One zklua with its command.
+---@class tests.Supervised
+---@field front tests.Program
+---@field keeper integer|nil  nil if zklua has exited at once
+local Run = {}
+Run.__index = Run
+
+--- Waits until `condition` returns a true value, and returns that. The clock stands still.
+function Run:await(condition)
+  local deadline = uv.hrtime() + LIMIT * 1e9
+  repeat
+    uv.run("nowait")
+    local value = condition()
+    if value then
+      return value
+    end
+    uv.sleep(TICK * 1000)
+  until uv.hrtime() > deadline
+  error(("waited in vain; stdout:\n%s\nstderr:\n%s"):format(self.front.stdout, self.front.stderr), 2)
+end
+
+--- Waits until standard output, or what `field` names, matches; returns the first capture. The clock stands still.
+function Run:prints(pattern, field)
+  return self:await(function()
+    local found = self.front[field or "stdout"]:match(pattern)
+    assert(found or self.front.open > 0, ("exited without printing %s: %s"):format(pattern, self.front.stderr))
+    return found
+  end)
+end
+
+--- As `await`, but the clock runs, at most as fast as real time.
+function Run:run_until(condition)
+  return self:await(function()
+    return condition() or self.clock:advance(TICK)
+  end)
+end
+
+--- Runs the clock until zklua has exited, and returns the result of the program.
+function Run:finish()
+  self:run_until(function() return self.front.open == 0 end)
+  return self.front:finish()
+end
+
+--- Waits until the process, by default the keeper, has been stopped.
+function Run:stopped(pid)
+  self:await(function() return state(pid or self.keeper) == "T" end)
+end
+
+function Run:stop(pid)
+  assert(uv.kill(pid, "sigstop"))
+  self:stopped(pid)
+end
+
+function Run:guard()
+  return child_of(self.keeper)
+end
+
+--- Wakes or continues the process, by default the keeper, and waits until it has done all that is due.
+function Run:wake(pid)
+  pid = pid or self.keeper
+  for _ = 1, 2 do -- it may have read the clock just before the first signal
+    local before = proc(pid, "status"):match("\nvoluntary[^\n]*")
+    if M.lives(pid) then
+      uv.kill(pid, "sigcont")
+    end
+    self:await(function()
+      return not M.lives(pid) or state(pid) == "S" and proc(pid, "status"):match("\nvoluntary[^\n]*") ~= before
+    end)
+  end
+end
+
+--- Advances the clock, and wakes the keeper.
+function Run:advance(seconds)
+  self.clock:advance(seconds)
+  self:wake()
+end
+
+---@class tests.SupervisedRuns
+---@field dir string  the working directory of the commands
+---@field clock tests.ManualClock
+---@field servers string  set by `use`
+---@field client zklua.Client  of the test, on the real clock
+---@field proxy tests.Proxy|nil  between the runs and a server
+local Runs = {}
+Runs.__index = Runs
+
+---@return tests.SupervisedRuns
+function M.new()
+  local dir = assert(uv.fs_realpath(assert(uv.fs_mkdtemp(uv.os_tmpdir() .. "/zklua-supervised-XXXXXX"))))
+  return setmetatable({ dir = dir, clock = manual_clock(dir), _runs = {} }, Runs)
+end
+
+--- Gives the next runs a new chroot on `server`, or the servers that a string names. The queue /q gets one item.
+---@param server tests.ApacheServer|string
+function Runs:use(server)
+  local direct = server
+  self.servers = server
+  if type(server) ~= "string" then
+    local chroot = zkserver.fresh_path("supervised")
+    self.proxy = proxies.start(server)
+    self.servers, direct = self.proxy.connect_string .. chroot, server.connect_string .. chroot
+  end
+  self.client = assert(zk.connect(direct))
+  assert(self.client:ensure("/"))
+  assert(self.client:queue("/q"):put("item"))
+end
+
+--- Whether the job /p of `once`, or the item of /q, is recorded as done or dead-lettered.
+---@return boolean
+function Runs:has_finished_work()
+  for _, run in ipairs(assert(self.client:once("/p"):runs())) do
+    if run.state == "ok" then
+      return true
+    end
+  end
+  return #assert(self.client:children("/q")) == 0
+end
+
+--- Starts `zklua -s SERVERS WORDS -- sh -c SCRIPT`, whose standard input stays open.
+---@param words string  separated by spaces
+---@param script string
+---@param stop_at string|nil  see manual_clock.lua; returns when the keeper has stopped there
+---@return tests.Supervised
+function Runs:start(words, script, stop_at)
+  local line = { program.zklua(), "-s", self.servers, "-timeout", "60000" }
+  for word in (words .. " -- sh -c"):gmatch("%S+") do
+    line[#line + 1] = word
+  end
+  line[#line + 1] = script
+  local env = { STOP_AT = stop_at }
+  for name, value in pairs(self.clock.env) do
+    env[name] = value
+  end
+  local run = setmetatable({ clock = self.clock }, Run)
+  run.front = program.start(line, { env = env, cwd = self.dir, stdin = true })
+  self._runs[#self._runs + 1] = run
+  run:await(function()
+    run.keeper = child_of(run.front.pid)
+    return run.keeper or run.front.code
+  end)
+  if stop_at then
+    run:stopped()
+  end
+  return run
+end
+
+-- The processes of the runs are those in `dir`, also if they have lost their parents.
+function Runs:_kill_all()
+  for name in uv.fs_scandir_next, assert(uv.fs_scandir("/proc")) do
+    if name:find("^%d+$") and uv.fs_readlink(("/proc/%s/cwd"):format(name)) == self.dir then
+      uv.kill(tonumber(name), "sigkill")
+    end
+  end
+end
+
+--- Kills the runs that have not exited, with all their processes, and undoes `use`.
+function Runs:reset()
+  for _, run in ipairs(self._runs) do
+    run:await(function() return run.front.open == 0 or self:_kill_all() end)
+    run.front:finish()
+  end
+  self.client:close()
+  if self.proxy then
+    self.proxy:stop()
+  end
+  self._runs, self.proxy = {}, nil
+end
+
+function Runs:remove()
+  os.execute("rm -rf '" .. self.dir .. "'")
+end
+
+return M
