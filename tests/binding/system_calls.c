@@ -112,9 +112,13 @@ static int edit_stat(int status, struct stat *about)
     return 0;
 }
 
+/* A failed call leaves the figures of a full disk, which must not be used. */
 static int edit_statvfs(int status, struct statvfs *disk)
 {
-    if (status != 0) return status;
+    if (status != 0) {
+        *disk = (struct statvfs) { .f_blocks = 1, .f_frsize = 1 };
+        return status;
+    }
     disk->f_blocks = (fsblkcnt_t)replaced("blocks", (int64_t)disk->f_blocks);
     disk->f_bavail = (fsblkcnt_t)replaced("available", (int64_t)disk->f_bavail);
     disk->f_frsize = (unsigned long)replaced("block_size", (int64_t)disk->f_frsize);
@@ -163,7 +167,7 @@ static int hooked_close(int file)
 #define fstat(file, about) HOOKED(edit_stat(fstat(file, about), about), "fstat <%d>", file)
 #define fstatat(file, path, about, flags)                                                          \
     HOOKED(edit_stat(fstatat(file, path, about, flags), about), "fstatat %s", path)
-#define fstatvfs(file, disk) HOOKED(edit_statvfs(fstatvfs(file, disk), disk), "fstatvfs <%d>", file)
+#define fstatvfs(file, disk) edit_statvfs(HOOKED(fstatvfs(file, disk), "fstatvfs <%d>", file), disk)
 #define fsync(file) HOOKED(fsync(file), "fsync <%d>", file)
 #define ftruncate(file, size) HOOKED(ftruncate(file, size), "ftruncate <%d> %lld", file, LONG(size))
 #define geteuid() (is_answered("geteuid"), (uid_t)replaced("uid", geteuid()))

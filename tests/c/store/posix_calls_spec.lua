@@ -223,9 +223,9 @@ describe("a real file operation", function()
 
   for _, case in ipairs(CASES) do
     it(case[1], function()
-      check_success(case, E.EINTR)
+      check_success(case, E.EEXIST)
       reset()
-      system.without_stdin(function() check_success(case, E.EEXIST) end)
+      system.without_stdin(function() check_success(case, E.EINTR) end)
       for failing, step in ipairs(case[4]) do
         for name in pairs(step.cannot_fail and {} or step.optional and { EINTR = 1, EIO = 1 } or FAULTS) do
           reset()
