@@ -75,7 +75,10 @@ describe("a reconfig #once", function()
   end
 
   local function await(condition)
-    assert(apache.wait_for(60, condition))
+    assert(apache.wait_for(60, function()
+      uv.run("nowait") -- answers the calls that power_loss records
+      return condition()
+    end))
   end
 
   local function await_version(version)
@@ -155,6 +158,7 @@ describe("a reconfig #once", function()
 
   it("leaves files that zklua and Apache can start from, after a power loss at any step #slow", function()
     local disk = power_loss(dir, conf)
+    finally(function() disk.calls:close() end)
     start(config, { env = disk.env })
     for id = 2, 3 do
       local version = reconfig(1, "--add", observer(id))

@@ -1,0 +1,191 @@
+--- The order of a standalone server's writes, syncs and replies. c/uv/traced.lua has the rules that every case checks.
+local Traced = require("c.uv.traced")
+local frames = require("support.frames")
+local talk = require("support.talk")
+local uv = require("luv")
+
+local CREATE, EXISTS = 1, 3
+local LOG = "log%.%x+$"
+local PURGING = "snapCount=2\nautopurge.purgeInterval=1\n" -- a snapshot and a new log after every two writes
+local APART = { data = "./a/b/data", logs = "./c/d/logs" }
+
+describe("a standalone server", function()
+  local dir, run
+  local nodes = 0
+
+  setup(function()
+    dir = uv.fs_realpath(assert(uv.fs_mkdtemp((os.getenv("TMPDIR") or "/tmp") .. "/zklua-order-XXXXXX")))
+  end)
+
+  teardown(function()
+    os.execute("rm -rf '" .. dir .. "'")
+  end)
+
+  after_each(function()
+    run = run and run:close()
+  end)
+
+  local function start(options)
+    run = Traced.new(dir, options or {})
+    run:start()
+    return run:client()
+  end
+
+  local function send_create(link, path)
+    nodes = nodes + 1
+    link:send(nodes, CREATE, talk.create_record(path or "/n" .. nodes))
+  end
+
+  local function succeeds(link)
+    assert.equal(0, (select(2, link:reply())))
+  end
+
+  local function write(server, link, count)
+    for _ = 1, count do
+      send_create(link)
+      succeeds(link)
+      server:settle()
+    end
+  end
+
+  -- A session and a write on each start, so that the server has promised all that it has recovered.
+  local function serve(server)
+    server:start()
+    write(server, server:client(), 1)
+  end
+
+  for name, options in pairs({
+    ["a new directory"] = {},
+    ["an existing empty directory"] = { data = "." },
+    ["nested new directories"] = { data = APART.data },
+    ["nested new directories, with a separate dataLogDir"] = APART,
+  }) do
+    it("acknowledges its first session and write only when they are durable, in " .. name, function()
+      run = Traced.new(dir, options)
+      serve(run)
+      assert.equal(2, run.promised.zxid)
+      assert.equal(0, run:stop("sigterm").code)
+    end)
+  end
+
+  -- With few writes in a batch the loop's thread flushes, and with more the logger does.
+  for _, batch in ipairs({ 1, 4 }) do
+    it(("acknowledges no write, session or watch that arrives during the flush of %d others"):format(batch), function()
+      local first = start()
+      local second, watcher = run:client(), run:client()
+      watcher:send(1, EXISTS, frames.string("/watched") .. "\1")
+      watcher:reply()
+      run.disk.calls:hold(LOG)
+      local request = frames.frame(frames.i32(1) .. frames.i32(CREATE) .. talk.create_record("/first", "", 2))
+      first:write(request:rep(batch))
+      run:settle()
+      send_create(second, "/watched")
+      run:settle()
+      assert.same({ "", "", "" }, { first.input, second.input, watcher.input })
+      run.disk.calls:hold(nil)
+      run:client()
+      succeeds(second)
+      assert.equal(-1, (watcher:reply()))
+      run:settle()
+      assert.equal(4 + batch, run.promised.zxid)
+      assert.truthy(run.promised.texts["/watched"])
+    end)
+  end
+
+  it("finishes the writes that it has begun when it is stopped, and acknowledges them afterwards", function()
+    local link = start()
+    run.disk.calls:hold(LOG)
+    for _ = 1, 2 do
+      send_create(link)
+      run:settle()
+    end
+    run.process:kill("sigterm")
+    run:logs("stopping")
+    run:settle()
+    run.disk.calls:hold(nil)
+    assert.equal(0, run:stop().code)
+    assert.equal(3, run:recovered().zxid)
+  end)
+
+  for name, options in pairs({
+    ["one directory"] = { config = PURGING },
+    ["a separate dataLogDir"] = { config = PURGING, data = APART.data, logs = APART.logs },
+    ["logs of a limited size"] = { config = PURGING .. "txnLogSizeLimitInKb=1\n" },
+  }) do
+    it("purges only what newer snapshots and logs have durably replaced, with " .. name, function()
+      local link = start(options)
+      write(run, link, 4)
+      run.disk.calls:hold("snapshot") -- new logs begin while a snapshot is not synced
+      link:send(1, CREATE, talk.create_record("/large", ("x"):rep(2000)))
+      succeeds(link)
+      write(run, link, 4)
+      run.disk.calls:hold(nil)
+      write(run, link, 6)
+      assert.is_true(run:count("^unlink .*/snapshot%.") >= 2 and run:count("^unlink .*/log%.") >= 2)
+    end)
+  end
+
+  it("acknowledges nothing more after the watermark's thread has failed to sync, and exits", function()
+    local link = start()
+    function run.inject(call)
+      if call.name == "sync" and call.path:find("mark$") then
+        call.fault, call.is_fatal = Traced.EIO, true
+      end
+    end
+    run.disk.calls:hold("mark$")
+    write(run, link, 1)
+    run:wait(function() return run.disk.calls.waiting[1] end)
+    run.disk.calls:hold(".")
+    send_create(link)
+    run:settle()
+    run.disk.calls:hold(LOG)
+    run:logs("cannot write the transaction log: [^\n]*zklua.mark")
+    run:settle()
+    assert.truthy(link.ended) -- at once, not when the log's sync returns
+    run.disk.calls:hold(nil)
+    assert.equal(1, run:stop().code)
+    assert.equal(2, run.promised.zxid)
+  end)
+
+  it("exits with a message if its directory is moved while nobody writes", function()
+    start()
+    assert(uv.fs_rename(run.root .. "/data/version-2", run.root .. "/data/elsewhere"))
+    local result = run:stop()
+    assert.equal(1, result.code)
+    assert.matches("version%-2 changed while the server was running", result.stderr)
+  end)
+
+  it("exits with a message if a call fails that a write depends on, and loses nothing after a restart", function()
+    assert.is_true(20 < Traced.with_each_fault({
+      new = function() return Traced.new(dir, { config = PURGING, logs = "./logs" }) end,
+      play = function(server)
+        server.phase = "first start"
+        server:start()
+        server.phase = "serving"
+        local link = server:client()
+        write(server, link, 2)
+        server.disk.calls:hold(LOG)
+        send_create(link)
+        server:kill()
+        server.phase = "restart"
+        server:start()
+        server.phase = "serving"
+        write(server, server:client(), 3)
+      end,
+      outcome = function(point)
+        if point:find("mkdir") then
+          return nil
+        elseif point:find("^serving: .*snapshot") then
+          return not point:find(": unlink .*tmp") and "warn" or nil
+        elseif point:find("^serving: allocate") or point:find("^serving: truncate") then
+          return "continue"
+        end
+        return (point:find(": sync") or point:find("^serving: write") or point:find("^serving: rename")) and "exit"
+      end,
+      after_exit = function(server)
+        server.phase = nil
+        serve(server)
+      end,
+    }))
+  end)
+end)
