@@ -224,6 +224,18 @@ describe("a leader", function()
     assert.same({ true, 1 }, { one.closed, stage:answered(client) })
   end)
 
+  it("confirms no session with a follower that it is disconnecting, although it still has a quorum", function()
+    local stage = led.new()
+    local learners = { stage:join({ id = 1 }), stage:join({ id = 2 }) }
+    stage.client = stage:connect()
+    CONFIRM.begin(stage, learners)
+    stage:turn()
+    CONFIRM.answer(learners[1])
+    send_garbage(learners[1])
+    stage:turn()
+    assert.same({ "serving", false }, { stage:status().phase, CONFIRM.is_done(stage) })
+  end)
+
   it("counts the answer to a later round for an earlier one", function()
     local stage = led.new({ voters = 5 })
     local one, two = stage:join({ id = 1 }), stage:join({ id = 2 })

@@ -319,6 +319,18 @@ describe("a learner asks again, as a server without data,", function()
     assert.equal(AGAIN, after(h, 0.1))
   end)
 
+  it("unless the member list that it has just received lacks that leader", function()
+    local others = "server.2=two:2888:3888:participant\nserver.3=three:2888:3888:participant\n"
+    local h = asking({ reconfig_enabled = true, leader = { config = versioned(others, zxid(5, 1)) } })
+    send(h, "DIFF 5:1")
+    send_mismatch(h, zxid(5, 1))
+    send(h, "NEWLEADER 5:0")
+    trace(h)
+    h.leader.options.mute = true
+    assert.equal("", after(h, 0.1))
+    assert.matches("it is no longer in this server's member list$", h:told("lost"))
+  end)
+
   for _, way in ipairs({ "DIFF 5:1", "TRUNC 1:2" }) do
     it("and leaves its log alone, if it knows of a mismatch and gets " .. way, function()
       local h = member({})
