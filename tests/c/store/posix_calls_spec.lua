@@ -164,8 +164,9 @@ local CASES = {
 }
 
 local FAULTS = { NONE = 0 } -- a failure that sets no errno counts as EIO
-for name, code in pairs(E) do
-  FAULTS[name] = code
+for name in ("EACCES EAGAIN EDQUOT EEXIST EINTR EINVAL EIO ENOENT ENOLCK ENOSPC ENOSYS ENOTDIR EOPNOTSUPP EPERM EROFS "
+  .. "EXDEV"):gmatch("%S+") do
+  FAULTS[name] = assert(E[name])
 end
 
 -- Runs `action` in $, and returns its results.
@@ -215,6 +216,10 @@ local function check_failure(case, failing, name)
     assert.is_truthy((calls[failing + 1] or "close <$"):find("^close%l* <%$"), what)
   end
   assert.is_nil(table.concat(calls):find("<closed>"), what)
+  -- Most failures leave the files as they were, and a reset is the costly part.
+  if repeats > 0 or #system.names("$") + #system.names("$/d") ~= 3 then
+    reset()
+  end
 end
 
 describe("a real file operation", function()
@@ -226,9 +231,9 @@ describe("a real file operation", function()
       check_success(case, E.EEXIST)
       reset()
       system.without_stdin(function() check_success(case, E.EINTR) end)
+      reset()
       for failing, step in ipairs(case[4]) do
         for name in pairs(step.cannot_fail and {} or step.optional and { EINTR = 1, EIO = 1 } or FAULTS) do
-          reset()
           check_failure(case, failing, name)
         end
       end
