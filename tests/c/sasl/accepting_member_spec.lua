@@ -209,6 +209,24 @@ describe("a member that accepts a connection", function()
       end
     end)
 
+    it("survives closing a connection whose step still waits for the JAAS file", function()
+      local jaas = members.directory .. "/1.jaas"
+      assert(os.rename(jaas, jaas .. ".away"))
+      assert(os.execute(("mkfifo -m 600 '%s'"):format(jaas)))
+      local pipe = assert(uv.fs_open(jaas, "r+", 0))
+      local oldest = connect(port.hello .. packet(IN_PROGRESS, ""))
+      round_trip()
+      for _ = 1, 64 do -- as many as it keeps
+        connect("")
+      end
+      oldest:drain()
+      assert(os.rename(jaas .. ".away", jaas))
+      uv.fs_close(pipe)
+      for _ = 1, 10 do
+        begin()
+      end
+    end)
+
     it("rejects every peer while its JAAS file cannot be read", function()
       local jaas = members.directory .. "/1.jaas"
       local c, challenge = begin()

@@ -2,6 +2,7 @@
 local ensemble = require("c.server.ensemble")
 
 local TIMEOUT, TICK = 9000, 2000
+local NOBODY = "0xffffffffffffffff" -- the session in a learner's request for a confirmation
 
 for _, role in ipairs({ "leader", "follower" }) do
   describe("a handshake at a " .. role, function()
@@ -32,6 +33,24 @@ for _, role in ipairs({ "leader", "follower" }) do
       end
       c:handshake(fields)
       return c
+    end
+
+    --- A handshake after which the driver has not yet had a turn, so it has closed nothing.
+    local function handshake_only(kind, c)
+      local drain = h.drain
+      h.drain = function() end
+      handshake(kind, nil, c)
+      h.drain = drain
+    end
+
+    --- After `handshake_only`: the handshake has had no effect but to close its connection.
+    local function assert_dropped(c)
+      assert.same({ "at once", 0 }, { h.server:ending(c.number), h.server:count().outstanding })
+      local forward = h.server:next_forward()
+      assert.is_true(not forward or forward.session == NOBODY)
+      e:confirm()
+      assert.is_false(e:propose())
+      h:drain()
     end
 
     --- Lets time pass on each member, in which they exchange no messages.
@@ -83,13 +102,15 @@ for _, role in ipairs({ "leader", "follower" }) do
             new()
             local c = h:connect()
             h.server:fail(at, at)
-            handshake(kind, nil, c)
+            handshake_only(kind, c)
             h.server:fail(0, 0)
-            is_served = not c.gone
+            is_served = h.server:ending(c.number) == "stays"
             if is_served then
               e:settle()
               assert.same({ "session" }, c:brief())
               partition(TIMEOUT - 1)
+            else
+              assert_dropped(c)
             end
             assert_closed_silently(c)
           end
@@ -107,8 +128,10 @@ for _, role in ipairs({ "leader", "follower" }) do
             patient:close()
             e:forward(learner)
             partition(1)
-            assert_closed_silently(handshake(kind))
-            assert.is_nil(h.server:next_forward())
+            local c = h:connect()
+            handshake_only(kind, c)
+            assert_dropped(c)
+            assert_closed_silently(c)
           end)
         end
       end)
@@ -164,6 +187,11 @@ for _, role in ipairs({ "leader", "follower" }) do
         local is_served
         for at = 1, 6 do
           new()
+          local writer = assert(e:attach(h))
+          for i = 1, 4 do -- they use up the spare proposals
+            writer:create("/" .. i)
+          end
+          e:propose()
           local c = handshake("resumed")
           h.server:fail(at, at)
           e:confirm()
@@ -178,6 +206,95 @@ for _, role in ipairs({ "leader", "follower" }) do
           assert.same(has_moved and {} or { "1 OK" }, owner:brief())
         end
         assert.is_true(is_served)
+      end)
+    else
+      it("does not resume a session that the leader has declared invalid, before its end arrives", function()
+        local c = handshake("resumed")
+        h.server:revalidated(h.server:next_forward().session, false)
+        h:drain()
+        assert.same({ {} }, { c:brief(), c.gone })
+        e.leader.server:expire(owner.session)
+        e:settle()
+        assert.same({ "refused" }, c:brief())
+      end)
+
+      --- Makes `owner` a session that only the leader has applied.
+      local function create_at_leader()
+        local c = handshake("new", nil, e.leader:connect())
+        e:propose()
+        e:commit()
+        owner = c:receive()[1]
+      end
+
+      it("does not resume an invalid session whose creation it has yet to apply", function()
+        create_at_leader()
+        e:hear(learner)
+        local c = handshake("resumed")
+        h.server:revalidated(h.server:next_forward().session, false)
+        e:settle()
+        assert.same({ "refused" }, c:brief())
+      end)
+
+      it("does not resume a valid session of which it has no transaction", function()
+        create_at_leader()
+        local c = handshake("resumed")
+        h.server:revalidated(h.server:next_forward().session, true)
+        h:drain()
+        assert.same({ "refused" }, c:brief())
+      end)
+
+      it("does not wait for the writes of other sessions", function()
+        assert(e:attach(e.leader)):create("/a")
+        e:propose()
+        local c = handshake("resumed")
+        c:get("/")
+        e:forward(learner)
+        e:answer(learner)
+        repeat until not e:hear(learner)
+        assert.same({ "session", "1 OK" }, c:brief())
+      end)
+
+      it("is not taken for a stale connection because of a write from before the move", function()
+        e.logs_no_moves = true
+        owner:create("/a")
+        e:forward(e.learners[2])
+        e:answer(e.learners[2])
+        e:propose()
+        local c = handshake("resumed")
+        e:forward(learner)
+        e:answer(learner)
+        repeat until not e:hear(learner)
+        e:settle()
+        e:hold()
+        e:elect(3)
+        assert.same({ { "session" } }, { c:brief(), c.gone })
+      end)
+
+      it("may wait at the fourth attempt if the link to the leader is slow but works", function()
+        local other = assert(e:attach(h, { timeout_ms = 40000 }))
+        for _, is_confirmed in ipairs({ true, false }) do
+          other:send("ping")
+          e:forward(learner)
+          partition(TIMEOUT / 3)
+          if is_confirmed then
+            e:settle()
+          end
+        end
+        for _ = 1, 3 do
+          assert_closed_silently(handshake("resumed"))
+        end
+        local c = handshake("resumed")
+        e:settle()
+        assert.same({ "session" }, c:brief())
+      end)
+
+      it("does not report a client that has seen more as ahead while the leader is silent", function()
+        assert(e:attach(h, { timeout_ms = 40000 })):send("ping")
+        e:forward(learner)
+        partition(TICK)
+        h:news()
+        assert_closed_silently(handshake("resumed", { last_zxid_seen = "0x200000000" }))
+        assert.same({ "protocol" }, h:news())
       end)
     end
   end)
