@@ -290,6 +290,15 @@ describe("zklua queue #once", function()
       expect(0, "b1 ", "")
     end)
 
+    it("fails if the acknowledgement of the running item is refused", function()
+      draining("-a --drain 1h")
+      assert(c:set_acl("/q", { { scheme = "world", id = "anyone", perms = "crwa" } }))
+      shell:file("status", "0")
+      local result = worker:finish()
+      assert.same({ 1, 0 }, { result.code, result.signal }, result.stderr)
+      assert.matches("NOAUTH: .*could not be recorded", result.stderr)
+    end)
+
     for _, status in ipairs({ "3", "143" }) do
       it("does not count the status " .. status .. ", which a signal to the process group can cause #heavy", function()
         draining("-a --drain 1h")

@@ -136,10 +136,10 @@ local work = hold.apart(function(sh, args, client, command, wait)
     return nil, message, code
   elseif last and hold.is_done(last[1]) and last.lost:is_set() then
     return hold.not_noted(last.lost.reason, "LOST")
-  elseif drain and command.asked() and (args.all or not last or drain.is_cancelled) then
-    return hold.finish(sh, command, { signal = command.asked() })
   elseif last and last.refusal then
     return hold.not_noted(last.refusal.message, last.refusal.code)
+  elseif drain and command.asked() and (args.all or not last or drain.is_cancelled) then
+    return hold.finish(sh, command, { signal = command.asked() })
   elseif last then
     return hold.finish_work(sh, command, last[1], last[2], last[3])
   end
