@@ -10,6 +10,7 @@ local zkserver = require("support.zkserver")
 
 local LIMIT = 25 -- seconds of real time for each wait
 local TICK = 0.002 -- seconds between two checks of a condition
+local IDLE_CHECKS = 500 -- that find every process asleep, until nothing more is expected of them
 
 local M = {}
 
@@ -33,6 +34,16 @@ local function child_of(pid)
   return tonumber(proc(pid, ("task/%d/children"):format(pid)):match("%d+"))
 end
 
+-- Whether the process or a descendant is running, or waits for a CPU or a disk.
+local function is_busy(pid)
+  for child in proc(pid, ("task/%d/children"):format(pid)):gmatch("%d+") do
+    if is_busy(tonumber(child)) then
+      return true
+    end
+  end
+  return state(pid):find("[RD]") ~= nil
+end
+
 --- Whether the process exists, and has not been sent SIGKILL.
 ---@param pid integer|string
 ---@return boolean
@@ -45,30 +56,47 @@ end
 ---@class tests.Supervised
 ---@field front tests.Program
 ---@field keeper integer|nil  nil if zklua has exited at once
+---@field child integer|nil  set by the test: a process of the command that must not outlive zklua
 local Run = {}
 Run.__index = Run
 
---- Waits until `condition` returns a true value, and returns that. The clock stands still.
-function Run:await(condition)
+-- Returns the first true value of `condition`. Raises as soon as that is false although `is_hopeless` was true before.
+function Run:_wait(condition, is_hopeless)
   local deadline = uv.hrtime() + LIMIT * 1e9
   repeat
+    local is_last = is_hopeless and is_hopeless(self) or uv.hrtime() > deadline
     uv.run("nowait")
     local value = condition()
     if value then
       return value
     end
     uv.sleep(TICK * 1000)
-  until uv.hrtime() > deadline
-  error(("waited in vain; stdout:\n%s\nstderr:\n%s"):format(self.front.stdout, self.front.stderr), 2)
+  until is_last
+  error(("waited in vain; exit status: %s; stdout:\n%s\nstderr:\n%s")
+    :format(self.front.code, self.front.stdout, self.front.stderr), 2)
+end
+
+function Run:_has_exited()
+  return self.front.code and not (self.keeper and M.lives(self.keeper))
+end
+
+--- Waits until `condition` returns a true value, and returns that. Raises if zklua exits first. The clock stands still.
+function Run:await(condition)
+  return self:_wait(condition, self._has_exited)
+end
+
+--- As `await`, for what needs no server. So it also raises if the processes of the run have nothing left to do.
+function Run:expect(condition)
+  local idle = 0
+  return self:_wait(condition, function()
+    idle = idle + ((is_busy(self.front.pid) or is_busy(self.keeper)) and 0 or 1)
+    return idle > IDLE_CHECKS
+  end)
 end
 
 --- Waits until standard output, or what `field` names, matches; returns the first capture. The clock stands still.
 function Run:prints(pattern, field)
-  return self:await(function()
-    local found = self.front[field or "stdout"]:match(pattern)
-    assert(found or self.front.open > 0, ("exited without printing %s: %s"):format(pattern, self.front.stderr))
-    return found
-  end)
+  return self:await(function() return self.front[field or "stdout"]:match(pattern) end)
 end
 
 --- As `await`, but the clock runs, at most as fast as real time.
@@ -80,7 +108,10 @@ end
 
 --- Runs the clock until zklua has exited, and returns the result of the program.
 function Run:finish()
-  self:run_until(function() return self.front.open == 0 end)
+  self:run_until(function() return self:_has_exited() end)
+  self:_wait(function() return self.front.open == 0 end, function() -- a process that was left would keep the pipes open
+    return self.child and M.lives(self.child)
+  end)
   return self.front:finish()
 end
 
@@ -199,7 +230,7 @@ end
 --- Kills the runs that have not exited, with all their processes, and undoes `use`.
 function Runs:reset()
   for _, run in ipairs(self._runs) do
-    run:await(function() return run.front.open == 0 or self:_kill_all() end)
+    run:_wait(function() return run.front.open == 0 or self:_kill_all() end)
     run.front:finish()
   end
   self.client:close()

@@ -8,10 +8,12 @@ local zkserver = require("support.zkserver")
 
 local lives = supervised.lives
 
--- A child that survives SIGTERM. The command itself exits with status 0 at SIGTERM, unless it is STUBBORN too.
+-- A child that survives SIGTERM. The command itself exits with status 0 at the first SIGTERM, at the second, or never.
 local CHILD = [[sh -c 'trap "echo child got TERM" TERM; echo child $$; while :; do sleep 60 & wait; done' & ]]
 local POLITE = "trap 'exit 0' TERM INT; " .. CHILD .. "echo command $$; wait"
-local STUBBORN = "trap 'echo command got TERM' TERM; " .. CHILD .. "echo command $$; while :; do wait; done"
+local LOOP = CHILD .. "echo command $$; while :; do wait; done"
+local RELUCTANT = [[trap 'trap "exit 0" TERM; echo command got TERM' TERM; ]] .. LOOP
+local STUBBORN = "trap 'echo command got TERM' TERM; " .. LOOP
 
 describe("the end of a command #once", function()
   local runs, server
@@ -32,7 +34,11 @@ describe("the end of a command #once", function()
   end
 
   local function is_gone(run, pid)
-    return run:await(function() return not lives(pid) end)
+    return run:expect(function() return not lives(pid) end)
+  end
+
+  local function got_sigterm(run, name)
+    return run:expect(function() return run.front.stdout:find(name .. " got TERM") ~= nil end)
   end
 
   -- The nodes that sessions have for their holds.
@@ -65,8 +71,7 @@ describe("the end of a command #once", function()
     assert.not_matches("TERM", run.front.stdout)
     assert.not_matches("may be lost", run.front.stderr)
     advance(run, 0.011)
-    run:prints("command got TERM")
-    run:prints("child got TERM")
+    assert.is_true(got_sigterm(run, "command") and got_sigterm(run, "child"))
     advance(run, kill_at - term_at - 0.01)
     assert.same({ true, true }, { lives(run.command), lives(run.child) })
     advance(run, 0.011)
@@ -113,6 +118,20 @@ describe("the end of a command #once", function()
         end)
       end
 
+      for _, words in ipairs({ "once /p", "elect /p" }) do
+        it("is a loss also if zklua has received SIGTERM before: " .. words, function()
+          local run = start(words, RELUCTANT)
+          run.front:kill("sigterm")
+          assert.is_true(got_sigterm(run, "command"))
+          runs.proxy:pause()
+          run:advance(40.001)
+          assert.is_true(is_gone(run, run.child))
+          runs.proxy:resume()
+          local result = run:finish()
+          assert.same({ 70, 0, false }, { result.code, result.signal, runs:has_finished_work() })
+        end)
+      end
+
       for _, words in ipairs({ "member /p data", "register web 127.0.0.1:80" }) do
         it("does not come without a lease: " .. words, function()
           local run = start(words, STUBBORN)
@@ -150,8 +169,7 @@ describe("the end of a command #once", function()
       local nodes = held_nodes()
       run:stop(run.child)
       cause(run)
-      assert.is_true(is_gone(run, run.command))
-      run:prints("child got TERM")
+      assert.is_true(is_gone(run, run.command) and got_sigterm(run, "child"))
       run:advance(1.9)
       local now = table.concat(held_nodes(), " ")
       assert.same({ true, true }, { lives(run.child), now:find(nodes[1], 1, true) ~= nil })
@@ -185,6 +203,15 @@ describe("the end of a command #once", function()
         assert.same({ false, {} }, { runs:has_finished_work(), held_nodes() })
       end)
     end
+
+    it("leaves its child no more time once the holder's node is deleted", function()
+      local run = start("lock /p", POLITE)
+      run:advance(1)
+      uv.kill(run.command, "sigkill")
+      assert.is_true(got_sigterm(run, "child"))
+      assert(runs.client:delete(held_nodes()[1]))
+      run:await(function() return not lives(run.child) end)
+    end)
 
     it("deregisters a backend before its child is gone", function()
       local run = start("register web 127.0.0.1:80", POLITE)
