@@ -3,6 +3,9 @@
 ---
 --- With STOP_AT in its environment, zklua also stops itself once, as by SIGSTOP, shortly before it starts a command:
 --- at "environment" when it sets ZKLUA_HOLDER, and at "started-file" when it records the start.
+---
+--- With OWN_GROUP, the program gets a process group of its own, and is killed when the test exits. The test's group
+--- may be orphaned, as under setsid, and then the kernel can send it SIGHUP and SIGCONT if a member is stopped.
 local uv = require("luv")
 local write = require("support.file").write
 
@@ -14,10 +17,15 @@ local SOURCE = [[
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
+__attribute__((constructor)) static void leave_group(void) {
+    if (getenv("OWN_GROUP") == NULL) return;
+    if (unsetenv("OWN_GROUP") != 0 || setpgid(0, 0) != 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) _exit(99);
+}
 int clock_gettime(clockid_t clock, struct timespec *now) {
     struct stat file;
     if (clock != CLOCK_BOOTTIME && clock != CLOCK_MONOTONIC && clock != CLOCK_MONOTONIC_COARSE)

@@ -201,7 +201,7 @@ function Runs:start(words, script, stop_at)
     line[#line + 1] = word
   end
   line[#line + 1] = script
-  local env = { STOP_AT = stop_at }
+  local env = { STOP_AT = stop_at, OWN_GROUP = "1" }
   for name, value in pairs(self.clock.env) do
     env[name] = value
   end

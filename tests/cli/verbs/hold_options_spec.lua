@@ -72,7 +72,7 @@ describe("a command that holds something #once", function()
         cd /dir
         lock job -- sh -c 'echo \$0; \$Z lock -n $P/dir/job -- true 2>&-; echo \$?' job" |
         { z create $P >/dev/null; z -s $ZKLUA_SERVER$P; }]])
-      assert.matches("job\n75\n$", result.stdout)
+      assert.matches("\njob\n75\n$", "\n" .. result.stdout)
       assert.same({ 0, "" }, { result.code, result.stderr })
     end)
 

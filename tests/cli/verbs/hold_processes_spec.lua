@@ -228,36 +228,6 @@ sys.stdin.read()]]):format(stuck) }, { stdin = true })
     end
   end)
 
-  -- `local:` ends a session as soon as the keeper exits. A stopped front stands for one that is slow.
-  describe("on local:", function()
-    local place, holder, keeper, child
-
-    before_each(function()
-      place = places.new()
-      holder = program.start({ ZKLUA, "-s", place.servers, "lock", path, "--", "sh", "-c",
-        "sleep 60 & echo $! begun; wait" })
-      child = holder:says("(%d+) begun")
-      keeper = child_of(holder.pid, "zk-keeper")
-      holder:kill("sigstop")
-    end)
-
-    after_each(function()
-      holder:kill("sigcont")
-      holder:finish()
-      place:remove()
-    end)
-
-    local function start_next()
-      return program.start({ ZKLUA, "-s", place.servers, "lock", path, "--", "sh", "-c",
-        ("if grep -qs '^State:.[^ZX]' /proc/%s/status; then echo overlap; else echo alone; fi"):format(child) })
-    end
-
-    it("do not wait for a stopped front when the guard has killed what was left", function()
-      uv.kill(keeper, "sigkill")
-      assert.equal("alone\n", start_next():finish().stdout)
-    end)
-  end)
-
   it("wait for what a command has left", function()
     local child = start({ "watch", "-i", path, "--", "sh", "-c", "sleep 0.1 & echo $! $ZKLUA_VERSION." })
     local left = { (child:says("(%d+) %.")) }

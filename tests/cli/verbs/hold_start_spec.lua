@@ -181,15 +181,27 @@ describe("the start of a command #once", function()
       return run
     end
 
+    local function check_alone(child)
+      return ("grep -qs '^State:.[^ZX]' /proc/%s/status || echo alone"):format(child)
+    end
+
     for _, words in ipairs({ "lock /p", "elect /p", "once /p", "queue take /q" }) do
       it("waits for the processes of a killed command: " .. words, function()
         local front, child = leave_child(words)
-        local run = start_waiting(words, ("grep -qs '^State:.[^ZX]' /proc/%s/status || echo alone"):format(child))
+        local run = start_waiting(words, check_alone(child))
         assert.same({ true, "" }, { supervised.lives(child), run.front.stdout })
         front:kill("sigcont")
         assert.equal("alone\n", run:finish().stdout)
       end)
     end
+
+    it("does not wait for a stopped front if the guard has killed those processes", function()
+      local run = runs:start("lock /p", "sleep 60 & echo $!; wait")
+      local child = run:prints("(%d+)\n")
+      run:stop(run.front.pid)
+      uv.kill(run.keeper, "sigkill")
+      assert.equal("alone\n", runs:start("lock /p", check_alone(child)):finish().stdout)
+    end)
 
     it("is refused if the lock is lost during that wait", function()
       leave_child("lock /p")
