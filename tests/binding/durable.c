@@ -5,6 +5,7 @@
 #include "uv/disk/durable.h"
 
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +19,7 @@
 #include "uv/status/turn_times.h"
 
 #define METATABLE "zklua.testing.durable"
+#define LIMIT_MS 30000 /* of a wait for the driver */
 
 struct durable_object {
     struct zkl_testing_allocator allocator;
@@ -26,6 +28,7 @@ struct durable_object {
     struct zkl_store *store;
     struct zkl_member *member;
     struct zkl_durable *durable;
+    atomic_size_t block_max; /* of the store's allocations */
     bool failed;
 };
 
@@ -49,7 +52,9 @@ void zkl_log_report(enum zkl_log_level level, const char *what, const char *text
 /* For the store, which several threads use at once. */
 static void *allocate(void *context, void *block, size_t old_size, size_t new_size)
 {
-    (void)context, (void)old_size;
+    const struct durable_object *object = context;
+    (void)old_size;
+    if (new_size > object->block_max) return NULL;
     if (new_size > 0) return realloc(block, new_size);
     free(block);
     return NULL;
@@ -90,7 +95,7 @@ static void start(lua_State *L, struct durable_object *object)
         .history_max = 1 << 20,
     };
     struct zkl_store_options store = {
-        .allocator = { allocate, NULL },
+        .allocator = { allocate, object },
         .files = &zkl_posix_files,
         .data_directory = luaL_checkstring(L, 1),
         .preallocate_bytes = 65536,
@@ -117,6 +122,7 @@ static int durable_open(lua_State *L)
     memset(object, 0, sizeof *object);
     zkl_testing_push_object(L, METATABLE);
     uv_loop_init(&object->loop);
+    object->block_max = SIZE_MAX;
     start(L, object);
     return 1;
 }
@@ -201,9 +207,11 @@ static int durable_turn(lua_State *L)
 static int durable_run(lua_State *L)
 {
     struct durable_object *object = to_object(L);
+    int64_t end_ms = now().now_ms + LIMIT_MS;
     while (works(object)) {
+        if (now().now_ms > end_ms) return luaL_error(L, "the disk does not finish");
         turn(object);
-        if (works(object)) uv_run(&object->loop, UV_RUN_ONCE);
+        if (works(object)) uv_sleep(1);
     }
     if (object->failed) return 0;
     const struct zkl_held *held = &object->member->held;
@@ -213,6 +221,28 @@ static int durable_run(lua_State *L)
     zkl_testing_set_i64(L, "zxid", held->zxid);
     zkl_testing_set_i64(L, "tree", zkl_server_zxid(object->server));
     zkl_testing_set_i64(L, "digest", (int64_t)zkl_server_digest(object->server));
+    return 1;
+}
+
+/* limit(bytes): the store gets no larger block of memory from now on */
+static int durable_limit(lua_State *L)
+{
+    to_object(L)->block_max = (size_t)luaL_checkinteger(L, 2);
+    return 0;
+}
+
+/* stop(): as at a shutdown. Turns the loop until the driver is idle, and returns the zxid that the
+ * member then holds. */
+static int durable_stop(lua_State *L)
+{
+    struct durable_object *object = to_object(L);
+    zkl_durable_stop(object->durable);
+    int64_t end_ms = now().now_ms + LIMIT_MS;
+    for (turn(object); !zkl_durable_idle(object->durable); turn(object)) {
+        if (now().now_ms > end_ms) return luaL_error(L, "the driver does not become idle");
+        uv_sleep(1);
+    }
+    lua_pushinteger(L, (lua_Integer)object->member->held.zxid);
     return 1;
 }
 
@@ -277,9 +307,17 @@ static int durable_recent(lua_State *L)
 int zkl_testing_open_durable(lua_State *L)
 {
     static const luaL_Reg methods[] = {
-        { "learn", durable_learn }, { "commit", durable_commit }, { "ask", durable_ask },
-        { "serve", durable_serve }, { "turn", durable_turn },     { "run", durable_run },
-        { "told", durable_told },   { "close", durable_close },   { NULL, NULL },
+        { "learn", durable_learn },
+        { "commit", durable_commit },
+        { "ask", durable_ask },
+        { "serve", durable_serve },
+        { "turn", durable_turn },
+        { "run", durable_run },
+        { "told", durable_told },
+        { "close", durable_close },
+        { "limit", durable_limit },
+        { "stop", durable_stop },
+        { NULL, NULL },
     };
     zkl_testing_define(L, METATABLE, methods, durable_close);
     lua_newtable(L);

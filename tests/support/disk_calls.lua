@@ -132,7 +132,7 @@ ssize_t writev(int file, const struct iovec *parts, int count) {
 
 ---@class tests.DiskCalls
 ---@field env table<string, string>  changes for program.start
----@field held string|nil  a pattern: syncs of these paths do not return until it is changed
+---@field held string[]  patterns: syncs of these paths do not return
 ---@field waiting tests.DiskCall[]
 ---@field errors string[]  what the observer has raised
 local DiskCalls = {}
@@ -186,7 +186,11 @@ end
 local function next_call(self)
   local found
   for i, call in ipairs(self.waiting) do
-    if not (self.held and call.name == "sync" and call.path:find(self.held)) then
+    local is_held = false
+    for _, pattern in ipairs(self.held) do
+      is_held = is_held or call.name == "sync" and call.path:find(pattern)
+    end
+    if not is_held then
       if not call.path:find("log%.%x+$") then
         return i
       end
@@ -247,7 +251,7 @@ local function accept(self)
       path = name == "send" and path or "." .. path:sub(#self.root + 1), other = "." .. other:sub(#self.root + 1) }
     self.pid, input, previous = tonumber(pid), "", name == "send" and previous or call
     notify(self, "began", call)
-    if (name == "sync" or call.fault) and (self.held or count_threads(self) > 1) then
+    if (name == "sync" or call.fault) and (self.held[1] or count_threads(self) > 1) then
       self.waiting[#self.waiting + 1] = call
       wake(self)
     else
@@ -256,10 +260,10 @@ local function accept(self)
   end)
 end
 
---- Sets `held`; nil lets every sync return again.
----@param pattern string|nil
-function DiskCalls:hold(pattern)
-  self.held = pattern
+--- Replaces `held`; without a pattern, every sync may return again.
+---@param ... string
+function DiskCalls:hold(...)
+  self.held = { ... }
   wake(self)
 end
 
@@ -290,7 +294,7 @@ return function(dir, root, observer)
     assert(os.execute(("unset LD_PRELOAD; cc -shared -fPIC -o '%s.so' '%s.c' -ldl"):format(library, library)))
   end
   local self = setmetatable({
-    root = root, observer = observer, waiting = {}, threads = {}, errors = {}, is_idle = true, pid = 0,
+    root = root, observer = observer, held = {}, waiting = {}, threads = {}, errors = {}, is_idle = true, pid = 0,
     listener = uv.new_pipe(false), timer = uv.new_timer(), no_wait = uv.new_idle(), after_poll = uv.new_check(),
     env = {
       LD_PRELOAD = library .. ".so " .. (os.getenv("LD_PRELOAD") or ""),

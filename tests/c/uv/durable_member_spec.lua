@@ -1,4 +1,5 @@
---- What a member asks of its disk, through the driver's threads: in order, and the member hears of each.
+--- What a member asks of its disk, through the driver's threads, and the results that it gets.
+--- durable_order_member_spec.lua checks the order of the writes.
 local apache = require("support.apache")
 local files = require("c.store.files")
 local testing = require("zklua_testing")
@@ -58,7 +59,7 @@ describe("the disk of a member", function()
     return { tonumber(found.zxid), found.digest }
   end
 
-  it("has all that came before, and then the epochs", function()
+  it("reports its last zxid with the epochs, and applies only what is committed and logged", function()
     learn(EPOCH + 1, EPOCH + 50)
     local done = run("epochs", 0, 7, 1)
     assert.are.same({ 7, 1, EPOCH + 50 }, { done.accepted, done.current, done.zxid })
@@ -66,6 +67,31 @@ describe("the disk of a member", function()
     opened:commit(EPOCH + 90)
     assert.are.equal(EPOCH + 50, run().tree)
   end)
+
+  it("logs every transaction, in smaller batches, if memory is short", function()
+    opened:limit(16384)
+    learn(EPOCH + 1, EPOCH + 60, ("x"):rep(1000))
+    opened:commit(EPOCH + 60)
+    local done = run()
+    assert.are.same({ EPOCH + 60, done.digest }, on_disk())
+  end)
+
+  it("fails with a message if it has no memory for a single transaction", function()
+    opened:limit(16384)
+    learn(EPOCH + 1, EPOCH + 1, ("x"):rep(20000))
+    assert.is_nil((opened:run()))
+    assert.are.equal("cannot write the transaction log: not enough memory", opened:told())
+  end)
+
+  for _, limit in ipairs({ 1 << 30, 1 << 14 }) do
+    it(("logs what it has taken before a stop, and nothing else, with blocks of %d bytes"):format(limit), function()
+      opened:limit(limit)
+      learn(EPOCH + 1, EPOCH + 2, ("x"):rep(10000))
+      opened:turn()
+      learn(EPOCH + 3, EPOCH + 3)
+      assert.are.same({ EPOCH + 2, EPOCH + 2 }, { opened:stop(), on_disk()[1] })
+    end)
+  end
 
   it("takes back the end of the log, and the server is read from there", function()
     learn(EPOCH + 1, EPOCH + 30)

@@ -3,12 +3,14 @@
 local Traced = require("c.uv.traced")
 local leaders = require("support.leader")
 local learners = require("c.ensemble.learner")
+local ports = require("support.ports")
 local talk = require("support.talk")
 local uv = require("luv")
 local write = require("support.file").write
 
 local PORTS, zxid = Traced.PORTS, leaders.zxid
 local CREATE, IDENTITY = 1, 0x7a01
+local ENOENT = 2
 local LOG = "log%.%x+$"
 
 local dir, run
@@ -137,7 +139,7 @@ describe("a follower", function()
     propose(run, 1)
     propose(run, 4) -- during that flush
     assert.equal(zxid(1, 1), run.promised.zxid)
-    run.disk.calls:hold(nil)
+    run.disk.calls:hold()
     run:settle()
     assert_caught_up(run)
   end)
@@ -149,7 +151,7 @@ describe("a follower", function()
     run.disk.calls:hold(LOG)
     propose(run, 1)
     propose(run, 3)
-    run.disk.calls:hold(nil)
+    run.disk.calls:hold()
     propose(run, 1)
     assert_caught_up(run)
     assert.is_true(run:count("^rename .*/snapshot%.1") > 0)
@@ -164,6 +166,41 @@ describe("a follower", function()
     run:start()
     await_service(run)
     assert_caught_up(run)
+  end)
+
+  for _, way in ipairs({ "TRUNC", "SNAP" }) do
+    it(("finishes saving its own snapshot before a %s discards what is in it"):format(way), function()
+      follow(create(leaders.new({ sync = "SNAP" }), 1), { config = "snapCount=2\n" })
+      propose(run, 1)
+      run.disk.calls:hold("tmp%-snapshot")
+      propose(run, 1)
+      assert.matches("snapshot", run.disk.calls.waiting[1].path)
+      local leader = run.leader:successor({ sync = way }, 2)
+      elect(run, leader)
+      run:logs(way .. " up to zxid 0x100000002")
+      run:settle()
+      assert.is_nil(leader.learners[1].holds)
+      run.disk.calls:hold()
+      await_service(run)
+      assert.equal(zxid(1, 2), run:recovered().zxid)
+      assert.matches(way == "TRUNC" and "those up to zxid 0x100000003 had been committed" or "", run.process.stderr)
+    end)
+  end
+
+  it("exits with a message if a file that it has just written is gone", function()
+    run = new(leaders.new({ silent = "ACKEPOCH" }))
+    run:start()
+    run:wait(function() return run.promised.accepted == 1 end)
+    run:fail_next("^rename .*Epoch", ENOENT, true)
+    elect(run, run.leader:successor({}))
+    run:assert_fails("cannot write the epoch files")
+  end)
+
+  it("names the job whose sync hangs", function()
+    follow(leaders.new())
+    run.disk.calls:hold("Epoch")
+    elect(run, run.leader:successor({}))
+    run:logs("warn  a disk operation has been pending for %d+ s %(saving acceptedEpoch and currentEpoch%)")
   end)
 
   -- The disk of a member that has followed epoch 1 up to its seventh transaction, in several logs and snapshots.
@@ -196,7 +233,8 @@ describe("a follower", function()
     { way = "DIFF", shared = 7, more = 3, calls = "^write .*log%.", faults = "." },
     { way = "DIFF without transactions", shared = 7, more = 0, calls = "^rename .*/currentEpoch$" },
     { way = "TRUNC", shared = 2, more = 2, calls = "^unlink .*/snapshot%.", discards = true, faults = "[^h]$" },
-    { way = "TRUNC inside its last log", shared = 6, more = 0, calls = "^truncate .*/log%.", discards = true },
+    { way = "TRUNC inside its last log", shared = 6, more = 0, calls = "^truncate .*/log%.", discards = true,
+      warning = "discarded 1 logged transaction [^\n]*; this server has no record that any was committed" },
     { way = "SNAP", shared = 7, more = 3, sync = "SNAP", calls = "^unlink .*/log%.", faults = "[^h]$" },
     { way = "SNAP that replaces another history", shared = 2, more = 0, sync = "SNAP", calls = "^link ",
       discards = false, faults = "replaced", warning = "the leader's snapshot replaced this server's data" },
@@ -230,14 +268,20 @@ describe("a follower", function()
     end)
   end
 
-  it("closes waiting connections before its disk thread rebuilds the tree", function()
-    run = behind(6, 0, { silent = "FOLLOWERINFO" })
-    run:start()
-    run:wait(function() return run.leader.learners[1] and run.leader.learners[1].heard[1] end)
+  -- Returns a connection that sends nothing.
+  local function connect()
     local link = talk.open(PORTS.client)
     run:own(link.socket)
     run:settle()
     assert.is_nil(link.ended)
+    return link
+  end
+
+  it("closes waiting connections before its disk thread rebuilds the tree", function()
+    run = behind(6, 0, { silent = "FOLLOWERINFO" })
+    run:start()
+    run:wait(function() return run.leader.learners[1] and run.leader.learners[1].heard[1] end)
+    local link = connect()
     run.disk.calls:hold(LOG)
     run.leader.options.silent = nil
     run.leader.learners[1]:say("LEADERINFO", zxid(run.leader.epoch, 0), leaders.int(65536))
@@ -258,17 +302,17 @@ describe("a follower", function()
         run:start()
         run:logs("SNAP up to")
         run:settle()
+        local link = connect()
         if is_corrupt then
           write(run.root .. "/data/version-2/zklua.mark", "corrupt")
         end
         elect(run, run.leader:successor({}))
         if is_corrupt then
-          local result = run:stop()
-          assert.equal(1, result.code)
-          return assert.matches("cannot continue with this data directory: [^\n]*zklua.mark", result.stderr)
+          return run:assert_fails("cannot continue with this data directory: [^\n]*zklua.mark")
         end
         await_service(run)
         run:logs("DIFF up to")
+        assert.truthy(link.ended)
         assert_serves_history(run)
       end)
   end
@@ -296,28 +340,32 @@ describe("a follower", function()
       propose(server, 1)
       create(leader, 1).learners[1]:write(identity)
       propose(server, 1)
-      server.disk.calls:hold(nil)
+      server.disk.calls:hold()
       server:settle()
       assert_caught_up(server)
       assert.truthy(server.promised.texts["000000000000001d"])
     end)
   end)
 
-  it("acknowledges a reconfig only when the new member list is durable", function()
-    local function next_list(server)
-      return uv.fs_stat(server.config .. ".dynamic.next")
-    end
-    with_each_fault("zklua%.members", "reconfigEnabled=true\n", function(server, leader)
-      local at = leader:propose("reconfig", Traced.MEMBERS .. "server.3=127.0.0.1:1:2:observer\n")
-      server.lists[("version=%x"):format(at)] = at
-      flush(server)
-      server:settle()
-      assert.equal(at, server.promised.zxid)
-      assert.truthy(next_list(server))
-    end, function(server)
-      assert.is_nil(next_list(server))
+  local observer = ("server.3=127.0.0.1:%d:%d:observer\n"):format(table.unpack(ports.reserve(2)))
+
+  for _, is_enabled in ipairs({ true, false }) do
+    local setting = "reconfigEnabled=" .. tostring(is_enabled)
+    it("acknowledges a reconfig only when the new member list is durable, with " .. setting, function()
+      local function has_next_list(server)
+        return uv.fs_stat(server.config .. ".dynamic.next") ~= nil
+      end
+      with_each_fault("zklua%.members", setting .. "\n", function(server, leader)
+        local at = leader:propose("reconfig", Traced.MEMBERS .. observer)
+        server.lists[("version=%x"):format(at)] = at
+        flush(server)
+        server:settle()
+        assert.same({ at, is_enabled }, { server.promised.zxid, has_next_list(server) })
+      end, function(server)
+        assert.is_false(has_next_list(server))
+      end)
     end)
-  end)
+  end
 
   it("logs a digest mismatch only when it could start again with it", function()
     with_each_fault("zklua%.mismatches", "", function(server, leader)
@@ -325,7 +373,7 @@ describe("a follower", function()
       server.disk.calls:hold("mismatches")
       propose(server, 1)
       assert.not_matches("digest mismatch after", server.process.stderr)
-      server.disk.calls:hold(nil)
+      server.disk.calls:hold()
       server:logs("digest mismatch after")
       server:settle()
       server.may_mismatch = false
@@ -370,7 +418,7 @@ describe("a leader", function()
     end
     attach(server, talk.open(PORTS.quorum, { reads = false }).socket, follower):introduce()
     follower.flush()
-    server:wait(function() return follower.live end)
+    server:logs("serving at")
     server:settle()
     return follower
   end
@@ -385,7 +433,7 @@ describe("a leader", function()
       run:settle()
     end
     assert.same({ "", follower.zxid - 2 }, { link.input, follower.committed })
-    run.disk.calls:hold(nil)
+    run.disk.calls:hold()
     run:settle()
     assert.same({ 1, 1, follower.zxid }, { run.promised.accepted, run.promised.current, run.promised.zxid })
 

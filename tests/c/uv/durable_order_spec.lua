@@ -5,6 +5,7 @@ local talk = require("support.talk")
 local uv = require("luv")
 
 local CREATE, EXISTS = 1, 3
+local EIO, ENOSPC = 5, 28
 local LOG = "log%.%x+$"
 local PURGING = "snapCount=2\nautopurge.purgeInterval=1\n" -- a snapshot and a new log after every two writes
 local APART = { data = "./a/b/data", logs = "./c/d/logs" }
@@ -82,7 +83,7 @@ describe("a standalone server", function()
       send_create(second, "/watched")
       run:settle()
       assert.same({ "", "", "" }, { first.input, second.input, watcher.input })
-      run.disk.calls:hold(nil)
+      run.disk.calls:hold()
       run:client()
       succeeds(second)
       assert.equal(-1, (watcher:reply()))
@@ -102,7 +103,7 @@ describe("a standalone server", function()
     run.process:kill("sigterm")
     run:logs("stopping")
     run:settle()
-    run.disk.calls:hold(nil)
+    run.disk.calls:hold()
     assert.equal(0, run:stop().code)
     assert.equal(3, run:recovered().zxid)
   end)
@@ -119,40 +120,68 @@ describe("a standalone server", function()
       link:send(1, CREATE, talk.create_record("/large", ("x"):rep(2000)))
       succeeds(link)
       write(run, link, 4)
-      run.disk.calls:hold(nil)
+      run.disk.calls:hold()
       write(run, link, 6)
       assert.is_true(run:count("^unlink .*/snapshot%.") >= 2 and run:count("^unlink .*/log%.") >= 2)
     end)
   end
 
+  it("purges history, and only that, to make room on a full disk, and logs it once", function()
+    local link = start({ config = PURGING .. "autopurge.history=1d\n" })
+    write(run, link, 9)
+    assert.not_matches("disk is full", run.process.stderr)
+    for purged = 1, 2 do
+      run:fail_next("^write .*log%.", ENOSPC, false)
+      write(run, link, 1)
+      assert.equal(purged, run:count("^unlink .*/snapshot%."))
+    end
+    assert.equal(1, select(2, run.process.stderr:gsub("warn  the disk is full: purging history", "")))
+  end)
+
+  it("reports each of its threads whose sync hangs, also after a pause of the process", function()
+    local link = start({ config = PURGING })
+    local function pending(kind)
+      return tonumber(run:ask("mntr"):match(kind .. "_pending_ms\t(%d+)"))
+    end
+    run.disk.calls:hold("snapshot", "mark$")
+    write(run, link, 1)
+    run:wait(function() return #run.disk.calls.waiting == 2 end)
+    run.disk.calls:hold("snapshot", "mark$", LOG)
+    send_create(link)
+    run:settle()
+    run.process:kill("sigstop")
+    uv.sleep(350) -- ZKL_JOB_PAUSE_MS and more
+    run.process:kill("sigcont")
+    for _, job in ipairs({ "saving a snapshot", "fsyncing zklua.mark", "writing and fsyncing the transaction log" }) do
+      run:logs("warn  a disk operation has been pending for %d+ s %(" .. job)
+    end
+    assert.is_true(pending("log") >= 3000 and pending("background") >= 3000)
+    run.disk.calls:hold()
+    succeeds(link)
+    run:logs("warn  slow disk: writing and fsyncing the transaction log took")
+  end)
+
   it("acknowledges nothing more after the watermark's thread has failed to sync, and exits", function()
     local link = start()
-    function run.inject(call)
-      if call.name == "sync" and call.path:find("mark$") then
-        call.fault, call.is_fatal = Traced.EIO, true
-      end
-    end
+    run:fail_next("^sync .*mark$", EIO, true)
     run.disk.calls:hold("mark$")
     write(run, link, 1)
     run:wait(function() return run.disk.calls.waiting[1] end)
-    run.disk.calls:hold(".")
+    run.disk.calls:hold("mark$", LOG)
     send_create(link)
     run:settle()
     run.disk.calls:hold(LOG)
-    run:logs("cannot write the transaction log: [^\n]*zklua.mark")
     run:settle()
     assert.truthy(link.ended) -- at once, not when the log's sync returns
-    run.disk.calls:hold(nil)
-    assert.equal(1, run:stop().code)
+    run.disk.calls:hold()
+    run:assert_fails("cannot write the transaction log: [^\n]*zklua.mark")
     assert.equal(2, run.promised.zxid)
   end)
 
   it("exits with a message if its directory is moved while nobody writes", function()
     start()
     assert(uv.fs_rename(run.root .. "/data/version-2", run.root .. "/data/elsewhere"))
-    local result = run:stop()
-    assert.equal(1, result.code)
-    assert.matches("version%-2 changed while the server was running", result.stderr)
+    run:assert_fails("version%-2 changed while the server was running")
   end)
 
   it("exits with a message if a call fails that a write depends on, and loses nothing after a restart", function()

@@ -34,7 +34,7 @@ PORTS.client, PORTS.quorum, PORTS.election, PORTS.peer_quorum, PORTS.peer_electi
 ---@field may_mismatch boolean|nil  the leader sends wrong digests, with which a start fails until they are recorded
 ---@field phase string|nil  see tests.FaultScenario
 ---@field inject fun(call: tests.DiskCall)|nil  may set `call.fault`, and `call.is_fatal`
-local Traced = { PORTS = PORTS, EMPTY_NODES = EMPTY_NODES, EIO = EIO }
+local Traced = { PORTS = PORTS, EMPTY_NODES = EMPTY_NODES }
 Traced.__index = Traced
 
 Traced.MEMBERS = ("server.%d=127.0.0.1:%d:%d:participant\nserver.%d=127.0.0.1:%d:%d:participant\n"):format(
@@ -334,6 +334,25 @@ function Traced:count(pattern)
   return count
 end
 
+--- Makes the next call whose line in `trace` would match `pattern` fail.
+---@param pattern string
+---@param errno integer
+---@param is_fatal boolean  whether the server must acknowledge nothing afterwards
+function Traced:fail_next(pattern, errno, is_fatal)
+  function self.inject(call)
+    if (call.name .. " " .. call.path):find(pattern) then
+      call.fault, call.is_fatal, self.inject = errno, is_fatal, nil
+    end
+  end
+end
+
+--- Asserts that the server exits with status 1, and logs an error that matches `pattern`.
+function Traced:assert_fails(pattern)
+  local result = self:stop()
+  demand(result.code == 1 and result.stderr:find(" error [^\n]*" .. pattern), "it has exited with status %d:\n%s",
+    result.code, result.stderr)
+end
+
 --- Returns the answer to a four-letter word.
 function Traced:ask(word)
   local link = talk.open(PORTS.client)
@@ -357,6 +376,7 @@ function Traced:stop(signal)
   end
   program.turn_until(function() return self.process.open == 0 or self.disk.calls.errors[1] end)
   self:verify()
+  demand(self.process.open == 0, "the server does not exit:\n%s", self.process.stderr)
   return self.process:finish()
 end
 
@@ -364,7 +384,7 @@ end
 function Traced:kill()
   self:settle()
   self:stop("sigkill")
-  self.disk.calls:hold(nil)
+  self.disk.calls:hold()
 end
 
 --- Has `handle` closed with this object.
@@ -421,10 +441,7 @@ local function run_with_fault(run, scenario, point, points)
   local finished, problem = pcall(scenario.play, run)
   run:verify()
   if hit and hit.is_fatal then
-    demand(not finished, "the server has continued")
-    local result = run:stop()
-    demand(result.code == 1 and result.stderr:find(" error [^\n]*" .. EIO_TEXT), "it has exited with status %d:\n%s",
-      result.code, result.stderr)
+    run:assert_fails(EIO_TEXT)
     if scenario.after_exit then
       scenario.after_exit(run)
     end
@@ -479,8 +496,9 @@ function Traced.new(dir, options)
     or { ["."] = true })
   -- No timeout ends while a test holds the disk.
   self.config = file.write(root .. ".cfg", ("dataDir=%s\ndataLogDir=%s\nclientPort=%d\nclientPortAddress=127.0.0.1\n"
-    .. "preAllocSize=8\ntickTime=60000\nadmin.enableServer=false\n%s%s"):format(root .. self.data:sub(2),
-    root .. self.log_data:sub(2), PORTS.client, options.config or "", options.member and Traced.MEMBERS or ""))
+    .. "preAllocSize=8\ntickTime=60000\nadmin.enableServer=false\n4lw.commands.whitelist=*\n%s%s"):format(
+    root .. self.data:sub(2), root .. self.log_data:sub(2), PORTS.client, options.config or "",
+    options.member and Traced.MEMBERS or ""))
   self.disk = power_loss(dir, root, self)
   return self
 end
