@@ -77,11 +77,25 @@ void zkl_channels_elected(struct zkl_member *member)
     }
 }
 
+void zkl_channel_dial_failed(struct zkl_member *member, enum zkl_port port, int64_t id,
+                             const char *why)
+{
+    if (port == ZKL_PORT_ELECTION) {
+        zkl_election_failed(member, id, why);
+    } else if (member->learner != NULL) {
+        zkl_learner_failed(member, why);
+    }
+}
+
 struct zkl_channel *zkl_channel_open(struct zkl_member *member, enum zkl_port port, int64_t id,
                                      bool dialled)
 {
     struct zkl_channel *channel = zkl_allocate(&member->allocator, sizeof *channel);
-    if (channel == NULL) return NULL;
+    if (channel == NULL) {
+        /* A role dials again only when it knows that its dial is over. */
+        if (dialled) zkl_channel_dial_failed(member, port, id, "out of memory");
+        return NULL;
+    }
     *channel = (struct zkl_channel) {
         .member = member,
         .port = port,

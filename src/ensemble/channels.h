@@ -8,6 +8,9 @@
 
 #include "ensemble/state/state.h"
 
+/* Tells the role that has dialled. `why` is static. */
+void zkl_channel_dial_failed(struct zkl_member *member, enum zkl_port port, int64_t id,
+                             const char *why);
 /* NULL: the role that it is for does not want it, or there is no memory. */
 struct zkl_channel *zkl_channel_open(struct zkl_member *member, enum zkl_port port, int64_t id,
                                      bool dialled);

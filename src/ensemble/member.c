@@ -246,11 +246,7 @@ void zkl_member_failed(struct zkl_member *member, uint64_t number, const char *w
     enum zkl_port port;
     int64_t id;
     if (!zkl_dial_end(member, number, clock, &port, &id)) return;
-    if (port == ZKL_PORT_ELECTION) {
-        zkl_election_failed(member, id, why);
-    } else if (member->learner != NULL) {
-        zkl_learner_failed(member, why);
-    }
+    zkl_channel_dial_failed(member, port, id, why);
     finish(member);
 }
 

@@ -1,6 +1,6 @@
-/* A member that is the only voter, and so leads, for specs: what its learners say comes in, and
- * every allocation can fail. Its disk is as fast as its loop. Channels are light userdata that live
- * as in zklua/ensemble.h. */
+/* A member for specs in which every allocation can fail. It is the only voter, and so leads, or the
+ * second of two. Its disk is as fast as its loop, and keeps no data. Channels are light userdata that
+ * live as in zklua/ensemble.h. */
 #include <string.h>
 
 #include "binding/objects.h"
@@ -47,14 +47,15 @@ static void same_bytes(void *context, uint8_t *bytes, size_t size)
     memset(bytes, 7, size);
 }
 
+/* new(id): 1, the default, is the only voter */
 static int l_new(lua_State *L)
 {
-    static const struct zkl_member_address own = {
-        .id = 1,
-        .host = { (const uint8_t *)"zk1", 3 },
-        .quorum_port = 2888,
-        .election_port = 3888,
+    static const struct zkl_member_address members[] = {
+        { .id = 1, .host = { (const uint8_t *)"zk1", 3 }, .quorum_port = 1, .election_port = 2 },
+        { .id = 2, .host = { (const uint8_t *)"zk2", 3 }, .quorum_port = 1, .election_port = 2 },
     };
+    lua_Integer id = luaL_optinteger(L, 1, 1);
+    luaL_argcheck(L, id == 1 || id == 2, 1, "1 or 2 expected");
     struct leading *leading = lua_newuserdata(L, sizeof *leading);
     memset(leading, 0, sizeof *leading);
     zkl_testing_push_object(L, METATABLE);
@@ -66,12 +67,26 @@ static int l_new(lua_State *L)
     leading->server = zkl_server_new(&server);
     const struct zkl_member_options options = {
         .allocator = server.allocator,
-        .id = 1,
-        .members = &own,
-        .member_count = 1,
+        .id = id,
+        .members = members,
+        .member_count = (size_t)id,
     };
     leading->member = zkl_member_new(&options, leading->server, leading->held, leading->clock);
     return 1;
+}
+
+/* The disk has kept nothing. Reading it does not fail. */
+static void reload(struct leading *leading)
+{
+    int64_t fail_from = leading->allocator.fail_from;
+    const struct zkl_restored_node root = { .path = zkl_text(""), .acl = -1 };
+    leading->allocator.fail_from = INT64_MAX;
+    zkl_server_restore_begin(leading->server);
+    int status = zkl_server_restore_node(leading->server, &root);
+    if (status == ZKL_OK) status = zkl_server_restore_end(leading->server, 0);
+    ZKL_ASSERT(status == ZKL_OK);
+    leading->held.zxid = 0;
+    leading->allocator.fail_from = fail_from;
 }
 
 /* turn(now): all that can happen until then; whether it serves */
@@ -85,6 +100,8 @@ static int leading_turn(lua_State *L)
     while (zkl_member_next_job(leading->member, &job)) {
         if (job.kind == ZKL_JOB_APPEND) {
             leading->held.zxid = job.logged.zxid;
+        } else if (job.kind == ZKL_JOB_RELOAD) {
+            reload(leading);
         } else {
             leading->held = job.held;
         }
@@ -106,6 +123,36 @@ static int leading_accept(lua_State *L)
     if (channel == NULL) return 0;
     lua_pushlightuserdata(L, channel);
     return 1;
+}
+
+/* Connects the next dial: its channel, and whether it goes to the quorum port. nil: none, or refused */
+static int leading_dial(lua_State *L)
+{
+    struct leading *leading = to_leading(L);
+    struct zkl_dial dial;
+    if (!zkl_member_next_dial(leading->member, &dial)) return 0;
+    struct zkl_channel *channel = zkl_member_connected(leading->member, dial.number,
+                                                       leading->clock);
+    if (channel == NULL) return 0;
+    lua_pushlightuserdata(L, channel);
+    lua_pushboolean(L, dial.port == ZKL_PORT_QUORUM);
+    return 2;
+}
+
+/* The reason of the next loss or refusal, and whether it is a refusal; nil: none */
+static int leading_complaint(lua_State *L)
+{
+    struct zkl_member *member = to_leading(L)->member;
+    for (;;) {
+        struct zkl_member_event event;
+        zkl_member_peek_event(member, &event);
+        if (event.kind == ZKL_MEMBER_NONE) return 0;
+        zkl_member_pop_event(member);
+        if (event.kind != ZKL_MEMBER_LOST && event.kind != ZKL_MEMBER_REFUSED) continue;
+        lua_pushstring(L, event.detail);
+        lua_pushboolean(L, event.kind == ZKL_MEMBER_REFUSED);
+        return 2;
+    }
 }
 
 static int leading_feed(lua_State *L)
@@ -144,6 +191,8 @@ int zkl_testing_open_leading(lua_State *L)
     static const luaL_Reg LEADING[] = {
         { "turn", leading_turn },
         { "accept", leading_accept },
+        { "dial", leading_dial },
+        { "complaint", leading_complaint },
         { "feed", leading_feed },
         { "output", leading_output },
         { "closed", leading_closed },
