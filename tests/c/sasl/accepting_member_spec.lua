@@ -209,19 +209,37 @@ describe("a member that accepts a connection", function()
       end
     end)
 
-    it("survives closing a connection whose step still waits for the JAAS file", function()
+    --- Calls `act` with a connection whose first step waits for the JAAS file, which is a pipe meanwhile.
+    local function during_a_step(act)
       local jaas = members.directory .. "/1.jaas"
       assert(os.rename(jaas, jaas .. ".away"))
       assert(os.execute(("mkfifo -m 600 '%s'"):format(jaas)))
       local pipe = assert(uv.fs_open(jaas, "r+", 0))
-      local oldest = connect(port.hello .. packet(IN_PROGRESS, ""))
+      local c = connect(port.hello .. packet(IN_PROGRESS, ""))
       round_trip()
-      for _ = 1, 64 do -- as many as it keeps
-        connect("")
-      end
-      oldest:drain()
+      act(c)
       assert(os.rename(jaas .. ".away", jaas))
+      uv.fs_write(pipe, mock.DIGEST_JAAS)
       uv.fs_close(pipe)
+      return c
+    end
+
+    it("finishes a step before it takes more input", function()
+      local c = during_a_step(function(c)
+        c:write(port.request)
+        round_trip()
+      end)
+      assert.not_equal(SUCCESS, (mock.read_packet(c)))
+      assert_closed(c)
+    end)
+
+    it("survives closing a connection during a step", function()
+      during_a_step(function(oldest)
+        for _ = 1, 64 do -- as many as it keeps
+          connect("")
+        end
+        oldest:drain()
+      end)
       for _ = 1, 10 do
         begin()
       end
@@ -244,11 +262,11 @@ describe("a member that accepts a connection", function()
         assert_closed(c)
       end
       hang_up(connect(""))
-      hang_up((begin()))
-      logs("closed the connection during the exchange")
-      assert.equal(1, select(2, members.running[1].stderr:gsub("rejected 127", "")))
       hang_up(connect(port.hello))
       logs(UNAUTHENTICATED)
+      assert.equal(1, select(2, members.running[1].stderr:gsub("rejected 127", "")))
+      hang_up((begin()))
+      logs("closed the connection during the exchange")
     end)
   end)
 

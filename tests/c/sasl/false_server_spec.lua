@@ -17,7 +17,9 @@ local DIGEST_CASES = {
   { "has no SASL", round = 1 },
   { "sends a proof instead of a challenge", round = 1, token = "rspauth=" .. ("0"):rep(32) },
   { "sends a wrong proof", round = 2, token = "rspauth=" .. ("0"):rep(32) },
-  { "returns the client's own proof", round = 2, token = function(own) return "rspauth=" .. own:match("se=(%x+)") end },
+  { "returns the client's own proof", round = 2, token = function(own)
+    return "rspauth=" .. (own:match("response=(%x+)") or "")
+  end },
   { "sends an empty proof", round = 2, token = "" },
   { "sends a null proof", round = 2 },
   { "sends another challenge", round = 2, token = CHALLENGE },
@@ -61,6 +63,7 @@ describe("a client with SASL", function()
           return frames.reply(xid, 0, 0)
         end
         local token = body:sub(13)
+        decide("sent another token")
         round = round + 1
         if not case or round < case.round then
           token = select(2, step(exchange, token))

@@ -36,7 +36,9 @@ function mock.start(members, id, voters, options)
   options = options or {}
   local jaas = write(("%s/%d.jaas"):format(members.directory, id), options.jaas or mock.DIGEST_JAAS)
   assert(uv.fs_chmod(jaas, tonumber("600", 8)))
-  local process = members:start(id, voters, { more = table.concat({
+  -- With these, a use after free crashes without a sanitizer too.
+  local env = { GLIBC_TUNABLES = "glibc.malloc.perturb=165:glibc.malloc.tcache_count=0" }
+  local process = members:start(id, voters, { env = env, more = table.concat({
     "java.security.auth.login.config=" .. jaas, "quorum.auth.enableSasl=true", "quorum.auth.learnerRequireSasl=true",
     "quorum.auth.serverRequireSasl=" .. tostring(not options.optional),
     "quorum.auth.kerberos.servicePrincipal=zkquorum/_HOST", options.more,
@@ -87,11 +89,11 @@ function mock.read(c, size)
   return bytes
 end
 
----@return integer status, string token
+---@return integer status, string|nil token
 function mock.read_packet(c)
   local magic, status, size = (">i8i4i4"):unpack(mock.read(c, 16))
   assert(magic == MAGIC, "the member sent something other than a SASL packet")
-  return status, mock.read(c, math.max(size, 0))
+  return status, size >= 0 and mock.read(c, size) or nil
 end
 
 --- Returns what the member sends next, or "" if it closes the connection instead.

@@ -4,8 +4,8 @@ local ensemble = require("c.server.ensemble")
 local TIMEOUT, TICK = 9000, 2000
 local NOBODY = "0xffffffffffffffff" -- the session in a learner's request for a confirmation
 
-for _, role in ipairs({ "leader", "follower" }) do
-  describe("a handshake at a " .. role, function()
+for _, role in ipairs({ "leader", "follower", "observer" }) do
+  describe("a handshake at the " .. role, function()
     local e, h, learner, owner
 
     --- `owner` has a session at the third member.
@@ -16,6 +16,10 @@ for _, role in ipairs({ "leader", "follower" }) do
       e = ensemble.new(2, options)
       learner = e.learners[1]
       h = role == "leader" and e.leader or learner.host
+      if role == "observer" then
+        h.server:retire()
+        h.server:serve(role, e.epoch)
+      end
       owner = assert(e:attach(e.learners[2].host, { timeout_ms = TIMEOUT }))
     end
 
@@ -37,10 +41,9 @@ for _, role in ipairs({ "leader", "follower" }) do
 
     --- A handshake after which the driver has not yet had a turn, so it has closed nothing.
     local function handshake_only(kind, c)
-      local drain = h.drain
       h.drain = function() end
       handshake(kind, nil, c)
-      h.drain = drain
+      h.drain = nil
     end
 
     --- After `handshake_only`: the handshake has had no effect but to close its connection.
@@ -117,7 +120,7 @@ for _, role in ipairs({ "leader", "follower" }) do
           assert.is_true(is_served)
         end)
 
-        if role == "follower" then
+        if role ~= "leader" then
           it("is closed without a question to the leader if a confirmation is overdue", function()
             local other = assert(e:attach(h, { timeout_ms = 40000 }))
             other:send("ping")

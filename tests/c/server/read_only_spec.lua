@@ -46,7 +46,8 @@ describe("a handshake in read-only mode", function()
 
   -- The member starts from the snapshot of a standalone server, and finds no leader.
   before_each(function()
-    local origin = core.simulate({ seed = 1, hostname = "origin" }).server({ log = true, secret = ("s"):rep(20) })
+    local origin = core.simulate({ seed = 1, hostname = "origin" })
+      .server({ id = 200, log = true, secret = ("s"):rep(20) }) -- its session ids are negative
     origin:start()
     local function session(op, record)
       local number = assert(origin:accept())
@@ -107,6 +108,7 @@ describe("a handshake in read-only mode", function()
     local short, long = connect(nil, nil, { timeout = 1 }), connect(nil, nil, { timeout = 1000000 })
     assert.same({ 4000, 40000 }, { short.timeout, long.timeout })
     assert.not_equal(short.id, long.id)
+    assert.same({ 2, 2 }, { short.id:byte(), (long.id:byte()) }) -- this server's id, so no other member gives them
     assert.is_true(is_served(short) and is_served(long))
   end)
 
