@@ -70,6 +70,7 @@ static int l_new(lua_State *L)
         .id = id,
         .members = members,
         .member_count = (size_t)id,
+        .observer_master_port = 3,
     };
     leading->member = zkl_member_new(&options, leading->server, leading->held, leading->clock);
     return 1;
@@ -89,7 +90,7 @@ static void reload(struct leading *leading)
     leading->allocator.fail_from = fail_from;
 }
 
-/* turn(now): all that can happen until then; whether it serves */
+/* turn(now): all that can happen until then; whether it serves, as a follower also observers */
 static int leading_turn(lua_State *L)
 {
     struct leading *leading = to_leading(L);
@@ -110,7 +111,8 @@ static int leading_turn(lua_State *L)
     }
     struct zkl_member_status status;
     zkl_member_status(leading->member, &status);
-    lua_pushboolean(L, strcmp(status.phase, "serving") == 0);
+    bool is_complete = status.state == ZKL_LEADING || status.serves_observers;
+    lua_pushboolean(L, is_complete && strcmp(status.phase, "serving") == 0);
     return 1;
 }
 

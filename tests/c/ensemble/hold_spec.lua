@@ -59,6 +59,21 @@ describe("a learner that loses its leader", function()
     end)
   end
 
+  it("forwards an unanswered write to the next leader, although that has no transaction yet", function()
+    local h = host.new({ leader = leaders.new() })
+    h.leader:write("create", "/before", "")
+    h:settle()
+    local client = h:connect()
+    h:settle()
+    h.leader.options.silent = "REQUEST"
+    group.create(client, "/a")
+    h:settle()
+    h.leader = h.leader:successor({})
+    h:close(h:open_channels()[1])
+    h:after(1.5)
+    assert.same({ "1 0" }, { replies(client), client.ended })
+  end)
+
   for _, way in ipairs({ "TRUNC", "SNAP" }) do
     it("closes them after " .. way .. ", and shows them nothing of the dropped proposal", function()
       local client, h = fail_over({}, { sync = way }, 1)

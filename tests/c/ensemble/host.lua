@@ -8,12 +8,13 @@ local host = {}
 host.__index = host
 
 local WALL = 1700000000
+local TURNS_MAX = 10000 -- without time passing
 host.BASE = { zxid = 0, tree = leaders.new():tree() } -- of a new server
 host.EMPTY = { zxid = -1, tree = host.BASE.tree } -- of a directory without a snapshot
 
 ---@param options table  leader=; observer=; split: bytes arrive one by one; disk: of an earlier one;
----  id=, members=, list_version=, reconfig_enabled=, ignores_digests=, read_only=: its configuration; now=;
----  dial=: replaces the calls to `leader`
+---  id=, members=, list_version=, reconfig_enabled=, ignores_digests=, read_only=, tick_time=: its configuration;
+---  now=; dial=: replaces the calls to `leader`
 function host.new(options)
   local self = setmetatable({
     options = options, leader = options.leader, now = options.now or 1,
@@ -28,17 +29,17 @@ function host.new(options)
 end
 
 function host:start()
-  local id, enabled = self.options.id or 2, self.options.reconfig_enabled
+  local id, enabled, tick_time = self.options.id or 2, self.options.reconfig_enabled, self.options.tick_time or 2
   self.server = self.core.server({
-    id = id, log = true, tick_time = 2, reconfig_enabled = enabled, skip_acl = enabled,
+    id = id, log = true, tick_time = tick_time, reconfig_enabled = enabled, skip_acl = enabled,
     history = enabled and 65536 or nil, ignores_digests = self.options.ignores_digests, secret = ("s"):rep(20),
     four_letter_commands = true, step_time_us = self.options.step_time_us,
   })
   self:recover()
   self.member = self.server:member({
-    id = id, tick_time = 2, held = self:held(), lists = self.disk.lists, list_version = self.options.list_version,
-    reconfig_enabled = enabled, failover_delay_ms = self.options.failover_delay_ms,
-    read_only = self.options.read_only,
+    id = id, tick_time = tick_time, held = self:held(), lists = self.disk.lists,
+    list_version = self.options.list_version, reconfig_enabled = enabled,
+    failover_delay_ms = self.options.failover_delay_ms, read_only = self.options.read_only,
     members = self.options.members or {
       { id = 1, host = "one", quorum_port = 2888, election_port = 3888 },
       { id = 2, host = "two", quorum_port = 2888, election_port = 3888, observer = self.options.observer },
@@ -291,10 +292,10 @@ end
 --- Turns until nothing happens any more, or `turns`; with `disk` false the disk does nothing.
 --- Returns whether anything happened.
 function host:settle(disk, turns)
-  local busy, happened = true, false
-  turns = turns or math.huge
-  while busy and turns > 0 do
-    turns = turns - 1
+  local busy, happened, turn = true, false, 0
+  while busy and turn ~= turns do
+    turn = turn + 1
+    assert(turn < TURNS_MAX, "the member does not become idle")
     self.member:tick()
     busy = false
     for _, step in ipairs({ serve, take_job, dial, speak, listen, hear }) do
@@ -317,12 +318,14 @@ end
 
 --- Lets time pass, from deadline to deadline.
 function host:after(seconds)
-  local until_time = self.now + seconds
+  local until_time, repeats = self.now + seconds, 0
   while true do
     local due = self.member:deadline()
     if not due or due > until_time then
       break
     end
+    repeats = due > self.now and 0 or repeats + 1
+    assert(repeats < TURNS_MAX, "the member does not act on its deadline")
     self:set_time(math.max(self.now, due))
     self:settle()
   end

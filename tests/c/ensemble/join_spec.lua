@@ -200,6 +200,21 @@ describe("a learner joins", function()
     end
   end
 
+  for way, case in pairs({
+    DIFF = { "1:1 1:2 5:1", "", "lists, append 5:1" }, TRUNC = { "1:1 5:1", "truncate 5 2 1:1", "lists, append 5:1" },
+    SNAP = { "1:1 5:1", "", "lists, renew 5 2 5:1" },
+  }) do
+    it(("by %s, and stores the list of NEWLEADER before the leader's data"):format(way), function()
+      local h = asking({ committed = case[1], reconfig_enabled = true,
+        leader = { sync = way, config = versioned(WITH_OBSERVER, zxid(4, 1)), waits = true } })
+      h:seen():sync(zxid(1, 2))
+      local new_leader = table.remove(h:seen().output)
+      local before = trace(h)
+      h:seen():write(new_leader)
+      assert.same({ case[2], case[3] .. ", epochs 5 5 5:1, ACK 5:0" }, { before, (trace(h):gsub(", ACK 5:1$", "")) })
+    end)
+  end
+
   it("and acknowledges each proposal of a DIFF that names the last of them", function()
     local h = asking({ log = "5:1 5:2", accepted = 5, current = 5 })
     send(h, "DIFF 5:4, PROPOSAL 5:3, PROPOSAL 5:4, NEWLEADER 5:0")
@@ -275,9 +290,9 @@ describe("a learner asks again, as a server without data,", function()
     assert.equal(zxid(1, 2), (h.server:tree()))
   end
 
-  for _, missing in ipairs({ "0:7", "1:3" }) do
+  for missing, reconfig_enabled in pairs({ ["0:7"] = false, ["1:3"] = true }) do
     it("if its log lacks the zxid " .. missing .. " of a TRUNC", function()
-      local h = asking()
+      local h = asking({ reconfig_enabled = reconfig_enabled })
       send(h, ("TRUNC %s, NEWLEADER 5:0"):format(missing))
       assert.equal("truncate 5 2 " .. missing, trace(h))
       assert_takes_snapshot(h, "cannot truncate the transaction log")
@@ -319,6 +334,34 @@ describe("a learner asks again, as a server without data,", function()
     assert.equal(AGAIN, after(h, 0.1))
   end)
 
+  for _, case in ipairs({
+    { "its COMMIT arrives", function(h, proposal, commit)
+      h.member:feed(next(h.channels), proposal)
+      h:settle()
+      h.member:feed(next(h.channels), commit)
+    end },
+    { "it is given to the disk after its COMMIT", function(h, proposal, commit)
+      h.member:feed(next(h.channels), proposal .. commit)
+      while h.member:next_job() do end -- luacheck: ignore 542
+      h.member:tick()
+    end },
+    { "it is on disk, before UPTODATE", function(h, proposal, commit)
+      h.member:feed(next(h.channels), proposal .. commit)
+      h:settle(false)
+      h:work()
+    end, waits = true },
+  }) do
+    it("and leaves its leader for a transaction with a mismatch as soon as " .. case[1], function()
+      local h = member({ leader = { waits = case.waits } })
+      trace(h)
+      send_mismatch(h, zxid(5, 1))
+      local output = h:seen().output
+      h:seen().output = {}
+      case[2](h, output[1], output[2])
+      assert.not_equal("following", h.member:status().state)
+    end)
+  end
+
   it("unless the member list that it has just received lacks that leader", function()
     local others = "server.2=two:2888:3888:participant\nserver.3=three:2888:3888:participant\n"
     local h = asking({ reconfig_enabled = true, leader = { config = versioned(others, zxid(5, 1)) } })
@@ -347,6 +390,7 @@ describe("a learner asks again, as a server without data,", function()
   for _, case in ipairs({
     { "the zxid that the leader was elected with is its last", "1:2", "DIFF 1:2" },
     { "that zxid is the last of the DIFF", "1:4", "DIFF 1:4, PROPOSAL 1:3, COMMIT 1:3, PROPOSAL 1:4" },
+    { "a PING with a later zxid comes before that zxid", "1:3", "DIFF 1:3, PING 5:1, PROPOSAL 1:3" },
     { "that zxid is only the start of an epoch", "4:0", "DIFF 1:2" },
   }) do
     it("but not if " .. case[1], function()
@@ -452,14 +496,18 @@ describe("a learner refuses", function()
 
     it("whose NEWLEADER has an invalid member list", function()
       local h = receiving({ reconfig_enabled = true }, function(leader)
-        return leader:tree() .. leaders.packet("NEWLEADER", START, versioned("server.1=?\n", zxid(1, 1)))
+        return leader:tree() .. leaders.packet("PROPOSAL", START + 2, leaders.txn(START + 2, -1, int(-5)))
+          .. leaders.packet("NEWLEADER", START, versioned("server.1=?\n", zxid(1, 1)))
       end)
       assert_refuses(h, INVALID, "reload")
       assert_own_data(h)
     end)
 
     it("whose last byte does not arrive", function()
-      local h = receiving({}, function(leader) return leader:tree():sub(1, -2) end)
+      local h = receiving({ reconfig_enabled = true }, function(leader)
+        leader.nodes["/zookeeper/config"].data = versioned(WITH_OBSERVER, START + 1)
+        return leader:tree():sub(1, -2)
+      end)
       assert.same({ "", "receiving" }, { trace(h), h.member:status().phase })
       h.leader.options.mute = true
       h:close(next(h.channels))
@@ -471,7 +519,7 @@ end)
 
 describe("a learner accepts only the packets of its phase", function()
   local TRANSACTIONS = "PROPOSAL COMMIT PING INFORM COMMITANDACTIVATE INFORMANDACTIVATE"
-  local NAMES = { [-1] = "-1", [0] = "0", [20] = "20", [0x7a01] = "IDENTITY" }
+  local NAMES = { [-0x80000000] = "the lowest", [-1] = "-1", [0] = "0", [20] = "20", [0x7a01] = "IDENTITY" }
   for name, number in pairs(leaders.types) do
     NAMES[number] = name
   end

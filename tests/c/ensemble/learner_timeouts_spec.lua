@@ -50,6 +50,26 @@ describe("a learner that cannot connect to its leader", function()
     assert.equal("serving", h.member:status().phase)
   end)
 
+  it("has five new tries when it asks again for a snapshot", function()
+    local h = start({ silent = "ACKEPOCH" })
+    h:settle()
+    h.leader.down = true
+    h:seen():say("TRUNC", 7)
+    h:settle()
+    assert.equal("connecting", h.member:status().phase)
+    h:after(1.7)
+    assert.same({ 100, 200, 400, 800, 1600 }, dial_times(h, 2))
+  end)
+
+  it("asks again within a quarter of a short tick, for which its leader waits", function()
+    local h = start({ silent = "ACKEPOCH" }, { tick_time = 0.1 })
+    h:settle()
+    h:seen():say("TRUNC", 7)
+    h:settle()
+    h:after(0.1)
+    assert.same({ 0, 25 }, dial_times(h))
+  end)
+
   for seconds, expected in pairs({ [19.999] = false, [20] = { 20000, "does not answer" } }) do
     it(("%s if the first attempt fails after %g s"):format(expected and "gives up" or "tries again", seconds),
       function()
@@ -72,7 +92,9 @@ describe("a learner whose leader closes the connection", function()
     local since = milliseconds(h.now)
     h:settle()
     while not next(h.channels) do
-      h:set_time(h.member:deadline())
+      local due = h.member:deadline()
+      assert.is_true(due > h.now and milliseconds(due) - since < 20000, "it does not connect")
+      h:set_time(due)
       h:settle()
     end
     h:close(next(h.channels))
@@ -81,11 +103,11 @@ describe("a learner whose leader closes the connection", function()
 
   it("doubles its pause up to a quarter of initLimit, and starts again once it has served", function()
     local h, pauses = start({ silent = "FOLLOWERINFO" }), {}
-    for i = 1, 10 do
-      h.leader.options.silent = i < 8 and "FOLLOWERINFO" or nil
+    for i = 1, 42 do
+      h.leader.options.silent = i < 40 and "FOLLOWERINFO" or nil
       pauses[i] = close_next(h)
     end
-    assert.same({ 0, 200, 400, 800, 1600, 3200, 5000, 5000, 0, 0 }, pauses)
+    assert.equal("0 200 400 800 1600 3200 " .. ("5000 "):rep(34) .. "0 0", table.concat(pauses, " "))
   end)
 
   for _, case in ipairs({
@@ -175,6 +197,23 @@ describe("a learner whose leader answers heartbeats", function()
     assert.same({ 21000, "a forwarded request got no reply within twice syncLimit" }, departure(h))
   end)
 
+  it("does not hold an unanswered request against the next leader", function()
+    local h, client = serving()
+    h.leader.options.silent = "REQUEST"
+    client:ask(OP_SYNC, codec.str("/"))
+    for _ = 1, 13 do
+      h:seen():say("PING", 0)
+      h:settle()
+      h:after(1.5)
+    end
+    h.leader = h.leader:successor({ waits = true })
+    h:close(next(h.channels))
+    h:settle()
+    assert.is_nil(client.ended)
+    h:after(1)
+    assert.equal("closed by peer", h:told("lost"))
+  end)
+
   it("reports active sessions every tenth of a tick while a confirmation is outstanding", function()
     local h, client = serving()
     h.leader.options.silent = "REVALIDATE"
@@ -195,6 +234,28 @@ describe("a learner whose leader answers heartbeats", function()
     h:after(0.001)
     assert.same({ [client.session] = 40000 }, h:seen().touched)
   end)
+end)
+
+describe("a learner that has lost its leader keeps its clients", function()
+  for _, case in ipairs({ { "a tick", 2000, down = true }, { "2.5 ticks if it is joining the next one", 5000 } }) do
+    it("for " .. case[1], function()
+      local h = start()
+      h:settle()
+      local client = h:connect()
+      h:settle()
+      h.leader = h.leader:successor({ waits = true })
+      h.leader.unreachable = case.down
+      h:close(next(h.channels))
+      for _, ms in ipairs({ 0, 1000, case[2] - 1, case[2] }) do
+        assert.is_nil(client.ended)
+        h:set_time(ms / 1000)
+        h:settle()
+        h.server:tick()
+        h:settle()
+      end
+      assert.is_string(client.ended)
+    end)
+  end
 end)
 
 describe("a learner whose next leader a reconfig has designated", function()

@@ -327,6 +327,16 @@ describe("a follower with a zklua leader", function()
     assert.equal(-2, client.replies[1].xid)
   end)
 
+  it("does not take the answer to a probe for that to a session that it resumes", function()
+    local members = group.new({ 1, 2, 3 })
+    local first = members:client(2)
+    members.lags[1] = 0.3 -- a probe is always in flight
+    members:wait(1)
+    local resumed = members.hosts[1]:connect(first.session, first.password)
+    members:wait(1)
+    assert.same({ first.session }, { resumed.session, resumed.ended })
+  end)
+
   it("answers no ping once the leader has lost its quorum", function()
     local members = group.new({ 1, 2, 3, 4, 5 })
     assert.equal("leading", members:status(5).state)

@@ -11,6 +11,9 @@ local uv = require("luv")
 
 local LEADER, MEMBER, OBSERVER = 1, 2, 3
 local OP_SYNC = 9
+local IDENTITY = 0x7a01 -- a packet type
+local NO_TIMEOUTS = "syncLimit=1000\ninitLimit=1000\nfailoverDelay=0\n"
+  .. "minSessionTimeout=600000\nmaxSessionTimeout=600000"
 
 describe("a member process #once", function()
   local servers, handles
@@ -29,7 +32,9 @@ describe("a member process #once", function()
     function peer.flush()
       socket:write(take(peer))
     end
+    peer.socket = socket
     socket:read_start(function(_, bytes)
+      peer.closed = not bytes
       if bytes then
         peer:feed(bytes)
         peer.flush()
@@ -65,7 +70,7 @@ describe("a member process #once", function()
   end
 
   before_each(function()
-    servers, handles = Processes.new("syncLimit=1000\ninitLimit=1000\nfailoverDelay=0"), {}
+    servers, handles = Processes.new(NO_TIMEOUTS), {}
   end)
 
   after_each(function()
@@ -95,6 +100,7 @@ describe("a member process #once", function()
     { "lacks one of its nodes", true, "1:1 create /a, 1:2 create /b", "1:1 create /a, 2:1 set /a" },
     { "follows a TRUNC to a zxid that it lacks", true, "1:1 create /a, 2:1 set /a, 2:2 set /a",
       "1:1 create /a, 1:2 set /a, 3:1 set /a", truncates = leaders.zxid(1, 2) },
+    { "follows such a TRUNC of an empty log", false, "", "1:1 create /a", truncates = leaders.zxid(1, 1) },
   }) do
     it(("%s its data if a snapshot %s"):format(case[2] and "sets aside" or "deletes", case[1]), function()
       local leader = with_log(case[4], { sync = "SNAP" })
@@ -110,16 +116,34 @@ describe("a member process #once", function()
     end)
   end
 
-  it("sends the identity of its ensemble in FOLLOWERINFO", function()
-    local leader = with_log("1:1 create /a")
+  it("sends its ensemble's identity in FOLLOWERINFO, and confirms the one that the leader proposes", function()
+    local leader = with_log("1:1 create /a", { silent = IDENTITY })
     follow(leader, leader)
-    assert.equal((">i8i4i8c4i4i8"):pack(MEMBER, 0x10000, 0, "zkid", 0, 0), leader.learners[1].heard[1].data)
+    local seen, proposed = leader.learners[1], (">c4i4i8"):pack("zkid", 1, 77)
+    assert.equal((">i8i4i8c4i4i8"):pack(MEMBER, 0x10000, 0, "zkid", 0, 0), seen.heard[1].data)
+    seen:write(learners.packet(IDENTITY, 0, proposed))
+    seen.flush()
+    await("the identity is not confirmed", function() return seen.heard[#seen.heard].name == IDENTITY end)
+    assert.equal(proposed, seen.heard[#seen.heard].data)
   end)
 
-  it("gives the answers to its own client's sync and to an observer's in the order of the requests", function()
-    local leader, port = with_log("1:1 create /a"), servers.ports[5] -- no member has that client port
-    follow(leader, leader, "observerMasterPort=" .. port)
-    servers.running[MEMBER]:says("serving observers on port", "stderr")
+  for _, role in ipairs({ "follower", "observer" }) do
+    local is_observer = role == "observer"
+    it("serves no observers as " .. (is_observer and "an observer" or "a follower without observerMasterPort"),
+      function()
+        local leader = with_log("1:1 create /a", { leads = is_observer })
+        function servers:line(id)
+          local line = Processes.line(self, id)
+          return is_observer and id == MEMBER and line:gsub("participant", "observer") or line
+        end
+        follow(leader, leader, is_observer and "observerMasterPort=" .. servers.ports[5] or nil)
+        servers:await(MEMBER, "Mode: " .. role)
+        assert.not_matches("observers on port", servers:stop(MEMBER).stderr, 1, true)
+      end)
+  end
+
+  --- Returns a scripted observer that has joined the member on its observerMasterPort.
+  local function observe(port)
     local observer, socket = learners.new({ id = OBSERVER, observer = true }), new_socket()
     socket:connect("127.0.0.1", port, function()
       attach(socket, observer, function()
@@ -131,8 +155,31 @@ describe("a member process #once", function()
       observer.flush()
     end)
     await("the observer does not join", function() return observer.live end)
-    assert.equal(3, observer.epoch)
+    return observer
+  end
 
+  local function serve_observers()
+    local leader, port = with_log("1:1 create /a"), servers.ports[5] -- no member has that client port
+    follow(leader, leader, "observerMasterPort=" .. port)
+    servers.running[MEMBER]:says("serving observers on port", "stderr")
+    return leader, observe(port)
+  end
+
+  it("stops serving observers when it loses its leader", function()
+    local leader, observer = serve_observers()
+    leader.options.mute, leader.options.silent = true, "FOLLOWERINFO"
+    leader.learners[1].socket:shutdown()
+    await("the observer stays connected", function() return observer.closed end)
+    servers:await(MEMBER, "not currently serving")
+    local socket, failure = new_socket(), nil
+    socket:connect("127.0.0.1", servers.ports[5], function(why) failure = why or "connected" end)
+    await("connecting has no result", function() return failure end)
+    assert.equal("ECONNREFUSED", failure)
+  end)
+
+  it("gives the answers to its own client's sync and to an observer's in the order of the requests", function()
+    local leader, observer = serve_observers()
+    assert.equal(3, observer.epoch)
     local client, seen = talk.open(servers.ports[MEMBER]), leader.learners[1]
     finally(function() client:close() end)
     client:handshake()
