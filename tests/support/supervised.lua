@@ -10,6 +10,7 @@ local zkserver = require("support.zkserver")
 
 local LIMIT = 25 -- seconds of real time for each wait
 local TICK = 0.002 -- seconds between two checks of a condition
+local BUSY_TICKS = 200 -- of CPU time, about 2 s: a keeper that has used more is in an endless loop
 local IDLE_CHECKS = 500 -- that find every process asleep, until nothing more is expected of them
 
 local M = {}
@@ -32,6 +33,11 @@ end
 
 local function child_of(pid)
   return tonumber(proc(pid, ("task/%d/children"):format(pid)):match("%d+"))
+end
+
+local function cpu_ticks(pid)
+  local user, system = proc(pid, "stat"):match(".*%)" .. (" %S+"):rep(11) .. " (%d+) (%d+)")
+  return tonumber(user or 0) + tonumber(system or 0)
 end
 
 -- Whether the process or a descendant is running, or waits for a CPU or a disk.
@@ -65,6 +71,7 @@ function Run:_wait(condition, is_hopeless)
   local deadline = uv.hrtime() + LIMIT * 1e9
   repeat
     local is_last = is_hopeless and is_hopeless(self) or uv.hrtime() > deadline
+      or is_hopeless and self.keeper and cpu_ticks(self.keeper) > BUSY_TICKS
     uv.run("nowait")
     local value = condition()
     if value then
@@ -138,7 +145,8 @@ function Run:wake(pid)
       uv.kill(pid, "sigcont")
     end
     self:await(function()
-      return not M.lives(pid) or state(pid) == "S" and proc(pid, "status"):match("\nvoluntary[^\n]*") ~= before
+      -- While a descendant is busy, the process may sleep only to wait for that.
+      return not M.lives(pid) or proc(pid, "status"):match("\nvoluntary[^\n]*") ~= before and not is_busy(pid)
     end)
   end
 end

@@ -1,4 +1,5 @@
 -- --dialect and the fencing token of the commands that hold something.
+local ports = require("support.ports")
 local program = require("support.program")
 local zkserver = require("support.zkserver")
 
@@ -74,6 +75,13 @@ describe("a command that holds something #once", function()
         { z create $P >/dev/null; z -s $ZKLUA_SERVER$P; }]])
       assert.matches("\njob\n75\n$", "\n" .. result.stdout)
       assert.same({ 0, "" }, { result.code, result.stderr })
+    end)
+
+    it("keeps all servers and credentials", function()
+      local result = sh(([[printf '%%s\n' "addauth digest ann:a" "create $P '' auth::cdrwa" "addauth digest bob:b" \
+        "lock $P/job -- echo begun" | z -s 127.0.0.1:%d,$ZKLUA_SERVER]]):format(ports.reserve(1)[1]))
+      assert.matches("begun\n$", result.stdout)
+      assert.equal(0, result.code, result.stderr)
     end)
 
     it("does not take a path that equals the command's name for that name", function()

@@ -176,7 +176,7 @@ describe("the start of a command #once", function()
       local run = runs:start(words, script, "environment")
       run:wake()
       run:advance(1)
-      run:prints("waiting for the processes of an earlier command to exit", "stderr")
+      run:expect(function() return run.front.stderr:find("waiting for the processes of an earlier command to exit") end)
       run.front.stderr = ""
       return run
     end
@@ -217,17 +217,19 @@ describe("the start of a command #once", function()
       assert_not_started(run:finish(), 124)
     end)
 
-    it("is refused if a signal arrives during that wait, and then elect exits", function()
-      leave_child("elect /p")
-      local run = start_waiting("elect /p", "echo never")
-      run.front:kill("sigterm")
-      local result = run:finish()
-      assert.same({ 15, "", "" }, { result.signal, result.stdout, result.stderr })
-    end)
+    for _, words in ipairs({ "elect /p", "once /p", "queue take -t 1 /q" }) do
+      it("is refused if a signal arrives during that wait, and zklua exits by it: " .. words, function()
+        leave_child((words:gsub(" %-t 1", "")))
+        local run = start_waiting(words, "echo never")
+        run.front:kill("sigterm")
+        local result = run:finish()
+        assert.same({ 15, "", "", false }, { result.signal, result.stdout, result.stderr, runs:has_finished_work() })
+      end)
+    end
 
-    it("does not wait for a command under another lock or permit", function()
-      for _, words in ipairs({ "lock /p", "lock /other", "semaphore /s 2", "semaphore /s 2" }) do
-        runs:start(words, "echo begun; cat"):prints("begun")
+    it("does not wait for a command under another lock or permit, or under none", function()
+      for _, words in ipairs({ "lock /p", "lock /other", "semaphore /s 2", "semaphore /s 2", "watch -i /p" }) do
+        runs:start(words, "echo begun; exec sleep 60"):prints("begun")
       end
     end)
 

@@ -158,6 +158,14 @@ describe("the end of a command #once", function()
       end)
     end
 
+    it("does not end a candidate whose command has survived SIGHUP", function()
+      local run = start("elect /p", "trap 'echo reloaded' HUP; " .. STUBBORN)
+      run.front:kill("sighup")
+      run:prints("reloaded")
+      break_hold(run)
+      run:run_until(function() return run.front.stdout:find("command %d+.*command %d+") end)
+    end)
+
     it("does not end a worker whose item was lost", function()
       local run = start("queue take -a /q", STUBBORN)
       break_hold(run)
@@ -190,13 +198,14 @@ describe("the end of a command #once", function()
       { "SIGTERM", "lock /p", signal("sigterm") },
       { "SIGTERM", "elect /p", signal("sigterm") },
       { "SIGTERM", "once /p", signal("sigterm"), signal = 15 },
+      { "SIGTERM with status 3", "once /p", signal("sigterm"), script = POLITE:gsub("exit 0", "exit 3"), code = 3 },
       { "SIGINT", "once /p", signal("sigint"), signal = 2 },
       { "SIGTERM", "queue take -a -t 1 /q", signal("sigterm"), signal = 15 },
       { "its time limit", "once /p --timeout 10", time_out, code = 124 },
       { "its time limit", "queue take --timeout 10 /q", time_out, code = 124 },
     }) do
       it(("by %s includes its child, and is no success: %s"):format(case[1], case[2]), function()
-        local run = start(case[2], POLITE)
+        local run = start(case[2], case.script or POLITE)
         assert_child_outlived(run, case[3])
         local result = run:finish()
         assert.same({ case.code or 0, case.signal or 0 }, { result.code, result.signal }, result.stderr)
@@ -230,13 +239,30 @@ describe("the end of a command #once", function()
       run:stop(run.command)
       run:stop(run.child)
       assert(election:appoint("next"))
-      run:prints("child got TERM")
-      assert.is_true(is_gone(run, run.command))
+      run:prints("another candidate was appointed", "stderr")
+      assert.is_true(is_gone(run, run.command) and got_sigterm(run, "child"))
       run:advance(1)
       assert.same({ true, "" }, { lives(run.child), next_one.front.stdout })
       run:advance(1.1)
       assert.equal("alone\n", next_one:finish().stdout)
       run:run_until(function() return run.front.stdout:find("command %d+.*command %d+") end)
+    end)
+
+    it("by a crash is reported although another candidate is appointed before its child is gone", function()
+      local run = start("elect /p", POLITE)
+      run:advance(1)
+      local election = runs.client:election("/p")
+      runs:start("elect /p --id next", "true"):await(function() return #election:candidates() == 2 end)
+      uv.kill(run.command, "sigkill")
+      assert.is_true(got_sigterm(run, "child"))
+      local reads = runs.proxy.counts.get or 0
+      assert(election:appoint("next"))
+      run:await(function() return (runs.proxy.counts.get or 0) > reads end)
+      assert(runs.client:sync("/"))
+      run:advance(1)
+      assert.not_matches("appointed", run.front.stderr)
+      run:advance(1.1)
+      assert.equal(9, run:finish().signal)
     end)
 
     for _, words in ipairs({ "once /p --timeout 10", "queue take --timeout 10 /q" }) do
@@ -258,6 +284,13 @@ describe("the end of a command #once", function()
         assert.is_false(runs:has_finished_work())
       end)
     end
+
+    it("does not count as a failure of its item if the front is killed", function()
+      local run = start("queue take -t 1 /q", STUBBORN)
+      run.front:kill("sigkill")
+      run:finish()
+      assert.is_false(runs:has_finished_work())
+    end)
 
     it("leaves its child running if it exits on its own", function()
       local run = runs:start("once /p", "sleep 60 >&- 2>&- & echo $!")
@@ -319,5 +352,12 @@ describe("the end of a command #once", function()
       assert.same({ case[2], case[3] }, { hold.describe(case[1]), hold.is_done(case[1]) })
     end
     assert.is_false(hold.is_done(nil))
+  end)
+
+  it("gives no status 0 for work that was stopped without a signal from the caller", function()
+    local sh, signal = {}, nil
+    local command = { asked = function() end, end_by = function(number) signal = number end }
+    hold.finish_work(sh, command, { code = 0, stopped = true })
+    assert.same({ 143, 15 }, { sh.status, signal })
   end)
 end)
