@@ -193,13 +193,14 @@ static void turn(struct durable_object *object)
                      !zkl_durable_pump(object->durable, now());
 }
 
-/* turn(): one turn of the loop, without waiting */
+/* turn(): one turn of the loop, without waiting. Returns false if the driver reports a failure. */
 static int durable_turn(lua_State *L)
 {
     struct durable_object *object = to_object(L);
     turn(object);
     uv_run(&object->loop, UV_RUN_NOWAIT);
-    return 0;
+    lua_pushboolean(L, !object->failed);
+    return 1;
 }
 
 /* run(): turns the loop until the disk has done everything. What it holds, and the tree's zxid and

@@ -79,7 +79,7 @@ describe("the disk of a member", function()
   it("fails with a message if it has no memory for a single transaction", function()
     opened:limit(16384)
     learn(EPOCH + 1, EPOCH + 1, ("x"):rep(20000))
-    assert.is_nil((opened:run()))
+    assert.is_false(opened:turn())
     assert.are.equal("cannot write the transaction log: not enough memory", opened:told())
   end)
 

@@ -268,20 +268,11 @@ describe("a follower", function()
     end)
   end
 
-  -- Returns a connection that sends nothing.
-  local function connect()
-    local link = talk.open(PORTS.client)
-    run:own(link.socket)
-    run:settle()
-    assert.is_nil(link.ended)
-    return link
-  end
-
   it("closes waiting connections before its disk thread rebuilds the tree", function()
     run = behind(6, 0, { silent = "FOLLOWERINFO" })
     run:start()
     run:wait(function() return run.leader.learners[1] and run.leader.learners[1].heard[1] end)
-    local link = connect()
+    local link = run:connect()
     run.disk.calls:hold(LOG)
     run.leader.options.silent = nil
     run.leader.learners[1]:say("LEADERINFO", zxid(run.leader.epoch, 0), leaders.int(65536))
@@ -302,7 +293,7 @@ describe("a follower", function()
         run:start()
         run:logs("SNAP up to")
         run:settle()
-        local link = connect()
+        local link = run:connect()
         if is_corrupt then
           write(run.root .. "/data/version-2/zklua.mark", "corrupt")
         end
@@ -310,9 +301,10 @@ describe("a follower", function()
         if is_corrupt then
           return run:assert_fails("cannot continue with this data directory: [^\n]*zklua.mark")
         end
+        run:wait(function() return run.leader.learners[1] end)
+        assert.truthy(link.ended)
         await_service(run)
         run:logs("DIFF up to")
-        assert.truthy(link.ended)
         assert_serves_history(run)
       end)
   end
@@ -336,6 +328,7 @@ describe("a follower", function()
   it("reports the ensemble's identity only when it is durable", function()
     with_each_fault("zklua%.ensemble", "", function(server, leader)
       local identity = learners.packet(IDENTITY, 0, (">c4i4i8"):pack("zkid", 2, 0x1d)) -- established
+      local link = server:connect()
       server.disk.calls:hold(LOG)
       propose(server, 1)
       create(leader, 1).learners[1]:write(identity)
@@ -344,6 +337,7 @@ describe("a follower", function()
       server:settle()
       assert_caught_up(server)
       assert.truthy(server.promised.texts["000000000000001d"])
+      assert.is_nil(link.ended)
     end)
   end)
 

@@ -355,8 +355,7 @@ end
 
 --- Returns the answer to a four-letter word.
 function Traced:ask(word)
-  local link = talk.open(PORTS.client)
-  self:own(link.socket)
+  local link = self:connect()
   self.streams[PORTS.client .. ">" .. link.socket:getsockname().port] = { is_text = true }
   link:write(word)
   return (link:drain())
@@ -393,11 +392,20 @@ function Traced:own(handle)
   return handle
 end
 
+--- Returns a connection that the server has accepted.
+---@return tests.Talk
+function Traced:connect()
+  local link = talk.open(PORTS.client)
+  self:own(link.socket):nodelay(true)
+  self:settle()
+  demand(not link.ended, "the server has closed a new connection")
+  return link
+end
+
 --- Returns a connection with a new session.
 ---@return tests.Talk
 function Traced:client()
-  local link = talk.open(PORTS.client)
-  self:own(link.socket):nodelay(true)
+  local link = self:connect()
   link:handshake({ timeout = 4000000 })
   return link
 end
