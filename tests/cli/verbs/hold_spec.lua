@@ -90,10 +90,10 @@ describe("a command under a lock #once", function()
       for i, word in ipairs(case[1]) do
         table.insert(words, 1 + i, word)
       end
-      local result
+      local result, attempts = nil, 0
       repeat -- on a busy machine the little time can be over before a server is reached
-        result = run(words)
-      until result.code ~= 69
+        result, attempts = run(words), attempts + 1
+      until result.code ~= 69 or attempts == 20
       assert.same({ "", case[2] }, { result.stdout, result.code }, table.concat(case[1], " "))
       assert.matches(case[2] == 64 and 'invalid duration "soon"' or "BUSY: lock .* held by [^/]+/" .. holder.pid,
         result.stderr)
