@@ -29,6 +29,8 @@ struct durable_object {
     struct zkl_member *member;
     struct zkl_durable *durable;
     atomic_size_t block_max; /* of the store's allocations */
+    int rebuilds;            /* jobs that gave the server to the logger */
+    int overlaps;            /* of these, with a background job beside them */
     bool failed;
 };
 
@@ -87,6 +89,11 @@ static struct zkl_member *new_member(struct durable_object *object, struct zkl_h
     return zkl_member_new(&options, object->server, held, now());
 }
 
+static void on_busy(void *user)
+{
+    ((struct durable_object *)user)->rebuilds++;
+}
+
 static void start(lua_State *L, struct durable_object *object)
 {
     const struct zkl_server_options server = {
@@ -105,7 +112,11 @@ static void start(lua_State *L, struct durable_object *object)
         .seed = 1,
     };
     struct zkl_store_report report;
-    struct zkl_durable_options options = { .slow_sync_ms = 0 };
+    struct zkl_durable_options options = {
+        .on_busy = on_busy,
+        .user = object,
+        .purge_interval_ms = lua_tointeger(L, 2),
+    };
     object->server = options.server = zkl_server_new(&server);
     object->store = options.store = zkl_store_open(&store, object->server, &report);
     if (object->store == NULL || zkl_store_held(object->store, &options.held, &report) != 0) {
@@ -115,9 +126,10 @@ static void start(lua_State *L, struct durable_object *object)
     zkl_durable_new(&object->loop, &options, &object->durable);
 }
 
-/* open(directory) */
+/* open(directory, purge_interval_ms) */
 static int durable_open(lua_State *L)
 {
+    lua_settop(L, 2);
     struct durable_object *object = lua_newuserdata(L, sizeof *object);
     memset(object, 0, sizeof *object);
     zkl_testing_push_object(L, METATABLE);
@@ -189,8 +201,13 @@ static bool works(const struct durable_object *object)
 
 static void turn(struct durable_object *object)
 {
-    object->failed = !zkl_durable_settle(object->durable, now()) ||
-                     !zkl_durable_pump(object->durable, now());
+    struct zkl_clock clock = now();
+    struct zkl_disk_health health;
+    int rebuilds = object->rebuilds;
+    object->failed = !zkl_durable_settle(object->durable, clock) ||
+                     !zkl_durable_pump(object->durable, clock);
+    zkl_durable_health(object->durable, clock.now_ms + 1, &health);
+    if (object->rebuilds > rebuilds && health.background_pending_ms > 0) object->overlaps++;
 }
 
 /* turn(): one turn of the loop, without waiting. Returns false if the driver reports a failure. */
@@ -245,6 +262,15 @@ static int durable_stop(lua_State *L)
     }
     lua_pushinteger(L, (lua_Integer)object->member->held.zxid);
     return 1;
+}
+
+/* rebuilds(): the fields `rebuilds` and `overlaps` */
+static int durable_rebuilds(lua_State *L)
+{
+    const struct durable_object *object = to_object(L);
+    lua_pushinteger(L, object->rebuilds);
+    lua_pushinteger(L, object->overlaps);
+    return 2;
 }
 
 /* told(): the last line of the log */
@@ -308,17 +334,10 @@ static int durable_recent(lua_State *L)
 int zkl_testing_open_durable(lua_State *L)
 {
     static const luaL_Reg methods[] = {
-        { "learn", durable_learn },
-        { "commit", durable_commit },
-        { "ask", durable_ask },
-        { "serve", durable_serve },
-        { "turn", durable_turn },
-        { "run", durable_run },
-        { "told", durable_told },
-        { "close", durable_close },
-        { "limit", durable_limit },
-        { "stop", durable_stop },
-        { NULL, NULL },
+        { "learn", durable_learn }, { "commit", durable_commit },     { "ask", durable_ask },
+        { "serve", durable_serve }, { "turn", durable_turn },         { "run", durable_run },
+        { "told", durable_told },   { "close", durable_close },       { "limit", durable_limit },
+        { "stop", durable_stop },   { "rebuilds", durable_rebuilds }, { NULL, NULL },
     };
     zkl_testing_define(L, METATABLE, methods, durable_close);
     lua_newtable(L);

@@ -1,4 +1,4 @@
---- Records and controls the disk calls and TCP sends of a program that is started with `env`.
+--- Records and controls the disk calls, TCP sends and new threads of a program that is started with `env`.
 ---
 --- A preloaded library reports each call to this process and waits for the answer, so the loop must be turning. The
 --- disk is as slow as it can be: a sync returns only when every thread of the program is asleep. Whatever the program
@@ -12,6 +12,7 @@ local SOURCE = [[
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <pthread.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -75,6 +76,10 @@ int rename(const char *from, const char *to) { return on_name("rename", from, to
 int link(const char *from, const char *to) { return on_name("link", from, to) ?: REAL(link)(from, to); }
 int unlink(const char *name) { return on_name("unlink", name, NULL) ?: REAL(unlink)(name); }
 int mkdir(const char *name, mode_t mode) { return on_name("mkdir", name, NULL) ?: REAL(mkdir)(name, mode); }
+int pthread_create(pthread_t *thread, const pthread_attr_t *options, void *(*run)(void *), void *argument) {
+    if (report("thread", getenv("DISK_CALLS_ROOT"), "", 0, NULL, 0) != 0) return errno;
+    return REAL(pthread_create)(thread, options, run, argument);
+}
 #define WITH_OFFSETS(bits) \
     int open##bits(const char *name, int flags, ...) { \
         va_list more; \
@@ -118,7 +123,7 @@ ssize_t writev(int file, const struct iovec *parts, int count) {
 ]]
 
 ---@class tests.DiskCall
----@field name "create"|"write"|"truncate"|"allocate"|"sync"|"rename"|"link"|"unlink"|"mkdir"|"send"
+---@field name "create"|"write"|"truncate"|"allocate"|"sync"|"rename"|"link"|"unlink"|"mkdir"|"send"|"thread"
 ---@field path string  relative to the root, which is "."; for a send, "OWN_PORT>PEER_PORT"
 ---@field other string  the new name of a rename or link
 ---@field number integer  the offset of a write, or the new size

@@ -80,7 +80,7 @@ local function apply(self, call)
     local _, other_names, other_name = find(self, call.other)
     other_names[other_name] = node
     names[name] = call.name == "link" and node or nil
-  elseif node then
+  elseif node and node.changes then
     node.changes[#node.changes + 1], node.current = call, changed(node.current, call)
   end
 end

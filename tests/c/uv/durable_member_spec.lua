@@ -122,6 +122,18 @@ describe("the disk of a member", function()
     assert.are.equal(EPOCH + 12, run().zxid)
   end)
 
+  it("announces a truncation or a reload, and starts no purge beside it", function()
+    opened:close()
+    opened = testing.durable.open(directory, 1)
+    learn(EPOCH + 1, EPOCH + 1)
+    run()
+    for count, kind in ipairs({ "truncate", "reload" }) do
+      uv.sleep(2) -- until a purge is due
+      run(kind, 77)
+      assert.are.same({ count, 0 }, { opened:rebuilds() })
+    end
+  end)
+
   it("has a leader's tree in place of all there was", function()
     learn(EPOCH + 1, EPOCH + 20)
     opened:commit(EPOCH + 20)

@@ -147,14 +147,19 @@ describe("a follower", function()
   it("saves no snapshot that is ahead of its log, though it applies commits early", function()
     follow(leaders.new(), { config = "snapCount=2\n" })
     run.received_zxid = nil
+    run.disk.calls:hold("snapshot")
+    for _ = 1, 4 do -- one snapshot is being saved, and the next is due
+      propose(run, 1)
+    end
+    run.disk.calls:hold("snapshot", LOG)
     propose(run, 1)
     run.disk.calls:hold(LOG)
-    propose(run, 1)
+    run:settle()
     propose(run, 3)
     run.disk.calls:hold()
-    propose(run, 1)
+    run:settle()
     assert_caught_up(run)
-    assert.is_true(run:count("^rename .*/snapshot%.1") > 0)
+    assert.equal(1, run:count("^rename .*/snapshot%.100000005$"))
   end)
 
   it("reports nothing after a kill that it has not synced since", function()
@@ -209,7 +214,7 @@ describe("a follower", function()
   -- Returns that member, not yet started, with a leader that has `shared` of these transactions and `more` others.
   local function behind(shared, more, options)
     if not files then
-      follow(leaders.new(), { config = "snapCount=2\n" })
+      follow(leaders.new(), { config = "snapCount=2\n", logs = "./logs" })
       for _ = 1, 7 do
         propose(run, 1)
       end
@@ -217,7 +222,7 @@ describe("a follower", function()
       first, files, history, run = run.leader, run.disk:possible()[1], run.histories[1], run:close()
     end
     local leader = create(first:successor({}, shared), more, "later"):successor(options or {})
-    local server = new(leader, { files = files })
+    local server = new(leader, { files = files, logs = "./logs" })
     server.histories[1] = history
     return server
   end
@@ -295,7 +300,7 @@ describe("a follower", function()
         run:settle()
         local link = run:connect()
         if is_corrupt then
-          write(run.root .. "/data/version-2/zklua.mark", "corrupt")
+          write(run.root .. "/logs/version-2/zklua.mark", "corrupt")
         end
         elect(run, run.leader:successor({}))
         if is_corrupt then

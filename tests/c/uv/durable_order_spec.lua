@@ -5,7 +5,7 @@ local talk = require("support.talk")
 local uv = require("luv")
 
 local CREATE, EXISTS = 1, 3
-local EIO, ENOSPC = 5, 28
+local EIO, EAGAIN, ENOSPC = 5, 11, 28
 local LOG = "log%.%x+$"
 local PURGING = "snapCount=2\nautopurge.purgeInterval=1\n" -- a snapshot and a new log after every two writes
 local APART = { data = "./a/b/data", logs = "./c/d/logs" }
@@ -113,7 +113,8 @@ describe("a standalone server", function()
   for name, options in pairs({
     ["one directory"] = { config = PURGING },
     ["a separate dataLogDir"] = { config = PURGING, data = APART.data, logs = APART.logs },
-    ["logs of a limited size"] = { config = PURGING .. "txnLogSizeLimitInKb=1\n" },
+    ["snapshots in the middle of logs of a limited size"] = {
+      config = "snapCount=4\nautopurge.purgeInterval=1\ntxnLogSizeLimitInKb=1\n" },
   }) do
     it("purges only what newer snapshots and logs have durably replaced, with " .. name, function()
       local link = start(options)
@@ -123,8 +124,11 @@ describe("a standalone server", function()
       succeeds(link)
       write(run, link, 4)
       run.disk.calls:hold()
-      write(run, link, 6)
-      assert.is_true(run:count("^unlink .*/snapshot%.") >= 2 and run:count("^unlink .*/log%.") >= 2)
+      local last = nodes + 30
+      while run:count("^unlink .*/snapshot%.") < 3 or run:count("^unlink .*/log%.") < 2 do
+        assert.is_true(nodes < last, "nothing is purged")
+        write(run, link, 1)
+      end
     end)
   end
 
@@ -186,6 +190,27 @@ describe("a standalone server", function()
     run:settle()
     assert(uv.fs_rename(run.root .. "/data/version-2", run.root .. "/data/elsewhere"))
     run:assert_fails("version%-2 changed while the server was running")
+  end)
+
+  it("does not start without each of its four disk threads", function()
+    local refusals = 0
+    for failing = 1, math.huge do
+      local threads = 0
+      run = Traced.new(dir, {})
+      function run.inject(call)
+        threads = threads + (call.name == "thread" and 1 or 0)
+        call.fault = call.name == "thread" and threads == failing and EAGAIN or nil
+      end
+      if not pcall(run.start, run) then
+        run:assert_fails("cannot start the disk I/O threads")
+        refusals = refusals + 1
+      end
+      run = run:close()
+      if threads < failing then
+        break
+      end
+    end
+    assert.equal(4, refusals)
   end)
 
   it("exits with a message if a call fails that a write depends on, and loses nothing after a restart", function()
