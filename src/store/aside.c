@@ -30,7 +30,11 @@ int zkl_directory_beside(const struct zkl_place *place, const char *version, con
         status = zkl_sync_names(place->files, parent);
     }
     if (status == 0) status = place->files->make_directory(place->files->context, path);
-    return status < 0 ? status : 0;
+    if (status < 0) return status;
+    *slash = 0;
+    status = zkl_sync_names(place->files, path);
+    *slash = '/';
+    return status;
 }
 
 /* The directory beside `version`, which is made, and empty. */

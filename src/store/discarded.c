@@ -109,10 +109,7 @@ int zkl_store_keep_discarded(struct zkl_store *store, int64_t zxid, struct zkl_s
     struct copy copy = { .files = files };
     int status = zkl_directory_beside(place, place->data, ZKL_TRUNCATED_NAME, directory);
     memcpy(top, directory, sizeof top);
-    if (status == 0) {
-        *strrchr(top, '/') = 0;
-        status = zkl_sync_names(files, top);
-    }
+    if (status == 0) *strrchr(top, '/') = 0;
     if (status == 0) status = write_temporary(&store->held, zxid, directory, &copy);
     if (status == 0) status = publish(place, directory, &copy);
     if (status != 0) {

@@ -85,7 +85,7 @@ int zkl_store_compress_snapshot(struct zkl_store *store);
 
 /* aside.c */
 
-/* Creates NAME/version-2 in the directory that contains `version`, and returns its path. */
+/* Creates NAME/version-2 durably in the directory that contains `version`, and returns its path. */
 int zkl_directory_beside(const struct zkl_place *place, const char *version, const char *name,
                          char path[ZKL_DIRECTORY_SIZE_MAX]);
 /* All there is, in a directory beside it; `cut` is the log that will be cut, 0: none will. */

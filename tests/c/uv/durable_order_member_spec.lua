@@ -242,7 +242,7 @@ describe("a follower", function()
       warning = "discarded 1 logged transaction [^\n]*; this server has no record that any was committed" },
     { way = "SNAP", shared = 7, more = 3, sync = "SNAP", calls = "^unlink .*/log%.", faults = "[^h]$" },
     { way = "SNAP that replaces another history", shared = 2, more = 0, sync = "SNAP", calls = "^link ",
-      discards = false, faults = "replaced", warning = "the leader's snapshot replaced this server's data" },
+      discards = true, faults = "replaced", warning = "the leader's snapshot replaced this server's data" },
   }) do
     it(("catches up by a %s: the data before the epoch, and both before its ACK"):format(case.way), function()
       local faults = Traced.with_each_fault({
