@@ -231,7 +231,7 @@ describe("a standalone server", function()
         write(server, server:client(), 3)
       end,
       outcome = function(point)
-        if point:find("mkdir") then
+        if point:find("mkdir") then -- a later start does not sync the parents of a dataDir that exists
           return nil
         elseif point:find("^serving: .*snapshot") then
           return not point:find(": unlink .*tmp") and "warn" or nil
