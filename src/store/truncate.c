@@ -251,6 +251,12 @@ static int cut(struct zkl_store *store, const struct zkl_mark *end,
                       (unsigned long long)end->zxid);
 }
 
+/* -ENOENT would tell the caller that the truncation was refused and nothing has changed. */
+static int fail_truncation(struct zkl_store *store, int status)
+{
+    return store->failure = status == -ENOENT ? -ESTALE : status;
+}
+
 int zkl_store_truncate_sink(struct zkl_store *store, int64_t zxid, const struct zkl_sink *sink,
                             struct zkl_store_report *report)
 {
@@ -265,15 +271,14 @@ int zkl_store_truncate_sink(struct zkl_store *store, int64_t zxid, const struct 
     if (status == -EBADMSG || (status == 0 && recovery.zxid != zxid)) {
         /* It is there, but not all that came before. */
         status = zkl_store_reload_sink(store, sink, report);
-        return status == 0 ? refuse_cut(store, zxid, report) : status;
+        return status == 0 ? refuse_cut(store, zxid, report) : fail_truncation(store, status);
     }
     if (status == 0 && discarded.count > 0) status = zkl_store_keep_discarded(store, zxid, report);
     if (status == 0) status = cut(store, &end, &recovery, report);
-    if (status == 0) {
-        zkl_store_go_on(store, &recovery);
-        report->left_out = discarded.count;
-        report->zxid_first = discarded.first;
-        report->zxid_last = discarded.last;
-    }
-    return store->failure = status;
+    if (status != 0) return fail_truncation(store, status);
+    zkl_store_go_on(store, &recovery);
+    report->left_out = discarded.count;
+    report->zxid_first = discarded.first;
+    report->zxid_last = discarded.last;
+    return 0;
 }

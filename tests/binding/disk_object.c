@@ -107,13 +107,16 @@ static int to_call(lua_State *L, int index)
     return call;
 }
 
-/* fail(call, error, from, to): "EIO" or "ENOSPC", counted from now on */
+/* fail(call, error, from, to): "EIO", "ENOSPC" or an errno, counted from now on */
 static int disk_fail(lua_State *L)
 {
     struct zkl_disk *disk = to_disk(L);
     int call = to_call(L, 2);
     struct fault *fault = &disk->faults[call];
-    fault->error = strcmp(luaL_checkstring(L, 3), "ENOSPC") == 0 ? ENOSPC : EIO;
+    if (lua_type(L, 3) == LUA_TNUMBER)
+        fault->error = (int)lua_tointeger(L, 3);
+    else
+        fault->error = strcmp(luaL_checkstring(L, 3), "ENOSPC") == 0 ? ENOSPC : EIO;
     fault->from = disk->counts[call] + (int64_t)luaL_optnumber(L, 4, 1);
     fault->to = disk->counts[call] + (int64_t)luaL_optnumber(L, 5, 1e15);
     return 0;

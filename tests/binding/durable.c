@@ -4,16 +4,19 @@
 
 #include "uv/disk/durable.h"
 
+#include <poll.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "binding/disk.h"
 #include "binding/objects.h"
 #include "binding/records.h"
 #include "binding/server_testing.h"
 #include "ensemble/state/state.h"
+#include "server/state.h"
 #include "uv/common/log.h"
 #include "uv/disk/health.h"
 #include "uv/status/turn_times.h"
@@ -28,6 +31,9 @@ struct durable_object {
     struct zkl_store *store;
     struct zkl_member *member;
     struct zkl_durable *durable;
+    struct zkl_disk *disk;   /* NULL: real files */
+    int64_t manual_ms;       /* the time, with a simulated disk */
+    atomic_int list_copies;
     atomic_size_t block_max; /* of the store's allocations */
     int rebuilds;            /* jobs that gave the server to the logger */
     int overlaps;            /* of these, with a background job beside them */
@@ -62,9 +68,15 @@ static void *allocate(void *context, void *block, size_t old_size, size_t new_si
     return NULL;
 }
 
-static struct zkl_clock now(void)
+static int64_t real_ms(void)
 {
-    return (struct zkl_clock) { (int64_t)(uv_hrtime() / 1000000), 1700000000000 };
+    return (int64_t)(uv_hrtime() / 1000000);
+}
+
+static struct zkl_clock now(const struct durable_object *object)
+{
+    int64_t now_ms = object->disk != NULL ? object->manual_ms : real_ms();
+    return (struct zkl_clock) { now_ms, 1700000000000 };
 }
 
 static void test_random(void *context, uint8_t *bytes, size_t size)
@@ -86,12 +98,18 @@ static struct zkl_member *new_member(struct durable_object *object, struct zkl_h
         .members = members,
         .member_count = 2,
     };
-    return zkl_member_new(&options, object->server, held, now());
+    return zkl_member_new(&options, object->server, held, now(object));
 }
 
 static void on_busy(void *user)
 {
     ((struct durable_object *)user)->rebuilds++;
+}
+
+static void copy_lists(void *user, struct zkl_slice active, struct zkl_slice proposed)
+{
+    (void)active, (void)proposed;
+    ((struct durable_object *)user)->list_copies++;
 }
 
 static void start(lua_State *L, struct durable_object *object)
@@ -103,7 +121,7 @@ static void start(lua_State *L, struct durable_object *object)
     };
     struct zkl_store_options store = {
         .allocator = { allocate, object },
-        .files = &zkl_posix_files,
+        .files = object->disk != NULL ? zkl_disk_files(object->disk) : &zkl_posix_files,
         .data_directory = luaL_checkstring(L, 1),
         .preallocate_bytes = 65536,
         .snapshot_count = 200,
@@ -115,6 +133,7 @@ static void start(lua_State *L, struct durable_object *object)
     struct zkl_durable_options options = {
         .on_busy = on_busy,
         .user = object,
+        .list_copier = { copy_lists, object },
         .purge_interval_ms = lua_tointeger(L, 2),
     };
     object->server = options.server = zkl_server_new(&server);
@@ -126,15 +145,19 @@ static void start(lua_State *L, struct durable_object *object)
     zkl_durable_new(&object->loop, &options, &object->durable);
 }
 
-/* open(directory, purge_interval_ms) */
+/* open(directory, purge_interval_ms, disk). A simulated disk is not thread-safe, so with one the
+ * clock moves only by advance(), and the spec decides which jobs are due together. */
 static int durable_open(lua_State *L)
 {
-    lua_settop(L, 2);
+    lua_settop(L, 3);
     struct durable_object *object = lua_newuserdata(L, sizeof *object);
     memset(object, 0, sizeof *object);
     zkl_testing_push_object(L, METATABLE);
     uv_loop_init(&object->loop);
     object->block_max = SIZE_MAX;
+    object->disk = zkl_testing_to_disk(L, 3);
+    object->manual_ms = 1000000;
+    told[0] = '\0';
     start(L, object);
     return 1;
 }
@@ -178,15 +201,46 @@ static int durable_ask(lua_State *L)
     return 0;
 }
 
+/* set_identity(value): the member has a new proposed identity to save */
+static int durable_set_identity(lua_State *L)
+{
+    struct zkl_member *member = to_object(L)->member;
+    member->identity.now.value = (uint64_t)luaL_checkinteger(L, 2);
+    member->identity.now.state = ZKL_IDENTITY_PROPOSED;
+    member->identity.changed = true;
+    return 0;
+}
+
+/* change_lists(): the member has to save its member lists */
+static int durable_change_lists(lua_State *L)
+{
+    to_object(L)->member->lists.changed = true;
+    return 0;
+}
+
+/* note_digest(zxid, differs): the result of comparing a leader's digest with the tree's */
+static int durable_note_digest(lua_State *L)
+{
+    zkl_mismatches_note(to_object(L)->server, zkl_testing_to_i64(L, 2), lua_toboolean(L, 3));
+    return 0;
+}
+
+/* advance(ms) */
+static int durable_advance(lua_State *L)
+{
+    to_object(L)->manual_ms += luaL_checkinteger(L, 2);
+    return 0;
+}
+
 /* serve(epoch): as a follower, whoever leads; serve(): no more */
 static int durable_serve(lua_State *L)
 {
-    struct zkl_server *server = to_object(L)->server;
+    struct durable_object *object = to_object(L);
     int64_t epoch = (int64_t)luaL_optnumber(L, 2, 0);
     if (epoch == 0)
-        zkl_server_retire(server, now());
+        zkl_server_retire(object->server, now(object));
     else
-        zkl_server_serve(server, ZKL_FOLLOWER, epoch, now());
+        zkl_server_serve(object->server, ZKL_FOLLOWER, epoch, now(object));
     return 0;
 }
 
@@ -201,7 +255,7 @@ static bool works(const struct durable_object *object)
 
 static void turn(struct durable_object *object)
 {
-    struct zkl_clock clock = now();
+    struct zkl_clock clock = now(object);
     struct zkl_disk_health health;
     int rebuilds = object->rebuilds;
     object->failed = !zkl_durable_settle(object->durable, clock) ||
@@ -220,16 +274,80 @@ static int durable_turn(lua_State *L)
     return 1;
 }
 
+/* Waits until a thread has finished a job, or for a millisecond. */
+static void await_threads(lua_State *L, struct durable_object *object, int64_t since_ms)
+{
+    if (real_ms() > since_ms + LIMIT_MS) luaL_error(L, "the disk does not finish");
+    poll(&(struct pollfd) { .fd = uv_backend_fd(&object->loop), .events = POLLIN }, 1, 1);
+    uv_run(&object->loop, UV_RUN_NOWAIT);
+}
+
+/* pump(): the second half of a turn. The driver takes no result, as if its threads were slow. */
+static int durable_pump(lua_State *L)
+{
+    struct durable_object *object = to_object(L);
+    lua_pushboolean(L, zkl_durable_pump(object->durable, now(object)));
+    return 1;
+}
+
+/* settle(): the first half of a turn, until the logger's result is taken. false: a failure. */
+static int durable_settle(lua_State *L)
+{
+    struct durable_object *object = to_object(L);
+    struct zkl_disk_health health;
+    for (int64_t since_ms = real_ms();; await_threads(L, object, since_ms)) {
+        object->failed = !zkl_durable_settle(object->durable, now(object));
+        zkl_durable_health(object->durable, now(object).now_ms + 1, &health);
+        if (object->failed || health.log_pending_ms == 0) break;
+    }
+    lua_pushboolean(L, !object->failed);
+    return 1;
+}
+
+/* drain(): turns the loop until all threads are idle. false: the driver reports a failure. */
+static int durable_drain(lua_State *L)
+{
+    struct durable_object *object = to_object(L);
+    int64_t since_ms = real_ms();
+    for (turn(object); works(object) || !zkl_durable_idle(object->durable); turn(object)) {
+        await_threads(L, object, since_ms);
+    }
+    lua_pushboolean(L, !object->failed);
+    return 1;
+}
+
+static void set_flag(lua_State *L, const char *name, bool value)
+{
+    lua_pushboolean(L, value);
+    lua_setfield(L, -2, name);
+}
+
+/* state(): what the driver has reported to the member and the server */
+static int durable_state(lua_State *L)
+{
+    const struct durable_object *object = to_object(L);
+    const struct zkl_member *member = object->member;
+    lua_newtable(L);
+    zkl_testing_set_i64(L, "accepted", member->held.accepted_epoch);
+    zkl_testing_set_i64(L, "current", member->held.current_epoch);
+    zkl_testing_set_i64(L, "zxid", member->held.zxid);
+    zkl_testing_set_i64(L, "list_copies", object->list_copies);
+    set_flag(L, "awaits_job",
+             member->working != ZKL_JOB_NONE || member->identity.saving || member->lists.saving);
+    set_flag(L, "saves_mismatches", zkl_durable_saves_mismatches(object->durable));
+    set_flag(L, "server_failed", object->server->failed);
+    return 1;
+}
+
 /* run(): turns the loop until the disk has done everything. What it holds, and the tree's zxid and
  * digest; or nil, it has failed. */
 static int durable_run(lua_State *L)
 {
     struct durable_object *object = to_object(L);
-    int64_t end_ms = now().now_ms + LIMIT_MS;
+    int64_t since_ms = real_ms();
     while (works(object)) {
-        if (now().now_ms > end_ms) return luaL_error(L, "the disk does not finish");
         turn(object);
-        if (works(object)) uv_sleep(1);
+        if (works(object)) await_threads(L, object, since_ms);
     }
     if (object->failed) return 0;
     const struct zkl_held *held = &object->member->held;
@@ -255,10 +373,9 @@ static int durable_stop(lua_State *L)
 {
     struct durable_object *object = to_object(L);
     zkl_durable_stop(object->durable);
-    int64_t end_ms = now().now_ms + LIMIT_MS;
+    int64_t since_ms = real_ms();
     for (turn(object); !zkl_durable_idle(object->durable); turn(object)) {
-        if (now().now_ms > end_ms) return luaL_error(L, "the driver does not become idle");
-        uv_sleep(1);
+        await_threads(L, object, since_ms);
     }
     lua_pushinteger(L, (lua_Integer)object->member->held.zxid);
     return 1;
@@ -293,6 +410,7 @@ static int durable_close(lua_State *L)
     uv_loop_close(&object->loop);
     zkl_member_free(object->member);
     if (object->store != NULL) zkl_store_close(object->store);
+    zkl_testing_let_go_of_disk(object->disk);
     zkl_server_free(object->server);
     object->server = NULL;
     lua_pushnumber(L, (lua_Number)object->allocator.block_count);
@@ -337,7 +455,11 @@ int zkl_testing_open_durable(lua_State *L)
         { "learn", durable_learn }, { "commit", durable_commit },     { "ask", durable_ask },
         { "serve", durable_serve }, { "turn", durable_turn },         { "run", durable_run },
         { "told", durable_told },   { "close", durable_close },       { "limit", durable_limit },
-        { "stop", durable_stop },   { "rebuilds", durable_rebuilds }, { NULL, NULL },
+        { "stop", durable_stop },   { "rebuilds", durable_rebuilds }, { "pump", durable_pump },
+        { "drain", durable_drain }, { "settle", durable_settle },     { "state", durable_state },
+        { "set_identity", durable_set_identity }, { "change_lists", durable_change_lists },
+        { "note_digest", durable_note_digest },   { "advance", durable_advance },
+        { NULL, NULL },
     };
     zkl_testing_define(L, METATABLE, methods, durable_close);
     lua_newtable(L);
