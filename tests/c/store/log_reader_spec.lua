@@ -8,12 +8,17 @@ local system = require("c.store.system_calls")
 local E, put = system.errors, files.put
 
 local BUFFER_SIZE, PAYLOAD_MAX = 256 * 1024, 64 * 1024 * 1024
+local ERRORS = { E.EIO, E.EACCES, E.ENOENT, E.ENOMEM, E.ESTALE }
 local ZXID = 0x2a * 4294967296 + 1
 local FIRST, SECOND = files.create(ZXID, "/a", "first"), files.create(ZXID + 1, "/b", "second")
 local ONE, ENTRY = files.log({ FIRST }), files.entry(SECOND)
 
 local function zeros(size)
   return ("\0"):rep(size)
+end
+
+local function padded(zxid, entry_size)
+  return files.payload({ zxid = zxid, body = ("x"):rep(entry_size - 13 - 32) })
 end
 
 local function store(bytes)
@@ -134,23 +139,60 @@ describe("the log reader", function()
     end)
   end
 
+  it("checks an entry of any size, as the first one and on either side of the end of its buffer", function()
+    local function check(before, size)
+      local payload = padded(ZXID + 1, size)
+      local entry, start = files.entry(payload), files.log(before)
+      for _, case in ipairs({
+        { flip(entry, 0), "does not match its checksum" }, { flip(entry, 12), "does not match its checksum" },
+        { flip(entry, size - 2), "does not match its checksum" },
+        { flip(entry, size - 1), "has no end-of-record marker" },
+        { entry:sub(1, -2), "is truncated by the end of the file" },
+        { put(entry, 0, zeros(12)), "is zeroed, but data follows it" },
+        { put(entry, 8, codec.int(0)), "has an invalid length" },
+      }) do
+        assert.are.same({ "invalid", #start, #start, case[2] }, (read_bytes(start .. case[1])), size)
+      end
+      local step, payloads = read_bytes(start .. entry)
+      assert.are.same({ "end", #start + size, #start + size }, step)
+      assert.is_true(#payloads == #before + 1 and payloads[#payloads] == payload)
+    end
+    for _, size in ipairs({ 45, BUFFER_SIZE, BUFFER_SIZE + 14, 5 * BUFFER_SIZE }) do
+      check({}, size)
+    end
+    for _, buffered in ipairs({ -1, 0, 11, 12, 99, 100 }) do -- bytes of the entry that the first read returns
+      check({ padded(ZXID, BUFFER_SIZE - 16 - buffered) }, 100)
+    end
+  end)
+
+  it("reads at offsets beyond 4 GiB", function()
+    local far = (1 << 32) + 16
+    store(ONE)
+    local sparse = assert(io.open(system.real("$/log.2a00000001"), "r+b"))
+    assert(sparse:seek("set", far) and sparse:write(ENTRY) and sparse:close())
+    local reader = open()
+    assert.are.equal(ONE, reader:view(0, #ONE))
+    assert.are.equal(ENTRY:sub(1, 40), reader:view(far, 40))
+    assert.are.same({ 0, far + ENTRY:find("[^\0]") - 1 }, { reader:blank(far - 100, far + #ENTRY) })
+    close(reader)
+  end)
+
   it("reports a file that cannot be opened or measured", function()
     store(ONE)
-    for _, failing in ipairs({ 1, 3 }) do
-      local reader, status
-      system.record(function(_, index) return index == failing and E.EACCES end, function()
-        reader, status = log_file.reader(system.real("$"), ZXID)
-      end)
-      assert.are.same({ -E.EACCES, {} }, { status, system.open_files() })
-      close(reader)
+    for _, code in ipairs(ERRORS) do
+      for _, failing in ipairs({ 1, 3 }) do
+        local reader, status
+        system.record(function(_, index) return index == failing and code end, function()
+          reader, status = log_file.reader(system.real("$"), ZXID)
+        end)
+        assert.are.same({ -code, {} }, { status, system.open_files() })
+        close(reader)
+      end
     end
   end)
 
   describe("with a log that is larger than its buffer", function()
     -- The buffer is refilled for the header, an entry's head, an entry's body and the zeros, and it grows once.
-    local function padded(zxid, entry_size)
-      return files.payload({ zxid = zxid, body = ("x"):rep(entry_size - 13 - 32) })
-    end
     local PAYLOADS = { padded(ZXID, BUFFER_SIZE - 16 - 11), padded(ZXID + 1, BUFFER_SIZE + 1), padded(ZXID + 2, 99) }
     local BYTES = files.log(PAYLOADS, 4 * BUFFER_SIZE)
 
@@ -177,7 +219,9 @@ describe("the log reader", function()
       local count, step, payloads = read_with(function() end)
       assert.is_true(count >= 6 and step[1] == "end" and table.concat(payloads) == table.concat(PAYLOADS))
       for failing = 1, count do
-        check_failed(E.EACCES, select(2, read_with(function(n) return n == failing and E.EACCES end)))
+        for _, code in ipairs(ERRORS) do
+          check_failed(code, select(2, read_with(function(n) return n == failing and code end)))
+        end
         for _, size in ipairs({ 0, 5 }) do
           check_failed(E.EIO, select(2, read_with(function(n)
             return n >= failing and { size = n == failing and size or 0 }

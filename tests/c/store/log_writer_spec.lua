@@ -10,6 +10,7 @@ local ZXID = 0x7a2b3 * 4294967296 + 1
 local NAME = "log.7a2b300000001"
 local TEMPORARY = ".zklua-tmp-" .. NAME
 local STEP, NONE = 8192, -1 -- preallocation
+local LARGE = 1200000 -- more than any buffer of the store
 local CHANGES = { pwrite = true, fdatasync = true, fsync = true, fallocate = true, ftruncate = true, rename = true,
   unlink = true, open = true, close = true }
 
@@ -77,11 +78,15 @@ describe("the log writer", function()
   local OK = { 0, false }
 
   it("encodes entries of any size, also at the end of a buffer", function()
-    for size = 32, 300 do
+    local function check(size)
       local payload = files.payload({ zxid = ZXID, body = ("\255"):rep(size - 32) })
       local bytes, entry_size, zxid = log_file.entry(payload, 100)
       assert(bytes == files.entry(payload) and entry_size == size + 13 and zxid == ZXID, size)
     end
+    for size = 32, 300 do
+      check(size)
+    end
+    check(LARGE)
   end)
 
   it("syncs a new log, renames it, and syncs its directory; then syncs each write", function()
@@ -98,6 +103,15 @@ describe("the log writer", function()
     end
     check()
     system.without_stdin(check)
+  end)
+
+  it("syncs a large write like a small one", function()
+    local large = entry(ZXID, LARGE)
+    start(NONE)
+    assert.are.same({ OK, { FIRST_WRITE[1], "pwrite <TEMPORARY> 1200016 at 0", table.unpack(FIRST_WRITE, 3) } },
+      { write(large, ZXID) })
+    assert.are.same({ OK, { "pwrite <LOG> 1200000 at 1200016", "fdatasync <LOG>" } }, { write(large, ZXID + 1) })
+    assert.are.same({ ZXID, 16 + 2 * LARGE }, { writer:position() })
   end)
 
   it("starts the next log from nothing", function()
@@ -117,8 +131,8 @@ describe("the log writer", function()
     assert.are.equal("other", content(TEMPORARY))
   end)
 
-  for _, name in ipairs({ "EIO", "ENOSPC", "EDQUOT" }) do
-    local code, is_full = E[name], name ~= "EIO"
+  for _, name in ipairs({ "EIO", "ENOSPC", "EDQUOT", "EACCES", "EFBIG", "ENOENT", "ENOMEM", "EROFS", "ESTALE" }) do
+    local code, is_full = E[name], name == "ENOSPC" or name == "EDQUOT"
 
     it("stops a new log at the first call that fails with " .. name, function()
       for failing = 1, 6 do
@@ -214,6 +228,15 @@ describe("the log writer", function()
     check(-1)
     check(0)
     system.without_stdin(function() check(116) end)
+  end)
+
+  it("preallocates, writes and truncates at offsets beyond 4 GiB", function()
+    start(STEP)
+    file.write(system.real("$/" .. NAME), HEADER .. A)
+    run({}, "resume", ZXID, 5000000000)
+    assert.are.same({ OK, { "fallocate <LOG> 8192 at 5000000000", "pwrite <LOG> 200 at 5000000000", LATER_WRITE[2] } },
+      { write(B, ZXID + 1) })
+    assert.are.same({ "ftruncate <LOG> 5000000200", "close <LOG>" }, finish())
   end)
 
   it("starts another log if the last one is too large or cannot be opened", function()
