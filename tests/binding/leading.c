@@ -1,6 +1,6 @@
 /* A member for specs in which every allocation can fail. It is the only voter, and so leads, or the
- * second of two. Its disk is as fast as its loop, and keeps no data. Channels are light userdata that
- * live as in zklua/ensemble.h. */
+ * second of two. Its disk is as fast as its loop, and keeps no data, so it cannot truncate.
+ * Channels are light userdata that live as in zklua/ensemble.h. */
 #include <string.h>
 
 #include "binding/objects.h"
@@ -16,6 +16,7 @@ struct leading {
     struct zkl_member *member;
     struct zkl_held held;
     struct zkl_clock clock;
+    int snapshots, backups;
 };
 
 static struct leading *to_leading(lua_State *L)
@@ -103,8 +104,12 @@ static int leading_turn(lua_State *L)
             leading->held.zxid = job.logged.zxid;
         } else if (job.kind == ZKL_JOB_RELOAD) {
             reload(leading);
-        } else {
+        } else if (job.kind != ZKL_JOB_TRUNCATE) {
             leading->held = job.held;
+        }
+        if (job.kind == ZKL_JOB_RENEW) {
+            leading->snapshots++;
+            leading->backups += job.keeps;
         }
         zkl_member_done(leading->member, job.kind, leading->held, leading->clock);
         zkl_member_tick(leading->member, leading->clock);
@@ -114,6 +119,15 @@ static int leading_turn(lua_State *L)
     bool is_complete = status.state == ZKL_LEADING || status.serves_observers;
     lua_pushboolean(L, is_complete && strcmp(status.phase, "serving") == 0);
     return 1;
+}
+
+/* How many snapshots of a leader it has stored, and for how many it has backed up its own data */
+static int leading_snapshots(lua_State *L)
+{
+    const struct leading *leading = to_leading(L);
+    lua_pushinteger(L, leading->snapshots);
+    lua_pushinteger(L, leading->backups);
+    return 2;
 }
 
 /* nil: refused */
@@ -192,6 +206,7 @@ int zkl_testing_open_leading(lua_State *L)
 {
     static const luaL_Reg LEADING[] = {
         { "turn", leading_turn },
+        { "snapshots", leading_snapshots },
         { "accept", leading_accept },
         { "dial", leading_dial },
         { "complaint", leading_complaint },

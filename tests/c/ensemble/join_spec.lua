@@ -42,6 +42,7 @@ end
 --- A member that has not yet connected.
 --- Its disk: `log` (default "1:1 1:2"), or `empty`; `accepted` (3) and `current` (2) epoch; `lists`.
 --- Its leader: `committed` (default: the same log), `proposed`, and the options `leader`.
+--- With `split`, the leader's bytes arrive one at a time.
 local function member(case)
   local log = case.log or "1:1 1:2"
   local options = { epoch = EPOCH, leads = case.empty }
@@ -57,7 +58,7 @@ local function member(case)
     return connections[#connections]
   end
   local h = host.new({
-    leader = leader, observer = case.observer, reconfig_enabled = case.reconfig_enabled,
+    leader = leader, observer = case.observer, reconfig_enabled = case.reconfig_enabled, split = case.split,
     list_version = case.list_version, members = case.empty and not case.observer and WEIGHTLESS or nil,
     disk = {
       base = case.empty and host.EMPTY or host.BASE, lists = case.lists,
@@ -182,9 +183,10 @@ describe("a learner joins", function()
     { "its current epoch again, and repeats its last ACK", log = "5:1 5:2 5:3", accepted = 5, current = 5,
       "FOLLOWERINFO 5:0, ACKEPOCH 5:3 epoch=-1, epochs 5 5 5:3, ACK 5:0, ACK 5:3, ACK 5:0" },
   }) do
-    for _, observer in ipairs(case.proposed and { false } or { false, true }) do
-      it(case[1] .. (observer and ", as an observer" or ""), function()
-        case.observer = observer
+    for _, variant in ipairs({ "", ", byte by byte", not case.proposed and ", as an observer" or nil }) do
+      it(case[1] .. variant, function()
+        local observer = variant == ", as an observer"
+        case.observer, case.split = observer, variant == ", byte by byte"
         local h, expected = member(case), case[2]
         if observer then
           expected = expected:gsub("FOLLOWER", "OBSERVER"):gsub(" ACK 5:[1-9],", "")
@@ -204,15 +206,17 @@ describe("a learner joins", function()
     DIFF = { "1:1 1:2 5:1", "", "lists, append 5:1" }, TRUNC = { "1:1 5:1", "truncate 5 2 1:1", "lists, append 5:1" },
     SNAP = { "1:1 5:1", "", "lists, renew 5 2 5:1" },
   }) do
-    it(("by %s, and stores the list of NEWLEADER before the leader's data"):format(way), function()
-      local h = asking({ committed = case[1], reconfig_enabled = true,
-        leader = { sync = way, config = versioned(WITH_OBSERVER, zxid(4, 1)), waits = true } })
-      h:seen():sync(zxid(1, 2))
-      local new_leader = table.remove(h:seen().output)
-      local before = trace(h)
-      h:seen():write(new_leader)
-      assert.same({ case[2], case[3] .. ", epochs 5 5 5:1, ACK 5:0" }, { before, (trace(h):gsub(", ACK 5:1$", "")) })
-    end)
+    for arrival, split in pairs({ ["at once"] = false, ["byte by byte"] = true }) do
+      it(("by %s %s, and stores the list of NEWLEADER before the leader's data"):format(way, arrival), function()
+        local h = asking({ committed = case[1], reconfig_enabled = true, split = split,
+          leader = { sync = way, config = versioned(WITH_OBSERVER, zxid(4, 1)), waits = true } })
+        h:seen():sync(zxid(1, 2))
+        local new_leader = table.remove(h:seen().output)
+        local before = trace(h)
+        h:seen():write(new_leader)
+        assert.same({ case[2], case[3] .. ", epochs 5 5 5:1, ACK 5:0" }, { before, (trace(h):gsub(", ACK 5:1$", "")) })
+      end)
+    end
   end
 
   it("and acknowledges each proposal of a DIFF that names the last of them", function()
@@ -310,12 +314,15 @@ describe("a learner asks again, as a server without data,", function()
     { "a later epoch begins before that zxid", "DIFF 4:1, PROPOSAL 4:1, NEWLEADER 5:0", "epochs 5 2 1:2",
       leader = { voted = zxid(1, 3) } },
   }) do
-    it("if " .. case[1], function()
-      local h = asking(case)
-      send(h, case[2])
-      assert.equal(case[3], trace(h))
-      assert_takes_snapshot(h, "its DIFF omits transactions")
-    end)
+    for _, variant in ipairs({ "", ", byte by byte", ", with reconfigEnabled" }) do
+      it("if " .. case[1] .. variant, function()
+        case.split, case.reconfig_enabled = variant == ", byte by byte", variant == ", with reconfigEnabled"
+        local h = asking(case)
+        send(h, case[2])
+        assert.equal(case[3], trace(h))
+        assert_takes_snapshot(h, "its DIFF omits transactions")
+      end)
+    end
   end
 
   --- The leader sends a transaction whose digest is not that of the member's tree.
@@ -414,21 +421,27 @@ describe("a learner refuses", function()
     { "the epoch before the one that it has accepted", 2, "its epoch is older than one that was accepted here" },
     { "an epoch that is more than a million ahead", 1000004, "its epoch is impossible" },
   }) do
-    it(case[1], function()
-      local h = member({ leader = { silent = "FOLLOWERINFO" } })
-      trace(h)
-      send(h, ("LEADERINFO %d:0"):format(case[2]))
-      assert_refuses(h, case[3])
-    end)
+    for kind, own in pairs({ ["a follower"] = {}, ["an observer"] = { observer = true },
+      ["a server without data"] = { empty = true } }) do
+      it(case[1] .. ", as " .. kind, function()
+        own.leader = { silent = own.observer and "OBSERVERINFO" or "FOLLOWERINFO" }
+        local h = member(own)
+        trace(h)
+        send(h, ("LEADERINFO %d:0"):format(case[2]))
+        assert_refuses(h, case[3])
+      end)
+    end
   end
 
   for _, way in ipairs({ "DIFF", "TRUNC", "SNAP" }) do
     for _, number in ipairs({ "-1", "6:0" }) do
       it(("%s %s"):format(way, number), function()
-        local h = asking()
-        send(h, way .. " " .. number)
-        assert_refuses(h, "it begins with a zxid that no leader has given")
-        assert.equal("", h:told("sync"))
+        for _, own in ipairs({ {}, { observer = true }, { empty = true } }) do
+          local h = asking(own)
+          send(h, way .. " " .. number)
+          assert_refuses(h, "it begins with a zxid that no leader has given")
+          assert.equal("", h:told("sync"))
+        end
       end)
     end
   end
@@ -448,6 +461,8 @@ describe("a learner refuses", function()
   for _, case in ipairs({
     { "of an earlier epoch", "4:0", OTHER_EPOCH, {} },
     { "of a later epoch", "6:0", OTHER_EPOCH, {} },
+    { "of an earlier epoch, as an observer", "4:0", OTHER_EPOCH, { observer = true } },
+    { "of an earlier epoch, with reconfigEnabled", "4:0", OTHER_EPOCH, { reconfig_enabled = true } },
     { "with a transaction's zxid", "5:1", OTHER_EPOCH, {} },
     { "with an invalid static list", "5:0", INVALID, { leader = { config = VOTERS .. "group.1=1\nversion=0" } } },
     { "with an invalid list that has a version", "5:0", INVALID, { leader = { config = "server.1=?\nversion=5" } } },

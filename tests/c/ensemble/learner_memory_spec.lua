@@ -1,4 +1,5 @@
 -- A follower joins a scripted leader while one of its allocations fails.
+local exchange = require("c.ensemble.leading_peers").exchange
 local leaders = require("support.leader")
 local leading = require("zklua_testing").leading
 
@@ -19,19 +20,7 @@ local function join(failing)
   while not (member:turn(now) and has_acknowledged()) do
     now = now + STEP_MS
     assert(now < 10000, ("it does not join after allocation %d has failed"):format(failing))
-    for channel, to_quorum in member.dial, member do
-      peers[#peers + 1] = { channel = channel, script = to_quorum and leader:accept() or leader:accept_elector() }
-    end
-    for i = #peers, 1, -1 do
-      local peer = peers[i]
-      local bytes, ends = member:output(peer.channel)
-      if ends then
-        member:closed(table.remove(peers, i).channel)
-      elseif bytes then
-        peer.script:feed(bytes)
-        member:feed(peer.channel, peer.script:take())
-      end
-    end
+    exchange(member, leader, peers)
     for why, refuses in member.complaint, member do
       reasons[#reasons + 1] = (refuses and "refused: " or "") .. why
     end
