@@ -10,6 +10,7 @@ local uv = require("luv")
 
 local packet, ERROR, IN_PROGRESS, SUCCESS = mock.packet, mock.ERROR, mock.IN_PROGRESS, mock.SUCCESS
 local MOCK = 3 -- its server id
+local CUTS = { 0, 7, 8, 9 } -- the first 8 bytes after the hello show whether a peer uses SASL
 local UNAUTHENTICATED = "the peer does not authenticate"
 
 --- A port of a real member. An admitted peer sends `request`, and the member's answer passes `is_answer`.
@@ -38,14 +39,16 @@ local function connect(bytes)
   return c
 end
 
---- Returns once the member has had a turn for what was sent to it.
 local function round_trip()
-  for _ = 1, 2 do
-    local c = talk.open(port.members.ports[port.id])
-    c:write("ruok")
-    assert.equal("imok", (c:drain()))
-    c:close()
-  end
+  mock.round_trip(port.members.ports[port.id])
+end
+
+--- Connects, and sends the hello and `message`. The member reads the first `size` bytes of `message` on their own.
+local function connect_cut(message, size)
+  local c = connect(port.hello .. message:sub(1, size))
+  round_trip()
+  c:write(message:sub(size + 1))
+  return c
 end
 
 local function logs(text)
@@ -85,7 +88,7 @@ local function admits_pieces()
   it("admits a peer whose messages arrive in pieces", function()
     local c = connect("")
     local function send(message)
-      for _, piece in ipairs({ message:sub(1, 7), message:sub(8, 15), message:sub(16, 21), message:sub(22) }) do
+      for _, piece in ipairs(mock.pieces(message)) do
         round_trip()
         c:write(piece)
       end
@@ -143,6 +146,15 @@ local function requires_sasl()
   it("closes the connection of a peer that skips SASL", function()
     assert_closed(connect(port.hello .. port.request))
     logs(UNAUTHENTICATED)
+    for _, size in ipairs(CUTS) do
+      assert_closed(connect_cut(port.request, size))
+    end
+  end)
+
+  it("challenges a peer whose first packet is cut", function()
+    for _, size in ipairs(CUTS) do
+      assert.equal(IN_PROGRESS, (mock.read_packet(connect_cut(packet(IN_PROGRESS, ""), size))))
+    end
   end)
 end
 
@@ -285,6 +297,12 @@ describe("a member that accepts a connection", function()
       it("admits a peer that skips SASL", function()
         assert.is_true(port.is_answer(connect(port.hello .. port.request)))
       end)
+
+      for _, size in ipairs(CUTS) do
+        it(("admits a peer that skips SASL, and first sends only %d bytes"):format(size), function()
+          assert.is_true(port.is_answer(connect_cut(port.request, size)))
+        end)
+      end
     end
 
     describe("on the election port", function()

@@ -36,6 +36,11 @@ local DIGEST_CASES = {
   { "reports success with its challenge", function() return packet(SUCCESS, mock.CHALLENGE) end, UNPROVEN },
   { "reports success without a proof", function(c) return ask(c, mock.CHALLENGE) and packet(SUCCESS) end, "" },
   { "has a wrong password", function(c) return packet(SUCCESS, rspauth(c, "guess")) end, WRONG_PROOF },
+  { "sends its proof in pieces", function(c) return packet(SUCCESS, rspauth(c, "own")) end, in_pieces = true },
+  { "sends a wrong proof in pieces", function(c) return packet(SUCCESS, rspauth(c, "guess")) end, WRONG_PROOF,
+    in_pieces = true },
+  { "sends an error in pieces after its proof", function(c) return ask(c, rspauth(c, "own")) and packet(ERROR) end,
+    REJECTED, in_pieces = true },
   { "reports success after a wrong proof", function(c)
     return packet(IN_PROGRESS, rspauth(c, "accepted")) .. packet(SUCCESS)
   end, WRONG_PROOF },
@@ -109,6 +114,12 @@ describe("a member that connects", function()
     local last = case[2](c, token)
     if last == "" then
       c.socket:shutdown()
+    elseif case.in_pieces then
+      c.socket:nodelay(true)
+      for _, piece in ipairs(mock.pieces(last)) do
+        mock.round_trip(members.ports[REAL])
+        c.socket:write(piece)
+      end
     else
       c.socket:write(last)
     end

@@ -102,6 +102,28 @@ function mock.next_bytes(c)
   return c.input
 end
 
+--- Returns once the member with this client port has had a turn for what was sent to it.
+function mock.round_trip(client_port)
+  for _ = 1, 2 do
+    local c = talk.open(client_port)
+    c:write("ruok")
+    assert(c:drain() == "imok")
+    c:close()
+  end
+end
+
+--- Splits a message into the single bytes of its header and the one after it, the middle, and the last byte.
+---@return string[]
+function mock.pieces(message)
+  local pieces = {}
+  for byte in message:sub(1, -2):sub(1, 21):gmatch(".") do
+    pieces[#pieces + 1] = byte
+  end
+  pieces[#pieces + 1] = #message > 22 and message:sub(22, -2) or nil
+  pieces[#pieces + 1] = #message > 0 and message:sub(-1) or nil
+  return pieces
+end
+
 -- --- mechanisms ---------------------------------------------------------------------------------------
 
 -- Each text that DIGEST-MD5 hashes contains a colon, like the text of a digest ID.
