@@ -202,6 +202,36 @@ describe("the first frame", function()
       end)
     end
 
+    for state, prepare in pairs({
+      ["has no connection"] = function(a) a:close() end,
+      ["has a write in flight"] = function(a) a:create("/a") end,
+      ["is closing"] = function(a) a:send("close") end,
+    }) do
+      it("is refused at once with a wrong password if it " .. state, function()
+        new()
+        local a = h:attach()
+        prepare(a)
+        h:log()
+        for _, fields in ipairs({ {}, { has_readonly = false }, { readonly = true } }) do
+          local b = h:connect()
+          fields.session_id = a.session
+          b:handshake(fields)
+          assert.are.same({ { "refused" }, "after output" }, { b:brief(), b.gone })
+        end
+      end)
+    end
+
+    it("is resumed by the last byte of a frame that arrives byte by byte", function()
+      new()
+      local a, b = h:attach(), h:connect()
+      local request = { timeout_ms = 10000, session_id = a.session, password = a.password, has_readonly = true }
+      for byte in host.frame({ "connect_request", request }):gmatch(".") do
+        assert.are.same({ {} }, { b:brief(), a.gone })
+        b:feed(byte)
+      end
+      assert.are.same({ { "session" }, "at once" }, { b:brief(), a.gone })
+    end)
+
     it("waits for a close that is under way, and is refused then", function()
       new()
       local a = h:attach()

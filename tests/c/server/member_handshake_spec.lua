@@ -1,5 +1,6 @@
 -- A handshake at a member waits for the leader and its quorum. What happens to the session meanwhile?
 local ensemble = require("c.server.ensemble")
+local password_of = require("zklua_testing").sessions.password
 
 local TIMEOUT, TICK = 9000, 2000
 local NOBODY = "0xffffffffffffffff" -- the session in a learner's request for a confirmation
@@ -69,6 +70,79 @@ for _, role in ipairs({ "leader", "follower", "observer" }) do
       assert.same({ {}, "at once" }, { c:brief(), c.gone })
     end
 
+    --- Makes `owner` a session that only the leader has applied.
+    local function create_at_leader()
+      local c = handshake("new", nil, e.leader:connect())
+      e:propose()
+      e:commit()
+      owner = c:receive()[1]
+    end
+
+    --- The refusal needs no other member, and the leader is not asked about the session.
+    local function assert_refused_alone(session, password)
+      local c = handshake("given", { session_id = session, password = password })
+      assert.same({ { "refused" }, "after output" }, { c:brief(), c.gone })
+      local forward = role ~= "leader" and h.server:next_forward()
+      assert.is_true(not forward or forward.session == NOBODY)
+      assert.is_false(e:propose())
+    end
+
+    for state, prepare in pairs({
+      ["is connected to another member"] = function() end,
+      ["is connected to this member"] = function() owner = assert(e:attach(h)) end,
+      ["has no connection"] = function() owner:close() end,
+      ["only the leader knows"] = create_at_leader,
+      ["only the leader has applied"] = function()
+        create_at_leader()
+        e:hear(learner)
+      end,
+      ["another handshake waits for"] = function()
+        handshake("resumed")
+        e:forward(learner)
+        e:propose()
+      end,
+      ["is closing"] = function()
+        e.leader.server:expire(owner.session)
+        e:propose()
+        e:hear(learner)
+      end,
+      ["has expired"] = function()
+        e.leader.server:expire(owner.session)
+        e:settle()
+      end,
+    }) do
+      it("is refused at once with a wrong password for a session that " .. state, function()
+        prepare()
+        local gone = owner.gone
+        for _, password in ipairs({ "", ("\0"):rep(16), owner.password:sub(1, 15), password_of("0x77") }) do
+          assert_refused_alone(owner.session, password)
+        end
+        assert.equal(gone, owner.gone)
+      end)
+    end
+
+    it("is refused at once for an id that members reserve, even with its password", function()
+      for _, id in ipairs({ NOBODY, "0xfffffffffffffffe" }) do
+        assert_refused_alone(id, password_of(id))
+      end
+    end)
+
+    it("does not keep a session alive with a wrong password", function()
+      e.leader:after(TIMEOUT)
+      assert_refused_alone(owner.session, password_of("0x77"))
+      e:forward(learner)
+      e.leader:after(TICK)
+      assert.is_false(e.leader.server:has_session(owner.session))
+    end)
+
+    it("closes the session's previous connection to this member, but only after the quorum", function()
+      owner = assert(e:attach(h))
+      local c = handshake("resumed")
+      assert.same({ {} }, { c:brief(), owner.gone })
+      e:settle()
+      assert.same({ { "session" }, "at once" }, { c:brief(), owner.gone })
+    end)
+
     for _, kind in ipairs({ "new", "resumed" }) do
       describe("for a " .. kind .. " session", function()
         it("is answered after the quorum, and then the request that came with it", function()
@@ -77,6 +151,26 @@ for _, role in ipairs({ "leader", "follower", "observer" }) do
           assert.same({}, c:brief())
           e:settle()
           assert.same({ "session", "1 OK" }, c:brief())
+        end)
+
+        it("is closed if the client has seen one transaction more than the member", function()
+          local last = h.server:last_zxid()
+          local c = handshake(kind, { last_zxid_seen = ("0x%x"):format(tonumber(last) + 1) })
+          e:settle()
+          partition(TICK) -- a learner first waits for that transaction
+          assert_closed_silently(c)
+          c = handshake(kind, { last_zxid_seen = last })
+          e:settle()
+          assert.same({ "session" }, c:brief())
+        end)
+
+        it("is answered only after the quorum for an old client and for one that allows read-only mode", function()
+          for _, fields in ipairs({ { has_readonly = false }, { readonly = true } }) do
+            local c = handshake(kind, fields)
+            assert.same({}, c:brief())
+            e:settle()
+            assert.same({ "session" }, c:brief())
+          end
         end)
 
         it("gives the leader the timeout that the client is told", function()
@@ -220,14 +314,6 @@ for _, role in ipairs({ "leader", "follower", "observer" }) do
         e:settle()
         assert.same({ "refused" }, c:brief())
       end)
-
-      --- Makes `owner` a session that only the leader has applied.
-      local function create_at_leader()
-        local c = handshake("new", nil, e.leader:connect())
-        e:propose()
-        e:commit()
-        owner = c:receive()[1]
-      end
 
       it("does not resume an invalid session whose creation it has yet to apply", function()
         create_at_leader()
