@@ -1,0 +1,99 @@
+-- What the supervisor is told for each way in which a hold ends, and which host lock it takes on `local:`. Client and
+-- lock are real. A stub replaces the processes, which hold_start_spec.lua and hold_stop_spec.lua cover.
+local hold = require("zklua.cli.verbs.hold.run")
+local places = require("support.local")
+local uv = require("luv")
+local zk = require("zklua")
+
+describe("a command under a lock #once", function()
+  local place, client
+
+  setup(function()
+    place = places.new()
+  end)
+
+  teardown(function()
+    place:remove()
+  end)
+
+  before_each(function()
+    client = assert(zk.connect({ servers = place.servers, log = function() end }))
+  end)
+
+  after_each(function()
+    client:close()
+    for _, name in ipairs({ "ZKLUA_TOKEN", "ZKLUA_TOKEN_DECIMAL", "ZKLUA_HOLDER" }) do
+      uv.os_unsetenv(name)
+    end
+  end)
+
+  -- Runs a command that has exited at once. Its host lock is busy at the first `busy` attempts.
+  -- Returns the stub, with the names in `sealed`, the last time for SIGKILL in `kill_at`, and `has_started`.
+  local function run(view, held, path, busy, on_start)
+    local command = { pid = 1, sealed = {} }
+    for _, name in ipairs({ "asked", "signal", "release" }) do
+      command[name] = function() end
+    end
+    function command.seal(file, name)
+      assert.equal(place.directory .. "/commands.lock", file)
+      command.sealed[#command.sealed + 1] = name
+      return #command.sealed > busy and assert(uv.fs_open("/dev/null", "r", 0))
+    end
+    function command.hold(_, _, kill_at)
+      command.kill_at = kill_at
+    end
+    function command.start()
+      local pipe = assert(uv.pipe())
+      uv.fs_close(pipe.write)
+      command.has_started = true
+      return pipe.read
+    end
+    function command.collect(descriptor)
+      uv.fs_close(descriptor)
+      return 0, nil, false
+    end
+    command.result = assert(hold.run(view, command, { "true" },
+      { kind = "lock", path = path, held = held, on_start = on_start }))
+    return command
+  end
+
+  it("starts while the lock is held, with SIGKILL in the future", function()
+    local command = run(client, assert(client:lock("/p"):acquire()), "/p", 0)
+    assert.same({ true, 0 }, { command.has_started, command.result.code })
+    assert.is_true(command.kill_at > client.runtime:now())
+  end)
+
+  for name, finish in pairs({
+    ["its node is deleted"] = function(held)
+      assert(client:delete(held._node.path))
+      assert(held.lost:wait(60))
+    end,
+    ["its session has ended"] = function() client:close() end,
+    ["its lease has lapsed, although the session lives"] = function(held) held:_lapse() end,
+    ["it is released"] = function(held) assert(held:release()) end,
+  }) do
+    for busy, when in pairs({ [0] = "", [math.huge] = ", and does not wait for the host lock" }) do
+      it("does not start if " .. name .. when, function()
+        local held = assert(client:lock("/p"):acquire())
+        finish(held)
+        local command = run(client, held, "/p", busy)
+        assert.same({ true, 1 }, { command.result.lost, #command.sealed })
+        assert.is_nil(command.has_started)
+      end)
+    end
+
+    it("is due for SIGKILL at once if " .. name, function()
+      local held = assert(client:lock("/p"):acquire())
+      local command = run(client, held, "/p", 0, function() finish(held) end)
+      assert.is_true(command.has_started and command.kill_at < 0) -- 0 would mean never
+    end)
+  end
+
+  it("takes the host lock of the full path at each attempt, whichever view names it", function()
+    for view, path in pairs({ [client] = "/a/b/p", [client:at("/a")] = "/b/p", [client:at("/a/b")] = "/p" }) do
+      local held = assert(view:lock(path):acquire())
+      assert.same({ "/a/b/p", "/a/b/p", "/a/b/p" }, run(view, held, path, 2).sealed)
+      assert(held:release())
+    end
+  end)
+end)
