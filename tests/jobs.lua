@@ -27,7 +27,7 @@ local NOT_QUICK = {
   { "c/server", "addresses client connection forward forward_random learn memory pipeline prepare read_ahead replay" },
   { "c/server", "snapshot tree txn" },
   { "c/store", "crash log posix_calls recover" },
-  { "c/uv", "audit authentication durable_member durable_order durable_order_member serve standby" },
+  { "c/uv", "audit authentication durable_failures durable_member durable_order durable_order_member serve standby" },
   { "c/wire", "request" },
   { "cli/admin", "consistency member_list_session membership preflight_keys preflight_warnings" },
   { "cli/console", "bash library_help lifetime" },
@@ -170,6 +170,7 @@ local FILES = {
   { "c/uv", "metrics mounts secure tls_expiry", "system sanitize threads", "utilities" },
   { "c/uv", "https line member_addresses", "system threads", "utilities" },
   { "c/uv", "durable_member", "core apache sanitize threads" },
+  { "c/uv", "durable_order durable_order_member", "core sanitize" }, -- their preloaded library crashes ThreadSanitizer
   { "c/uv", "calls", "system threads", "sasl utilities" },
   { "c/uv", "logins", "system sanitize threads", "sasl utilities" },
   { "c/wire", "*", "core sanitize" },
