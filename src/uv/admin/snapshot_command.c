@@ -158,7 +158,7 @@ bool zkl_command_snapshot(struct zkl_host *host, const struct zkl_question *ques
     if (ended.state != ZKL_BACKUP_DONE) return refuse_not_serving(response);
     if (ended.status == 0) return send_file(host, &ended.file, question, response);
     return refuse(response, 500, "cannot write the snapshot: %s; see the server's log",
-                  uv_strerror(ended.status));
+                  strerror(-ended.status));
 }
 
 void zkl_command_restore(struct zkl_response *response)

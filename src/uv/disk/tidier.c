@@ -2,6 +2,8 @@
 
 #include "uv/disk/tidier.h"
 
+#include <string.h>
+
 #include "uv/common/log.h"
 
 /* --- on its thread ---------------------------------------------------------------- */
@@ -138,7 +140,7 @@ static void settle_snapshot(struct zkl_tidier *tidier, struct zkl_clock clock)
     tidier->snapshot = ZKL_SNAPSHOT_NONE;
     if (tidier->status != 0) {
         zkl_log(ZKL_LOG_WARNING, "cannot save the snapshot at zxid 0x%llx: %s",
-                (unsigned long long)tidier->zxid, uv_strerror(tidier->status));
+                (unsigned long long)tidier->zxid, strerror(-tidier->status));
         return;
     }
     zkl_server_measured(server, ZKL_MEASURED_SNAPSHOT_MS, took_ms);
@@ -160,7 +162,7 @@ void zkl_tidier_settle(struct zkl_tidier *tidier, struct zkl_clock clock)
     case ZKL_ERRAND_WRITE:
         if (status == 0) break;
         /* The store has taken its temporary file away itself. */
-        if (tidier->snapshot == ZKL_SNAPSHOT_ON) give_up(tidier, status, uv_strerror(status));
+        if (tidier->snapshot == ZKL_SNAPSHOT_ON) give_up(tidier, status, strerror(-status));
         tidier->snapshot = ZKL_SNAPSHOT_NONE;
         if (!tidier->renews) break;
         tidier->renewed = status;
@@ -181,7 +183,7 @@ void zkl_tidier_settle(struct zkl_tidier *tidier, struct zkl_clock clock)
     case ZKL_ERRAND_PURGE:
         if (status != 0) {
             zkl_log(ZKL_LOG_WARNING, "cannot purge old snapshots and transaction logs: %s",
-                    uv_strerror(status));
+                    strerror(-status));
         }
         break;
     case ZKL_ERRAND_ABORT:
