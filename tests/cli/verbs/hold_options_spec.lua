@@ -71,21 +71,21 @@ describe("a command that holds something #once", function()
     it("keeps the chroot, the current path and the words of COMMAND", function()
       local result = sh([[echo "create -p /dir
         cd /dir
-        lock job -- sh -c 'echo \$0; \$Z lock -n $P/dir/job -- true 2>&-; echo \$?' job" |
+        lock job -- sh -c 'echo \$0; \"\$Z\" lock -n $P/dir/job -- true 2>&-; echo \$?' job" |
         { z create $P >/dev/null; z -s $ZKLUA_SERVER$P; }]])
       assert.matches("\njob\n75\n$", "\n" .. result.stdout)
       assert.same({ 0, "" }, { result.code, result.stderr })
     end)
 
     it("keeps all servers and credentials", function()
-      local result = sh(([[printf '%%s\n' "addauth digest ann:a" "create $P '' auth::cdrwa" "addauth digest bob:b" \
+      local result = sh(([[printf '%%s\n' "addauth digest first:a" "create $P '' auth::cdrwa" "addauth digest second:b" \
         "lock $P/job -- echo begun" | z -s 127.0.0.1:%d,$ZKLUA_SERVER]]):format(ports.reserve(1)[1]))
       assert.matches("begun\n$", result.stdout)
       assert.equal(0, result.code, result.stderr)
     end)
 
     it("does not take a path that equals the command's name for that name", function()
-      local result = sh([[printf '%s\n' "create $P" "cd $P" "lock lock -- $Z ls $P" | z]])
+      local result = sh([[printf '%s\n' "create $P" "cd $P" "lock lock -- '$Z' ls $P" | z]])
       assert.matches("\nlock\n$", "\n" .. result.stdout)
     end)
 
