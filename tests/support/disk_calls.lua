@@ -3,7 +3,9 @@
 --- A preloaded library reports each call to this process and waits for the answer, so the loop must be turning. The
 --- disk is as slow as it can be: a sync returns only when every thread of the program is asleep. Whatever the program
 --- fails to postpone until after a sync therefore happens before it, in every run. Nothing is really synced.
-local file = require("support.file")
+---
+--- The library crashes a program that is built with ThreadSanitizer, so its specs cannot run in the job `threads`.
+local preload = require("support.preload")
 local uv = require("luv")
 
 local SOURCE = [[
@@ -25,7 +27,7 @@ local SOURCE = [[
 #include <unistd.h>
 /* Through a sanitizer's wrapper, if there is one. */
 #define REAL(name) ({ static __typeof__(&name) real; real ? real : (real = dlsym(RTLD_NEXT, #name)); })
-/* Returns 0, or -1 with errno. Uses system calls, so that ThreadSanitizer does not take this for synchronization. */
+/* Returns 0, or -1 with errno. Makes raw system calls, because this library replaces write and writev. */
 static int report(const char *call, const char *path, const char *other, long long number, const void *bytes,
                   size_t size) {
     static __thread long line = -1;
@@ -293,21 +295,12 @@ end
 ---@param observer tests.DiskObserver
 ---@return tests.DiskCalls
 return function(dir, root, observer)
-  local library = dir .. "/disk_calls"
-  if not uv.fs_stat(library .. ".so") then
-    file.write(library .. ".c", SOURCE)
-    assert(os.execute(("unset LD_PRELOAD; cc -shared -fPIC -o '%s.so' '%s.c' -ldl"):format(library, library)))
-  end
   local self = setmetatable({
     root = root, observer = observer, held = {}, waiting = {}, threads = {}, errors = {}, is_idle = true, pid = 0,
     listener = uv.new_pipe(false), timer = uv.new_timer(), no_wait = uv.new_idle(), after_poll = uv.new_check(),
-    env = {
-      LD_PRELOAD = library .. ".so " .. (os.getenv("LD_PRELOAD") or ""),
-      DISK_CALLS_ROOT = root,
-      DISK_CALLS_SOCKET = dir .. "/calls",
-      ASAN_OPTIONS = "verify_asan_link_order=0",
-    },
+    env = preload(dir .. "/disk_calls", SOURCE),
   }, DiskCalls)
+  self.env.DISK_CALLS_ROOT, self.env.DISK_CALLS_SOCKET = root, dir .. "/calls"
   os.remove(self.env.DISK_CALLS_SOCKET)
   assert(self.listener:bind(self.env.DISK_CALLS_SOCKET))
   assert(self.listener:listen(16, function() accept(self) end))

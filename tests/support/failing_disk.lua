@@ -1,6 +1,10 @@
 --- A disk that fails one call, for a program that is started with `env`. It lists the calls that write to, truncate,
 --- sync, close or rename anything below one directory, and fails the chosen one with EIO.
+---
+--- Unlike support/disk_calls.lua, it also fails close and fflush, and needs no turning loop in the spec. It neither
+--- delays calls nor records what they write.
 local files = require("support.file")
+local preload = require("support.preload")
 
 local SOURCE = [[
 #define _GNU_SOURCE
@@ -59,8 +63,9 @@ FailingDisk.__index = FailingDisk
 ---@param nth integer|nil  the call that fails
 function FailingDisk:env(nth)
   files.write(self.path .. ".calls", "")
-  return { LD_PRELOAD = self.path .. ".so " .. (os.getenv("LD_PRELOAD") or ""), FAILING_DISK = self.path,
-    FAILING_DISK_CALL = tostring(nth or 0), ASAN_OPTIONS = "verify_asan_link_order=0" }
+  local env = preload(self.path, SOURCE)
+  env.FAILING_DISK, env.FAILING_DISK_CALL = self.path, tostring(nth or 0)
+  return env
 end
 
 --- Returns the calls so far, such as "sync ./file".
@@ -76,7 +81,5 @@ end
 ---@param path string  absolute, without symbolic links; the helper's own files are written beside it
 ---@return tests.FailingDisk
 return function(path)
-  files.write(path .. ".c", SOURCE)
-  assert(os.execute(("unset LD_PRELOAD; cc -w -shared -fPIC -o '%s.so' '%s.c' -ldl"):format(path, path)))
   return setmetatable({ path = path }, FailingDisk)
 end
