@@ -92,7 +92,7 @@ struct zkl_channel *zkl_channel_open(struct zkl_member *member, enum zkl_port po
 {
     struct zkl_channel *channel = zkl_allocate(&member->allocator, sizeof *channel);
     if (channel == NULL) {
-        /* A role dials again only when it knows that its dial is over. */
+        /* The election and the learner retry only after a failure has been reported to them. */
         if (dialled) zkl_channel_dial_failed(member, port, id, "out of memory");
         return NULL;
     }

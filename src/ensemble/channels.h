@@ -8,7 +8,7 @@
 
 #include "ensemble/state/state.h"
 
-/* Tells the role that has dialled. `why` is static. */
+/* Reports a failed connection attempt to the election or the learner. `why` is static. */
 void zkl_channel_dial_failed(struct zkl_member *member, enum zkl_port port, int64_t id,
                              const char *why);
 /* NULL: the role that it is for does not want it, or there is no memory. */

@@ -381,7 +381,8 @@ static int durable_stop(lua_State *L)
     return 1;
 }
 
-/* rebuilds(): the fields `rebuilds` and `overlaps` */
+/* rebuilds(): how many jobs have rebuilt the tree on the logger's thread, and how many of them
+ * started while a background job was running */
 static int durable_rebuilds(lua_State *L)
 {
     const struct durable_object *object = to_object(L);

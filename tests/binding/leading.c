@@ -1,5 +1,5 @@
-/* A member for specs in which every allocation can fail. It is the only voter, and so leads, or the
- * second of two. Its disk is as fast as its loop, and keeps no data, so it cannot truncate.
+/* A member for specs in which every allocation can fail: new() returns a leader, follower() a
+ * follower. Its disk is as fast as its loop, and keeps no data, so it cannot truncate.
  * Channels are light userdata that live as in zklua/ensemble.h. */
 #include <string.h>
 
@@ -48,15 +48,13 @@ static void same_bytes(void *context, uint8_t *bytes, size_t size)
     memset(bytes, 7, size);
 }
 
-/* new(id): 1, the default, is the only voter */
-static int l_new(lua_State *L)
+/* The voters are 1 to `id`. */
+static int push_member(lua_State *L, int id)
 {
     static const struct zkl_member_address members[] = {
         { .id = 1, .host = { (const uint8_t *)"zk1", 3 }, .quorum_port = 1, .election_port = 2 },
         { .id = 2, .host = { (const uint8_t *)"zk2", 3 }, .quorum_port = 1, .election_port = 2 },
     };
-    lua_Integer id = luaL_optinteger(L, 1, 1);
-    luaL_argcheck(L, id == 1 || id == 2, 1, "1 or 2 expected");
     struct leading *leading = lua_newuserdata(L, sizeof *leading);
     memset(leading, 0, sizeof *leading);
     zkl_testing_push_object(L, METATABLE);
@@ -75,6 +73,18 @@ static int l_new(lua_State *L)
     };
     leading->member = zkl_member_new(&options, leading->server, leading->held, leading->clock);
     return 1;
+}
+
+/* new(): the only voter, which therefore leads */
+static int l_new(lua_State *L)
+{
+    return push_member(L, 1);
+}
+
+/* follower(): the second of two voters; the spec plays the first */
+static int l_follower(lua_State *L)
+{
+    return push_member(L, 2);
 }
 
 /* The disk has kept nothing. Reading it does not fail. */
@@ -141,7 +151,8 @@ static int leading_accept(lua_State *L)
     return 1;
 }
 
-/* Connects the next dial: its channel, and whether it goes to the quorum port. nil: none, or refused */
+/* dial(): completes the member's next connection attempt. Returns the channel, and whether it leads
+ * to the quorum port; nil if there is no attempt, or the member rejects the connection. */
 static int leading_dial(lua_State *L)
 {
     struct leading *leading = to_leading(L);
@@ -155,8 +166,9 @@ static int leading_dial(lua_State *L)
     return 2;
 }
 
-/* The reason of the next loss or refusal, and whether it is a refusal; nil: none */
-static int leading_complaint(lua_State *L)
+/* next_failure(): why the member has next lost or refused a peer, and whether it has refused it;
+ * nil if there is no such event */
+static int leading_next_failure(lua_State *L)
 {
     struct zkl_member *member = to_leading(L)->member;
     for (;;) {
@@ -209,7 +221,7 @@ int zkl_testing_open_leading(lua_State *L)
         { "snapshots", leading_snapshots },
         { "accept", leading_accept },
         { "dial", leading_dial },
-        { "complaint", leading_complaint },
+        { "next_failure", leading_next_failure },
         { "feed", leading_feed },
         { "output", leading_output },
         { "closed", leading_closed },
@@ -218,7 +230,11 @@ int zkl_testing_open_leading(lua_State *L)
         { "free", leading_free },
         { NULL, NULL },
     };
-    static const luaL_Reg FUNCTIONS[] = { { "new", l_new }, { NULL, NULL } };
+    static const luaL_Reg FUNCTIONS[] = {
+        { "new", l_new },
+        { "follower", l_follower },
+        { NULL, NULL },
+    };
     zkl_testing_define(L, METATABLE, LEADING, leading_free);
     lua_newtable(L);
     luaL_setfuncs(L, FUNCTIONS, 0);

@@ -144,7 +144,7 @@ for _, ensemble in ipairs({
       assert.same({ accepted_epoch = 2, current_epoch = 0, zxid = 0 }, stage.held)
     end)
 
-    it("gives way during a slow disk job when a quorum without it has connected", function()
+    it("stops leading if its disk is slow and a quorum of other voters has connected", function()
       local stage = new_leader()
       stage.disk = false
       local last = join_all_but_one(stage, ensemble.replace)
@@ -164,7 +164,7 @@ for _, ensemble in ipairs({
         assert.is_true(step.is_done(stage))
       end)
 
-      it(step.name .. " not with a follower that it is disconnecting", function()
+      it("does not count a follower that it is disconnecting when it " .. step.name, function()
         local stage, last = one_short(step)
         step.answer(last)
         send_garbage(last)
@@ -296,7 +296,7 @@ describe("a leader", function()
   end
 end)
 
--- Each voter has a part of the pending writes on disk, and all that news reaches the leader in one turn.
+-- Each voter has a part of the pending writes on disk, and all their ACKs reach the leader in one turn.
 for _, case in ipairs({ { voters = 3, writes = 3 }, { voters = 4, writes = 2 }, { voters = 5, writes = 2 } }) do
   local voters, writes = case.voters, case.writes
 

@@ -278,6 +278,10 @@ describe("a learner joins", function()
       assert.equal("FOLLOWERINFO 3:0" .. case[2], trace(member(case)):match("FOLLOWERINFO[^,]*"))
     end)
   end
+
+  it("as an observer even if the leader's static member list is invalid", function()
+    assert.matches("ACK 5:0$", trace(member({ observer = true, leader = { config = "server.1=?\nversion=0" } })))
+  end)
 end)
 
 describe("a learner asks again, as a server without data,", function()
@@ -407,7 +411,7 @@ describe("a learner asks again, as a server without data,", function()
     end)
   end
 
-  it("but not for a gap after a SNAP", function()
+  it("but not if a SNAP ends before the zxid that the leader was elected with", function()
     local h = asking({ leader = { voted = zxid(1, 3) } })
     send(h, "SNAP 1:2")
     h:seen():write(h.leader:tree())
@@ -474,10 +478,6 @@ describe("a learner refuses", function()
       assert_refuses(h, case[3])
     end)
   end
-
-  it("no static list as an observer", function()
-    assert.matches("ACK 5:0$", trace(member({ observer = true, leader = { config = "server.1=?\nversion=0" } })))
-  end)
 
   describe("a snapshot, and reads its own data again before it votes,", function()
     local function receiving(case, change)

@@ -20,7 +20,7 @@ end
 --- The member gets the log `own` by `way`, and then joins a leader with `log`. That answers its first attempt with
 --- `answer`, if any, and otherwise with a snapshot. Returns the numbers of snapshots and backups of the second join.
 local function rejoin(own, way, log, answer)
-  local member, now = leading.new(2), 0
+  local member, now = leading.follower(), 0
   local function join(leader)
     local peers = {}
     repeat

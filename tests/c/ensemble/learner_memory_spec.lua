@@ -8,7 +8,7 @@ local STEP_MS = 50
 --- Joins by a snapshot and a proposal while allocation number `failing` fails. Returns whether there were that many,
 --- and why the member has left its leader.
 local function join(failing)
-  local leader, member, peers = leaders.new({ sync = "SNAP" }), leading.new(2), {}
+  local leader, member, peers = leaders.new({ sync = "SNAP" }), leading.follower(), {}
   leader:write("create", "/a", ("x"):rep(100000))
   local last = leader:propose("set", "/a", ("y"):rep(100000))
   member:fail(failing)
@@ -21,7 +21,7 @@ local function join(failing)
     now = now + STEP_MS
     assert(now < 10000, ("it does not join after allocation %d has failed"):format(failing))
     exchange(member, leader, peers)
-    for why, refuses in member.complaint, member do
+    for why, refuses in member.next_failure, member do
       reasons[#reasons + 1] = (refuses and "refused: " or "") .. why
     end
   end

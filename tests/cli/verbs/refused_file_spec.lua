@@ -37,7 +37,7 @@ local ROWS = {
       "^sync %.$" } },
 }
 
-describe("a failed write #once", function()
+describe("a command #once", function()
   local server, shell, disk, c
 
   setup(function()
@@ -83,7 +83,7 @@ describe("a failed write #once", function()
   end
 
   for _, row in ipairs(ROWS) do
-    it("to a file fails " .. row[1], function()
+    it("fails if it cannot write a local file: " .. row[1], function()
       local success = run(row)
       assert.equal(0, success.code, success.stderr)
       local calls, is_reported = disk:calls(), false
@@ -111,13 +111,13 @@ describe("a failed write #once", function()
     assert.matches("cannot write to standard output: No space left on device", result.stderr, 1, true)
   end
 
-  it("to standard output fails a command, a dump and piped commands", function()
+  it("fails if it cannot write to standard output: create, dump and piped commands", function()
     run_into_full_disk("create -s /a/")
     run_into_full_disk("dump /a")
     run_into_full_disk("", "get /a\n")
   end)
 
-  it("to standard output fails queue take, and leaves the item in the queue", function()
+  it("fails if it cannot write to standard output: queue take, which leaves the item in the queue", function()
     local item = assert(c:queue("/q"):put("one"))
     run_into_full_disk("queue take -n /q")
     assert.equal("one", (c:get(item)))
