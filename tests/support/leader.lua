@@ -16,6 +16,7 @@ leader.types = {
   COMMITANDACTIVATE = 9, NEWLEADER = 10, FOLLOWERINFO = 11, UPTODATE = 12, DIFF = 13, TRUNC = 14,
   SNAP = 15, OBSERVERINFO = 16, LEADERINFO = 17, ACKEPOCH = 18, INFORMANDACTIVATE = 19,
 }
+leader.IDENTITY = 0x7a01 -- the type of zklua's own packet, which the script does not answer
 local NAMES = {}
 for name, number in pairs(leader.types) do
   NAMES[number] = name

@@ -534,7 +534,7 @@ end)
 
 describe("a learner accepts only the packets of its phase", function()
   local TRANSACTIONS = "PROPOSAL COMMIT PING INFORM COMMITANDACTIVATE INFORMANDACTIVATE"
-  local NAMES = { [-0x80000000] = "the lowest", [-1] = "-1", [0] = "0", [20] = "20", [0x7a01] = "IDENTITY" }
+  local NAMES = { [-0x80000000] = "the lowest", [-1] = "-1", [0] = "0", [20] = "20", [leaders.IDENTITY] = "IDENTITY" }
   for name, number in pairs(leaders.types) do
     NAMES[number] = name
   end

@@ -48,6 +48,13 @@ function learner:say(name, zxid, data)
   self.output = self.output .. learner.packet(name, zxid, data)
 end
 
+--- Returns the bytes that it has to send, once.
+function learner:take()
+  local bytes = self.output
+  self.output = ""
+  return bytes
+end
+
 --- What it says first.
 function learner:introduce(data)
   self:say(self.observer and "OBSERVERINFO" or "FOLLOWERINFO", self.accepted * EPOCH,

@@ -5,13 +5,14 @@ local codec = require("c.wire.codec")
 local leaders = require("support.leader")
 local learners = require("c.ensemble.learner")
 local program = require("support.program")
+local script_sockets = require("c.ensemble.script_sockets")
 local store = require("zklua_testing").store
 local talk = require("support.talk")
 local uv = require("luv")
 
 local LEADER, MEMBER, OBSERVER = 1, 2, 3
 local OP_SYNC = 9
-local IDENTITY = 0x7a01 -- a packet type
+local IDENTITY = leaders.IDENTITY
 local NO_TIMEOUTS = "syncLimit=1000\ninitLimit=1000\nfailoverDelay=0\n"
   .. "minSessionTimeout=600000\nmaxSessionTimeout=600000"
 
@@ -27,31 +28,6 @@ describe("a member process #once", function()
     return handles[#handles]
   end
 
-  --- `peer` reads what arrives. `peer.flush` sends what `take` returns.
-  local function attach(socket, peer, take)
-    function peer.flush()
-      socket:write(take(peer))
-    end
-    peer.socket = socket
-    socket:read_start(function(_, bytes)
-      peer.closed = not bytes
-      if bytes then
-        peer:feed(bytes)
-        peer.flush()
-      end
-    end)
-  end
-
-  local function listen(port, accept)
-    local listener = new_socket()
-    assert(listener:bind("127.0.0.1", tonumber(port)))
-    assert(listener:listen(8, function()
-      local socket, peer = new_socket(), accept()
-      listener:accept(socket)
-      attach(socket, peer, peer.take)
-    end))
-  end
-
   --- Starts the member with the log of `past`, and waits until it serves under `leader`.
   local function follow(leader, past, more)
     local directory = ("%s/%d"):format(servers.directory, MEMBER)
@@ -63,8 +39,8 @@ describe("a member process #once", function()
     assert(opened:flush())
     opened:close()
     local quorum_port, election_port = servers:line(LEADER):match(":(%d+):(%d+):participant")
-    listen(quorum_port, function() return leader:accept() end)
-    listen(election_port, function() return leader:accept_elector() end)
+    script_sockets.listen(tonumber(quorum_port), function() return leader:accept() end, handles)
+    script_sockets.listen(tonumber(election_port), function() return leader:accept_elector() end, handles)
     servers:start(MEMBER, { LEADER, MEMBER }, { more = more }):says("serving at", "stderr")
     return directory
   end
@@ -146,12 +122,7 @@ describe("a member process #once", function()
   local function observe(port)
     local observer, socket = learners.new({ id = OBSERVER, observer = true }), new_socket()
     socket:connect("127.0.0.1", port, function()
-      attach(socket, observer, function()
-        local bytes = observer.output
-        observer.output = ""
-        return bytes
-      end)
-      observer:introduce()
+      script_sockets.attach(socket, observer):introduce()
       observer.flush()
     end)
     await("the observer does not join", function() return observer.live end)

@@ -4,13 +4,14 @@ local Traced = require("c.uv.traced")
 local leaders = require("support.leader")
 local learners = require("c.ensemble.learner")
 local ports = require("support.ports")
+local script_sockets = require("c.ensemble.script_sockets")
 local talk = require("support.talk")
 local uv = require("luv")
 local write = require("support.file").write
 
 local PORTS, zxid = Traced.PORTS, leaders.zxid
-local CREATE, IDENTITY = 1, 0x7a01
-local ENOENT = 2
+local CREATE, IDENTITY = 1, leaders.IDENTITY
+local E = require("zklua_testing").system_calls.errors
 local LOG = "log%.%x+$"
 
 local dir, run
@@ -27,32 +28,8 @@ after_each(function()
   run = run and run:close()
 end)
 
---- Passes what arrives on `socket` to `script:feed`, and gives the script a method that sends its output.
-local function attach(server, socket, script)
-  server:own(socket):nodelay(true)
-  script.socket = socket
-  function script.flush()
-    local bytes = script:take()
-    if bytes ~= "" and not socket:is_closing() then
-      socket:write(bytes)
-    end
-  end
-  socket:read_start(function(_, bytes)
-    local ok, failure = pcall(script.feed, script, bytes or "")
-    table.insert(server.disk.calls.errors, not ok and failure or nil)
-    script.flush()
-  end)
-  return script
-end
-
 local function listen(server, port, new_script)
-  local listener = server:own(uv.new_tcp())
-  assert(listener:bind("127.0.0.1", port))
-  assert(listener:listen(8, function()
-    local socket = uv.new_tcp()
-    listener:accept(socket)
-    attach(server, socket, new_script())
-  end))
+  script_sockets.listen(port, new_script, server.handles, server.disk.calls.errors)
 end
 
 describe("a follower", function()
@@ -188,7 +165,9 @@ describe("a follower", function()
       run.disk.calls:hold()
       await_service(run)
       assert.equal(zxid(1, 2), run:recovered().zxid)
-      assert.matches(way == "TRUNC" and "those up to zxid 0x100000003 had been committed" or "", run.process.stderr)
+      if way == "TRUNC" then
+        assert.matches("those up to zxid 0x100000003 had been committed", run.process.stderr)
+      end
     end)
   end
 
@@ -196,7 +175,7 @@ describe("a follower", function()
     run = new(leaders.new({ silent = "ACKEPOCH" }))
     run:start()
     run:wait(function() return run.promised.accepted == 1 end)
-    run:fail_next("^rename .*Epoch", ENOENT, true)
+    run:fail_next("^rename .*Epoch", E.ENOENT, true)
     elect(run, run.leader:successor({}))
     run:assert_fails("cannot write the epoch files")
   end)
@@ -233,14 +212,15 @@ describe("a follower", function()
       tonumber(server:ask("srvr"):match("Node count: (%d+)")))
   end
 
-  -- `faults` is a pattern for the syncs and snapshot writes that are made to fail.
+  -- `faults` is a pattern for the syncs and snapshot writes that are made to fail, unless they match `except`.
   for _, case in ipairs({
     { way = "DIFF", shared = 7, more = 3, calls = "^write .*log%.", faults = "." },
     { way = "DIFF without transactions", shared = 7, more = 0, calls = "^rename .*/currentEpoch$" },
-    { way = "TRUNC", shared = 2, more = 2, calls = "^unlink .*/snapshot%.", discards = true, faults = "[^h]$" },
+    { way = "TRUNC", shared = 2, more = 2, calls = "^unlink .*/snapshot%.", discards = true,
+      faults = ".", except = "Epoch$" },
     { way = "TRUNC inside its last log", shared = 6, more = 0, calls = "^truncate .*/log%.", discards = true,
       warning = "discarded 1 logged transaction [^\n]*; this server has no record that any was committed" },
-    { way = "SNAP", shared = 7, more = 3, sync = "SNAP", calls = "^unlink .*/log%.", faults = "[^h]$" },
+    { way = "SNAP", shared = 7, more = 3, sync = "SNAP", calls = "^unlink .*/log%.", faults = ".", except = "Epoch$" },
     { way = "SNAP that replaces another history", shared = 2, more = 0, sync = "SNAP", calls = "^link ",
       discards = true, faults = "replaced", warning = "the leader's snapshot replaced this server's data" },
   }) do
@@ -254,7 +234,9 @@ describe("a follower", function()
           await_service(server)
           server.phase = nil
           assert.is_true(server:count(case.calls) > 0)
-          assert.matches(case.warning or "", server.process.stderr)
+          if case.warning then
+            assert.matches(case.warning, server.process.stderr)
+          end
           assert_serves_history(server)
 
           local last = server.leader:last_committed()
@@ -265,7 +247,7 @@ describe("a follower", function()
           assert_caught_up(server)
         end,
         outcome = function(point)
-          local is_chosen = case.faults and point:find(case.faults)
+          local is_chosen = case.faults and point:find(case.faults) and not (case.except and point:find(case.except))
           return is_chosen and (point:find(": sync") or point:find(": write .*snapshot")) and "exit"
         end,
       })
@@ -410,12 +392,8 @@ describe("a leader", function()
     server:start()
     server:logs("LEADING")
     local follower = learners.new(options)
-    function follower.take(self)
-      local output = self.output
-      self.output = ""
-      return output
-    end
-    attach(server, talk.open(PORTS.quorum, { reads = false }).socket, follower):introduce()
+    local socket = server:own(talk.open(PORTS.quorum, { reads = false }).socket)
+    script_sockets.attach(socket, follower, server.disk.calls.errors):introduce()
     follower.flush()
     server:logs("serving at")
     server:settle()

@@ -5,7 +5,7 @@ local talk = require("support.talk")
 local uv = require("luv")
 
 local CREATE, EXISTS = 1, 3
-local EIO, EAGAIN, ENOSPC = 5, 11, 28
+local E = require("zklua_testing").system_calls.errors
 local LOG = "log%.%x+$"
 local PURGING = "snapCount=2\nautopurge.purgeInterval=1\n" -- a snapshot and a new log after every two writes
 local APART = { data = "./a/b/data", logs = "./c/d/logs" }
@@ -151,7 +151,7 @@ describe("a standalone server", function()
     write(run, link, 9)
     assert.not_matches("disk is full", run.process.stderr)
     for purged = 1, 2 do
-      run:fail_next("^write .*log%.", ENOSPC, false)
+      run:fail_next("^write .*log%.", E.ENOSPC, false)
       write(run, link, 1)
       assert.equal(purged, run:count("^unlink .*/snapshot%."))
     end
@@ -183,7 +183,7 @@ describe("a standalone server", function()
 
   it("acknowledges nothing more after the watermark's thread has failed to sync, and exits", function()
     local link = start()
-    run:fail_next("^sync .*mark$", EIO, true)
+    run:fail_next("^sync .*mark$", E.EIO, true)
     run.disk.calls:hold("mark$")
     write(run, link, 1)
     run:wait(function() return run.disk.calls.waiting[1] end)
@@ -213,7 +213,7 @@ describe("a standalone server", function()
       run = Traced.new(dir, {})
       function run.inject(call)
         threads = threads + (call.name == "thread" and 1 or 0)
-        call.fault = call.name == "thread" and threads == failing and EAGAIN or nil
+        call.fault = call.name == "thread" and threads == failing and E.EAGAIN or nil
       end
       if not pcall(run.start, run) then
         run:assert_fails("cannot start the disk I/O threads")

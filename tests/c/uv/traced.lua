@@ -3,19 +3,24 @@
 --- Whatever the server sends to a client or another member is a promise. After each call, every state that a power
 --- loss could leave is recovered as a start would recover it, and must keep all promises so far.
 local file = require("support.file")
+local leaders = require("support.leader")
 local ports = require("support.ports")
 local power_loss = require("support.power_loss")
 local program = require("support.program")
+local sorted_keys = require("zklua.base.sorted_keys")
 local store = require("zklua_testing").store
 local talk = require("support.talk")
 local uv = require("luv")
 
 local ID, PEER_ID = 2, 1
 local EMPTY_NODES = 4
-local EIO, EIO_TEXT = 5, "[Ii][%a]*/o[%a]* error" -- in the words of libc or libuv
+local EIO = require("zklua_testing").system_calls.errors.EIO
+local EIO_TEXT = "[Ii][%a]*/o[%a]* error" -- in the words of libc or libuv
 local COUNTER = 0xffffffff
-local PACKETS = { [3] = "ACK", [4] = "COMMIT", [10] = "NEWLEADER", [11] = "FOLLOWERINFO", [15] = "SNAP",
-  [17] = "LEADERINFO", [18] = "ACKEPOCH", [0x7a01] = "IDENTITY" }
+local PACKETS = { [leaders.IDENTITY] = "IDENTITY" }
+for name, number in pairs(leaders.types) do
+  PACKETS[number] = name
+end
 local PORTS = {}
 PORTS.client, PORTS.quorum, PORTS.election, PORTS.peer_quorum, PORTS.peer_election = table.unpack(ports.reserve(5))
 
@@ -44,25 +49,16 @@ Traced.MEMBERS = ("server.%d=127.0.0.1:%d:%d:participant\nserver.%d=127.0.0.1:%d
 
 local recovered, on_disk = {}, {}
 
-local function sorted(state)
-  local paths = {}
-  for path in pairs(state) do
-    paths[#paths + 1] = path
-  end
-  table.sort(paths)
-  return paths
-end
-
 --- Changes the files in `directory` to those of `state`.
 local function put(directory, state)
   local before = on_disk[directory] or {}
-  local old = sorted(before)
+  local old = sorted_keys(before)
   for i = #old, 1, -1 do
     if before[old[i]] ~= state[old[i]] then
       assert(os.remove(directory .. old[i]:sub(2)))
     end
   end
-  for _, path in ipairs(sorted(state)) do
+  for _, path in ipairs(sorted_keys(state)) do
     if state[path] == true and not before[path] then
       assert(uv.fs_mkdir(directory .. path:sub(2), tonumber("700", 8)))
     elseif state[path] ~= before[path] then
@@ -169,7 +165,7 @@ end
 function Traced:check()
   for _, state in ipairs(self.is_repeating and {} or self.disk:possible()) do
     local ok, failure = pcall(check_state, self, state)
-    demand(ok, "%s\nif a power loss leaves only: %s", failure, ok or table.concat(sorted(state), " "))
+    demand(ok, "%s\nif a power loss leaves only: %s", failure, ok or table.concat(sorted_keys(state), " "))
   end
 end
 
