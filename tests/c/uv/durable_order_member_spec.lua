@@ -1,6 +1,7 @@
---- The order of a member's writes, syncs and packets, with a script as the other of two voters. c/uv/traced.lua has the
---- rules that every case checks.
+--- The order of a member's writes, syncs and packets, with a script as the other of two voters. Every case checks
+--- c/uv/durability_rules.lua.
 local Traced = require("c.uv.traced")
+local each_fault = require("c.uv.each_fault")
 local leaders = require("support.leader")
 local learners = require("c.ensemble.learner")
 local ports = require("support.ports")
@@ -225,7 +226,7 @@ describe("a follower", function()
       discards = true, faults = "replaced", warning = "the leader's snapshot replaced this server's data" },
   }) do
     it(("catches up by a %s: the data before the epoch, and both before its ACK"):format(case.way), function()
-      local faults = Traced.with_each_fault({
+      local faults = each_fault({
         new = function() return behind(case.shared, case.more, { sync = case.sync }) end,
         play = function(server)
           server.promised.texts["/n-7"] = case.discards and "." or nil -- it keeps a copy of what it discards
@@ -298,7 +299,7 @@ describe("a follower", function()
 
   -- Plays `act` on a member that serves, and again with each sync of the file `name` failing.
   local function with_each_fault(name, config, act, after_exit)
-    assert.equal(2, Traced.with_each_fault({
+    assert.equal(2, each_fault({
       new = function() return new(leaders.new({ config = Traced.MEMBERS .. "version=0" }), { config = config }) end,
       play = function(server)
         server:start()
@@ -422,7 +423,7 @@ describe("a leader", function()
   end)
 
   it("exits with a message if it cannot save its epoch or its log", function()
-    assert.is_true(6 <= Traced.with_each_fault({
+    assert.is_true(6 <= each_fault({
       new = new,
       play = function(server)
         server.phase = "leading"

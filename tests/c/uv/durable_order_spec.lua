@@ -1,5 +1,6 @@
---- The order of a standalone server's writes, syncs and replies. c/uv/traced.lua has the rules that every case checks.
+--- The order of a standalone server's writes, syncs and replies. Every case checks c/uv/durability_rules.lua.
 local Traced = require("c.uv.traced")
+local each_fault = require("c.uv.each_fault")
 local frames = require("support.frames")
 local talk = require("support.talk")
 local uv = require("luv")
@@ -228,7 +229,7 @@ describe("a standalone server", function()
   end)
 
   it("exits with a message if a call fails that a write depends on, and loses nothing after a restart", function()
-    assert.is_true(20 < Traced.with_each_fault({
+    assert.is_true(20 < each_fault({
       new = function() return Traced.new(dir, { config = PURGING, logs = "./logs" }) end,
       play = function(server)
         server.phase = "first start"
