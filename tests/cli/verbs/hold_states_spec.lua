@@ -97,3 +97,26 @@ describe("a command under a lock #once", function()
     end
   end)
 end)
+
+describe("the result of a command #once", function()
+  it("counts as done only with status 0 and no request to stop, and is described in fixed words", function()
+    for _, case in ipairs({
+      { { code = 0 }, "exit status 0", true },
+      { { code = 1 }, "exit status 1", false },
+      { { code = 0, stopped = true }, "was told to end: exit status 0", false },
+      { { signal = 9, stopped = true }, "was ended by signal 9", false },
+      { { code = 0, lost = true }, "was cut short, for what it ran under was in doubt", false },
+      { { signal = 9, lost = true }, "was cut short, for what it ran under was in doubt", false },
+    }) do
+      assert.same({ case[2], case[3] }, { hold.describe(case[1]), hold.is_done(case[1]) })
+    end
+    assert.is_false(hold.is_done(nil))
+  end)
+
+  it("gives no status 0 for work that was stopped without a signal from the caller", function()
+    local sh, signal = {}, nil
+    local command = { asked = function() end, end_by = function(number) signal = number end }
+    hold.finish_work(sh, command, { code = 0, stopped = true })
+    assert.same({ 143, 15 }, { sh.status, signal })
+  end)
+end)
