@@ -1,5 +1,6 @@
--- What the supervisor is told for each way in which a hold ends, and which host lock it takes on `local:`. Client and
--- lock are real. A stub replaces the processes, which hold_start_spec.lua and hold_stop_spec.lua cover.
+-- The cases of hold/run.lua that a test cannot reach through the executable: a hold that has lapsed or is released
+-- although its session and lease last, a lock in a view on `local:`, and each form of a result. So a stub replaces the
+-- supervisor's processes. Add a case that the executable can reach to hold_start_spec.lua or hold_stop_spec.lua.
 local hold = require("zklua.cli.verbs.hold.run")
 local places = require("support.local")
 local uv = require("luv")
@@ -63,12 +64,8 @@ describe("a command under a lock #once", function()
     assert.is_true(command.kill_at > client.runtime:now())
   end)
 
+  -- A deleted node or an expired session sets both `lost` and `_over`. Each of these sets only one of them.
   for name, finish in pairs({
-    ["its node is deleted"] = function(held)
-      assert(client:delete(held._node.path))
-      assert(held.lost:wait(60))
-    end,
-    ["its session has ended"] = function() client:close() end,
     ["its lease has lapsed, although the session lives"] = function(held) held:_lapse() end,
     ["it is released"] = function(held) assert(held:release()) end,
   }) do
@@ -99,7 +96,8 @@ describe("a command under a lock #once", function()
 end)
 
 describe("the result of a command #once", function()
-  it("counts as done only with status 0 and no request to stop, and is described in fixed words", function()
+  -- `once` and `queue` store these texts, and scripts compare them.
+  it("counts as done only with status 0 and no request to stop, and has a fixed `reason`", function()
     for _, case in ipairs({
       { { code = 0 }, "exit status 0", true },
       { { code = 1 }, "exit status 1", false },
