@@ -2,6 +2,7 @@
 --- on a standalone server a command gets SIGTERM 40 s after the last renewal of its lease, and SIGKILL after 50 s.
 --- src/main/supervisor/front.h explains front, keeper and guard.
 local manual_clock = require("support.manual_clock")
+local preload = require("support.preload")
 local program = require("support.program")
 local proxies = require("support.proxy")
 local uv = require("luv")
@@ -12,6 +13,39 @@ local LIMIT = 25 -- seconds of real time for each wait
 local TICK = 0.002 -- seconds between two checks of a condition
 local BUSY_TICKS = 200 -- of CPU time, about 2 s: a keeper that has used more is in an endless loop
 local IDLE_CHECKS = 500 -- that find every process asleep, until nothing more is expected of them
+
+-- With STOP_AT in its environment, zklua stops itself once, as by SIGSTOP, shortly before it starts a command:
+-- at "environment" when it sets ZKLUA_HOLDER, and at "started-file" when it records the start.
+--
+-- With OWN_GROUP, the program gets a process group of its own, and is killed when the test exits. The test's group
+-- may be orphaned, as under setsid, and then the kernel can send it SIGHUP and SIGCONT if a member is stopped.
+local HOOKS = [[
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+__attribute__((constructor)) static void leave_group(void) {
+    if (getenv("OWN_GROUP") == NULL) return;
+    if (unsetenv("OWN_GROUP") != 0 || setpgid(0, 0) != 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) _exit(99);
+}
+static void reach(const char *step, int nth) {
+    static int count;
+    const char *wanted = getenv("STOP_AT");
+    if (wanted != NULL && strcmp(wanted, step) == 0 && ++count == nth) raise(SIGSTOP);
+}
+int setenv(const char *name, const char *value, int replace) {
+    if (strcmp(name, "ZKLUA_HOLDER") == 0) reach("environment", 1);
+    return ((int (*)(const char *, const char *, int))dlsym(RTLD_NEXT, "setenv"))(name, value, replace);
+}
+ssize_t write(int file, const void *bytes, size_t size) { /* the first such line only tests for free space */
+    if (size == 8 && memcmp(bytes, "started\n", 8) == 0) reach("started-file", 2);
+    return syscall(SYS_write, file, bytes, size);
+}
+]]
 
 local M = {}
 
@@ -201,7 +235,7 @@ end
 --- Starts `zklua -s SERVERS WORDS -- sh -c SCRIPT`, whose standard input stays open.
 ---@param words string  separated by spaces
 ---@param script string
----@param stop_at string|nil  see manual_clock.lua; returns when the keeper has stopped there
+---@param stop_at string|nil  see HOOKS; returns when the keeper has stopped there
 ---@return tests.Supervised
 function Runs:start(words, script, stop_at)
   local line = { program.zklua(), "-s", self.servers, "-timeout", "60000" }
@@ -209,10 +243,9 @@ function Runs:start(words, script, stop_at)
     line[#line + 1] = word
   end
   line[#line + 1] = script
-  local env = { STOP_AT = stop_at, OWN_GROUP = "1" }
-  for name, value in pairs(self.clock.env) do
-    env[name] = value
-  end
+  local env = preload(self.dir .. "/hooks", HOOKS)
+  env.LD_PRELOAD = self.clock.env.LD_PRELOAD .. " " .. env.LD_PRELOAD
+  env.STOP_AT, env.OWN_GROUP = stop_at, "1"
   local run = setmetatable({ clock = self.clock }, Run)
   run.front = program.start(line, { env = env, cwd = self.dir, stdin = true })
   self._runs[#self._runs + 1] = run
