@@ -3,6 +3,7 @@
 --- src/main/supervisor/front.h explains front, keeper and guard.
 local manual_clock = require("support.manual_clock")
 local preload = require("support.preload")
+local proc = require("support.proc")
 local program = require("support.program")
 local proxies = require("support.proxy")
 local uv = require("luv")
@@ -52,44 +53,27 @@ local M = {}
 --- The commands that run a program under a lease.
 M.HOLDERS = { "lock /p", "semaphore /p 1", "elect /p", "once /p", "queue take -t 1 /q" }
 
-local function proc(pid, name)
-  local file = io.open(("/proc/%s/%s"):format(pid, name))
-  local text = file and file:read("*a")
-  if file then
-    file:close()
-  end
-  return text or ""
-end
-
-local function state(pid)
-  return proc(pid, "status"):match("\nState:%s*(%a)") or "X"
-end
-
-local function child_of(pid)
-  return tonumber(proc(pid, ("task/%d/children"):format(pid)):match("%d+"))
-end
-
 local function cpu_ticks(pid)
-  local user, system = proc(pid, "stat"):match(".*%)" .. (" %S+"):rep(11) .. " (%d+) (%d+)")
+  local user, system = proc.read(pid, "stat"):match(".*%)" .. (" %S+"):rep(11) .. " (%d+) (%d+)")
   return tonumber(user or 0) + tonumber(system or 0)
 end
 
 -- Whether the process or a descendant is running, or waits for a CPU or a disk.
 local function is_busy(pid)
-  for child in proc(pid, ("task/%d/children"):format(pid)):gmatch("%d+") do
-    if is_busy(tonumber(child)) then
+  for _, child in ipairs(proc.children(pid)) do
+    if is_busy(child) then
       return true
     end
   end
-  return state(pid):find("[RD]") ~= nil
+  return (proc.state(pid) or ""):find("[RD]") ~= nil
 end
 
 --- Whether the process exists, and has not been sent SIGKILL.
 ---@param pid integer|string
 ---@return boolean
 function M.lives(pid)
-  local pending = proc(pid, "status"):match("\nShdPnd:%s*%x-(%x)%x%x\n")
-  return pending ~= nil and tonumber(pending, 16) % 2 == 0 and not state(pid):find("[ZX]")
+  local pending = proc.read(pid, "status"):match("\nShdPnd:%s*%x-(%x)%x%x\n")
+  return pending ~= nil and tonumber(pending, 16) % 2 == 0 and proc.lives(pid)
 end
 
 --- One zklua with its command.
@@ -158,7 +142,7 @@ end
 
 --- Waits until the process, by default the keeper, has been stopped.
 function Run:stopped(pid)
-  self:await(function() return state(pid or self.keeper) == "T" end)
+  self:await(function() return proc.state(pid or self.keeper) == "T" end)
 end
 
 function Run:stop(pid)
@@ -167,20 +151,20 @@ function Run:stop(pid)
 end
 
 function Run:guard()
-  return child_of(self.keeper)
+  return proc.children(self.keeper)[1]
 end
 
 --- Wakes or continues the process, by default the keeper, and waits until it has done all that is due.
 function Run:wake(pid)
   pid = pid or self.keeper
   for _ = 1, 2 do -- it may have read the clock just before the first signal
-    local before = proc(pid, "status"):match("\nvoluntary[^\n]*")
+    local before = proc.read(pid, "status"):match("\nvoluntary[^\n]*")
     if M.lives(pid) then
       uv.kill(pid, "sigcont")
     end
     self:await(function()
       -- While a descendant is busy, the process may sleep only to wait for that.
-      return not M.lives(pid) or proc(pid, "status"):match("\nvoluntary[^\n]*") ~= before and not is_busy(pid)
+      return not M.lives(pid) or proc.read(pid, "status"):match("\nvoluntary[^\n]*") ~= before and not is_busy(pid)
     end)
   end
 end
@@ -250,7 +234,7 @@ function Runs:start(words, script, stop_at)
   run.front = program.start(line, { env = env, cwd = self.dir, stdin = true })
   self._runs[#self._runs + 1] = run
   run:await(function()
-    run.keeper = child_of(run.front.pid)
+    run.keeper = proc.children(run.front.pid)[1]
     return run.keeper or run.front.code
   end)
   if stop_at then

@@ -4,10 +4,14 @@ local capabilities = require("support.capabilities")
 local file = require("support.file")
 local full_pipe = require("support.full_pipe")
 local places = require("support.local")
+local preload = require("support.preload")
+local proc = require("support.proc")
 local program = require("support.program")
 local proxies = require("support.proxy")
 local uv = require("luv")
 local zkserver = require("support.zkserver")
+
+local lives = proc.lives
 
 local ZKLUA = program.zklua()
 local AS_NOBODY = { "env", "-u", "XDG_CONFIG_HOME", "HOME=/", "setpriv", "--reuid=65534", "--regid=65534",
@@ -44,39 +48,8 @@ describe("the processes of a command under a lock #once", function()
     return program.start(join({ ZKLUA, "-s", server.connect_string, "-timeout", "30000" }, words), options)
   end
 
-  local function read(name)
-    local found = io.open(name)
-    local text = found and found:read("*a") or ""
-    if found then
-      found:close()
-    end
-    return text
-  end
-
-  local function children_of(pid)
-    local list = {}
-    for child in read(("/proc/%d/task/%d/children"):format(pid, pid)):gmatch("%d+") do
-      list[#list + 1] = tonumber(child)
-    end
-    return list
-  end
-
   local function child_of(pid, name)
-    for _, child in ipairs(children_of(pid)) do
-      if read(("/proc/%d/comm"):format(child)) == name .. "\n" then
-        return child
-      end
-    end
-    error(("%d has no child %s"):format(pid, name))
-  end
-
-  local function state_of(pid)
-    return read(("/proc/%s/stat"):format(pid)):match(".*%) (%a)")
-  end
-
-  local function lives(pid)
-    local state = state_of(pid)
-    return state ~= nil and state ~= "Z" and state ~= "X"
+    return proc.child_named(pid, name) or error(("%d has no child %s"):format(pid, name))
   end
 
   it("give up their place in line by whatever signal they end #heavy", function()
@@ -116,14 +89,14 @@ describe("the processes of a command under a lock #once", function()
       local keeper = child_of(front.pid, "zk-keeper")
       local others = { front = front.pid, keeper = keeper, guard = child_of(keeper, "zk-guard") }
       -- The keeper waits until the guard has closed its copies of the descriptors. Only then does the guard sleep.
-      assert(zkserver.wait_for(10, function() return state_of(others.guard) == "S" end))
+      assert(zkserver.wait_for(10, function() return proc.state(others.guard) == "S" end))
       others[alone] = nil
       for _, pid in pairs(others) do
         uv.kill(pid, "sigstop")
       end
       proxy:pause()
       local is_killed = zkserver.wait_for(30, function() -- a running guard logs the kill, and then reaps the command
-        return state_of(command) == nil or alone ~= "guard" and not lives(command)
+        return proc.state(command) == nil or alone ~= "guard" and not lives(command)
       end)
       proxy:resume()
       for _, pid in pairs(others) do
@@ -154,12 +127,12 @@ sys.stdin.read()]]):format(stuck) }, { stdin = true })
     uv.kill(keeper, "sigkill") -- the others then send SIGKILL at once
     front:says("killing the command", "stderr")
     local function wakeups()
-      return read(("/proc/%d/status"):format(front.pid)):match("\nvoluntary_ctxt_switches:%s*(%d+)")
+      return proc.read(front.pid, "status"):match("\nvoluntary_ctxt_switches:%s*(%d+)")
     end
     assert(zkserver.wait_for(10, function()
-      local before, is_asleep = wakeups(), state_of(front.pid) == "S"
+      local before, is_asleep = wakeups(), proc.state(front.pid) == "S"
       uv.sleep(50)
-      return is_asleep and state_of(front.pid) == "S" and wakeups() == before
+      return is_asleep and proc.state(front.pid) == "S" and wakeups() == before
     end))
     tracer:kill("sigkill")
     assert.equal(70, front:finish().code)
@@ -237,7 +210,7 @@ sys.stdin.read()]]):format(stuck) }, { stdin = true })
     end
     for _, pid in ipairs(left) do
       assert(zkserver.wait_for(2, function()
-        return not state_of(pid)
+        return not proc.state(pid)
       end))
     end
     child:kill("sigterm")
@@ -264,9 +237,9 @@ sys.stdin.read()]]):format(stuck) }, { stdin = true })
       [[print(zk.connect():get("/") and "begun"); zk.sleep(77)]] }, { stdin = true })
     child:says("begun")
     local keeper = child_of(child.pid, "zk-keeper")
-    local lines = { read("/proc/" .. child.pid .. "/cmdline"), read("/proc/" .. keeper .. "/cmdline") }
-    for _, pid in ipairs(children_of(child_of(keeper, "zk-guard"))) do
-      lines[#lines + 1] = read("/proc/" .. pid .. "/cmdline")
+    local lines = { proc.read(child.pid, "cmdline"), proc.read(keeper, "cmdline") }
+    for _, pid in ipairs(proc.children(child_of(keeper, "zk-guard"))) do
+      lines[#lines + 1] = proc.read(pid, "cmdline")
     end
     assert.equal(3, #lines)
     assert.not_matches("secret", table.concat(lines, "\n"))
@@ -313,7 +286,7 @@ sys.stdin.read()]]):format(stuck) }, { stdin = true })
   end)
 
   it("run no command if /proc cannot be read", function()
-    local source = file.write(dir .. "/no_proc.c", [[
+    local env = preload(dir .. "/no_proc", [[
       #include <errno.h>
       #include <string.h>
       int openat(int directory, const char *name, int flags, ...);
@@ -321,18 +294,16 @@ sys.stdin.read()]]):format(stuck) }, { stdin = true })
         return strncmp(name, "/proc/", 6) == 0 ? errno = ENOENT, -1 : openat(-100, name, flags, mode);
       }
       int open64(const char *name, int flags, int mode) { return open(name, flags, mode); }]])
-    assert(os.execute(("cc -shared -fPIC -o '%s.so' '%s'"):format(source, source)))
-    local result = start({ "lock", path, "--", "echo", "never" }, { env = { LD_PRELOAD = source .. ".so" } }):finish()
+    local result = start({ "lock", path, "--", "echo", "never" }, { env = env }):finish()
     assert.same({ 126, "" }, { result.code, result.stdout })
     assert.matches("^zklua: cannot run the command: /proc does not list zklua's processes", result.stderr)
   end)
 
   it("run no command where they cannot become subreapers, and name the cause", function()
-    local source = file.write(dir .. "/old_qemu.c", [[
+    local env = preload(dir .. "/old_qemu", [[
       #include <errno.h>
       int prctl(int option) { errno = EINVAL; return option == 36 ? -1 : 0; }]])
-    assert(os.execute(("cc -shared -fPIC -o '%s.so' '%s'"):format(source, source)))
-    local result = start({ "lock", path, "--", "echo", "never" }, { env = { LD_PRELOAD = source .. ".so" } }):finish()
+    local result = start({ "lock", path, "--", "echo", "never" }, { env = env }):finish()
     assert.same({ 1, "" }, { result.code, result.stdout })
     assert.matches("^zklua: cannot supervise a command: .*PR_SET_CHILD_SUBREAPER.*qemu.*: Invalid argument\n$",
       result.stderr)

@@ -2,6 +2,7 @@
 --- and cut off. All of them, with what they start, want one flock of this machine: who does not get it
 --- at once has run beside another. Of the three processes that watch over a command, one is always up.
 local places = require("support.local")
+local proc = require("support.proc")
 local program = require("support.program")
 local proxies = require("support.proxies")
 local uv = require("luv")
@@ -33,30 +34,13 @@ local function seconds()
   return uv.hrtime() / 1e9
 end
 
-local function read(name)
-  local found = io.open(name)
-  local text = found and found:read("*a") or ""
-  if found then
-    found:close()
-  end
-  return text
-end
-
 -- The processes that a command has above it: see src/main/supervisor/front.h.
-local function child_of(pid, name)
-  for child in read(("/proc/%d/task/%d/children"):format(pid or 0, pid or 0)):gmatch("%d+") do
-    if read("/proc/" .. child .. "/comm") == name .. "\n" then
-      return tonumber(child)
-    end
-  end
-end
-
 local function keeper_of(front)
-  return child_of(front, "zk-keeper")
+  return proc.child_named(front or 0, "zk-keeper")
 end
 
 local function guard_of(front)
-  return child_of(keeper_of(front), "zk-guard")
+  return proc.child_named(keeper_of(front) or 0, "zk-guard")
 end
 
 local function signal(pid, name)
