@@ -14,6 +14,7 @@ local LIMIT = 25 -- seconds of real time for each wait
 local TICK = 0.002 -- seconds between two checks of a condition
 local BUSY_TICKS = 200 -- of CPU time, about 2 s: a keeper that has used more is in an endless loop
 local IDLE_CHECKS = 500 -- that find every process asleep, until nothing more is expected of them
+local RECORDS_WORK = { once = true, queue = true }
 
 -- With STOP_AT in its environment, zklua stops itself once, as by SIGSTOP, shortly before it starts a command:
 -- at "environment" when it sets ZKLUA_HOLDER, and at "started-file" when it records the start.
@@ -80,6 +81,7 @@ end
 ---@class tests.Supervised
 ---@field front tests.Program
 ---@field keeper integer|nil  nil if zklua has exited at once
+---@field records_work boolean  it is `once` or `queue`, which record a command's success
 ---@field child integer|nil  set by the test: a process of the command that must not outlive zklua
 local Run = {}
 Run.__index = Run
@@ -208,6 +210,7 @@ end
 --- Whether the job /p of `once`, or the item of /q, is recorded as done or dead-lettered.
 ---@return boolean
 function Runs:has_finished_work()
+  assert(self._runs[#self._runs].records_work, "only once and queue record their work")
   for _, run in ipairs(assert(self.client:once("/p"):runs())) do
     if run.state == "ok" then
       return true
@@ -230,7 +233,7 @@ function Runs:start(words, script, stop_at)
   local env = preload(self.dir .. "/hooks", HOOKS)
   env.LD_PRELOAD = self.clock.env.LD_PRELOAD .. " " .. env.LD_PRELOAD
   env.STOP_AT, env.OWN_GROUP = stop_at, "1"
-  local run = setmetatable({ clock = self.clock }, Run)
+  local run = setmetatable({ clock = self.clock, records_work = RECORDS_WORK[words:match("%S+")] or false }, Run)
   run.front = program.start(line, { env = env, cwd = self.dir, stdin = true })
   self._runs[#self._runs + 1] = run
   run:await(function()

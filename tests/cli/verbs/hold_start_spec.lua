@@ -19,10 +19,6 @@ describe("the start of a command #once", function()
     runs:remove()
   end)
 
-  after_each(function()
-    runs:reset()
-  end)
-
   local function started_file()
     return file.read(runs.dir .. "/started")
   end
@@ -31,12 +27,19 @@ describe("the start of a command #once", function()
     return assert(runs.client:get("/p/" .. runs.client:children("/p")[1]))
   end
 
+  local function assert_no_finished_work(run)
+    if run.records_work then
+      assert.is_false(runs:has_finished_work())
+    end
+  end
+
   -- A command that starts too late can be killed before it prints anything. Then the messages show the start.
-  local function assert_not_started(result, code)
+  local function assert_not_started(run, code)
+    local result = run:finish()
     assert.same({ code or 70, 0, "" }, { result.code, result.signal, result.stdout }, result.stderr)
     assert.matches(NOT_STARTED, result.stderr)
     assert.not_matches("ing the command", result.stderr)
-    assert.is_false(runs:has_finished_work())
+    assert_no_finished_work(run)
   end
 
   -- `elect` does not exit, but runs its command in its next term.
@@ -53,6 +56,10 @@ describe("the start of a command #once", function()
       runs:use(zkserver.shared())
     end)
 
+    after_each(function()
+      runs:reset()
+    end)
+
     -- zklua stalls at its last step before the start. After 40 s the command would be due for SIGTERM.
     for _, seconds in ipairs({ 40, 61 }) do
       for _, words in ipairs(supervised.HOLDERS) do
@@ -64,7 +71,7 @@ describe("the start of a command #once", function()
             return assert_started_in_next_term(run, seconds)
           end
           run:advance(seconds)
-          assert_not_started(run:finish())
+          assert_not_started(run)
           assert.equal("", has_file and started_file() or "")
         end)
       end
@@ -73,7 +80,7 @@ describe("the start of a command #once", function()
     it("is refused after a stall without --started-file too", function()
       local run = runs:start("lock /p", "echo never", "environment")
       run:advance(40)
-      assert_not_started(run:finish())
+      assert_not_started(run)
     end)
 
     it("happens after a stall that leaves some of the lease, with the token and id of the holder's node", function()
@@ -114,6 +121,10 @@ describe("the start of a command #once", function()
       runs:use(ensemble.servers[1])
     end)
 
+    after_each(function()
+      runs:reset()
+    end)
+
     local function start_stale(seconds, words)
       local run = runs:start(words or "lock /p", "echo begun", "environment")
       runs.proxy:pause()
@@ -134,7 +145,7 @@ describe("the start of a command #once", function()
       local run = start_stale(49)
       run:advance(41)
       runs.proxy:stop()
-      assert_not_started(run:finish())
+      assert_not_started(run)
     end)
 
     it("is refused if a signal arrives during the wait for a renewal", function()
@@ -207,14 +218,14 @@ describe("the start of a command #once", function()
       leave_child("lock /p")
       local run = start_waiting("lock /p", "echo never")
       assert(runs.client:delete("/p/" .. runs.client:children("/p")[1]))
-      assert_not_started(run:finish())
+      assert_not_started(run)
     end)
 
     it("is refused if --timeout ends during that wait", function()
       leave_child("once /p")
       local run = start_waiting("once /p --timeout 3", "echo never")
       run:advance(2)
-      assert_not_started(run:finish(), 124)
+      assert_not_started(run, 124)
     end)
 
     for _, words in ipairs({ "elect /p", "once /p", "queue take -t 1 /q" }) do
@@ -223,7 +234,8 @@ describe("the start of a command #once", function()
         local run = start_waiting(words, "echo never")
         run.front:kill("sigterm")
         local result = run:finish()
-        assert.same({ 15, "", "", false }, { result.signal, result.stdout, result.stderr, runs:has_finished_work() })
+        assert.same({ 15, "", "" }, { result.signal, result.stdout, result.stderr })
+        assert_no_finished_work(run)
       end)
     end
 

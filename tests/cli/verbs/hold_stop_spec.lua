@@ -14,7 +14,7 @@ local LOOP = CHILD .. "echo command $$; while :; do wait; done"
 local RELUCTANT = [[trap 'trap "exit 0" TERM; echo command got TERM' TERM; ]] .. LOOP
 local STUBBORN = "trap 'echo command got TERM' TERM; " .. LOOP
 
-describe("the end of a command #once", function()
+describe("a running command #once", function()
   local runs, server
 
   setup(function()
@@ -63,6 +63,15 @@ describe("the end of a command #once", function()
     end
   end
 
+  -- Waits until zklua exits. `once` and `queue` must not have recorded the command as done.
+  local function assert_exits(run, code, signal)
+    local result = run:finish()
+    assert.same({ code, signal or 0 }, { result.code, result.signal }, result.stderr)
+    if run.records_work then
+      assert.is_false(runs:has_finished_work())
+    end
+  end
+
   -- `advance` moves the clock, and wakes the process that is to send the signals.
   local function assert_signals(run, term_at, kill_at, advance)
     advance = advance or run.advance
@@ -105,15 +114,18 @@ describe("the end of a command #once", function()
         end)
       end)
 
+      -- The command exits with status 0 at the SIGTERM of the outage.
+      local function assert_lost(run)
+        runs.proxy:pause()
+        run:advance(40.001)
+        assert.is_true(is_gone(run, run.child))
+        runs.proxy:resume()
+        assert_exits(run, 70)
+      end
+
       for _, words in ipairs({ "lock /p", "once /p", "queue take -t 1 /q" }) do
         it("is a loss even with status 0, and its child is killed at once: " .. words, function()
-          local run = start(words, POLITE)
-          runs.proxy:pause()
-          run:advance(40.001)
-          assert.is_true(is_gone(run, run.child))
-          runs.proxy:resume()
-          local result = run:finish()
-          assert.same({ 70, 0, false }, { result.code, result.signal, runs:has_finished_work() })
+          assert_lost(start(words, POLITE))
         end)
       end
 
@@ -122,12 +134,7 @@ describe("the end of a command #once", function()
           local run = start(words, RELUCTANT)
           run.front:kill("sigterm")
           assert.is_true(got_sigterm(run, "command"))
-          runs.proxy:pause()
-          run:advance(40.001)
-          assert.is_true(is_gone(run, run.child))
-          runs.proxy:resume()
-          local result = run:finish()
-          assert.same({ 70, 0, false }, { result.code, result.signal, runs:has_finished_work() })
+          assert_lost(run)
         end)
       end
 
@@ -152,7 +159,7 @@ describe("the end of a command #once", function()
         if words:find("^elect") then
           run:run_until(function() return run.front.stdout:find("command %d+.*command %d+") end)
         else
-          assert.same({ 70, false }, { run:finish().code, runs:has_finished_work() })
+          assert_exits(run, 70)
         end
       end)
     end
@@ -206,9 +213,8 @@ describe("the end of a command #once", function()
       it(("by %s includes its child, and is no success: %s"):format(case[1], case[2]), function()
         local run = start(case[2], case.script or POLITE)
         assert_child_outlived(run, case[3])
-        local result = run:finish()
-        assert.same({ case.code or 0, case.signal or 0 }, { result.code, result.signal }, result.stderr)
-        assert.same({ false, {} }, { runs:has_finished_work(), held_nodes() })
+        assert_exits(run, case.code or 0, case.signal)
+        assert.same({}, held_nodes())
       end)
     end
 
@@ -269,7 +275,7 @@ describe("the end of a command #once", function()
         local run = start(words, STUBBORN)
         run:stop(run.command)
         assert_signals(run, 10, 15)
-        assert.same({ 124, false }, { run:finish().code, runs:has_finished_work() })
+        assert_exits(run, 124)
       end)
     end
 
@@ -278,9 +284,7 @@ describe("the end of a command #once", function()
         local run = start("once /p", STUBBORN)
         uv.kill(({ front = run.front.pid, keeper = run.keeper, guard = run:guard() })[victim], "sigkill")
         assert.is_true(is_gone(run, run.command) and is_gone(run, run.child))
-        local result = run:finish()
-        assert.same(victim == "keeper" and { 70, 0 } or { 0, 9 }, { result.code, result.signal })
-        assert.is_false(runs:has_finished_work())
+        assert_exits(run, victim == "keeper" and 70 or 0, victim == "keeper" and 0 or 9)
       end)
     end
 
