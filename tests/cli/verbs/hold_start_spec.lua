@@ -245,7 +245,7 @@ describe("the start of a command #once", function()
       end
     end)
 
-    it("does not wait for a start of its own that was refused", function()
+    it("does not wait for the host lock of its own refused start", function()
       assert_started_in_next_term(runs:start("elect /p --started-file started", "echo $ZKLUA_TOKEN_DECIMAL",
         "started-file"), 40)
     end)

@@ -7,7 +7,7 @@ local verbs = require("zklua.cli.verbs")
 local zkserver = require("support.zkserver")
 
 describe("the exit status of a command that holds something", function()
-  it("is the documented one for each of zklua's own errors", function()
+  it("is 64, 69, 70, 75 or 76 for zklua's own errors, by their code", function()
     for _, name in ipairs({ "lock", "semaphore", "elect", "once", "member", "register", "queue" }) do
       assert.same({ USAGE = 64, NOTCONNECTED = 69, CONNECTIONLOSS = 69, TIMEOUT = 69, LOST = 70, SESSIONEXPIRED = 70,
         BUSY = 75, EMPTY = 75, NODEEXISTS = 75, EXHAUSTED = 76 }, verbs.find(name).status(), name)

@@ -97,7 +97,7 @@ describe("a running command #once", function()
 
     describe("in an outage", function()
       for _, words in ipairs(supervised.HOLDERS) do
-        it("comes by SIGTERM and SIGKILL before the lease ends: " .. words, function()
+        it("gets SIGTERM and SIGKILL before the lease ends: " .. words, function()
           local run = start(words, STUBBORN)
           runs.proxy:pause()
           assert_signals(run, 40, 50)
@@ -105,7 +105,7 @@ describe("a running command #once", function()
         end)
       end
 
-      it("comes from the guard if the keeper is stopped", function()
+      it("gets those signals from the guard if the keeper is stopped", function()
         local run = start("lock /p", STUBBORN)
         run:stop(run.keeper)
         assert_signals(run, 40, 50, function(_, seconds)
@@ -124,13 +124,13 @@ describe("a running command #once", function()
       end
 
       for _, words in ipairs({ "lock /p", "once /p", "queue take -t 1 /q" }) do
-        it("is a loss even with status 0, and its child is killed at once: " .. words, function()
+        it("counts as lost even with status 0, and its child is killed at once: " .. words, function()
           assert_lost(start(words, POLITE))
         end)
       end
 
       for _, words in ipairs({ "once /p", "elect /p" }) do
-        it("is a loss also if zklua has received SIGTERM before: " .. words, function()
+        it("counts as lost also if zklua has received SIGTERM before: " .. words, function()
           local run = start(words, RELUCTANT)
           run.front:kill("sigterm")
           assert.is_true(got_sigterm(run, "command"))
@@ -139,7 +139,7 @@ describe("a running command #once", function()
       end
 
       for _, words in ipairs({ "member /p data", "register web 127.0.0.1:80" }) do
-        it("does not come without a lease: " .. words, function()
+        it("keeps running if it needs no lease: " .. words, function()
           local run = start(words, STUBBORN)
           runs.proxy:pause()
           run:advance(61)
@@ -151,7 +151,7 @@ describe("a running command #once", function()
     end)
 
     for _, words in ipairs(supervised.HOLDERS) do
-      it("comes at once if the holder's node is deleted: " .. words, function()
+      it("is killed at once if the holder's node is deleted: " .. words, function()
         local run = start(words, STUBBORN)
         break_hold(run)
         run:run_until(function() return not lives(run.command) and not lives(run.child) end)
@@ -164,7 +164,7 @@ describe("a running command #once", function()
       end)
     end
 
-    it("does not end a candidate whose command has survived SIGHUP", function()
+    it("is started again by elect after a lost term, also if it has survived SIGHUP", function()
       local run = start("elect /p", "trap 'echo reloaded' HUP; " .. STUBBORN)
       run.front:kill("sighup")
       run:prints("reloaded")
@@ -172,7 +172,7 @@ describe("a running command #once", function()
       run:run_until(function() return run.front.stdout:find("command %d+.*command %d+") end)
     end)
 
-    it("does not end a worker whose item was lost", function()
+    it("is started again by a worker whose item was lost", function()
       local run = start("queue take -a /q", STUBBORN)
       break_hold(run)
       run:run_until(function() return run.front.stdout:find("command %d+.*command %d+") end)
@@ -210,7 +210,7 @@ describe("a running command #once", function()
       { "its time limit", "once /p --timeout 10", time_out, code = 124 },
       { "its time limit", "queue take --timeout 10 /q", time_out, code = 124 },
     }) do
-      it(("by %s includes its child, and is no success: %s"):format(case[1], case[2]), function()
+      it(("is ended by %s together with its child, and leaves no hold: %s"):format(case[1], case[2]), function()
         local run = start(case[2], case.script or POLITE)
         assert_child_outlived(run, case[3])
         assert_exits(run, case.code or 0, case.signal)
@@ -218,7 +218,7 @@ describe("a running command #once", function()
       end)
     end
 
-    it("leaves its child no more time once the holder's node is deleted", function()
+    it("has its child killed at once if it has crashed and the holder's node is deleted", function()
       local run = start("lock /p", POLITE)
       run:advance(1)
       uv.kill(run.command, "sigkill")
@@ -227,7 +227,7 @@ describe("a running command #once", function()
       run:await(function() return not lives(run.child) end)
     end)
 
-    it("deregisters a backend before its child is gone", function()
+    it("is deregistered after a crash, before its child has exited", function()
       local run = start("register web 127.0.0.1:80", POLITE)
       run:await(function() return held_nodes()[1] end)
       uv.kill(run.command, "sigkill")
@@ -235,7 +235,7 @@ describe("a running command #once", function()
       assert.same({ true, {} }, { lives(run.child), held_nodes() })
     end)
 
-    it("for an appointed candidate includes its child, before that candidate leads", function()
+    it("is terminated with its child before an appointed candidate leads", function()
       local run = start("elect /p", POLITE)
       run:advance(1)
       local next_one = runs:start("elect /p --id next", ("kill -0 %d 2>&- || echo alone"):format(run.child))
@@ -253,7 +253,7 @@ describe("a running command #once", function()
       run:run_until(function() return run.front.stdout:find("command %d+.*command %d+") end)
     end)
 
-    it("by a crash is reported although another candidate is appointed before its child is gone", function()
+    it("is reported as crashed although another candidate is appointed before its child has exited", function()
       local run = start("elect /p", POLITE)
       run:advance(1)
       local election = runs.client:election("/p")
@@ -271,7 +271,7 @@ describe("a running command #once", function()
     end)
 
     for _, words in ipairs({ "once /p --timeout 10", "queue take --timeout 10 /q" }) do
-      it("comes by SIGKILL 5 s after its time limit: " .. words, function()
+      it("gets SIGKILL 5 s after its time limit: " .. words, function()
         local run = start(words, STUBBORN)
         run:stop(run.command)
         assert_signals(run, 10, 15)
@@ -280,7 +280,7 @@ describe("a running command #once", function()
     end
 
     for _, victim in ipairs({ "front", "keeper", "guard" }) do
-      it("comes at once, by SIGKILL, if the " .. victim .. " is killed", function()
+      it("gets SIGKILL at once if the " .. victim .. " is killed", function()
         local run = start("once /p", STUBBORN)
         uv.kill(({ front = run.front.pid, keeper = run.keeper, guard = run:guard() })[victim], "sigkill")
         assert.is_true(is_gone(run, run.command) and is_gone(run, run.child))
@@ -302,7 +302,7 @@ describe("a running command #once", function()
       assert.same({ 0, true, true }, { result.code, is_alive, runs:has_finished_work() })
     end)
 
-    it("does not come while the lease is renewed, nor from the lease or time limit of an earlier item", function()
+    it("keeps running while its lease is renewed, past the lease and time limit of an earlier item", function()
       assert(runs.client:queue("/q"):put("second"))
       local run = runs:start("queue take -a --timeout 100 /q",
         "trap 'kill $!; exit 0' USR1; sleep 60 & echo $(cat) $$; wait")
@@ -330,7 +330,7 @@ describe("a running command #once", function()
   end)
 
   describe("in an ensemble", function()
-    it("comes later in an outage, because the lease allows for a follower's delay", function()
+    it("gets its signals later in an outage, because the lease allows for a follower's delay", function()
       local ensemble = apache.ensemble(1, { command = zkserver.command, config = { standaloneEnabled = "false" } })
       runs:use(ensemble.servers[1])
       finally(function()
