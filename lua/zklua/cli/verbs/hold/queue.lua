@@ -75,14 +75,15 @@ local function empty_message(path)
   return ("EMPTY: queue %s is empty, or all its items are leased or delayed"):format(path)
 end
 
--- After `queue:close()`, `queue:each` does not return the error of an acknowledgement. So `run.refusal` gets it.
+-- After `queue:close()`, `queue:each` does not return the error of an acknowledgement. So `last.ack_error` gets it.
+-- This depends on recipes/queue/worker.lua, which looks up `done` in the item after the function has returned.
 ---@param item zklua.Item
----@param run { refusal: { message: string, code: string }|nil }
-local function record_refusal(item, run)
+---@param last { ack_error: { message: string, code: string }|nil }
+local function record_ack_error(item, last)
   local done = item.done
   rawset(item, "done", function(self)
     local ok, message, code = done(self)
-    run.refusal = not ok and { message = message, code = code } or nil
+    last.ack_error = not ok and { message = message, code = code } or nil
     return ok, message, code
   end)
 end
@@ -121,7 +122,7 @@ local work = hold.apart(function(sh, args, client, command, wait)
     if not hold.is_done(result) then
       return nil, problem or hold.describe(result)
     end
-    record_refusal(item, last)
+    record_ack_error(item, last)
   end
   local options = { tries = args.tries, wait = wait, pause = args.all and not args.backoff and 1 or 0,
     backoff = args.backoff, max_backoff = args.max_backoff, timeout = args.timeout,
@@ -136,8 +137,8 @@ local work = hold.apart(function(sh, args, client, command, wait)
     return nil, message, code
   elseif last and hold.is_done(last[1]) and last.lost:is_set() then
     return hold.not_noted(last.lost.reason, "LOST")
-  elseif last and last.refusal then
-    return hold.not_noted(last.refusal.message, last.refusal.code)
+  elseif last and last.ack_error then
+    return hold.not_noted(last.ack_error.message, last.ack_error.code)
   elseif drain and command.asked() and (args.all or not last or drain.is_cancelled) then
     return hold.finish(sh, command, { signal = command.asked() })
   elseif last then
