@@ -2,16 +2,8 @@
 local core = require("zklua.core")
 local kdcs = require("support.kdc")
 local program = require("support.program")
+local step = require("c.sasl.mock_member").step
 local uv = require("luv")
-
--- What has become of a step, once a thread is done with it.
-local function step(exchange, token)
-  exchange:begin(token)
-  while exchange:busy() do
-    uv.sleep(1)
-  end
-  return exchange:result()
-end
 
 -- Who speaks last and why: all tokens, the client's state and word, the server's.
 local function talk(client, server, change)
