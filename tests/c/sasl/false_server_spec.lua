@@ -9,6 +9,8 @@ local talk = require("support.talk")
 local uv = require("luv")
 
 local SASL, AUTH = 102, 100
+-- Seconds. It is not under test, but the pauses between attempts and the thread's takeover are fractions of it.
+local SESSION_TIMEOUT = 6
 local CHALLENGE = 'realm="x",nonce="n",charset=utf-8,algorithm=md5-sess'
 
 -- In a case, `round` is the first token that the server does not answer correctly. It sends `token` instead, which
@@ -142,7 +144,7 @@ describe("a client with SASL", function()
       ["in the thread of max_block"] = { ", max_block = 600", "io.read()" },
     }) do
       it("leaves each false server " .. name .. ", and returns to the true one", function()
-        start(sasl .. ", session_timeout = 2" .. how[1], -- which also shortens the pauses between attempts
+        start(sasl .. ", session_timeout = " .. SESSION_TIMEOUT .. how[1],
           "local c = assert(connect()) print('connected') " .. how[2])
         client:says("connected")
         server.cases, server.logins = cases, 0
