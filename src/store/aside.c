@@ -24,7 +24,12 @@ int zkl_directory_beside(const struct zkl_place *place, const char *version, con
     *slash = 0;
     int status = place->files->make_directory(place->files->context, path);
     *slash = '/';
-    if (status >= 0) status = place->files->make_directory(place->files->context, path);
+    if (status == 1) {
+        char parent[ZKL_DIRECTORY_SIZE_MAX];
+        snprintf(parent, sizeof parent, "%.*s", top > 0 ? top : 1, version);
+        status = zkl_sync_names(place->files, parent);
+    }
+    if (status == 0) status = place->files->make_directory(place->files->context, path);
     if (status < 0) return status;
     *slash = 0;
     status = zkl_sync_names(place->files, path);

@@ -37,8 +37,8 @@ struct zkl_files {
     int (*remove)(void *context, const char *directory, const char *name);
     /* The same file under the same name in another directory, too. */
     int (*link)(void *context, const char *directory, const char *name, const char *other);
-    /* 0: it exists, and nothing is synced. 1: it was created, with any missing parents. The names
-     * of all its parents, new or not, are then synced, but not yet its own. */
+    /* With its parents, whose names are synced. 1: it was made, and its own name is not yet
+     * synced in the directory that it lies in. */
     int (*make_directory)(void *context, const char *directory);
     int (*sync_directory)(void *context, const char *directory);
     /* Calls `each` with every name, in no order, until it returns not 0, which is returned. */
@@ -61,8 +61,5 @@ struct zkl_files {
 extern const struct zkl_files zkl_posix_files;
 /* The same, but new files get mode 0640 and new directories 0750, less the umask. */
 struct zkl_files zkl_posix_group_files(void);
-/* Syncs the directory that contains `path`. Fails only for an I/O error or a full disk: that
- * directory may be unreadable, or on a file system that cannot sync directories. */
-int zkl_posix_try_sync_parent(const char *path);
 
 #endif

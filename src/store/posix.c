@@ -1,5 +1,5 @@
 /* Files of the operating system. Directories are synced by whoever changes them; the parents of
- * one that is created are synced here. */
+ * one that is made are synced here, because only we know which of them are new. */
 #define _GNU_SOURCE
 #include <dirent.h>
 #include <errno.h>
@@ -198,36 +198,26 @@ static int posix_sync_directory(void *context, const char *directory)
     return status;
 }
 
-static int check_directory(const char *path)
+/* Makes the one directory `path`, whose parent is there. 1: it is new. */
+static int make_one(const void *context, const char *path)
 {
+    if (mkdir(path, new_mode(context, 0700)) == 0) return 1;
+    if (errno != EEXIST) return failure();
     struct stat about;
     if (stat(path, &about) != 0) return failure();
     return S_ISDIR(about.st_mode) ? 0 : -ENOTDIR;
 }
 
-/* Makes the one directory `path`, whose parent is there. 1: it is new. */
-static int make_one(const void *context, const char *path)
-{
-    if (mkdir(path, new_mode(context, 0700)) == 0) return 1;
-    return errno == EEXIST ? check_directory(path) : failure();
-}
-
 /* The new name in its parent, so that a power loss does not take away what is acknowledged
  * inside. */
-static int sync_parent(const char *path)
+static int sync_parent(void *context, const char *path)
 {
     char parent[PATH_SIZE_MAX];
     snprintf(parent, sizeof parent, "%s", path);
     char *slash = strrchr(parent, '/');
-    if (slash == NULL) return posix_sync_directory(NULL, ".");
+    if (slash == NULL) return posix_sync_directory(context, ".");
     slash[slash == parent] = 0; /* "/x" lies in "/" */
-    return posix_sync_directory(NULL, parent);
-}
-
-int zkl_posix_try_sync_parent(const char *path)
-{
-    int status = sync_parent(path);
-    return status == -EIO || status == -ENOSPC || status == -EDQUOT ? status : 0;
+    return posix_sync_directory(context, parent);
 }
 
 /* As with files. Only the last is given away, version-2: what is made on the way to it is not in
@@ -242,25 +232,21 @@ static void give_directory(const char *path)
     close(directory);
 }
 
-/* A parent that exists need not be durable: `mkdir -p` or an interrupted start may have created it.
- * All of them are synced before the directory is created, so that later calls need no sync. */
 static int posix_make_directory(void *context, const char *directory)
 {
     char path[PATH_SIZE_MAX];
     int size = snprintf(path, sizeof path, "%s", directory);
     if (size < 0 || size >= PATH_SIZE_MAX) return -ENAMETOOLONG;
-    int status = check_directory(path);
-    if (status != -ENOENT) return status;
     for (char *at = path + 1; *at != 0; at++) {
         if (*at != '/' || at[-1] == '/') continue;
         *at = 0;
-        status = make_one(context, path);
-        if (status >= 0) status = status == 1 ? sync_parent(path) : zkl_posix_try_sync_parent(path);
+        int status = make_one(context, path);
+        if (status == 1) status = sync_parent(context, path);
         *at = '/';
         if (status != 0) return status;
     }
     while (size > 1 && path[size - 1] == '/') path[--size] = 0;
-    status = make_one(context, path);
+    int status = make_one(context, path);
     if (status == 1) give_directory(path);
     return status;
 }

@@ -416,20 +416,17 @@ static int disk_link(void *context, const char *directory, const char *name, con
     return give_name(disk, CALL_LINK, join(directory, name), join(other, name));
 }
 
-/* 1: it is new, and all its parents are durable. */
+/* 1: it is new. Parents are durable at once. */
 static int disk_make_directory(void *context, const char *directory)
 {
     struct zkl_disk *disk = context;
     int status = enter(disk, CALL_MAKE_DIRECTORY);
     if (status != 0) return status;
-    if (find_name(&disk->names, join(directory, NULL)) != NULL) return 0;
-    struct path path = NOTHING, parent = NOTHING;
+    struct path path = NOTHING;
     for (size_t size = 1; size <= strlen(directory); size++) { /* its parents, then itself */
         path.text[size - 1] = directory[size - 1];
         if (directory[size] != '/' && directory[size] != 0) continue;
         status = find_name(&disk->names, path) == NULL;
-        if (status == 0) zkl_disk_sync_names(disk, parent.text);
-        parent = path;
         if (status == 0) continue;
         make(disk, path, true);
         if (directory[size] == 0 && strchr(directory, '/') != NULL) continue;

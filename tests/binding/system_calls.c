@@ -8,7 +8,6 @@
 #define _GNU_SOURCE
 #define zkl_posix_files zkl_testing_posix_files
 #define zkl_posix_group_files zkl_testing_posix_group_files
-#define zkl_posix_try_sync_parent zkl_testing_posix_try_sync_parent
 #include "binding/system_calls.h"
 
 #include <dirent.h>

@@ -25,7 +25,6 @@
 #include "main/server/directory.h"
 #include "main/server/errors.h"
 #include "main/server/to_ensemble.h"
-#include "store/file.h"
 
 enum { MEMBERS_MAX = 31, PORTS = 3, SLICE_SIZE = 256 * 1024 };
 
@@ -289,10 +288,7 @@ static bool sync_folders(const struct export *export)
             if (!sync_directory(name)) return false;
         }
     }
-    if (!sync_directory(export->out)) return false;
-    int status = zkl_posix_try_sync_parent(export->out);
-    return status == 0 ||
-           zkl_complain("cannot fsync the parent of %s: %s", export->out, strerror(-status));
+    return sync_directory(export->out);
 }
 
 /* --- all of it --------------------------------------------------------------------------- */

@@ -73,18 +73,6 @@ local NO_LINK = " O_DIRECTORY O_NOFOLLOW O_NONBLOCK O_CLOEXEC 0"
 local USER, ROOT = { "geteuid", cannot_fail = true }, { "geteuid", cannot_fail = true, answer = { uid = 0 } }
 local OWNER = { uid = 71, gid = 72 }
 
-local FAULTS = { NONE = 0 } -- a failure that sets no errno counts as EIO
-for name in ("EACCES EAGAIN EDQUOT EEXIST EINTR EINVAL EIO ENOENT ENOLCK ENOSPC ENOSYS ENOTDIR EOPNOTSUPP EPERM EROFS "
-  .. "EXDEV"):gmatch("%S+") do
-  FAULTS[name] = assert(E[name])
-end
-
--- The errors that do not prevent a new directory if they occur in the sync of an existing parent.
-local TOLERATED = {}
-for name in pairs(FAULTS) do
-  TOLERATED[name] = not ({ NONE = true, EIO = true, ENOSPC = true, EDQUOT = true })[name] and 1 or nil
-end
-
 -- Each case has a name, the operation, its results, and its system calls in order. The error of a call is the
 -- operation's result, unless the call has one of these fields:
 --   repeats: it is repeated after EINTR      optional: an error only leaves out this many later calls
@@ -158,20 +146,15 @@ local CASES = {
     { { "open $/d/." .. DIRECTORY, repeats = true }, { "flock <$/d> LOCK_EX LOCK_NB", repeats = true } } },
   { "shares a directory's lock", { "lock", "$/d", nil, true }, { "<$/d>" },
     { { "open $/d/." .. DIRECTORY, repeats = true }, { "flock <$/d> LOCK_SH LOCK_NB", repeats = true } } },
-  { "accepts an existing directory, and syncs nothing", { "make_directory", "./d" }, { 0 },
-    { { "stat ./d", instead = { ENOENT = 0 } } } },
-  { "gives root's new directory to its parent's owner", { "make_directory", "a", for_group = true }, { 1 },
-    { { "stat a", instead = { ENOENT = 1 } }, { "mkdir a 750", instead = { EEXIST = -E.ENOENT } },
-      { "open a" .. NO_LINK, optional = 4, repeats = true }, ROOT,
-      { "stat a/..", answer = OWNER, optional = 1 }, { "fchown <$/a> 71:72", answer = true, optional = 0 },
-      { "close <$/a>", optional = 0 } } },
-  { "syncs the name of an existing parent where that is possible", { "make_directory", "d/a", for_group = true }, { 1 },
-    { { "stat d/a", instead = { ENOENT = 1 } }, { "mkdir d 750", instead = { EEXIST = 1 } }, { "stat d" },
-      { "open ." .. DIRECTORY, repeats = true, instead = TOLERATED }, { "fsync <$>", instead = TOLERATED },
-      { "close <$>", optional = 0 }, { "mkdir d/a 750", instead = { EEXIST = -E.ENOENT } },
-      { "open d/a" .. NO_LINK, optional = 2, repeats = true }, USER, { "close <$/d/a>", optional = 0 } } },
+  { "accepts an existing directory", { "make_directory", "d" }, { 0 },
+    { { "mkdir d 700", instead = { EEXIST = 0 } }, { "stat d" } } },
+  { "gives root's new directory to its parent's owner", { "make_directory", "d/a", for_group = true }, { 1 },
+    { { "mkdir d 750", instead = { EEXIST = 1 } }, { "stat d" }, { "mkdir d/a 750", instead = { EEXIST = -E.ENOENT } },
+      { "open d/a" .. NO_LINK, optional = 4, repeats = true }, ROOT,
+      { "stat d/a/..", answer = OWNER, optional = 1 }, { "fchown <$/d/a> 71:72", answer = true, optional = 0 },
+      { "close <$/d/a>", optional = 0 } } },
   { "syncs the name of each parent that it creates", { "make_directory", "a/b//c" }, { 1 },
-    { { "stat a/b//c", instead = { ENOENT = 1 } }, { "mkdir a 700", instead = { EEXIST = -E.ENOENT } },
+    { { "mkdir a 700", instead = { EEXIST = -E.ENOENT } },
       { "open ." .. DIRECTORY, repeats = true }, { "fsync <$>" }, { "close <$>", optional = 0 },
       { "mkdir a/b 700", instead = { EEXIST = -E.ENOENT } },
       { "open a" .. DIRECTORY, repeats = true }, { "fsync <$/a>" }, { "close <$/a>", optional = 0 },
@@ -179,6 +162,12 @@ local CASES = {
       { "open a/b//c" .. NO_LINK, optional = 2, repeats = true }, USER, { "close <$/a/b/c>", optional = 0 } },
     check = lists("$/a/b", { "c" }) },
 }
+
+local FAULTS = { NONE = 0 } -- a failure that sets no errno counts as EIO
+for name in ("EACCES EAGAIN EDQUOT EEXIST EINTR EINVAL EIO ENOENT ENOLCK ENOSPC ENOSYS ENOTDIR EOPNOTSUPP EPERM EROFS "
+  .. "EXDEV"):gmatch("%S+") do
+  FAULTS[name] = assert(E[name])
+end
 
 -- Runs `action` in $, and returns its results.
 local function inside(action, ...)
@@ -307,21 +296,15 @@ describe("a real file operation", function()
     end
   end)
 
-  it("syncs the right parents, however the path is spelled", function()
+  it("syncs the right parent, however the path is spelled", function()
     for path, expected in pairs({
       ["/zklua-absent/a"] = { 1, "fsync </>" },
       ["$/a/b/c"] = { 1, "fsync <$>", "fsync <$/a>" },
-      ["$//d///a//b"] = { 1, "fsync <$>", "fsync <$/d>" },
-      ["$/d/a//"] = { 0, "fsync <$>", "fsync <$/d>" },
-      ["$/d/"] = { 0 },
+      ["$//d///a//b"] = { 1, "fsync <$/d>" },
+      ["$/d/a//"] = { 0, "fsync <$/d>" },
       ["/"] = { 0 },
     }) do
       reset()
-      local above = expected[2] == "fsync <$>" and real("$") or "/"
-      while above ~= "/" do
-        above = above:match("^(.+)/") or "/"
-        table.insert(expected, 2, "fsync <" .. above .. ">")
-      end
       local results, calls = run({ "make_directory", path }, function(line)
         return line:find("^mkdir /zklua%-absent") and true
       end)

@@ -33,8 +33,7 @@ local ROWS = {
   { "server --salvage data DISK/out", ignores = "^close .*version%-2/", reports = "zklua%.auth",
     needs = { "^sync .*/snapshot", "^sync .*log%.", "^sync .*/zklua%.auth" } },
   { "server --to-ensemble a,b,c data DISK/out", ignores = "^close .*/myid",
-    needs = { "^sync .*/myid", "^sync .*/zoo%.cfg", "^sync .*/snapshot", "^sync .*/zklua%.auth", "^sync %./out$",
-      "^sync %.$" } },
+    needs = { "^sync .*/myid", "^sync .*/zoo%.cfg", "^sync .*/snapshot", "^sync .*/zklua%.auth", "^sync %./out$" } },
 }
 
 describe("a command #once", function()
