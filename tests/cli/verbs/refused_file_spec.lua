@@ -28,7 +28,7 @@ local ROWS = {
     needs = { "^write ", "^sync ", "^rename " } },
   { "cp --yes /a @DISK/file", hard_link, ignores = "^close .*%(deleted%)", -- overwritten in place
     needs = { "^write %./file", "^sync %./file", "^close %./file" } },
-  { "lock --started-file DISK/file /l -- echo started", statuses = { [64] = true, [126] = true },
+  { "lock --started-file DISK/file /l -- echo started", statuses = { [64] = true, [126] = true }, empty = true,
     needs = { "^write ", "^close " } },
   { "server --salvage data DISK/out", ignores = "^close .*version%-2/", reports = "zklua%.auth",
     needs = { "^sync .*/snapshot", "^sync .*log%.", "^sync .*/zklua%.auth" } },
@@ -78,6 +78,9 @@ describe("a command #once", function()
     assert.is_true((row.statuses or { true })[result.code], what)
     assert.is_truthy(result.stderr:find("Input/output error") or result.stderr:find("i/o error"), what)
     assert.is_true(is_reported or result.stdout == "", what)
+    if row.empty and call:find("^close ") then -- a line in the file would mean that the command has started
+      assert.equal("", files.read(disk.path .. "/file"), what)
+    end
     assert.is_true(not row.keeps_old or files.read(disk.path .. "/file") == "old", what)
   end
 

@@ -29,6 +29,9 @@ local function replace(name, size)
       done, problem = done and is_truncated, problem or why
     end
     local is_closed, reason = uv.fs_close(descriptor) -- a network file system may report a failed write only now
+    if not is_closed and size > 0 and done and stat.size == 0 then
+      replace(name, 0) -- the command will not start
+    end
     done, problem = done and is_closed, problem or reason
   end
   if not (stat and done) then
