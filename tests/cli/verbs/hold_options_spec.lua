@@ -78,7 +78,7 @@ describe("a command that holds something #once", function()
     end)
 
     it("keeps all servers and credentials", function()
-      local result = sh(([[printf '%%s\n' "addauth digest first:a" "create $P '' auth::cdrwa" "addauth digest second:b" \
+      local result = sh(([[printf '%%s\n' "addauth digest one:a" "create $P '' auth::cdrwa" "addauth digest two:b" \
         "lock $P/job -- echo begun" | z -s 127.0.0.1:%d,$ZKLUA_SERVER]]):format(ports.reserve(1)[1]))
       assert.matches("begun\n$", result.stdout)
       assert.equal(0, result.code, result.stderr)
