@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "store/file.h"
@@ -55,7 +56,7 @@ static void on_chunk(void *argument)
         zkl_log(ZKL_LOG_WARNING,
                 "cannot read %s at offset %lld: %s; its HTTP download is aborted; check the disk",
                 download->name, (long long)download->offset,
-                download->count < 0 ? uv_strerror((int)download->count) : "the file was truncated");
+                download->count < 0 ? strerror((int)-download->count) : "the file was truncated");
     }
     download->done(download->user, chunk);
 }
