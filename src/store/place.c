@@ -71,6 +71,9 @@ int zkl_place_sync(const struct zkl_place *place, struct zkl_store_report *repor
         *strrchr(top, '/') = 0;
         int status = zkl_sync_names(place->files, top);
         if (status != 0) return zkl_failed(report, status, "cannot fsync %s", top);
+        /* `mkdir -p` or an interrupted first start may have just created them. */
+        status = place->files->sync_parents(place->files->context, top);
+        if (status != 0) return zkl_failed(report, status, "cannot fsync the parents of %s", top);
     }
     return 0;
 }

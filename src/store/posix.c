@@ -198,6 +198,23 @@ static int posix_sync_directory(void *context, const char *directory)
     return status;
 }
 
+/* Follows "..", so that relative paths and symbolic links lead to the real parents. */
+static int posix_sync_parents(void *context, const char *directory)
+{
+    char path[PATH_SIZE_MAX];
+    struct stat below, above;
+    if (stat(directory, &below) != 0) return failure();
+    int size = snprintf(path, sizeof path, "%s/..", directory);
+    while (size < PATH_SIZE_MAX && stat(path, &above) == 0 && above.st_dev == below.st_dev &&
+           above.st_ino != below.st_ino) {
+        int status = posix_sync_directory(context, path);
+        if (status != 0 && status != -EACCES && status != -EPERM) return status;
+        size += snprintf(path + size, sizeof path - (size_t)size, "/..");
+        below = above;
+    }
+    return 0;
+}
+
 /* Makes the one directory `path`, whose parent is there. 1: it is new. */
 static int make_one(const void *context, const char *path)
 {
@@ -362,6 +379,7 @@ const struct zkl_files zkl_posix_files = {
     .link = posix_link,
     .make_directory = posix_make_directory,
     .sync_directory = posix_sync_directory,
+    .sync_parents = posix_sync_parents,
     .list = posix_list,
     .lock = posix_lock,
     .locate = posix_locate,

@@ -445,6 +445,17 @@ static int disk_sync_directory(void *context, const char *directory)
     return 0;
 }
 
+/* Not a call of its own, and it never fails: the real one is in posix_calls_spec.lua. */
+static int disk_sync_parents(void *context, const char *directory)
+{
+    struct path path = join(directory, NULL);
+    for (char *slash; (slash = strrchr(path.text, '/')) != NULL;) {
+        *slash = 0;
+        zkl_disk_sync_names(context, path.text);
+    }
+    return 0;
+}
+
 /* The files. */
 static int disk_list(void *context, const char *directory,
                      int (*each)(void *user, const char *name), void *user)
@@ -503,9 +514,10 @@ void zkl_disk_init(struct zkl_disk *disk, uint64_t seed)
     memset(disk, 0, sizeof *disk);
     disk->random.state = seed;
     disk->files = (struct zkl_files) {
-        disk_open,           disk_close, disk_read,  disk_write,  disk_sync,   disk_truncate,
-        disk_allocate,       disk_size,  disk_weigh, disk_rename, disk_remove, disk_link, disk_make_directory,
-        disk_sync_directory, disk_list,  disk_lock,  disk_locate, disk_same,   disk,
+        disk_open,     disk_close,    disk_read,           disk_write,          disk_sync,
+        disk_truncate, disk_allocate, disk_size,           disk_weigh,          disk_rename,
+        disk_remove,   disk_link,     disk_make_directory, disk_sync_directory, disk_sync_parents,
+        disk_list,     disk_lock,     disk_locate,         disk_same,           disk,
     };
 }
 

@@ -48,6 +48,7 @@ static int64_t operate(lua_State *L, const struct zkl_files *files, const char *
     if (strcmp(name, "link") == 0) return files->link(context, TEXT(3), TEXT(4), TEXT(5));
     if (strcmp(name, "make_directory") == 0) return files->make_directory(context, TEXT(3));
     if (strcmp(name, "sync_directory") == 0) return files->sync_directory(context, TEXT(3));
+    if (strcmp(name, "sync_parents") == 0) return files->sync_parents(context, TEXT(3));
     if (strcmp(name, "same") == 0) return files->same(context, FILE_AT(3), TEXT(4), TEXT(5));
     if (strcmp(name, "lock") == 0) {
         return files->lock(context, TEXT(3), TEXT(4), lua_toboolean(L, 5));

@@ -221,6 +221,7 @@ static const struct zkl_files memory_files = {
     .link = fs_link,
     .make_directory = fs_directory,
     .sync_directory = fs_directory,
+    .sync_parents = fs_directory,
     .list = fs_list,
     .lock = fs_lock,
     .locate = fs_locate,

@@ -25,6 +25,7 @@
 #include "main/server/directory.h"
 #include "main/server/errors.h"
 #include "main/server/to_ensemble.h"
+#include "store/file.h"
 
 enum { MEMBERS_MAX = 31, PORTS = 3, SLICE_SIZE = 256 * 1024 };
 
@@ -288,7 +289,10 @@ static bool sync_folders(const struct export *export)
             if (!sync_directory(name)) return false;
         }
     }
-    return sync_directory(export->out);
+    if (!sync_directory(export->out)) return false;
+    int status = zkl_posix_files.sync_parents(NULL, export->out);
+    return status == 0 ||
+           zkl_complain("cannot fsync the parents of %s: %s", export->out, strerror(-status));
 }
 
 /* --- all of it --------------------------------------------------------------------------- */

@@ -315,6 +315,43 @@ describe("a real file operation", function()
     end
   end)
 
+  it("syncs the real parents of a directory, up to the boundary of its file system", function()
+    assert(uv.fs_mkdir(real("$/d/a"), 448))
+    assert(uv.fs_symlink("../d/a", real("$/e/link")))
+    -- Returns the status and the syncs. `answers` replaces the results of some calls, by their numbers.
+    local function sync_parents(path, answers)
+      local results, calls = inside(run, { "sync_parents", path }, function(line, index)
+        return answers[index] or line == ("stat %s/../../.."):format(path) and { device = -1 } or nil
+      end)
+      for _, call in ipairs(calls) do
+        results[#results + 1] = call:match("^fsync <(.*)>")
+      end
+      return results
+    end
+    for _, path in ipairs({ "$/d/a", "d//a/", "e/link", "d/a/." }) do
+      assert.are.same({ 0, "$/d", "$" }, sync_parents(path, {}), path)
+    end
+    assert.are.same({ 0 }, sync_parents("/", {}))
+    assert.are.same({ -E.ENOENT }, sync_parents("absent", {}))
+    local STAT, OPEN, FSYNC = 2, 3, 4 -- of the first parent
+    assert.are.same({ 0 }, sync_parents("d/a", { [STAT] = { device = -1 } }))
+    assert.are.same({ 0 }, sync_parents("d/a", { [STAT] = E.EACCES }))
+    for name, code in pairs(FAULTS) do
+      if name == "EACCES" or name == "EPERM" then
+        assert.are.same({ 0, "$" }, sync_parents("d/a", { [OPEN] = code }), name)
+      else
+        assert.are.same({ code == 0 and -E.EIO or -code, "$/d" }, sync_parents("d/a", { [FSYNC] = code }), name)
+      end
+    end
+  end)
+
+  it("ends the sync of parents at the root", function()
+    local results, calls = run({ "sync_parents", "$/d" }, function(line)
+      return line:find("^stat ") and { device = 1 } or nil
+    end)
+    assert.are.same({ 0, "fsync </>" }, { results[1], calls[#calls - 2] })
+  end)
+
   it("lists every name, until the callback returns a status", function()
     for _, name in ipairs({ ".a", "..b", "..." }) do
       file.write(real("$/d/" .. name), "")

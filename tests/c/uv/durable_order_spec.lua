@@ -70,6 +70,20 @@ describe("a standalone server", function()
     end)
   end
 
+  it("syncs the parents of a dataDir and a dataLogDir that `mkdir -p` has just created", function()
+    run = Traced.new(dir, APART)
+    for _, path in ipairs({ "./a", "./a/b", APART.data, "./c", "./c/d", APART.logs }) do
+      assert(uv.fs_mkdir(run.root .. path:sub(2), tonumber("700", 8)))
+      run.disk:ended({ name = "mkdir", path = path, other = "." })
+    end
+    serve(run)
+    assert.equal(2, run.promised.zxid)
+    run:stop("sigterm")
+    run.trace = {}
+    serve(run)
+    assert.equal(0, run:count("^sync %.$") + run:count("^sync %./[ac]$")) -- a restart does not repeat it
+  end)
+
   -- With few writes in a batch the loop's thread flushes, and with more the logger does.
   for _, batch in ipairs({ 1, 4 }) do
     it(("acknowledges no write, session or watch that arrives during the flush of %d others"):format(batch), function()
@@ -232,9 +246,7 @@ describe("a standalone server", function()
         write(server, server:client(), 3)
       end,
       outcome = function(point)
-        if point:find("mkdir") then -- a later start does not sync the parents of a dataDir that exists
-          return nil
-        elseif point:find("^serving: .*snapshot") then
+        if point:find("^serving: .*snapshot") then
           return not point:find(": unlink .*tmp") and "warn" or nil
         elseif point:find("^serving: allocate") or point:find("^serving: truncate") then
           return "continue"

@@ -33,7 +33,8 @@ local ROWS = {
   { "server --salvage data DISK/out", ignores = "^close .*version%-2/", reports = "zklua%.auth",
     needs = { "^sync .*/snapshot", "^sync .*log%.", "^sync .*/zklua%.auth" } },
   { "server --to-ensemble a,b,c data DISK/out", ignores = "^close .*/myid",
-    needs = { "^sync .*/myid", "^sync .*/zoo%.cfg", "^sync .*/snapshot", "^sync .*/zklua%.auth", "^sync %./out$" } },
+    needs = { "^sync .*/myid", "^sync .*/zoo%.cfg", "^sync .*/snapshot", "^sync .*/zklua%.auth", "^sync %./out$",
+      "^sync %.$" } },
 }
 
 describe("a command #once", function()
