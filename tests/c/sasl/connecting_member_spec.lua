@@ -74,6 +74,9 @@ local KERBEROS_CASES = {
   { "reports success at once", function() return packet(SUCCESS) end, "" },
   { "returns the member's own ticket", function(_, ticket) return packet(SUCCESS, ticket) end, "" },
   { "reports success too early", function(c, ticket) return packet(SUCCESS, kerberos(c, ticket, 0)) end, UNPROVEN },
+  { "reports success instead of its last token", function(c, ticket)
+    return kerberos(c, ticket, 1) and packet(SUCCESS)
+  end, "" },
   { "reports an error at once", function() return packet(ERROR, "") end, REJECTED },
   { "reports an error at the end", function(c, ticket) return packet(ERROR, kerberos(c, ticket, 2)) end, REJECTED },
 }
@@ -185,5 +188,13 @@ describe("a member that connects", function()
       kdc:stop()
     end)
     define(KERBEROS_CASES, options)
+
+    it("logs that no KDC answers, and sends no token", function()
+      kdc:kill()
+      finally(function() kdc:start() end)
+      local accept = listen(select(2, mock.ports(members, MOCK)))
+      mock.start(members, REAL, { MOCK, REAL }, options)
+      assert_closed(accept(), "Cannot contact any KDC")
+    end)
   end)
 end)

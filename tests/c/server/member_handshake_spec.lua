@@ -343,6 +343,34 @@ for _, role in ipairs({ "leader", "follower", "observer" }) do
         assert.same({ "session", "1 OK" }, c:brief())
       end)
 
+      it("waits for the session's committed writes that it has had no time to apply", function()
+        new({ step_us = 100 })
+        e.logs_no_moves = true
+        for i = 1, 80 do -- more than the budget of a turn
+          owner:create("/" .. i, { data = ("x"):rep(32 * 1024) })
+          e.learners[2].host:turn()
+          e:forward(e.learners[2])
+          e:answer(e.learners[2])
+          e.leader:turn()
+        end
+        e:propose()
+        repeat until not e:hear(learner)
+        e:sync(learner)
+        local c = handshake("resumed")
+        c:get("/80")
+        e:commit()
+        e:forward(learner)
+        e:answer(learner)
+        repeat until not e:hear(learner)
+        assert.same({}, c:brief())
+        for _ = 1, 3 do
+          h:turn()
+          h.server:tick()
+        end
+        h:drain()
+        assert.same({ "session", "1 OK" }, c:brief())
+      end)
+
       it("is not taken for a stale connection because of a write from before the move", function()
         e.logs_no_moves = true
         owner:create("/a")

@@ -158,6 +158,9 @@ describe("a follower", function()
       run.disk.calls:hold("tmp%-snapshot")
       propose(run, 1)
       assert.matches("snapshot", run.disk.calls.waiting[1].path)
+      run.leader:propose("create", "/uncommitted", "")
+      flush(run)
+      run:settle()
       local leader = run.leader:successor({ sync = way }, 2)
       elect(run, leader)
       run:logs(way .. " up to zxid 0x100000002")
@@ -167,7 +170,7 @@ describe("a follower", function()
       await_service(run)
       assert.equal(zxid(1, 2), run:recovered().zxid)
       if way == "TRUNC" then
-        assert.matches("those up to zxid 0x100000003 had been committed", run.process.stderr)
+        assert.matches("to 0x100000004.*those up to zxid 0x100000003 had been committed", run.process.stderr)
       end
     end)
   end
