@@ -41,7 +41,7 @@ struct zkl_files {
      * synced in the directory that it lies in. */
     int (*make_directory)(void *context, const char *directory);
     int (*sync_directory)(void *context, const char *directory);
-    /* Syncs every readable directory above `directory` on the same file system. */
+    /* Syncs the directories above `directory` on its file system, except those that refuse it. */
     int (*sync_parents)(void *context, const char *directory);
     /* Calls `each` with every name, in no order, until it returns not 0, which is returned. */
     int (*list)(void *context, const char *directory,

@@ -198,7 +198,8 @@ static int posix_sync_directory(void *context, const char *directory)
     return status;
 }
 
-/* Follows "..", so that relative paths and symbolic links lead to the real parents. */
+/* Follows "..", so that relative paths and symbolic links lead to the real parents. A failed stat
+ * ends the walk, because the error may come from another file system. */
 static int posix_sync_parents(void *context, const char *directory)
 {
     char path[PATH_SIZE_MAX];
@@ -208,7 +209,9 @@ static int posix_sync_parents(void *context, const char *directory)
     while (size < PATH_SIZE_MAX && stat(path, &above) == 0 && above.st_dev == below.st_dev &&
            above.st_ino != below.st_ino) {
         int status = posix_sync_directory(context, path);
-        if (status != 0 && status != -EACCES && status != -EPERM) return status;
+        bool is_refused = status == -EACCES || status == -EPERM || status == -EINVAL ||
+                          status == -EROFS;
+        if (status != 0 && !is_refused) return status;
         size += snprintf(path + size, sizeof path - (size_t)size, "/..");
         below = above;
     }

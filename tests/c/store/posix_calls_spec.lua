@@ -339,6 +339,8 @@ describe("a real file operation", function()
     for name, code in pairs(FAULTS) do
       if name == "EACCES" or name == "EPERM" then
         assert.are.same({ 0, "$" }, sync_parents("d/a", { [OPEN] = code }), name)
+      elseif name == "EINVAL" or name == "EROFS" then -- this directory cannot be synced
+        assert.are.same({ 0, "$/d", "$" }, sync_parents("d/a", { [FSYNC] = code }))
       else
         assert.are.same({ code == 0 and -E.EIO or -code, "$/d" }, sync_parents("d/a", { [FSYNC] = code }), name)
       end
