@@ -324,7 +324,8 @@ run meanwhile. That needs permission to create items; without it, the delay ends
 Graceful shutdown: with --drain, SIGTERM stops the worker from taking items, and the running COMMAND
 may finish. After TIME, or at a second signal, COMMAND is signalled. Unless it has succeeded before
 that, the item is requeued without counting the attempt. With --all, zklua then exits by SIGTERM in
-either case, unless the acknowledgement fails. zklua waits for a COMMAND that ignores the signal.
+either case, unless an acknowledgement is refused during the drain. zklua waits for a COMMAND that
+ignores the signal.
 
 To stop a worker with --drain, signal only zklua, not its process group: a COMMAND that aborts with
 status 0 would complete its item. Under systemd, set KillMode=mixed, and a TimeoutStopSec 15 s
