@@ -5923,8 +5923,8 @@ function Instance:fail() end
 ---@class zklua.SettingsOptions
 --- validates, and can convert, a version before it is published or delivered. See "Validation".
 ---@field check (fun(data: string): any)|nil
---- local file in which `each` keeps the last valid version, for starting while ZooKeeper is unreachable. See "The
---- fallback file" under `settings:each`.
+--- local file in which `each` keeps the last valid version, for starting while ZooKeeper is unreachable. The umask,
+--- not the node's ACL, decides who can read a new file. See "The fallback file" under `settings:each`.
 ---@field file string|nil
 
 --- Returns a versioned configuration value that many programs can subscribe to. The value is simply the node's data, so
@@ -6090,7 +6090,7 @@ function Settings:roll_back(version, options) end
 --- #### The fallback file
 ---
 --- With the option `file`, each delivered version is saved after `fn` returns. The file's mode and owner are preserved,
---- and a symbolic link is followed. A new file's mode follows the umask, not the node's ACL.
+--- and a symbolic link is followed.
 ---
 --- `each` starts with the file's value, and no `stat`, in these cases:
 ---
