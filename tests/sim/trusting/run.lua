@@ -189,7 +189,10 @@ function M.new(world, ticks, release)
     member = { tick_time = self.tick, init_limit = INIT_LIMIT, sync_limit = self.sync_limit,
       session_timeout_min = self.timeout_min } })
   for _, member in ipairs(self.server.members) do
-    function member.on_event(_, kind)
+    function member.on_event(_, kind, state)
+      local role = kind == "state" and state
+      member.has_followed = role == "following" or member.has_followed and kind ~= "serves"
+      member.returned_at = role == "leading" and member.has_followed and world.time or member.returned_at
       member.serves = kind == "serves" or member.serves and kind ~= "state"
       member.serves_since = kind == "serves" and world.time or member.serves_since
     end
