@@ -3,7 +3,6 @@
 
 #include "base/bounds.h"
 #include "client/internal.h"
-#include "wire/reader.h"
 
 #define PROBE_PATIENCE_MS 1000
 /* A ping's lead over the probe of a standalone server. A busy one looks for pings every 100 ms, and
@@ -391,25 +390,12 @@ bool zkl_failover_return(struct zkl_client *client)
     return true;
 }
 
-/* Whether nothing but the start of a frame has ended the silence, and that may be a watch event. */
-static bool may_receive_event(const struct zkl_client *client)
-{
-    const struct zkl_buffer *input = &client->links[client->session.main].input;
-    size_t size = zkl_buffer_size(input);
-    if (size == 0 || client->now_ms - client->failover.progress_ms < base_delay(client))
-        return false;
-    struct zkl_reader reader = { zkl_buffer_start(input), zkl_buffer_start(input) + size, false };
-    (void)zkl_read_i32(&reader); /* the frame's length */
-    return zkl_read_i32(&reader) == ZKL_XID_NOTIFICATION || reader.failed;
-}
-
 static int64_t search_deadline(const struct zkl_client *client)
 {
     const struct zkl_failover *failover = &client->failover;
     int64_t alarm_ms = alarm_time(client);
     if (!failover->searching) return alarm_ms;
-    /* The search is called off, or waits until the frame shows whether the server answers. */
-    if (alarm_ms > client->now_ms) return may_receive_event(client) ? alarm_ms : client->now_ms;
+    if (alarm_ms > client->now_ms) return client->now_ms; /* the search is called off */
     if (failover->target != ZKL_ENDPOINT_NONE) return failover->move_ms;
     if (has_open_probe(client)) return ZKL_NEVER;
     return failover->next_probe_ms == ZKL_NEVER ? client->now_ms : failover->next_probe_ms;

@@ -6,6 +6,9 @@
 -- * With slow disks, a large reply, a round trip of 300 ms or paused clients, no client leaves its server, no write
 --   fails, and an idle client sends only its usual pings.
 -- * The rules of failover/wire.lua hold for every connection.
+--
+-- A rare seed, such as 1062515, exceeds the 2 s: a member that receives nothing sends two watch events in pieces, each
+-- just before the client would move. The client takes those for answers (docs/reference/limits.md, "Early failover").
 local clients = require("sim.failover.clients")
 local clusters = require("sim.ensemble.cluster")
 local episode = require("sim.failover.episodes")

@@ -12,7 +12,7 @@ local FOUND = { queue = { 64, 109 }, barrier = { 481, 7452 }, semaphore = { 529 
   cache = { 142, 146 }, tasks = { 504, 8285232 }, election = { 7 }, lock = { 79 },
   discovery = { 10 }, deadline = { 75, 189, 3099, 5629299 }, reconfig = { 146, 1686 }, journal = { 5629239 },
   progress = { 12846, 16112 }, trusting = { 108, 3200, 15937099 }, queue_fleet = { 779 }, tries = { 8285237 },
-  believer = { 5016738 }, fairness = { 5016729, 5017161 }, failover = { 1062515 } }
+  believer = { 5016738 }, fairness = { 5016729, 5017161 } }
 
 local PATTERNS = { "lock", "rwlock", "semaphore", "multilock", "queue", "election", "barrier",
   "counter", "ids", "gate", "countdown", "member", "group", "live", "stream", "cache", "repeatable",

@@ -300,25 +300,6 @@ describe("early failover", function()
       assert.is_true(took < 1300)
     end)
 
-    for _, cut in ipairs({ 3, 20 }) do
-      it(("that gets no requests, and sends watch events that are split after %d bytes"):format(cut), function()
-        connected()
-        lab:await(w:add_watch("/w"))
-        local deaf, frame, pieces = lab.link, world.watch_frame(world.type.changed, "/w"), 0
-        lab.server.mode = "hung"
-        local xid = w:get("/a")
-        local took = lab:run(5000, function()
-          if w.now % 50 == 0 then
-            pieces = pieces + 1
-            w:feed(pieces % 2 == 1 and frame:sub(1, cut) or frame:sub(cut + 1), deaf.number)
-          end
-          return lab.replies[xid]
-        end)
-        assert.is_true(took < 1400, took)
-        assert.are.equal(1, lab.probes)
-      end)
-    end
-
     it("to close the session", function()
       connected()
       lab.server.mode = "hung"
@@ -450,6 +431,22 @@ describe("early failover", function()
       lab.server.latency = nil
       assert_stayed(xid)
       assert.are.equal(0, lab.probes)
+    end)
+
+    it("while a backlog of watch events arrives in segments, after a stall", function()
+      connected()
+      lab:await(w:add_watch("/w"))
+      lab.server.mode = "hung"
+      local xid, link = w:get("/a"), lab.link
+      lab:run(1100)
+      local bytes = world.watch_frame(world.type.changed, "/w"):rep(2000) .. table.remove(link.out, 1).bytes
+      lab.server.mode = "serves"
+      for at = 1, #bytes, 1448 do -- 36 kB/s
+        assert.are.equal(link, lab.link)
+        w:feed(bytes:sub(at, at + 1447), link.number)
+        lab:run(40)
+      end
+      assert_stayed(xid)
     end)
 
     for _, kind in ipairs({ "repeatable", "unrepeatable" }) do
