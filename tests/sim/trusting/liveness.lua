@@ -19,7 +19,7 @@ local DURATION_MAX = 120 -- of an episode
 ---@field is_silent boolean|nil  the faulty member needs a timer to detect it
 ---@field elects boolean|nil  it causes an election
 ---@field may_win boolean|nil  the faulty member can still get votes
----@field returns boolean|nil  it has won again, because the one election that it stayed out of has failed
+---@field returned number|nil  seconds from the fault until it won again, after two terms and an election without it
 ---@field isolates boolean|nil  it may keep other members from joining the leader
 
 -- The time from the fault until the faulty member has closed its connections, unless it serves again.
@@ -41,8 +41,8 @@ local function limits(fault, timeout)
   if not fault.elects then
     return silence, silence, math.max(2 / 9 * timeout, 2 / 3 * timeout - release)
   end
-  local terms = fault.may_win and FAILED_TERMS * (fault.returns and 2 or 1) or 0
-  return silence, math.max(silence, ELECTION + terms), timeout - early_time(fault, timeout)
+  local terms = fault.may_win and math.max(ELECTION, fault.returned or 0) + FAILED_TERMS or ELECTION
+  return silence, math.max(silence, terms), timeout - early_time(fault, timeout)
 end
 
 local function is_available(healthy, fault)
@@ -112,7 +112,7 @@ function M.check(run, faulty, healthy, fault)
     run:pass(STEP)
     local left, can_serve = 0, is_available(healthy, fault)
     local cut_off = faulty.serves_since <= began and faulty
-    fault.returns = (faulty.returned_at or began) > began
+    fault.returned = faulty.returned_at and faulty.returned_at - began
     for i, holder in ipairs(run.holders) do
       local clock = clocks[i] or {}
       clocks[i] = clock

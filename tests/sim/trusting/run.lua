@@ -14,6 +14,7 @@ local STEP = 0.05 -- seconds between two checks of what is awaited
 local HOLDERS = 4
 local INIT_LIMIT = 10
 local TIMEOUT_MAX = 20 -- ticks
+local ROLE_LETTERS = { leading = "L", following = "F" } -- for the roles that a member has had since it last served
 local REQUESTS = { clients.READ, clients.READ, clients.PING, clients.PING, clients.SYNC, clients.WRITE }
 
 function Run:chance(share)
@@ -191,8 +192,8 @@ function M.new(world, ticks, release)
   for _, member in ipairs(self.server.members) do
     function member.on_event(_, kind, state)
       local role = kind == "state" and state
-      member.has_followed = role == "following" or member.has_followed and kind ~= "serves"
-      member.returned_at = role == "leading" and member.has_followed and world.time or member.returned_at
+      member.roles = kind == "serves" and "" or (member.roles or "") .. (ROLE_LETTERS[role] or "")
+      member.returned_at = role == "leading" and member.roles:find("^F*LLF+L$") and world.time or member.returned_at
       member.serves = kind == "serves" or member.serves and kind ~= "state"
       member.serves_since = kind == "serves" and world.time or member.serves_since
     end
