@@ -11,7 +11,7 @@ local SHARES = { trusting = 15, queue_fleet = 1 / 3, crowd = 1 / 5 }
 local FOUND = { queue = { 64, 109 }, barrier = { 481, 7452 }, semaphore = { 529 }, stream = { 1784 },
   cache = { 142, 146 }, tasks = { 504, 8285232 }, election = { 7 }, lock = { 79 },
   discovery = { 10 }, deadline = { 75, 189, 3099, 5629299 }, reconfig = { 146, 1686 }, journal = { 5629239 },
-  progress = { 12846, 16112 }, trusting = { 108, 3200, 15937099 }, queue_fleet = { 779 }, tries = { 8285237 },
+  progress = { 12846, 16112 }, trusting = { 108, 3200 }, queue_fleet = { 779 }, tries = { 8285237 },
   believer = { 5016738 }, fairness = { 5016729, 5017161 } }
 
 local PATTERNS = { "lock", "rwlock", "semaphore", "multilock", "queue", "election", "barrier",

@@ -19,7 +19,6 @@ local DURATION_MAX = 120 -- of an episode
 ---@field is_silent boolean|nil  the faulty member needs a timer to detect it
 ---@field elects boolean|nil  it causes an election
 ---@field may_win boolean|nil  the faulty member can still get votes
----@field returned number|nil  seconds from the fault until it won again, after two terms and an election without it
 ---@field isolates boolean|nil  it may keep other members from joining the leader
 
 -- The time from the fault until the faulty member has closed its connections, unless it serves again.
@@ -41,8 +40,8 @@ local function limits(fault, timeout)
   if not fault.elects then
     return silence, silence, math.max(2 / 9 * timeout, 2 / 3 * timeout - release)
   end
-  local terms = fault.may_win and math.max(ELECTION, fault.returned or 0) + FAILED_TERMS or ELECTION
-  return silence, math.max(silence, terms), timeout - early_time(fault, timeout)
+  return silence, math.max(silence, ELECTION + (fault.may_win and FAILED_TERMS or 0)),
+    timeout - early_time(fault, timeout)
 end
 
 local function is_available(healthy, fault)
@@ -112,7 +111,6 @@ function M.check(run, faulty, healthy, fault)
     run:pass(STEP)
     local left, can_serve = 0, is_available(healthy, fault)
     local cut_off = faulty.serves_since <= began and faulty
-    fault.returned = faulty.returned_at and faulty.returned_at - began
     for i, holder in ipairs(run.holders) do
       local clock = clocks[i] or {}
       clocks[i] = clock

@@ -14,7 +14,6 @@ local STEP = 0.05 -- seconds between two checks of what is awaited
 local HOLDERS = 4
 local INIT_LIMIT = 10
 local TIMEOUT_MAX = 20 -- ticks
-local ROLE_LETTERS = { leading = "L", following = "F" } -- for the roles that a member has had since it last served
 local REQUESTS = { clients.READ, clients.READ, clients.PING, clients.PING, clients.SYNC, clients.WRITE }
 
 function Run:chance(share)
@@ -190,10 +189,7 @@ function M.new(world, ticks, release)
     member = { tick_time = self.tick, init_limit = INIT_LIMIT, sync_limit = self.sync_limit,
       session_timeout_min = self.timeout_min } })
   for _, member in ipairs(self.server.members) do
-    function member.on_event(_, kind, state)
-      local role = kind == "state" and state
-      member.roles = kind == "serves" and "" or (member.roles or "") .. (ROLE_LETTERS[role] or "")
-      member.returned_at = role == "leading" and member.roles:find("^F*LLF+L$") and world.time or member.returned_at
+    function member.on_event(_, kind)
       member.serves = kind == "serves" or member.serves and kind ~= "state"
       member.serves_since = kind == "serves" and world.time or member.serves_since
     end
