@@ -231,6 +231,7 @@ describe("the release #once", function()
           home, TRIPLETS[architecture], deb("libzklua-dev", architecture),
           deb("libzklua0", architecture))
         assert.equal("/tls\ninside\noutside\n", run(home, [[
+          : >log
           zklua server --memory --listen 127.0.0.1:2181,tls:127.0.0.1:2281 --cert cert --key key 2>log &
           until grep -q serving log; do kill -0 $!; sleep 0.1; done
           ZKLUA_TLS_CA=cert zklua -s tls:127.0.0.1:2281 -e 'print((assert(assert(zk.connect()):create("/tls", ""))))'
