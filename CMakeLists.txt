@@ -5,7 +5,7 @@ get_property(release_flags_help CACHE CMAKE_C_FLAGS_RELEASE PROPERTY HELPSTRING)
 if(release_flags_help MATCHES "on the command line")
   set(ZKLUA_RELEASE_FLAGS_GIVEN ON CACHE INTERNAL "")
 endif()
-project(zklua VERSION 1.2.0 LANGUAGES C)
+project(zklua VERSION 2.0.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)

@@ -4,7 +4,7 @@
 --- `api_version.before` and `api.before`.
 local api_version = {}
 
-local RELEASES = { "0.1", "0.3", "0.4", "0.5", "0.6", "0.7", "1.0", "1.1", "1.2" } -- oldest first
+local RELEASES = { "0.1", "0.3", "0.4", "0.5", "0.6", "0.7", "1.0", "1.1", "1.2", "2.0" } -- oldest first
 
 ---@type table<string, integer>
 local RANKS = { [""] = #RELEASES }

@@ -100,4 +100,11 @@ return {
     pages = { "developing/queues" },
     recipes = { "nodes" },
   },
+  {
+    version = "1.2", commit = "4a656ae8", commands = "docs/reference/commands.md", c_example = "scripts/c/lock.c",
+    ensemble_files = true, auth_record = true, owners_record = true, docs_spec = "tests/docs/docs_spec.lua",
+    specs = {},
+    pages = { "operating/acls" },
+    recipes = { "nodes" },
+  },
 }

@@ -2,7 +2,7 @@
 -- `tools/git_rockspec` writes a copy that fetches the source from a git URL. See packaging/README.md.
 rockspec_format = "3.0"
 package = "zklua"
-version = "1.2.0-1"
+version = "2.0.0-1"
 -- The clone in the current directory: see luarocks/fetch/clone.lua. Newer LuaRocks releases do not derive `dir`.
 source = { url = "clone://zklua", dir = "zklua" }
 description = {

@@ -1,0 +1,1 @@
+require("package.releases.checks")("1.2")
