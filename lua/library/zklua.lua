@@ -48,9 +48,8 @@ local zk = {}
 ---
 --- A request on a closed client raises an error in the *task* that closed the client. Other tasks get CLOSED.
 ---
---- Some calls ignore an unknown option or a surplus argument, because an earlier release did. They log a warning, once
---- for each line of your program. A surplus argument that may be an extra result of another call, such as a stat, logs
---- none.
+--- A surplus argument logs a warning, once for each line of your program, unless it may be an extra result of another
+--- call, such as a stat. So does an option that has no effect beside another one.
 ---
 --- ### Functions that run a callback
 ---

@@ -87,6 +87,20 @@ function check.list(list, name, is_strict)
   end
 end
 
+--- Raises for a hole, and for options that were written inside a list, as in `zk.run{ "ls", timeout = 5 }`.
+---@param list any
+---@param name string
+function check.only_items(list, name)
+  if type(list) == "table" and not getmetatable(list) then
+    check.list(list, name, true)
+    for key in pairs(list) do
+      if type(key) == "string" and key ~= "n" then -- `n` is that of table.pack
+        wrong(("%s must be a plain list: pass %s among the options, or remove it"):format(name, key))
+      end
+    end
+  end
+end
+
 --- The kinds of a call's options by name: `kinds`, and what every call has.
 function check.kinds(kinds)
   kinds.timeout, kinds.deadline, kinds.fail_fast = "seconds", "seconds", "boolean"

@@ -1,14 +1,13 @@
---- Warns about arguments and options that have no effect. They cannot be errors, because a release accepted them.
+--- Warns about arguments and options that have no effect.
 ---
 --- A warning names the program's line, and is logged once for it. Lua passes all results of a call in the last
 --- position, as in `item:fail(text:gsub(...))`, so a value that may be such a result is not reported.
 ---
 --- `owner` is any public object, or a runtime. The warning goes to the log of its client, if it has one.
 local caller = require "zklua.base.caller"
-local check = require "zklua.base.check"
+local wrong = require "zklua.base.wrong"
 
 local WARNINGS_MAX = 1000 -- different ones for each runtime
-local NAMES_MAX, NAME_MAX = 8, 40 -- options in one warning, and bytes of each
 
 -- The fields that lead from a public object towards its client or runtime.
 local LINKS = { "_client", "_runtime", "_state", "_cache", "_queue", "_read", "_held", "_inner", "client" }
@@ -62,65 +61,11 @@ function ignored.option(owner, call, name, why)
   warn(owner, call, name, ("the option %s %s"):format(name, why))
 end
 
-local function list_names(names)
-  table.sort(names)
-  local shown = {}
-  for i = 1, math.min(#names, NAMES_MAX) do
-    shown[i] = names[i]:sub(1, NAME_MAX):gsub("%c", "?")
-  end
-  return table.concat(shown, ", ") .. (#names > NAMES_MAX and ", ..." or "")
-end
-
 --- Whether `value` can be meant as options: a table, but not a stat.
 ---@param value any
 ---@return boolean
 function ignored.is_options(value)
   return type(value) == "table" and rawget(value, "czxid") == nil
-end
-
---- Reports the keys of `options` that are not in `kinds`, and the values of another kind.
----@param owner table
----@param call string
----@param options table
----@param kinds table<string, string|boolean>  as for check.options; a boolean is the only value of its option
-function ignored.options(owner, call, options, kinds)
-  local names
-  for name, given in next, options do
-    local kind = kinds[name]
-    if type(kind) ~= "string" and given ~= kind then
-      names = names or {}
-      names[#names + 1] = (type(name) == "string" or type(name) == "number") and tostring(name) or type(name)
-    elseif type(kind) == "string" and not check.accepts(given, kind) then
-      warn(owner, call, name, ("the invalid option %s: expected %s, got %s"):format(name, kind, type(given)))
-    end
-  end
-  if names then
-    warn(owner, call, "options", "these options; remove them: " .. list_names(names))
-  end
-end
-
---- Reports a hole, and options that were written inside a list, as in `zk.run{ "ls", timeout = 5 }`.
----@param owner table
----@param call string
----@param list any
-function ignored.in_list(owner, call, list)
-  if type(list) ~= "table" or getmetatable(list) then
-    return
-  end
-  local hole = check.find_hole(list)
-  if hole then
-    warn(owner, call, "hole", ("or misreads part of its list, which has nil at index %d: remove the hole"):format(hole))
-  end
-  local names
-  for key in pairs(list) do
-    if type(key) == "string" and key ~= "n" then -- `n` is that of table.pack
-      names = names or {}
-      names[#names + 1] = key
-    end
-  end
-  if names then
-    warn(owner, call, "keys", "these keys inside its list: " .. list_names(names))
-  end
 end
 
 -- Whether a table has named fields, and is not an object or record of the library.
@@ -147,7 +92,7 @@ end
 function ignored.argument(owner, call, position, value, previous)
   local kind = type(value)
   if ignored.is_options(value) and has_options(value) then
-    ignored.options(owner, call, value, {})
+    wrong(("%s takes no options as argument %d"):format(call, position))
   elseif value and (position == 1 and (kind ~= "table" or next(value) ~= nil) or kind == "function"
     or kind == "string" and previous == nil
     or (kind == "number" or value == true) and (previous == nil or type(previous) == "function"

@@ -176,6 +176,9 @@ end
 --- The options of zk.connect([servers,] [options]) as connection.new takes them; whether nobody has named the
 --- server.
 function Client.options(runtime, servers, options)
+  if type(servers) == "table" and servers[1] then
+    check.only_items(servers, "servers")
+  end
   if type(servers) == "table" and options == nil and not servers[1] then
     servers, options = servers.servers, servers
   end
@@ -218,7 +221,6 @@ local function report_ignored(client, servers, options)
     servers, options = nil, options or servers
   end
   options = options or {}
-  ignored.in_list(client, "zk.connect", servers)
   if servers and options.servers and options.servers ~= servers then
     ignored.option(client, "zk.connect", "servers", "because the servers are already given")
   end

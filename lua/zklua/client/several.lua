@@ -1,10 +1,8 @@
 --- Operations that are more than one request, or about more than one node: whole paths, and many nodes at once.
 --- update.lua has read-modify-write.
-local added_argument = require "zklua.base.added_argument"
 local by_caller = require "zklua.base.by_caller"
 local errors = require "zklua.base.errors"
 local fallbacks = require "zklua.client.fallbacks"
-local ignored = require "zklua.base.ignored"
 local nodes = require "zklua.client.nodes"
 local check = require "zklua.base.check"
 local paths = require "zklua.base.path"
@@ -24,7 +22,7 @@ local CLOSE = 5 -- seconds that the session for creating a chroot may take to cl
 
 local M = {}
 
-local CALL, READ = check.kinds({}), { "string", "string" }
+local CALL = check.kinds({})
 local ENSURE = check.kinds({ acl = "any", container = "boolean" })
 
 -- Whole paths ----------------------------------------------------------------
@@ -113,7 +111,7 @@ local function check_reads(self, list)
       paths.check(item[2], ("path of list[%d]"):format(i))
     end
     if next(item, (next(item, (next(item))))) then -- it has a third field
-      ignored.options(self, "c:read_many", item, READ)
+      wrong(("list[%d] must have only an operation and a path"):format(i))
     end
     operations[i] = { item[1], full_path(self, item[2]) }
   end
@@ -155,9 +153,9 @@ function M.attach(Client)
 
   function Client:read_many(list, options)
     local operations = check_reads(self, list)
-    ignored.in_list(self, "c:read_many", list)
+    check.only_items(list, "list")
     if not operations[1] then
-      added_argument.options(self, "c:read_many", options, CALL)
+      check.options(options, CALL)
       return {}
     end
     local results, message, code = read_many(self, operations, self:limits(options))

@@ -1,5 +1,4 @@
 --- The builder of a multi: operations that happen all or not at all.
-local added_argument = require "zklua.base.added_argument"
 local by_caller = require "zklua.base.by_caller"
 local colon = require "zklua.base.colon"
 local errors = require "zklua.base.errors"
@@ -164,7 +163,7 @@ function Transaction:commit(options)
   self.committed = true
   local operations = self.operations
   if not operations[1] then
-    added_argument.options(self.client, "transaction:commit", options, COMMIT, 1)
+    check.options(options, COMMIT)
     return {}
   end
   local client = self.client

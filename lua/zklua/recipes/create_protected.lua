@@ -2,7 +2,6 @@
 ---
 --- "Protected" is Curator's term: the name contains a UUID, by which the node is found after a lost reply. A node
 --- belongs to one session, and nothing here continues on the next. lua/library/zklua.lua has the contract.
-local added_argument = require "zklua.base.added_argument"
 local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
@@ -206,7 +205,7 @@ function Node:hold(options)
   if is_deleted(self) then
     wrong(("hold: protected node %s was already deleted; create a new one"):format(self._node.path))
   end
-  return hold(self, added_argument.options(self._client, "node:hold", options, { grace = "any" }, 1))
+  return hold(self, check.options(options, { grace = "any" }))
 end
 
 ---@return true|nil ok, string|nil message, string|nil code

@@ -115,7 +115,7 @@ function Election:campaign(fn, options)
   end
   check.value(fn, "function", "fn")
   local client = self._client
-  options = added_argument.options(client, "election:campaign", options, { grace = "any" }, 2, fn)
+  options = check.options(options, { grace = "any" })
   local grace = graces.of_function(client, options.grace, self._grace)
   return client.runtime:scope(function(scope)
     note(self, self._races, scope)

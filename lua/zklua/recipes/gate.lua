@@ -9,7 +9,7 @@
 --- is no gate), NOAUTH. Connection loss and loss of the session: goes on; a change whose reply was lost
 --- happens once, but where the session ends just then it is made again. Cancelled or timed out: nothing
 --- is left. Costs a request for each who waits, whatever their number, and none when it opens.
-local added_argument = require "zklua.base.added_argument"
+local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local paths = require "zklua.base.path"
 local readable = require "zklua.base.readable"
@@ -19,7 +19,7 @@ local Gate = {}
 Gate.__index = Gate
 
 local function new(client, path, options)
-  added_argument.options(client, "c:gate", options, { container = false }) -- its parents are persistent
+  check.options(options, {})
   return setmetatable({ _client = client, _path = paths.check_below_root(path, "path") }, Gate)
 end
 

@@ -9,7 +9,6 @@
 --- Errors: NODEEXISTS (`join`: another has the name), TIMEOUT (`wait`), NOAUTH. Connection loss and loss
 --- of the session: goes on. Costs two requests for a list. Who follows reads each node that has changed;
 --- the list itself is read anew only after a lost connection.
-local added_argument = require "zklua.base.added_argument"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local members = require "zklua.recipes.member"
@@ -28,7 +27,7 @@ MemberGroup.__index = MemberGroup
 
 local function new(client, path, options)
   paths.check(path, "path")
-  client = parents.client_for(client, added_argument.options(client, "c:group", options, OPTIONS).container)
+  client = parents.client_for(client, check.options(options, OPTIONS).container)
   return setmetatable({ _client = client, _path = path }, MemberGroup)
 end
 

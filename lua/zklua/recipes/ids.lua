@@ -12,7 +12,6 @@ local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local counters = require "zklua.recipes.counter"
 local flags = require "zklua.task.flag"
-local ignored = require "zklua.base.ignored"
 local mutex = require "zklua.task.mutex"
 local warn_if_forked = require "zklua.client.fork_warning"
 local writer = require "zklua.recipes.counter.writer"
@@ -90,10 +89,8 @@ end
 ---@return number|nil id, string|nil message, string|nil code
 function Ids:next(options)
   if self._next <= self._last then
-    if type(options) == "table" then
-      ignored.options(self, "ids:next", options, check.WAIT)
-    elseif options and type(options) ~= "number" then
-      ignored.argument(self, "ids:next", 1, options)
+    if options and type(options) ~= "number" then
+      check.options(options, check.WAIT)
     end
     if self._forks ~= forks() then -- checked here, which costs less than the call
       warn_if_forked(self._client.connection)

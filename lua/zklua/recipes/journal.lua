@@ -15,7 +15,6 @@
 --- Cancelled: the place of the reader is noted, its lock given up. Costs: an entry one request, the first of an
 --- object two; a reader two or three for each change, and one to note its place. Trimming: a list each tenth of
 --- `keep`, some ten questions, and two requests for each hundred.
-local added_argument = require "zklua.base.added_argument"
 local by_caller = require "zklua.base.by_caller"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
@@ -260,7 +259,7 @@ end
 function Journal:each(name, fn, options)
   check.value(name, "string", "the first argument, reader,")
   check.value(fn, "function", "fn")
-  options = added_argument.options(self._client, "journal:each", options, { grace = "any" }, 3, fn)
+  options = check.options(options, { grace = "any" })
   return readers.each(self, paths.named(self._readers, name, "reader"), fn,
     graces.of_function(self._client, options.grace, self._grace))
 end

@@ -7,7 +7,6 @@
 --- Errors, connection loss: as lock.lua. Cancellation, timeout: those that were taken are given back.
 --- Loss: one that goes while another is waited for is taken again, with all others; afterwards all are
 --- LOST with one of them, and released together. Costs what they cost one by one.
-local added_argument = require "zklua.base.added_argument"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local graces = require "zklua.client.grace"
@@ -54,8 +53,8 @@ end
 ---@param options zklua.ContainerOptions|nil  of the locks that are given as paths
 function M.new(client, locks, options)
   check.value(locks, "table", "locks")
-  local used = added_argument.options(client, "c:multilock", options, { container = "boolean", grace = "any" })
-  ignored.in_list(client, "c:multilock", locks)
+  local used = check.options(options, { container = "boolean", grace = "any" })
+  check.only_items(locks, "locks")
   local sorted, names, has_path = {}, {}, false
   for i, lock in ipairs(locks) do
     sorted[i] = lock_of(client, lock, i, used)

@@ -10,11 +10,9 @@
 --- Errors: NOAUTH and FOREIGN of a single item go to the log, and it
 --- is tried again. Connection loss: goes on. Loss of the session: the items are lost, and the member is
 --- there again on the next one. Cancellation: all is let go. Costs: see contender/shares.lua.
-local added_argument = require "zklua.base.added_argument"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local graces = require "zklua.client.grace"
-local ignored = require "zklua.base.ignored"
 local monitors = require "zklua.recipes.partition.monitor"
 local outage = require "zklua.contender.held.outage_errors"
 local parents = require "zklua.contender.parents"
@@ -84,7 +82,7 @@ local function new(client, path, items, options)
   paths.check(path, "path")
   options = check.options(options, OPTIONS)
   client = parents.client_for(client, options.container)
-  ignored.in_list(client, "c:partition", items)
+  check.only_items(items, "items")
   local weight = options.weight or 1
   if not (weight > 0 and weight < math.huge) then
     wrong("weight must be greater than 0")
@@ -102,7 +100,7 @@ end
 ---@return true|nil, string|nil message, string|nil code
 function Partition:each(fn, options)
   check.value(fn, "function", "fn")
-  options = added_argument.options(self._client, "partition:each", options, { grace = "any" }, 2, fn)
+  options = check.options(options, { grace = "any" })
   return self._shares:run(function(item, held)
     local has_returned = outage.call(held, function()
       local function report(...)

@@ -190,7 +190,7 @@ function Queue:put_all(list, options)
   for i, data in ipairs(list) do
     check.value(data, "string", ("list[%d]"):format(i))
   end
-  ignored.in_list(self, "queue:put_all", list)
+  check.only_items(list, "list")
   return add(self, list, options, PUT)
 end
 
@@ -244,8 +244,7 @@ end
 
 --- `for item in queue:items() do`; ends when this handle is closed or the task cancelled.
 function Queue:items(options)
-  options = added_argument.options(self._client, "queue:items", options, { grace = "any" }, 1)
-  options.wait = math.huge
+  options = { grace = check.options(options, { grace = "any" }).grace, wait = math.huge }
   return function()
     local item, message, code = self:take(options)
     if not item and code ~= "CLOSED" and code ~= "CANCELLED" then

@@ -22,7 +22,6 @@
 --- Costs: 11 requests for a task, one more for each report, and about five reads by each worker that could get it:
 --- see recipes/tasks/standby.lua.
 local acl_copy = require "zklua.client.acl.copy"
-local added_argument = require "zklua.base.added_argument"
 local check = require "zklua.base.check"
 local closing = require "zklua.base.closing"
 local colon = require "zklua.base.colon"
@@ -32,7 +31,6 @@ local errand = require "zklua.recipes.tasks.errand"
 local exhausted = require "zklua.contender.parents.sequence_overflow"
 local flags = require "zklua.task.flag"
 local graces = require "zklua.client.grace"
-local ignored = require "zklua.base.ignored"
 local ledger = require "zklua.recipes.tasks.ledger"
 local parents = require "zklua.contender.parents"
 local paths = require "zklua.base.path"
@@ -60,7 +58,7 @@ Tasks.__index = Tasks
 
 local function new(client, path, options)
   paths.check(path, "path")
-  options = added_argument.options(client, "c:tasks", options, OPTIONS)
+  options = check.options(options, OPTIONS)
   client = parents.client_for(client, options.container)
   local self = { _client = client, _path = path, _working = {}, _grace = graces.checked(client, options.grace) }
   for _, folder in ipairs({ "Tasks", "Workers", "Locks", "Status", "Failed" }) do
@@ -266,7 +264,7 @@ function Tasks:work(options)
   options = check.options(options, WORK)
   local client, handlers = self._client, options.handlers or wrong("handlers must be a table of functions")
   for _, handler in pairs(handlers) do
-    ignored.in_list(client, "tasks:work", handler)
+    check.only_items(handler, "a handler")
   end
   local weight, keep = options.weight or 1, options.results or KEEP
   if not (weight > 0 and weight < math.huge) or options.tries == 0 or options.tasks == 0 then

@@ -172,7 +172,7 @@ function M.run(options, ...)
   local log = new_log()
   ignored.surplus(log, "sim.run", 1, options, ...)
   for _, name in ipairs({ "processes", "faults", "operator" }) do
-    ignored.in_list(log, "sim.run", options[name])
+    check.only_items(options[name], name)
   end
   if options.arguments and options.main then
     ignored.option(log, "sim.run", "arguments", "with main; they are for file")

@@ -186,7 +186,7 @@ local function run(runtime, argv, options, shares_grace)
   options = options or {}
   check_arguments(argv, options)
   local is_checked, unused = find_check(argv, options)
-  ignored.in_list(runtime, "zk.run", unused)
+  check.only_items(unused, "argv")
   if options.limit and options.stdout == "inherit" and options.stderr ~= "capture" then
     ignored.option(runtime, "zk.run", "limit", "because no output is captured")
   end

@@ -93,14 +93,14 @@ local UNCHECKED = { ["zk.hostname"] = true, ["zk.format_zxid"] = true, ["zk.path
 describe("what has no effect", function()
   local zk, c, warnings
 
-  local function start(api)
+  local function start()
     if zk then
       zk.runtime:close(0)
     end
     warnings = {}
     zk = facades.new(runtimes.new({ log = function(level, message)
       warnings[#warnings + 1] = level == "warning" and message or nil
-    end }), api or "")
+    end }))
     c = assert(zk.connect("memory:"))
   end
 
@@ -125,13 +125,10 @@ describe("what has no effect", function()
     local count = name and select(2, parameters:gsub("[%w_]+", ""))
     if class and not parameters:find("...", 1, true) then
       it("is reported after the arguments of " .. name .. " #heavy", function()
-        for _, api in ipairs({ "", "0.1" }) do
-          for _, make in ipairs(assert(OBJECTS[class], "add the class to OBJECTS")) do
-            start(api)
-            local object = assert(make(c, zk))
-            assert.matches(method .. " ignores these options; remove them: bogus", probe(count + 1, object[method],
-              object), 1, true)
-          end
+        for _, make in ipairs(assert(OBJECTS[class], "add the class to OBJECTS")) do
+          start()
+          local object = assert(make(c, zk))
+          assert.matches("option", probe(count + 1, object[method], object))
         end
       end)
     elseif name and not class and not parameters:find("...", 1, true) and not UNCHECKED[name] then
@@ -142,7 +139,7 @@ describe("what has no effect", function()
         end
         -- zk.group passes further arguments to its function.
         local text = probe(count + 1, fn)
-        assert.equal(name ~= "zk.group", text:find(name .. " ignores these options", 1, true) ~= nil, text)
+        assert.equal(name ~= "zk.group", text:find(name .. " takes no options", 1, true) ~= nil, text)
       end)
     end
     if class and (parameters == "options" or parameters == "path, options") then
@@ -161,33 +158,11 @@ describe("what has no effect", function()
     ["held:release ignores argument 1, a number"] = function() return c:lock("/l"):acquire():release(5) end,
     ["c:create ignores argument 4, a string"] = function() return c:create("/p", "x", nil, "ephemeral") end,
     ["item:done ignores argument 1, a string"] = function() return item(c):done("result") end,
-    ["item:retry ignores the option delay as a bare number"] = function() return item(c):retry(5) end,
     ["c:exists ignores argument 3, a function"] = function() return c:exists("/", nil, nothing) end,
     ["c:create ignores argument 4, a number"] = function() return c:create("/a", "", {}, 5) end,
-    ["queue:items ignores argument 1, a number"] = function() return c:queue("/q"):items(5) end,
-    ["campaign ignores argument 2, a number"] = function() return c:election("/e"):campaign(tostring, 5) end,
-    ["c:gate ignores these options; remove them: container"] = function()
-      return c:gate("/g", { container = true })
-    end,
-    ["c:multilock ignores these options; remove them: id, wait"] = function()
-      return c:multilock({ "/l" }, { container = true, wait = 1, id = "a" })
-    end,
     ["c:multilock ignores the option container"] = function()
       return c:multilock({ c:lock("/l") }, { container = false })
     end,
-    ["c:multilock ignores these keys inside its list: wait"] = function() return c:multilock{ "/l", wait = 1 } end,
-    ["zk.run ignores these keys inside its list: timeout"] = function() return zk.run{ "true", timeout = 1 } end,
-    ["put_all ignores these keys inside its list: delay"] = function()
-      return c:queue("/q"):put_all{ "a", delay = 5 }
-    end,
-    ["c:partition ignores these keys inside its list: weight"] = function()
-      return c:partition("/p", { "a", weight = 2 })
-    end,
-    ["c:read_many ignores these options; remove them: watch"] = function()
-      return c:read_many{ { "get", "/", watch = nothing } }
-    end,
-    ["c:read_many ignores these options; remove them: bogus"] = function() return c:read_many({}, { bogus = 1 }) end,
-    ["zk.connect ignores these keys inside its list: id"] = function() return zk.connect{ "memory:", id = "a" } end,
     ["zk.connect ignores the option servers"] = function() return zk.connect("memory:", { servers = "memory:1" }) end,
     ["zk.run ignores the option limit"] = function() return zk.run({ "true" }, { stdout = "inherit", limit = 1 }) end,
     ["this call ignores the option timeout"] = function()
@@ -211,6 +186,21 @@ describe("what has no effect", function()
       assert.matches(expected, warnings[1], 1, true)
     end)
   end
+
+  it("is an error if it is an unknown option, or a key inside a list", function()
+    assert.has_error(function() item(c):retry(5) end)
+    assert.has_error(function() c:queue("/q"):items(5) end)
+    assert.has_error(function() c:election("/e"):campaign(tostring, 5) end)
+    assert.has_error(function() c:gate("/g", { container = true }) end)
+    assert.has_error(function() c:multilock({ "/l" }, { container = true, wait = 1, id = "a" }) end)
+    assert.has_error(function() c:multilock{ "/l", wait = 1 } end)
+    assert.has_error(function() zk.run{ "true", timeout = 1 } end)
+    assert.has_error(function() c:queue("/q"):put_all{ "a", delay = 5 } end)
+    assert.has_error(function() c:partition("/p", { "a", weight = 2 }) end)
+    assert.has_error(function() c:read_many{ { "get", "/", watch = nothing } } end)
+    assert.has_error(function() c:read_many({}, { bogus = 1 }) end)
+    assert.has_error(function() zk.connect{ "memory:", id = "a" } end)
+  end)
 
   it("is reported among the settings of TLS", function()
     local tls = require("zklua.session.tls")
@@ -239,7 +229,6 @@ describe("what has no effect", function()
     assert(item(c):fail(assert("why", "no reason")))
     assert(c:lock("/m"):with({}, assert(nothing, "no function")))
     assert(c:queue("/q"):put_all(table.pack and table.pack("a") or { "a" }, {}))
-    assert(c:gate("/g", { container = false }))
     assert(zk.event():set() and zk.sleep(math.modf(0.5)))
     assert(zk.path.name(assert(c:create("/c", ""))))
     assert(("NOW"):gsub("NOW", zk.now))
@@ -256,11 +245,11 @@ describe("what has no effect", function()
     local flag = zk.flag()
     local line = debug.getinfo(1, "l").currentline
     for i = 1, 3 do
-      flag:is_set({ ["key" .. i] = 1 })
-      flag:is_set({ other = 1 })
+      flag:is_set(i)
+      flag:is_set(true)
     end
     assert.equal(2, #warnings)
-    assert.matches(("ignored_spec.lua:%d: flag:is_set ignores these options; remove them: key1"):format(line + 2),
+    assert.matches(("ignored_spec.lua:%d: flag:is_set ignores argument 1"):format(line + 2),
       warnings[1], 1, true)
   end)
 

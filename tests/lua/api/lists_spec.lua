@@ -3,8 +3,7 @@ local facades = require("zklua.facade")
 local runtimes = require("zklua.runtime")
 
 describe("a list", function()
-  local lines = {}
-  local zk = facades.new(runtimes.new({ log = function(_, line) lines[#lines + 1] = line end }))
+  local zk = facades.new(runtimes.new({ log = function() end }))
 
   local function connect()
     return assert(zk.connect(zk.server().connect_string))
@@ -38,12 +37,9 @@ describe("a list", function()
       assert(zk.run(list))
     end },
   }) do
-    it("with a hole causes a warning in " .. name, zk.test(function()
-      lines = {}
+    it("with a hole is rejected by " .. name, zk.test(function()
       case[2](connect(), { case[1], nil })
-      assert.not_matches("nil", table.concat(lines))
-      case[2](connect(), { case[1], [4] = case[1] })
-      assert.matches("has nil at index 2", table.concat(lines))
+      assert.error_matches(function() case[2](connect(), { case[1], [4] = case[1] }) end, "%[2%] is nil")
     end))
   end
 end)

@@ -1,9 +1,7 @@
 --- A worker's service registries for one ensemble. They read the caches instead of a session.
-local added_argument = require "zklua.base.added_argument"
 local balancer = require "zklua.nginx.discovery.balancer"
 local check = require "zklua.base.check"
 local discovery = require "zklua.recipes.discovery"
-local ignored = require "zklua.base.ignored"
 local instances = require "zklua.nginx.discovery.instances"
 local parents = require "zklua.contender.parents"
 local readable = require "zklua.base.readable"
@@ -52,10 +50,8 @@ local function client_from_memory(self, container)
       client.whole = client.whole or self.copies:replica(path) -- not to be copied again for each `changes`
       return client.whole
     end,
-    names_below = function(client, path, options)
-      if options then
-        added_argument.options(client, "discovery:services", options, CALL, 1)
-      end
+    names_below = function(_, path, options)
+      check.options(options, CALL)
       local names, message, code = self:cache(path):children("/")
       if code then
         return nil, message, code
@@ -104,8 +100,8 @@ function M.get(self, path, options)
     client.discovery, registry.balance, registry.report = registry, balancer.balance, balancer.report
     self.discoveries.by_key[key], registry._followed = registry, retainers.weak_table()
     self.discoveries.registries:add(registry)
-  elseif type(options) == "table" then -- the first call has raised an error for them
-    ignored.options(self.runtime, "zk.discovery", options, discovery.OPTIONS)
+  else
+    check.options(options, discovery.OPTIONS)
   end
   return registry
 end

@@ -1,11 +1,9 @@
 --- An item that was taken with `lease = false`.
 local acl_copy = require "zklua.client.acl.copy"
-local added_argument = require "zklua.base.added_argument"
 local aside = require "zklua.recipes.queue.aside"
 local check = require "zklua.base.check"
 local clock = require "zklua.recipes.queue.clock"
 local colon = require "zklua.base.colon"
-local ignored = require "zklua.base.ignored"
 local items = require "zklua.recipes.queue.items"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
@@ -31,16 +29,12 @@ function M.new(item)
     _place = item._place, _client = item._client, _original_acl = item._original_acl }, UnleasedItem)
 end
 
---- The positive delay in the options of `release` or `retry`, which took no argument before release 0.6.
+--- The positive delay in the options of `release` or `retry`.
 ---@param item { _client: zklua.Client }
 ---@param options any
 ---@return number|nil
 function M.delay_of(item, options)
-  if type(options) == "number" then
-    ignored.option(item, "item:release or item:retry", "delay", "as a bare number; use { delay = SECONDS }")
-    return nil
-  end
-  local delay = added_argument.options(item, "item:release or item:retry", options, { delay = "seconds" }, 1).delay
+  local delay = check.options(options, { delay = "seconds" }).delay
   clock.warn_of_date(item._client, delay or 0)
   return delay and delay > 0 and delay or nil
 end
