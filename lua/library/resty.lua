@@ -157,7 +157,6 @@ function zk.client() end
 --- * The worker has a copy of about 10,000 nodes or more.
 --- * A node has about 100,000 children.
 --- * 100 nodes that are read together hold many megabytes.
---- * The shared dictionary was written by release 0.3, before a reload.
 --- * The server is older than ZooKeeper 3.6.
 ---@param path string  a path in the `cache` option of `start`, or a descendant of one; any other raises an error
 ---@return zklua.Cache cache  the shared cache

@@ -96,15 +96,6 @@ local function mark_followed(self, feed, root)
     mark_current(self, root)
     save(self)
   end
-  for _, other in ipairs(self.ensemble.roots) do
-    if not self.followed[other] then
-      return
-    end
-  end
-  if not self.shelf:get("indexed") then
-    self.shelf:set("indexed", true)
-    note(self)
-  end
 end
 
 local function follow(self, client, root)

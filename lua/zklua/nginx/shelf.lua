@@ -32,7 +32,7 @@ function M.new(dictionary, called, name)
   local self = setmetatable({ dictionary = dictionary, called = called, prefix = name .. ":",
     nodes = name .. ":node", revision_key = name .. ":revision", index = indexes.new(dictionary, name .. ":") }, Shelf)
   if not self:revision() then
-    self:set("indexed", true)
+    self:set("indexed", true) -- workers of 1.2 read it
   end
   local ok, problem = dictionary:safe_add(self.revision_key, 0)
   if not ok and problem ~= "exists" then
@@ -179,37 +179,10 @@ function Shelf:node(path)
   return nil
 end
 
--- Release 0.3 wrote no index, and the dictionary outlasts a reload. Until the reader has written everything again and
--- set "indexed", the names are taken from the keys, once.
-local function names_without_index(self, parent)
-  if not self.unindexed then
-    self.unindexed = {}
-    for _, key in ipairs(self.dictionary:get_keys(0)) do
-      local above = key:sub(1, #self.nodes) == self.nodes and paths.parent(key:sub(#self.nodes + 1))
-      if above then
-        self.unindexed[above] = self.unindexed[above] or {}
-        table.insert(self.unindexed[above], paths.name(key))
-      end
-    end
-  end
-  return table.concat(self.unindexed[parent] or {}, "/")
-end
-
 --- An iterator over the names on page 1, 2, ... of a node's children; nil after the last page.
 function Shelf:names(parent, number)
-  local page
-  self.is_indexed = self.is_indexed or self:get("indexed")
-  if self.is_indexed then
-    page, self.unindexed = self.index:page(parent, number), nil
-  else
-    page = number == 1 and names_without_index(self, parent)
-  end
+  local page = self.index:page(parent, number)
   return page and page:gmatch("[^/]+") or nil
-end
-
---- Has the names of a dictionary without an index taken from its keys again.
-function Shelf:forget_keys()
-  self.unindexed = nil
 end
 
 --- An iterator over the paths of a node's children, each with the number of its page.

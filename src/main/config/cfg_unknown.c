@@ -123,27 +123,6 @@ static bool is_one_of_members(const struct zkl_cfg_entries *entries,
     return count > 1 && looks_like_member(entry);
 }
 
-static bool has_members(const struct zkl_cfg_entries *entries)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < entries->count; i++) {
-        const char *key = entries->all[i].key;
-        if (strcmp(key, "dynamicConfigFile") == 0) return true;
-        count += zkl_cfg_matches("server.*", key);
-    }
-    return count > 1;
-}
-
-/* Release 0.3 starts with any key of these families, unless it turns on a quorum.* for members. */
-static bool is_tolerated(const struct zkl_cfg_entries *entries, const struct zkl_cfg_entry *entry)
-{
-    if (entry->source != ZKL_CFG_FROM_FILE) return false;
-    if (zkl_cfg_matches("quorum.*", entry->key))
-        return strcasecmp(entry->value, "true") != 0 || !has_members(entries);
-    return zkl_cfg_matches("admin.*", entry->key) ||
-           zkl_cfg_matches("metricsProvider.*", entry->key);
-}
-
 /* Whether the key is not set, and has this value by default. */
 static bool is_default(const struct zkl_cfg_entries *entries, const struct zkl_cfg_key *row,
                        const char *value)
@@ -160,7 +139,7 @@ static bool is_fatal(const struct zkl_cfg_entries *entries, const struct zkl_cfg
     if (!guess->is_near_miss || !(guess->row->flags & PROTECTIVE)) return false;
     /* Kafka's brokers have their own keys zookeeper.ssl.*, in lower case. */
     bool is_kafka = entry->source == ZKL_CFG_FROM_PREFIXED && zkl_cfg_matches("ssl.*", entry->key);
-    if (is_kafka || is_tolerated(entries, entry) || !would_count(entry, guess)) return false;
+    if (is_kafka || !would_count(entry, guess)) return false;
     if (zkl_cfg_matches("server.*", guess->name) && !is_one_of_members(entries, entry))
         return false;
     if (zkl_cfg_has_entry(entries, guess->name, entry->value)) return false;

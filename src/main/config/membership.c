@@ -28,18 +28,8 @@ static void list_ids(const struct zkl_zoo_cfg *cfg, char text[IDS_TEXT_MAX])
     }
 }
 
-/* Release 0.3 reads up to the first NUL, which is right for one digit in UTF-16LE or UTF-32LE. */
-static bool is_one_wide_digit(struct zkl_slice content)
-{
-    size_t end = 1;
-    while (end < content.size && memchr(BLANKS, content.base[end], sizeof BLANKS) != NULL) end++;
-    return end == content.size && content.base[0] >= '0' && content.base[0] <= '9';
-}
-
-/* Keeps the first line that is not blank. Returns NULL, or why the file cannot be read. `encoding`
- * is set if the file was read despite a wrong one. */
-static const char *read_myid(const char *name, char text[MYID_MAX], bool *has_more,
-                             const char **encoding)
+/* Keeps the first line that is not blank. Returns NULL, or why the file cannot be read. */
+static const char *read_myid(const char *name, char text[MYID_MAX], bool *has_more)
 {
     char *all;
     size_t total;
@@ -49,8 +39,7 @@ static const char *read_myid(const char *name, char text[MYID_MAX], bool *has_mo
     memcpy(text, all, content.size);
     free(all);
     text[content.size] = '\0';
-    *encoding = zkl_saved_text_begin(&content);
-    const char *problem = is_one_wide_digit(content) ? NULL : *encoding;
+    const char *problem = zkl_saved_text_begin(&content);
     const char *line = (const char *)content.base;
     line += strspn(line, BLANKS);
     size_t size = strcspn(line, "\r\n");
@@ -117,7 +106,7 @@ bool zkl_membership_find(struct zkl_zoo_cfg *cfg, zkl_cfg_tell_fn *tell, void *u
     snprintf(name, sizeof name, "%s/myid", cfg->data_directory);
     list_ids(cfg, ids);
     bool has_more = false;
-    const char *encoding = NULL, *problem = read_myid(name, text, &has_more, &encoding);
+    const char *problem = read_myid(name, text, &has_more);
     if (problem != NULL) {
         snprintf(why, sizeof why,
                  "cannot read %s: %s; it must contain the id of this server, "
@@ -136,10 +125,6 @@ bool zkl_membership_find(struct zkl_zoo_cfg *cfg, zkl_cfg_tell_fn *tell, void *u
         return false;
     }
     cfg->own_id = own->id;
-    if (encoding != NULL) {
-        snprintf(why, sizeof why, "%s is read as %c, but %s", name, text[0], encoding);
-        tell(user, ZKL_CFG_NOTE, 0, why);
-    }
     if (has_more) {
         snprintf(why, sizeof why, "%s: the lines after the first are ignored", name);
         tell(user, ZKL_CFG_NOTE, 0, why);

@@ -49,12 +49,6 @@ describe("what started release 0.3 #once", function()
     program.run({ "rm", "-rf", dir })
   end)
 
-  it("may miss a key of HTTP or of quorum authentication", function()
-    local log = serve({ ZKLUA, "server", configure("admin.enableserver=false\nadmin.serverAdress=127.0.0.1\n"
-      .. "metricsProvider.httphost=127.0.0.1\nquorum.auth.enableSASL=true\nquorum.auth.serverRequiresSasl=false") })
-    assert.equal(5, select(2, log:gsub("note: unknown key '[^']*' is ignored: did you mean", "")))
-  end)
-
   it("must not miss a key that turns quorum authentication on for members, as in that release", function()
     for _, members in ipairs({ "server.1=a:1:2\nserver.2=b:1:2", "dynamicConfigFile=" .. write("members", "") }) do
       local result = program.run({ ZKLUA, "server", configure("quorum.auth.enableSASL=true\n" .. members) })
@@ -68,17 +62,6 @@ describe("what started release 0.3 #once", function()
     assert.equal(5, select(2, log:gsub("note: %S+ is ignored: %S+ must be", "")))
     local result = program.run({ ZKLUA, "server", configure("quorum.auth.enableSasl=yes") })
     assert.matches("5: quorum.auth.enableSasl must be true or false", result.stderr, 1, true)
-  end)
-
-  it("may have a myid of one digit in UTF-16 or UTF-32 without a mark", function()
-    local free = ports.reserve(2)
-    local cfg = configure(("standaloneEnabled=false\nserver.1=127.0.0.1:%d:%d"):format(free[1], free[2]))
-    for _, id in ipairs({ "1\0", "1\0\r\0\n\0", "1\0\0\0\n\0\0\0" }) do
-      write("myid", id)
-      assert.matches("note: [^\n]*myid is read as 1, but the text is UTF%-", serve({ ZKLUA, "server", cfg }))
-    end
-    write("myid", "1\0002\0\n\0") -- it was taken for 1
-    assert.matches("cannot read [^\n]*myid: the text is UTF%-16", program.run({ ZKLUA, "server", cfg }).stderr)
   end)
 
   it("may be beside an unread demand for authentication, once it has served that directory", function()

@@ -90,18 +90,6 @@ describe("a large cache in nginx #once", function()
           for _, node in cache:pairs() do counts[node.data] = counts[node.data] + 1 end
           ngx.print(counts.old, " ", counts.new)
         ]],
-        -- Leaves the dictionary as release 0.3 writes it, with a node that ZooKeeper does not have.
-        downgrade = [[
-          local dictionary = ngx.shared.zklua
-          for _, key in ipairs(dictionary:get_keys(0)) do
-            if key:find("^default:%d") or key == "default:indexed" then
-              dictionary:delete(key)
-            elseif key:find("^default:node") then
-              dictionary:set(key, (dictionary:get(key)))
-            end
-          end
-          dictionary:set("default:node/s/deleted", (dictionary:get("default:node/s/many/1")))
-        ]],
       } })
     shows(NODES .. " 0")
   end)
@@ -119,13 +107,6 @@ describe("a large cache in nginx #once", function()
     assert.equal(("old nil %d true true"):format(NODES), (server:get("/first")))
     assert.equal(NODES .. " 0", (server:get("/list")))
     assert_short_steps()
-  end)
-
-  it("is taken over from workers of release 0.3", function()
-    server:get("/downgrade")
-    reload()
-    assert.equal(("old nil %d true true"):format(NODES), (server:get("/first")))
-    shows(NODES .. " 0")
   end)
 
   it("loses a node whose deletion fired no watch", function()

@@ -88,9 +88,8 @@ function M.ask(runtime, endpoint, word, seconds, tls)
       .. "zoo.cfg and restart it; to enable all that zklua uses, set %s"):format(word, endpoint, word, M.WHITELIST),
       "NOAUTH"
   elseif text:find(NOT_SERVING, 1, true) == 1 or text:find(KEEPER_NOT_SERVING, 1, true) == 1 then
-    -- Release 0.3 adds the reason as a second line. Apache's server hangs up on `wait`.
-    local why = text:match("^[^\n]*\n([%g ]+)")
-    if not why and text:find(NOT_SERVING, 1, true) then
+    local why -- Apache's server hangs up on `wait`
+    if text:find(NOT_SERVING, 1, true) then
       why = (ask(runtime, endpoint, "wait", deadline) or ""):match("^([%g ]+)\n$")
       why = why and why ~= "serving" and why ~= NOT_SERVING and not why:find(NOT_ALLOWED, 1, true) and why
     end

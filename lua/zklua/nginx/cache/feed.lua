@@ -233,9 +233,6 @@ local function read_changed(feed, dirty)
     for _, path in ipairs(list) do
       dirty[path] = feed.skipped[path] and "subtree" or dirty[path] -- also for a retry of this update
       if (dirty[path] == "subtree") == deep then
-        if deep and not batch.wanted[1] then
-          feed.shelf:forget_keys()
-        end
         if not add(feed, batch, path) then
           return false
         end

@@ -55,11 +55,8 @@ local function replace(item, delay)
   if is_done and id then
     ids.complete(place, id, name, client:never())
   end
-  local size = stat.children_count
-  stat = is_done and item._count > 0 and client:exists(paths.child(place.items, name))
-  if stat then -- older releases need the czxid
-    client:set(paths.child(place.tries, name), attempt_counts.format(item._count, stat.czxid), { version = 0 })
-    attempt_counts.sweep(place, size)
+  if is_done and item._count > 0 then
+    attempt_counts.sweep(place, stat.children_count)
   end
   return is_done, message, code
 end
