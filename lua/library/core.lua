@@ -133,7 +133,6 @@ function core.isolate_loop(of_luv) end
 ---@field refused string|nil  the id and name of a process that the guard may not signal
 ---@field leftovers integer|nil  with `ended`: the number of processes that were stopped because the child failed
 ---@field first_leftover string|nil  the id and name of one of them; it may contain control characters
----@field is_status_lost true|nil  the host has reaped a direct child, which is then reported as killed by SIGKILL
 ---@field ended "finished"|"killed"|nil  how the guard has exited
 
 --- The guard process of a child: see src/process/run_guard.h. In a forked program, its methods do nothing.
@@ -151,7 +150,6 @@ function core.isolate_loop(of_luv) end
 ---@field cwd string|nil
 ---@field kill_after number  seconds from SIGTERM to SIGKILL
 ---@field keep_daemons boolean|nil  the descendants of a bound child that fails are left running
----@field direct boolean|nil  the program is the child's parent, and must also call `state` at SIGCHLD; takes no leases
 
 --- Starts a child under a guard. Returns the guard and descriptors, which are -1 if not asked for; or nil and errno.
 ---@param options zklua.core.SpawnOptions

@@ -421,7 +421,6 @@ local zk = {}
 --- | time limit of `c:close` | 5 s, or the client's `timeout` if that is shorter | its argument |
 --- | silence before the client looks for another server | a sixth of the session timeout, from 0.4 s to 1 s | `failover_delay` |
 --- | time from a *lapse* to the end of the *lease* | 1 s, or a tenth of the session timeout if that is less | `grace` |
---- | API behaviour | that of the current release | `ZKLUA_API=1.0`, for example, selects that release's |
 ---
 --- ### Fixed timings
 ---

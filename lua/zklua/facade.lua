@@ -1,7 +1,7 @@
 --- `zk`: the functions of the module over one runtime. What a program may do without is loaded when
 --- it asks for it: most of the time that a short one takes would else go there.
 local acl = require "zklua.client.acl"
-local api = require "zklua.base.api_version"
+local api_variable = require "zklua.base.api_variable"
 local core = require "zklua.core"
 local errors = require "zklua.base.errors"
 local ignored = require "zklua.base.ignored"
@@ -11,22 +11,6 @@ local simulation = require "zklua.base.simulation"
 local wrong = require "zklua.base.wrong"
 
 local M = {}
-
--- `digest` had no fourth argument then, so one that names no algorithm is not an error.
-local function acl_before_0_4(runtime)
-  local old = {}
-  for name, value in pairs(acl) do
-    old[name] = value
-  end
-  function old.digest(user, password, perms, algorithm)
-    if not pcall(acl.digest, "user", "password", nil, algorithm) then
-      ignored.option(runtime, "zk.acl.digest", "algorithm", "because it is not a digest algorithm; remove it")
-      algorithm = nil
-    end
-    return acl.digest(user, password, perms, algorithm)
-  end
-  return setmetatable(old, getmetatable(acl))
-end
 
 -- Returns a copy of `zk.acl` or `zk.path` whose functions warn about surplus arguments.
 local function checked_module(runtime, prefix, module)
@@ -39,17 +23,15 @@ end
 
 --- The module as a program sees it.
 ---@param runtime table
----@param release string|nil  a value of ZKLUA_API; default: that of the environment
 ---@return zklua
-function M.new(runtime, release)
-  release = release or os.getenv("ZKLUA_API") or ""
-  if api.problem(release) then
-    wrong(api.problem(release))
+function M.new(runtime)
+  local problem = api_variable()
+  if problem then
+    wrong(problem)
   end
-  runtime.api, runtime.is_0_3 = release, release == "0.3"
   local zk = {
     _VERSION = core._VERSION,
-    acl = checked_module(runtime, "zk.acl.", api.before(runtime, "0.4") and acl_before_0_4(runtime) or acl),
+    acl = checked_module(runtime, "zk.acl.", acl),
     code = errors.codes,
     code_of = errors.code_of,
     coroutine = runtime.scheduler.coroutine,
@@ -137,10 +119,6 @@ function M.new(runtime, release)
     counts[name] = type(fn) == "function" and ignored.parameters(fn) or nil
   end
   counts.code_of = math.huge -- it may be given all results of a failed call
-
-  if release == "0.1" then
-    require("zklua.api_0_1").adapt(zk, runtime)
-  end
 
   for name, fn in pairs(zk) do
     if type(fn) == "function" and fn ~= core[name] then -- C names the line itself

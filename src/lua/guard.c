@@ -158,10 +158,6 @@ static int guard_state(lua_State *L)
         zkl_set_count(L, "code", WIFEXITED(status) ? (size_t)WEXITSTATUS(status) : 0);
         zkl_set_count(L, "signal", WIFSIGNALED(status) ? (size_t)WTERMSIG(status) : 0);
     }
-    if (guard->handle.is_status_lost) {
-        lua_pushboolean(L, true);
-        lua_setfield(L, -2, "is_status_lost");
-    }
     if (run->lapsed != 0) zkl_set_count(L, "lapsed", (size_t)run->lapsed);
     if (run->has_finished && run->leftovers.count != 0) {
         zkl_set_count(L, "leftovers", (size_t)run->leftovers.count);
@@ -246,7 +242,7 @@ int zkl_spawn_guarded(lua_State *L)
     const bool piped[3] = { flag(L, "stdin"), flag(L, "capture_stdout"),
                             flag(L, "capture_stderr") };
     int64_t kill_after_ms = milliseconds(L, "kill_after");
-    bool keeps_daemons = flag(L, "keep_daemons"), is_direct = flag(L, "direct");
+    bool keeps_daemons = flag(L, "keep_daemons");
     struct zkl_spawn spawn = { .argv = push_strings(L, ARGV) };
     luaL_argcheck(L, spawn.argv[0] != NULL, ARGV, "is empty");
     if (!lua_isnil(L, ENVIRONMENT)) spawn.environment = push_strings(L, ENVIRONMENT);
@@ -261,7 +257,6 @@ int zkl_spawn_guarded(lua_State *L)
     if (!zkl_run_open(&guard->handle, count)) return fail(L, guard, errno);
     guard->handle.run->kill_after_ms = kill_after_ms;
     guard->handle.run->keeps_daemons = keeps_daemons;
-    guard->handle.run->is_direct = is_direct;
     for (int i = 0; i < count; i++) add_lease(L, LEASES, guard, i);
     int error = zkl_run_start(&guard->handle, &spawn, piped, input_size, ends);
     if (error != 0) return fail(L, guard, error);

@@ -9,11 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "host/portable.h"
 #include "process/procfs.h"
 
 enum { READINGS_MAX = 5 };
@@ -192,37 +190,6 @@ static void mark(struct processes *all, pid_t parent)
     }
 }
 
-uint64_t zkl_family_tag(pid_t pid)
-{
-    enum { PID_BITS = 22 }; /* the time distinguishes processes with the same id */
-    const uint64_t base = UINT64_C(1) << 62;
-    uint64_t tag = base + ((uint64_t)zkl_monotonic_us() << PID_BITS | (uint64_t)pid) % base;
-#if USE_LINUX
-    prlimit(pid, RLIMIT_LOCKS, &(struct rlimit) { (rlim_t)tag, RLIM_INFINITY }, NULL);
-#endif
-    return tag;
-}
-
-static bool has_tag(pid_t pid, uint64_t tag)
-{
-    char limits[2048];
-    zkl_proc_read(pid, "limits", limits, sizeof limits);
-    const char *at = strstr(limits, "Max file locks");
-    if (at == NULL) return false;
-    at = zkl_proc_skip(at, 3);
-    return zkl_proc_number(&at, 10) == tag;
-}
-
-static void mark_tagged(struct processes *all, pid_t child, uint64_t tag)
-{
-    for (size_t i = 0; i < all->count; i++) {
-        struct process *one = &all->list[i];
-        if (one->is_below || (one->pid != child && !has_tag(one->pid, tag))) continue;
-        one->is_below = true;
-        mark(all, one->pid);
-    }
-}
-
 bool zkl_family_is_seen(void)
 {
     struct zkl_proc_stat self;
@@ -237,8 +204,7 @@ static bool was_signalled(pid_t pid, const struct zkl_signalled *before)
 }
 
 static struct zkl_family signal_below(pid_t root, const pid_t spared[2],
-                                      const struct zkl_signalled *before, uint64_t tag, int signal,
-                                      bool is_quick)
+                                      const struct zkl_signalled *before, int signal, bool is_quick)
 {
     struct processes all = { 0 };
     struct zkl_family family = { 0 };
@@ -247,7 +213,6 @@ static struct zkl_family signal_below(pid_t root, const pid_t spared[2],
     add_hidden(&all, spared[0]);
     add_hidden(&all, spared[1]);
     mark(&all, root);
-    if (tag != 0) mark_tagged(&all, spared[0], tag);
     for (size_t i = 0; i < all.count; i++) {
         const struct process *one = &all.list[i];
         if (!one->is_below || one->pid == spared[0] || one->pid == spared[1]) continue;
@@ -269,13 +234,13 @@ static struct zkl_family signal_below(pid_t root, const pid_t spared[2],
 
 struct zkl_family zkl_family_signal(pid_t root, const pid_t spared[2], int signal)
 {
-    return signal_below(root, spared, NULL, 0, signal, false);
+    return signal_below(root, spared, NULL, signal, false);
 }
 
 struct zkl_family zkl_family_signal_own(const pid_t spared[2], const struct zkl_signalled *before,
-                                        uint64_t tag, int signal)
+                                        int signal)
 {
-    return signal_below(getpid(), spared, before, tag, signal, tag == 0);
+    return signal_below(getpid(), spared, before, signal, true);
 }
 
 void zkl_family_name(pid_t pid, char *text, size_t size)

@@ -30,18 +30,11 @@ struct zkl_signalled {
     uint64_t signals;
 };
 
-/* Gives a process that has no children yet a tag that its descendants inherit, so that they can be
- * found without a subreaper. The tag is a huge soft RLIMIT_LOCKS, a limit that Linux does not
- * enforce. Returns the tag, which matches no process if the limit could not be set. */
-uint64_t zkl_family_tag(pid_t pid);
-
 /* As zkl_family_signal below this process, which has one thread. Where the kernel lists children,
  * its cost does not grow with the number of processes on the machine. Unless `before` is NULL, the
- * members of that group are spared too, except for those that ignore its signals. Unless `tag` is
- * 0, it reads all processes, and includes those with the tag, their descendants and those of
- * spared[0]. */
+ * members of that group are spared too, except for those that ignore its signals. */
 struct zkl_family zkl_family_signal_own(const pid_t spared[2], const struct zkl_signalled *before,
-                                        uint64_t tag, int signal);
+                                        int signal);
 
 /* "4711 (sudo)", for people. */
 void zkl_family_name(pid_t pid, char *text, size_t size);

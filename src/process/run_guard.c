@@ -28,7 +28,6 @@
 enum {
     KEEP_HEAP_MS = 20, /* a short command does not pay for dropping it */
     AFTER_KILL_MS = 2,
-    DIRECT_POLL_MS = 20,     /* no descendant of a direct child sends SIGCHLD to the guard */
     AFTER_FAILURE_MS = 1000, /* a descendant such as tee may still have to pass on the error */
     WAIT_MAX_MS = 200, /* poll does not count time in suspend, and only children send SIGCHLD */
 };
@@ -127,17 +126,9 @@ static void forward_signals(const struct guard *guard)
 
 /* --- the child and its descendants ---------------------------------------------------------- */
 
-/* Returns whether any descendant may be left. */
+/* Returns whether any descendant is left. */
 static bool reap(struct guard *guard)
 {
-    if (guard->run->is_direct) {
-        /* Once the program has exited, the child's id may be reused without notice. */
-        bool is_orphan = guard->files[CONTROL].fd < 0;
-        if (guard->run->status != -1 ||
-            (is_orphan && (guard->sees_family || kill(guard->child, 0) != 0)))
-            guard->child = 0;
-        return true;
-    }
     int status;
     pid_t ended;
     while ((ended = waitpid(-1, &status, WNOHANG)) > 0) {
@@ -153,7 +144,7 @@ static struct zkl_family signal_descendants(const struct guard *guard,
 {
     const pid_t spared[2] = { guard->child, guard->witness };
     if (!guard->sees_family) return (struct zkl_family) { 0 };
-    return zkl_family_signal_own(spared, before, guard->run->tag, signal);
+    return zkl_family_signal_own(spared, before, signal);
 }
 
 /* The child comes first: it needs no search, and must not start its next step. */
@@ -214,12 +205,7 @@ static int64_t stop(struct guard *guard, const struct deadlines *due, int64_t no
     if (!left.heard && left.refused == 0 && reap(guard))
         left = signal_all(guard, now_ms < kill_ms ? 0 : SIGKILL);
     if (!left.heard && left.refused == 0) return 0;
-    if (now_ms < kill_ms) {
-        if (!guard->run->is_direct) return kill_ms;
-        /* The pause doubles, since each search reads all of /proc. */
-        int64_t waited_ms = now_ms - (guard->kill_ms - guard->run->kill_after_ms);
-        return lesser(kill_ms, now_ms + DIRECT_POLL_MS + waited_ms);
-    }
+    if (now_ms < kill_ms) return kill_ms;
     guard->first_kill_ms = lesser(guard->first_kill_ms, now_ms);
     if (left.heard) /* the pause doubles, since a process in the kernel can take long to die */
         return now_ms + lesser(AFTER_KILL_MS + now_ms - guard->first_kill_ms, WAIT_MAX_MS);
@@ -309,18 +295,16 @@ static bool start(struct guard *guard, struct zkl_spawn *spawn, bool is_instrume
 #endif
     signal(SIGCHLD, SIG_DFL);
     if (!zkl_open_pair(signals)) return false;
-    bool is_direct = guard->run->is_direct;
-    pid_t parent = is_direct ? guard->run->program : getpid();
-    guard->child = is_direct ? guard->run->child : zkl_spawn_prepare(spawn, !is_instrumented);
+    guard->child = zkl_spawn_prepare(spawn, !is_instrumented);
     if (guard->child < 0) return false;
     guard->witness = zkl_witness_start(!is_instrumented);
     /* A new process group would not do: when the child exits, the program's group could become
      * orphaned, and a stopped program would get SIGHUP. */
     setsid();
-    guard->sees_family = zkl_proc_stat(guard->child, &about) > 0 && about.parent == parent;
+    guard->sees_family = zkl_proc_stat(guard->child, &about) > 0 && about.parent == getpid();
     if (guard->sees_family) guard->run->child_start_time = about.start_time;
     guard->run->child = guard->child;
-    if (!is_direct) zkl_spawn_exec(spawn);
+    zkl_spawn_exec(spawn);
 
     struct pollfd *files = guard->files;
     const int kept[] = { signals[0], signals[1], files[CONTROL].fd, files[STDOUT].fd,

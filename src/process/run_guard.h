@@ -10,9 +10,6 @@
  * `keeps_daemons`. It exits when they are gone. It leaves them running if the command completes, or
  * if the program exits and no lease binds them.
  *
- * With `is_direct`, the program itself starts and reaps the child, which no lease may bind. The
- * guard is then the child's sibling, and finds the descendants by their tag: see zkl_family_tag.
- *
  * Program and guard share a zkl_run, and wake each other with bytes on a socket pair. End of file
  * means that the other one has exited. Times are milliseconds of zkl_monotonic_us. */
 #ifndef ZKLUA_PROCESS_RUN_GUARD_H
@@ -31,7 +28,7 @@ struct zkl_run_lease {
 };
 
 struct zkl_run {
-    /* Written by the guard. With `is_direct`, the program writes `child` and `status`. */
+    /* Written by the guard. */
     atomic_int error;
     atomic_int child;
     atomic_ullong child_start_time;
@@ -49,8 +46,6 @@ struct zkl_run {
     atomic_bool must_stop;
     atomic_bool is_complete; /* the child has exited, and its outputs were read to the end */
     bool keeps_daemons;
-    bool is_direct;
-    uint64_t tag; /* 0 unless `is_direct` */
     pid_t program;
     int64_t kill_after_ms;
     int lease_count;

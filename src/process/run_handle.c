@@ -41,15 +41,6 @@ bool zkl_run_open(struct zkl_run_handle *handle, int lease_count)
     return true;
 }
 
-static void prepare_direct(struct zkl_run *run, struct zkl_spawn *spawn)
-{
-    struct sigaction action;
-    sigaction(SIGCHLD, NULL, &action);
-    if (action.sa_handler == SIG_IGN) signal(SIGCHLD, SIG_DFL); /* or the status would be lost */
-    run->child = zkl_spawn_prepare(spawn, false);
-    if (run->child > 0) run->tag = zkl_family_tag(run->child);
-}
-
 static int fork_guard(struct zkl_run_handle *handle, struct zkl_spawn *spawn, const int outputs[2])
 {
     struct zkl_run *run = handle->run;
@@ -58,10 +49,8 @@ static int fork_guard(struct zkl_run_handle *handle, struct zkl_spawn *spawn, co
     bool is_instrumented = zkl_is_instrumented();
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    /* The child comes first: with a copy of `control`, it would hide the guard's exit. */
-    if (run->is_direct) prepare_direct(run, spawn);
     pid_t guard = -1;
-    if (run->child >= 0 && zkl_open_pair(control)) {
+    if (zkl_open_pair(control)) {
         for (int i = 0; i < 2; i++) fcntl(control[i], F_SETFL, O_NONBLOCK);
         guard = fork();
     }
@@ -74,28 +63,7 @@ static int fork_guard(struct zkl_run_handle *handle, struct zkl_spawn *spawn, co
     handle->guard = guard;
     struct pollfd started = { control[0], POLLIN, 0 };
     while (poll(&started, 1, -1) < 0 && errno == EINTR) continue;
-    if (run->is_direct && run->error == 0) {
-        if (started.revents & POLLHUP) { /* the guard was killed */
-            kill(run->child, SIGKILL);
-        } else {
-            zkl_spawn_exec(spawn);
-            spawn->gate[1] = -1;
-        }
-    }
     return run->error;
-}
-
-static void reap_direct(struct zkl_run_handle *handle, int flags)
-{
-    struct zkl_run *run = handle->run;
-    int status = SIGKILL; /* a lost status must not look like success */
-    pid_t ended;
-    if (!run->is_direct || run->child <= 0 || run->status != -1) return;
-    while ((ended = waitpid(run->child, &status, flags)) < 0 && errno == EINTR) continue;
-    if (ended == 0) return;
-    handle->is_status_lost = ended < 0;
-    run->status = status;
-    zkl_run_wake(handle->control);
 }
 
 /* Once a user's pipes reach fs.pipe-user-pages-soft (64 MiB), Linux shrinks the new pipes of all
@@ -126,10 +94,7 @@ int zkl_run_start(struct zkl_run_handle *handle, struct zkl_spawn *spawn, const 
         spawn->files[i] = pair[i != STDIN_FILENO];
     }
     spawn->error = &handle->run->error;
-    spawn->gate[0] = spawn->gate[1] = -1;
     if (error == 0) error = fork_guard(handle, spawn, ends + 1);
-    for (int i = 0; i < 2; i++) zkl_close_once(&spawn->gate[i]);
-    if (error != 0) reap_direct(handle, 0); /* it exits when the gate closes */
     for (int i = 0; i < 3; i++) {
         zkl_close_once(&spawn->files[i]);
         if (error != 0) zkl_close_once(&ends[i]);
@@ -152,7 +117,6 @@ static void kill_unguarded(const struct zkl_run *run)
 
 bool zkl_run_wait(struct zkl_run_handle *handle, int64_t timeout_ms)
 {
-    reap_direct(handle, WNOHANG);
     if (handle->guard == 0) return true;
     int64_t until_ms = zkl_monotonic_us() / 1000 + timeout_ms;
     while (zkl_run_drain(handle->control)) {
@@ -165,7 +129,7 @@ bool zkl_run_wait(struct zkl_run_handle *handle, int64_t timeout_ms)
     handle->guard = 0;
     if (!handle->run->has_finished) {
         kill_unguarded(handle->run);
-        if (!handle->run->is_direct) handle->run->status = SIGKILL;
+        handle->run->status = SIGKILL;
     }
     return true;
 }

@@ -8,7 +8,6 @@ struct zkl_run_handle {
     struct zkl_run *run; /* NULL: closed */
     pid_t guard;         /* 0: not running */
     int control;
-    bool is_status_lost; /* the host has reaped a direct child */
 };
 
 /* Maps the shared memory, which the caller then fills in. Sets errno on failure. */
@@ -21,8 +20,7 @@ int zkl_run_start(struct zkl_run_handle *handle, struct zkl_spawn *spawn, const 
                   size_t input_size, int ends[3]);
 
 /* Returns whether the guard has exited within the timeout. If so, it is reaped and `status` is set.
- * If it was killed, this kills the child and the descendants that are still below it. A direct
- * child gets its `status` only from a call after its exit, which the guard does not report. */
+ * If it was killed, this kills the child and the descendants that are still below it. */
 bool zkl_run_wait(struct zkl_run_handle *handle, int64_t timeout_ms);
 
 /* To a guard that still runs, this looks like the exit of the program. */

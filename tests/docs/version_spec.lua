@@ -1,4 +1,3 @@
-local api_version = require("zklua.base.api_version")
 local files = require("support.file")
 local problem_of = require("package.releases.version_check")
 local program = require("support.program")
@@ -33,13 +32,6 @@ describe("the version", function()
     end
     for _, heading in ipairs({ "9.10", "9.10 (soon)", "9.10 (1.1.2030)" }) do
       assert.matches("YYYY-MM-DD", problem_of("9.10.0", "\n## " .. heading .. "\n\n(not released)\n"), 1, true)
-    end
-  end)
-
-  it("is a value of ZKLUA_API, as is every release", function()
-    assert.is_nil(api_version.problem(version:match("^%d+%.%d+")), "add the version to lua/zklua/base/api_version.lua")
-    for _, release in ipairs(releases) do
-      assert.is_nil(api_version.problem(release.version))
     end
   end)
 

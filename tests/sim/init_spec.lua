@@ -188,13 +188,6 @@ describe("sim.run", function()
       assert(real.spawn(real.pause):wait())
     end)
 
-    it("lets it wait again after a check has raised its error", function()
-      local result = program.run({ program.zklua(), "-e", [[
-        assert(not pcall(require("zklua.sim").run, { faults = false, main = function() end, check = error }))
-        assert(require("zklua").sleep(0))]] }, { env = { ZKLUA_API = "0.6" } })
-      assert.equal(0, result.code, result.stderr)
-    end)
-
     it("does the same if the module is the first to load the library", function()
       local result = program.run({ program.zklua(), "-e", [[package.loaded.zklua = nil
         print(require("zklua.sim").run({ faults = false, main = function(own)

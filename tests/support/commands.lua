@@ -1,4 +1,4 @@
---- Runs the executable under its two names, with a configuration folder of its own and without ZKLUA_API.
+--- Runs the executable under its two names, with a configuration folder of its own.
 local files = require "support.file"
 local program = require "support.program"
 local uv = require "luv"
@@ -35,7 +35,7 @@ function Commands:file(name, text)
 end
 
 --- Starts `zklua ARGUMENTS`, or `zkCli.sh -server SERVER ARGUMENTS` if `line.zkcli` is set.
----@param line { [integer]: string, zkcli: boolean|nil, stdin: string|nil, api: string|nil, env: table|nil }
+---@param line { [integer]: string, zkcli: boolean|nil, stdin: string|nil, env: table|nil }
 ---@return tests.Program
 function Commands:start(line)
   local argv = line.zkcli and { self.folder .. "/bin/zkCli.sh", "-server", self.server }
@@ -43,7 +43,7 @@ function Commands:start(line)
   for _, word in ipairs(line) do
     argv[#argv + 1] = word
   end
-  local env = { XDG_CONFIG_HOME = self.folder, ZKLUA_SERVER = self.server, ZKLUA_API = line.api or false }
+  local env = { XDG_CONFIG_HOME = self.folder, ZKLUA_SERVER = self.server }
   for name, value in pairs(line.env or {}) do
     env[name] = value
   end

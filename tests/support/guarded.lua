@@ -27,9 +27,9 @@ local PRELUDE = [[
     zk.spawn(function() zk.sleep(0.05) print("looping") end)
     run(options)
   end
-  local function beside(fn) -- runs the script, and calls fn(task) when the spec says so
+  local function beside(fn, options) -- runs the script, and calls fn(task) when the spec says so
     zk.group(function(group)
-      local task = group:spawn(run)
+      local task = group:spawn(run, options)
       zk.pause()
       io.read()
       fn(task)
@@ -120,7 +120,7 @@ local function start(code, script, how)
   argv[#argv + 1] = PRELUDE .. code
   local one = program.start(argv, { stdin = true, env = { LUA_PATH = package.path, LUA_CPATH = package.cpath,
     SCRIPT = script, SERVERS = how.servers or fixture.server.connect_string, LOCK = zkserver.fresh_path("child"),
-    DIR = fixture.dir, XDG_CONFIG_HOME = fixture.dir, ZKLUA = program.zklua(), ZKLUA_API = how.api } })
+    DIR = fixture.dir, XDG_CONFIG_HOME = fixture.dir, ZKLUA = program.zklua() } })
   fixture.started[#fixture.started + 1] = one
   local guard, tree = one:says("guard (%d+) tree ([%d ]+)%.", "stderr")
   one.guard, one.tree = tonumber(guard), {}

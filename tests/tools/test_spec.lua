@@ -164,11 +164,6 @@ describe("tools/test", function()
     fails("one_spec.lua: fails")
   end)
 
-  it("does not pass ZKLUA_API on", function()
-    tree:write("a/one_spec.lua", 'it("has none", function() assert.is_nil(os.getenv("ZKLUA_API")) end)')
-    ends(tree:run("tools/test", { ZKLUA_API = "0.4" }), 0, "2 passed, 0 failed, 0 skipped")
-  end)
-
   it("runs each file that matches a pattern once", function()
     ends(tree:run("tools/test 'a/(one|three)'"), 0, "2 passed, 0 failed, 0 skipped")
     ends(tree:run("tools/test --offline a/one b/two"), 0, "4 passed, 0 failed, 0 skipped")

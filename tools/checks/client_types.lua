@@ -89,9 +89,6 @@ function Client:names_below(path, options) end
 ---@field on_contend (fun(what: string, client: zklua.Client, seats: table, stay: boolean): table|nil)|nil
 ---@field drains zklua.Drains|nil
 ---@field drain_period number|nil  of `zklua register`
----@field adapt_client (fun(client: zklua.Client): zklua.Client)|nil  see api_0_1.lua
----@field api string|nil  the value of ZKLUA_API
----@field is_0_3 boolean|nil
 local Runtime = {}
 
 ---@return number
@@ -208,7 +205,6 @@ function Runtime.warn_now(runtime, message) end
 ---@field containers zklua.DataWarning|nil
 ---@field counter_writers table<string, zklua.counter.Writer>|nil
 ---@field empty_parents zklua.EmptyParents|nil
----@field guard userdata|table|nil  see api_0_1.lua
 ---@field queue_consumers table<string, zklua.QueueConsumer>|nil
 ---@field queue_puts table<string, zklua.QueuePuts>|nil
 ---@field rechecked { views: table, emptied: zklua.Event }|nil  see client/mirror/recheck.lua
@@ -391,7 +387,6 @@ function Watches:fire(session, type, path, kinds, zxid) end
 ---@field message string|nil
 ---@field trace string|nil
 ---@field trace_of any|nil  the error that `trace` belongs to
----@field kept_clients table|nil  see api_0_1.lua
 ---@field main_chunk table|nil  shared by the console's lines of Lua: their streams stay open, and they re-enter locks
 ---@field runtime zklua.Runtime
 ---@field background boolean|nil  it does not keep the program alive

@@ -31,7 +31,6 @@
 ---@field _since number
 ---@field _scoped boolean|nil
 ---@field _scopes integer|nil
----@field _is_shared boolean|nil
 ---@field _wake zklua.Event|nil
 ---@field _first_read zklua.Flag|false  see held/node_watch.lua
 ---@field _leases zklua.Lease[]  of the work under it, the outermost first
@@ -73,8 +72,6 @@
 ---@field key string|nil
 ---@field may_lead function|nil  of an election
 ---@field words table
----@field ignores function|nil  set by api_0_1.lua
----@field waits_for_any_node boolean|nil  likewise
 ---@field _doubt { path: string, token: number, ends: number }|nil  see recipes/election/confirmation.lua
 ---@field first fun(self: zklua.Line, deadline: number): zklua.Contender|false|nil, string|nil, string|nil
 ---@field is_outranked fun(self: zklua.Line, node: table, deadline: number): boolean|nil, string|nil, string|nil

@@ -32,8 +32,7 @@ M.READ = {
     { "ZKLUA_LEASE_RENEWAL", "`write` or `sync`: how a session renews its lease in an ensemble while work runs under a "
       .. "hold. `sync` adds nothing to the transaction log, but a partitioned Apache ZooKeeper member answers it too",
       default = "`write`" },
-    { "ZKLUA_API", "`0.1`, `0.3`, `0.4`, `0.5`, `0.6`, `0.7`, `1.0`, `1.1` or `1.2`: the release whose behaviour "
-      .. "Lua programs and commands get where releases conflict. `1.2` is the default", default = "the current API" },
+    { "ZKLUA_API", "obsolete; a value below 1 is an error" },
   } },
   { title = "Client TLS", rows = {
     { "ZKLUA_TLS", "`on` or `off`: use TLS for all network servers; any other `ZKLUA_TLS_` variable implies `on`",

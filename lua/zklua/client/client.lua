@@ -1,7 +1,6 @@
 --- What zk.connect gives: the operations over a session, views of it, and its end. The methods
 --- themselves live in nodes.lua, several.lua, ensemble.lua and the files of what they make.
 local acls = require "zklua.client.acl"
-local api = require "zklua.base.api_version"
 local colon = require "zklua.base.colon"
 local connect_string = require "zklua.session.connect_string"
 local core = require "zklua.core"
@@ -201,8 +200,7 @@ function Client.options(runtime, servers, options)
     options.follow_config, problem = servers_of.follow_config(options.follow_config)
   end
   if not problem then
-    options.failover_delay, problem = servers_of.failover_delay(failover_delay,
-      not api.before(runtime, "0.5") and options.failover_delay)
+    options.failover_delay, problem = servers_of.failover_delay(failover_delay, options.failover_delay)
   end
   if problem then
     wrong(problem)

@@ -5,9 +5,7 @@
 --- state some time after it has been collected.
 ---
 --- The state's `stale` is what its own task has found out. The handle's also follows the clock, because that task may
---- not have run: see scheduler/uv_refresher.lua. With ZKLUA_API=0.5 or lower no state uses the refresher, which
---- then never runs.
-local api = require "zklua.base.api_version"
+--- not have run: see scheduler/uv_refresher.lua.
 local core = require "zklua.core"
 local in_order = require "zklua.base.in_order"
 local nodes = require "zklua.client.nodes"
@@ -68,7 +66,7 @@ function M.reader(client, state)
       warn_if_forked(connection)
     end
   end
-  return api.before(client.runtime, "0.6") and check_fork or refresher.reader(connection.session.forks, check_fork)
+  return refresher.reader(connection.session.forks, check_fork)
 end
 
 --- One for `path` of `client`'s view, with a queue of what its watch says.
@@ -81,7 +79,7 @@ function M.new(client, path, recursive, what)
   local self = M.state(connection.runtime, path, what)
   self.connection, self.client, self.queue, self.refresh = connection, client, queue, M.reader(client, self)
   local runtime = connection.runtime
-  local refresher = not api.before(runtime, "0.6") and runtime.scheduler.refresher
+  local refresher = runtime.scheduler.refresher
   if refresher then
     function refresher.has_keepalive()
       return runtime.kept ~= nil
@@ -263,14 +261,14 @@ local function refresh_between_pairs(state, key)
   if not has_waited and last == PARTNERS[key] then
     state.has_refreshed = not state.has_refreshed and (gap > state.gap or gap == state.gap and key == state.first_field)
   elseif not has_waited and key == "stat" and gap == GAP_MIN and now < state.data_at + BURST
-    and (last == "stat" or not state.is_data_second) and runtime.api ~= "0.7" then
+    and (last == "stat" or not state.is_data_second) then
     state.has_refreshed = state.has_refreshed and last == "stat"
   else
     state.first_field, state.has_refreshed = key, true
   end
   if state.has_refreshed then
     state.refresh()
-  elseif gap >= BURST and runtime.api ~= "0.7" and not (state.pin and state.pin.preempted_for() > gap - BURST / 2) then
+  elseif gap >= BURST and not (state.pin and state.pin.preempted_for() > gap - BURST / 2) then
     state.pin = { exists = state.exists, data = state.data, stat = state.stat, revision = state.revision,
       ends = now + BURST }
   end

@@ -10,15 +10,12 @@
 ---   so a plain read is outdated when it returns. This one returns when that write commits, a round trip before the
 ---   writer's next read does.
 ---
---- Nothing is stored on the server, so other libraries can share the node. But the turns leave them no gaps, so
---- ZKLUA_API=0.4 selects plain exponential backoff.
-local api_version = require "zklua.base.api_version"
+--- Nothing is stored on the server, so other libraries can share the node. But the turns leave them no gaps.
 local errors = require "zklua.base.errors"
 local jitter = require "zklua.base.jitter"
 
 local ROUND = 100 -- writes
 local ROUND_MAX = 0.25 -- seconds
-local BACKOFF_MAX = 10 -- seconds, with ZKLUA_API=0.4
 local RECENT = 10 -- writes: a client that has won within that time is busy
 local TRIES = 16 -- retries without a pause, after giving way
 local WRITE_MAX = 0.5 -- seconds; a longer write has waited for a connection, or its program was paused
@@ -73,7 +70,7 @@ end
 --- Whether the next read should follow a `sync`, as it does after a conflict.
 ---@return boolean
 function UpdateBackoff:needs_sync()
-  return self._conflicts > 0 and not api_version.before(self._client.runtime, "0.5")
+  return self._conflicts > 0
 end
 
 -- The seconds that remain for sending a write whose reply can be expected before `deadline`.
@@ -96,9 +93,6 @@ end
 ---@param self zklua.UpdateBackoff
 ---@return number
 local function next_pause(self)
-  if api_version.before(self._client.runtime, "0.5") then
-    return jitter(math.min(self._fastest * 2 ^ math.min(self._conflicts, 30), BACKOFF_MAX))
-  end
   local round, wins = math.min(ROUND * self._fastest, ROUND_MAX), self._client.connection.wins
   local won_at = wins and wins.times[self._full]
   if self._conflicts == 1 and not self._has_yielded and won_at and self._until - won_at < RECENT * self._fastest then

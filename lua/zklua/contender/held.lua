@@ -173,7 +173,7 @@ function Held.new(client, node, of, options)
     _depth = 1, -- how often it was acquired, and not yet released
     _leases = {},
     _scopes = 0, -- functions that run under it
-    _scoped = false, _released = false, _is_shared = false, -- see held/reentry.lua
+    _scoped = false, _released = false, -- see held/reentry.lua
     _times = false,
     _wake = false, -- of held/node_watch.lua; a 17th field would double the table
   }, options and options.meta or meta)
@@ -314,7 +314,7 @@ function Held:release()
   if self._released then
     return reentry.release_again(self)
   end
-  self._released = not self._is_shared -- see reentry.enter
+  self._released = true
   return self:_drop()
 end
 

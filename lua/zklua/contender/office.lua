@@ -44,7 +44,7 @@ function Office:first(deadline, watch)
   local read = { deadline = deadline, watch = watch }
   while true do
     local data, stat, code = client:get(path, read)
-    if data and not stat.ephemeral_owner and not self.waits_for_any_node then
+    if data and not stat.ephemeral_owner then
       return false -- no candidate has created it
     elseif data then
       return readable.contender({ id = data, path = path, since = stat.ctime / 1000, token = stat.czxid })
@@ -84,7 +84,7 @@ function Office:wait_change(event, deadline)
   local data, stat, code = client:get(path, { watch = event, deadline = deadline })
   if not data then
     return nil, stat, code ~= "NONODE" and code or nil
-  elseif not stat.ephemeral_owner and not self.waits_for_any_node then -- set by api_0_1.lua
+  elseif not stat.ephemeral_owner then
     client:unwatch(path, "data", event)
     return nil, ("FOREIGN: %s is not an ephemeral node, so it does not belong to a leader and would never be released; "
       .. "delete it or use another path"):format(path),

@@ -7,7 +7,6 @@
 --- Deleting it is safe: the server refuses while it has a child, and a contender that comes too late gets NONODE and
 --- creates it again. Sequence numbers then restart, with no contender left to compare them to. Fencing tokens are
 --- zxids, which keep growing.
-local api_version = require "zklua.base.api_version"
 local by_caller = require "zklua.base.by_caller"
 local paths = require "zklua.base.path"
 local retry = require "zklua.contender.retry"
@@ -34,11 +33,11 @@ end
 ---@param client zklua.Client
 ---@param container boolean|nil
 ---@param dialect any  kazoo creates a path once and expects it to stay, so its dialects default to false
----@param is_queue boolean|nil  so do queues; before release 0.5, neither did
+---@param is_queue boolean|nil  so do queues
 ---@return zklua.Client client
 function parents.client_for(client, container, dialect, is_queue)
   if container == nil and (is_queue or dialect == "kazoo") then
-    container = api_version.before(client.runtime, "0.5")
+    container = false
   end
   if container == nil or container == not client.keeps_parents then
     return client

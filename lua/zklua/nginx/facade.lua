@@ -101,7 +101,7 @@ function M.new()
   local function attach(module, name)
     local ensemble = find(name)
     function module.client()
-      return runtime.adapt_client and runtime.adapt_client(ensemble.client) or ensemble.client -- see api_0_1.lua
+      return ensemble.client
     end
     function module.cache(path)
       return ensemble:cache(path)

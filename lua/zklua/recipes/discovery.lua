@@ -8,7 +8,6 @@
 --- Errors: EMPTY (`pick`), NODEEXISTS (`register`), a call's; a node that does not parse, or may not be
 --- read, is logged and skipped. Connection loss and loss of the session: members heal, caches compare. Cancelled:
 --- `register` leaves nothing. Costs: a registration one request, a service followed one for each change.
-local api = require "zklua.base.api_version"
 local cached = require "zklua.client.cached"
 local check = require "zklua.base.check"
 local choices = require "zklua.recipes.discovery.choice"
@@ -228,7 +227,7 @@ function Discovery:pick(service, options)
     return M.empty_error(self, service, view, request)
   end
   entry.uses = entry.uses + 1
-  if self._host and not api.before(self._client.runtime, "0.5") then
+  if self._host then
     self._host:await_address(entry)
   end
   return entry.instance

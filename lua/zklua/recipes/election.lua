@@ -15,8 +15,6 @@
 --- Errors: BUSY (`latch` with `wait`), FOREIGN, NOAUTH. Connection loss: standing and leading go
 --- on; `term.doubt` says so. Cancellation: steps down or leaves the line. Loss of the session: who
 --- waits stands again on a new one; a term ends in LOST, and then `campaign` stands again.
-local added_argument = require "zklua.base.added_argument"
-local api = require "zklua.base.api_version"
 local changes = require "zklua.recipes.election.leaders"
 local colon = require "zklua.base.colon"
 local graces = require "zklua.client.grace"
@@ -82,7 +80,7 @@ end
 -- Waits for a term. After the last term's node was deleted, the standbys go first, even if theirs were deleted too.
 local function stand(self, deadline)
   local client, last = self._client, self._term
-  if last and last._lost_at and last._node.session.alive and not api.before(client.runtime, "0.5") then
+  if last and last._lost_at and last._node.session.alive then
     local now = client.runtime:now()
     local pause = math.min(last._lost_at + DEPOSED - now, (deadline - now) / 2)
     if pause > 0 then

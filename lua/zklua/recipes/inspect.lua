@@ -89,7 +89,7 @@ local function find(look, layout)
       local place = layout[role]
       if place and (place:find("^%-") ~= nil) == beside and (unread or not beside) then
         local more, names = look:gather(layout, place, list)
-        kind = kind == "lock" and not look.client.runtime.is_0_3 and has_candidate(names) and "election" or kind
+        kind = kind == "lock" and has_candidate(names) and "election" or kind
         unread = more and (unread or 0) + more or unread
       end
     end
@@ -181,7 +181,7 @@ function M.new(client, path, options, ephemerals)
       local finder = FINDERS[layout.finder]
       if not finder then
         all[#all + 1] = find(look, layout)
-      elseif not client.runtime.is_0_3 then -- that release reports these nodes as members of a group
+      else
         finder(look, all)
       end
     end

@@ -21,8 +21,6 @@
 --- Requests: 1 to put; 2 to take a batch, and 2 more among other consumers; 2 to acknowledge. An id adds 2 to
 --- the put, 2 to the acknowledgement, and 1 to that of each earlier item. A delayed retry takes up to about 10.
 --- Reading the item's ACL (client/acl/copy.lua) adds 1 to a take with `lease = false`, and 1 or 2 to a dead letter.
-local added_argument = require "zklua.base.added_argument"
-local api = require "zklua.base.api_version"
 local aside = require "zklua.recipes.queue.aside"
 local colon = require "zklua.base.colon"
 local clock = require "zklua.recipes.queue.clock"
@@ -201,9 +199,6 @@ local function consumer_of(self)
     or consumers.new(self._place, self._key)
   if not self._consumer then
     consumer.supply.view:rewind()
-    if api.before(self._client.runtime, "0.5") then -- each handle had its own listing
-      consumer.supply.view:invalidate()
-    end
   end
   self._consumer = consumer
   return consumer

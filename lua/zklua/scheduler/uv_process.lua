@@ -5,7 +5,6 @@ local net = require "zklua.scheduler.uv_net"
 
 local M = {}
 
-local CHECK_PAUSE_MAX_MS = 2000
 local CHUNK, READS_MAX = 65536, 32 -- bytes of one read, and reads in one turn of the loop, as in libuv
 
 -- Collects the output of a pipe up to `limit` bytes, and drops the rest, so that the child never blocks. Calls
@@ -101,37 +100,20 @@ local function open(fd)
   return pipe
 end
 
--- Calls changed(state) whenever the guard reports something or a direct child exits, until both have exited. A
--- timer with growing pauses backs up SIGCHLD, which the host may block.
-local function follow(scheduler, guard, control, is_direct, changed)
+-- Calls changed(state) whenever the guard reports something, until it has exited.
+local function follow(scheduler, guard, control, changed)
   local poll = assert(uv.new_poll(control))
-  local sigchld = is_direct and assert(uv.new_signal())
-  local timer, pause_ms = is_direct and assert(uv.new_timer()), 1
-  local function update()
+  net.isolate(poll)
+  uv.poll_start(poll, "r", function()
     scheduler._enter()
     local state = guard:state()
     if state.ended then
       scheduler._close(poll)
-    end
-    if timer and not state.code then
-      pause_ms = math.min(pause_ms * 1.25, CHECK_PAUSE_MAX_MS)
-      uv.timer_start(timer, math.floor(pause_ms), 0, update)
-    end
-    if state.ended and state.code then
-      if is_direct then
-        scheduler._close(sigchld)
-        scheduler._close(timer)
-      end
       guard:close()
     end
     changed(state)
     scheduler._leave()
-  end
-  net.isolate(poll)
-  uv.poll_start(poll, "r", update)
-  if sigchld then
-    uv.signal_start(sigchld, "sigchld", update)
-  end
+  end)
 end
 
 -- Calls fn() when the loop has read all input that is pending now, and the tasks have seen it.
@@ -178,13 +160,11 @@ local function run(scheduler, argv, options, done)
   end
 
   local function advance()
-    if not state.code then
-      return
-    elseif state.ended and (unread == 0 or is_stopped or state.lapsed) then
+    if state.ended and (unread == 0 or is_stopped or state.lapsed) then
       finish()
     elseif state.ended == "killed" then
       after_input(scheduler, finish)
-    elseif unread == 0 then
+    elseif state.code and unread == 0 then
       after_input(scheduler, function() -- the Ctrl-C that ended the child also cancels its task, which then calls stop
         guard:complete()
       end)
@@ -214,7 +194,7 @@ local function run(scheduler, argv, options, done)
     pipes.stdin = open(stdin)
     feed(scheduler, pipes.stdin, options.stdin)
   end
-  follow(scheduler, guard, control, options.direct, function(new)
+  follow(scheduler, guard, control, function(new)
     local old = state
     state = new
     if new.lapsed and not old.lapsed then
@@ -222,10 +202,6 @@ local function run(scheduler, argv, options, done)
     end
     if new.refused and not old.refused then
       options.warn(("cannot signal process %s, which belongs to another user"):format(new.refused))
-    end
-    if new.is_status_lost and not old.is_status_lost then
-      options.warn("its exit status is unknown and is reported as 137, because other code in this program has reaped "
-        .. "it; let that code wait only for its own children, or unset ZKLUA_API")
     end
     if new.ended == "killed" and not old.ended then
       options.warn("its guard process was killed, so some of its processes may still be running")

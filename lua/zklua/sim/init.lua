@@ -3,7 +3,6 @@
 --- wrong and when follows from a seed, so that a failure can be had again.
 ---
 --- `docs/developing/fault-injection.md` shows it at work, and lua/library/sim.lua declares its API.
-local api = require "zklua.base.api_version"
 local check = require "zklua.base.check"
 local colon = require "zklua.base.colon"
 local ignored = require "zklua.base.ignored"
@@ -106,20 +105,17 @@ local function start(trial, name, options)
   trial.processes[#trial.processes + 1] = process
 end
 
--- Takes the place of a runtime for ZKLUA_API, and for warnings about the caller's arguments, since that of a simulated
--- process is silent.
+-- Takes the place of a runtime for warnings about the caller's arguments, since that of a simulated process is silent.
 local function new_log()
-  return { api = os.getenv("ZKLUA_API"), warned = { keys = {}, count = 0 }, log = function(_, _, message)
+  return { warned = { keys = {}, count = 0 }, log = function(_, _, message)
     io.stderr:write("zklua: ", message, "\n")
   end }
 end
 
 -- No result is a failure too: `if is_right then return true end` must not pass in silence.
-local function run_check(trial, fn, log)
+local function run_check(trial, fn)
   local returned, ok, message = pcall(trial.look, trial, fn)
-  if not returned and api.before(log, "0.7") then
-    error(ok, 0)
-  elseif not returned then
+  if not returned then
     return nil, "check: " .. tostring(ok)
   end
   return ok, message or ok == false and "check returned false"
@@ -127,7 +123,7 @@ local function run_check(trial, fn, log)
 end
 
 local function run_seed(options, seed, lines)
-  local faults, log = options.faults, new_log()
+  local faults = options.faults
   local is_faultless = has_no_faults(options)
   local trial = trials.new({
     seed = seed,
@@ -150,7 +146,7 @@ local function run_seed(options, seed, lines)
   simulation.world = trial.world
   local returned, ok, message = pcall(trial.run, trial, function()
     if options.check then
-      return run_check(trial, options.check, log)
+      return run_check(trial, options.check)
     end
     return true
   end)
@@ -158,7 +154,7 @@ local function run_seed(options, seed, lines)
   if not returned then
     error(ok, 0)
   end
-  local run = setmetatable({ seed = seed, trial = trial, ok = ok, _runtime = log }, Run)
+  local run = setmetatable({ seed = seed, trial = trial, ok = ok, _runtime = new_log() }, Run)
   return ok, not ok and ("seed %d: %s"):format(seed, tostring(message)) or nil, run
 end
 
@@ -183,10 +179,7 @@ function M.run(options, ...)
     ok, message, run = run_seed(options, seed, false)
     if not ok then
       local _, again, traced = run_seed(options, seed, true) -- the same again, and this time it is written down
-      if not api.before(log, "0.7") then
-        ok = nil -- also if `check` has returned false
-      end
-      return ok, again == message and message or message .. DIFFERS, traced
+      return nil, again == message and message or message .. DIFFERS, traced
     end
   end
   return ok, message, run

@@ -134,7 +134,7 @@ function M.start(world, options)
       self:print("stderr", level .. ": " .. message .. "\n")
     end,
   })
-  self.zk = require_here("zklua.facade").new(self.runtime, self.env.ZKLUA_API or os.getenv("ZKLUA_API"))
+  self.zk = require_here("zklua.facade").new(self.runtime)
   self.globals.arg = { [0] = options.file }
   for key, value in pairs(options.arguments or {}) do
     self.globals.arg[key] = value

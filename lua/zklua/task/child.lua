@@ -8,12 +8,10 @@
 ---   called before `done`. Unless all leases are over, they get SIGKILL when the program exits.
 --- * If a child that a lease binds fails, its descendants are stopped, unless `options.keep_daemons` is set. If there
 ---   were any, `options.on_leftovers(count, id_and_name_of_one)` is called before `done`.
---- * With `options.direct`, which excludes leases, the child's parent process is the program.
 --- * `options.warn(message)` reports processes that cannot be stopped.
 --- * `done({ code, signal, stdout, stderr, truncated })` is called once: when the child has exited and its outputs have
 ---   ended, or when the signalled processes are gone. If an output does not fit into memory, the processes are
 ---   stopped, and the table has `is_out_of_memory`.
-local api = require "zklua.base.api_version"
 local deadlines = require "zklua.task.deadline"
 local check = require "zklua.base.check"
 local escape = require "zklua.base.escape"
@@ -115,10 +113,6 @@ end
 local function start(runtime, task, argv, options, shares_grace)
   local child, leases, removers = {}, task:leases(), {}
   local described, kill_after = describe(leases, shares_grace)
-  local keep_daemons = options.keep_daemons
-  if keep_daemons == nil then
-    keep_daemons = api.before(runtime, "0.6")
-  end
   local function warn(message)
     local logger = leases[1] and leases[1].session.connection or runtime -- a client may have its own `log`
     runtime.scheduler.daemon(logger.log, logger, "warning", ("%s: %s (run)"):format(argv[1], message))
@@ -134,8 +128,7 @@ local function start(runtime, task, argv, options, shares_grace)
       child.has_lapsed = true
       leases[index]:expire()
     end,
-    direct = #leases == 0 and api.before(runtime, "0.6"),
-    keep_daemons = keep_daemons,
+    keep_daemons = options.keep_daemons,
     on_leftovers = function(count, first)
       warn(("failed under a hold, so %s stopped; to keep daemons running, %s"):format(
         (count == 1 and "its leftover process %s was" or "its leftover processes %s and %d more were")

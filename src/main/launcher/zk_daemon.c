@@ -111,10 +111,7 @@ static void on_ready(void *user)
 static int serve_behind(struct zkl_service *service, int news, int starter)
 {
     int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-    const char *api = getenv("ZKLUA_API");
-    bool is_before_0_5 = api != NULL && (strcmp(api, "0.1") == 0 || strcmp(api, "0.3") == 0 ||
-                                         strcmp(api, "0.4") == 0);
-    if (!is_before_0_5) signal(SIGHUP, SIG_IGN); /* Apache's script uses nohup */
+    signal(SIGHUP, SIG_IGN); /* Apache's script uses nohup */
     setsid();
     dup2(null, STDIN_FILENO);
     dup2(null, STDOUT_FILENO);

@@ -18,9 +18,7 @@ describe("a script on standard input #once", function()
       expected = expected .. (case[2] or case[1]) .. "\n"
     end
     local result = run(script)
-    -- C:\new\ and the two values k="..." get a warning, because release 0.3 removed their backslashes and quotes.
-    local rest, warnings = result.stderr:gsub("[^\n]*ZKLUA_API=0.3[^\n]*\n", "")
-    assert.same({ 3, "", expected }, { warnings, rest, result.stdout })
+    assert.same({ "", expected }, { result.stderr, result.stdout })
   end)
 
   it("lists ephemeral nodes by prefix with getEphemerals, and by subtree with c:ephemerals", function()

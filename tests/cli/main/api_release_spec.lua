@@ -1,11 +1,10 @@
---- failoverDelay=0 keeps the failover timing of release 0.4; ZKLUA_API does not. zk_server_spec.lua has SIGHUP.
+--- failoverDelay=0 turns early failover off.
 local Processes = require("c.ensemble.processes")
 local frames = require("support.frames")
 local talk = require("support.talk")
 
 local ALL = { 1, 2, 3 }
 local EXISTS = 3
-local OLD = { ZKLUA_API = "0.4" }
 
 describe("an ensemble #once", function()
   local members
@@ -26,7 +25,7 @@ describe("an ensemble #once", function()
 
   for name, case in pairs({
     ["failoverDelay=0"] = { "syncLimit=8\nfailoverDelay=0", limit = "syncLimit" },
-    ["ZKLUA_API=0.4"] = { "syncLimit=2000", OLD, limit = "failoverDelay" },
+    ["the default"] = { "syncLimit=2000", limit = "failoverDelay" },
   }) do
     it(("with %s replaces a paused leader after %s #slow"):format(name, case.limit), function()
       start(case[1], case[2])
@@ -36,8 +35,8 @@ describe("an ensemble #once", function()
     end)
   end
 
-  it("logs each move of a session, even with ZKLUA_API=0.4 and failoverDelay=0", function()
-    start("syncLimit=2000\nfailoverDelay=0\nmaxSessionTimeout=900000", OLD)
+  it("logs each move of a session, even with failoverDelay=0", function()
+    start("syncLimit=2000\nfailoverDelay=0\nmaxSessionTimeout=900000")
     local session, zxids = { timeout = 900000 }, {}
     for i, id in ipairs({ 3, 1, 3 }) do
       local client = talk.open(members.ports[id])

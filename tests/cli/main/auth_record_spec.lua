@@ -323,17 +323,6 @@ describe("the record of authentication #once", function()
     end)
   end)
 
-  it("is enforced with every ZKLUA_API, as are unread and misplaced demands #heavy", function()
-    starts("server " .. ENFORCE .. " conf/zoo.cfg")
-    configure("", "new.cfg", "new")
-    configure("unknown=5,digestUsersFile=users\n", "stray.cfg", "new")
-    for _, api in ipairs({ "0.1", "0.3", "0.4", "0.5" }) do
-      assert.matches("was served with", refused("server conf/zoo.cfg", { ZKLUA_API = api }))
-      assert.matches("JAVA_OPTS sets", refused("server new.cfg", { ZKLUA_API = api, JAVA_OPTS = ENFORCE }))
-      assert.matches("has digestUsersFile", refused("server stray.cfg", { ZKLUA_API = api }))
-    end
-  end)
-
   it("starts a moved directory with a moved zoo.cfg that has the demand #heavy", function()
     configure(ENFORCE_LINES)
     starts("server conf/zoo.cfg")
@@ -415,7 +404,7 @@ describe("the record of authentication #once", function()
 
   it("refuses a path that has swallowed a password setting #heavy", function()
     configure("dataLogDir=logs ssl.keyStore.password=example\n")
-    refused("server conf/zoo.cfg", { ZKLUA_API = "0.4" })
+    refused("server conf/zoo.cfg")
     assert.is_nil((uv.fs_stat(root .. "/logs ssl.keyStore.password=example")))
   end)
 

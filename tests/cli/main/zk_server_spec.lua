@@ -66,16 +66,8 @@ describe("zkServer.sh #once", function()
     end))
   end
 
-  for api, signal in pairs({ [""] = 15, ["0.5"] = 15, ["0.4"] = 1, ["0.3"] = 1, ["0.1"] = 1 }) do
-    it(("starts a server that %s SIGHUP with ZKLUA_API=%s"):format(signal == 1 and "obeys" or "ignores", api),
-      function()
-        assert.equal(signal, (hang_up({ ZKLUA_API = api })))
-      end)
-  end
-
-  it("does not take ZKLUA_API from an environment file", function()
-    files.write(folder .. "/java.env", "export ZKLUA_API=0.4\n")
-    assert.equal(15, (hang_up({ ZOOCFGDIR = folder, ZKLUA_API = false })))
+  it("starts a server that ignores SIGHUP", function()
+    assert.equal(15, (hang_up({})))
   end)
 
   it("stops in the foreground on SIGHUP, except under nohup", function()

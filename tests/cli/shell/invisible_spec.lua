@@ -27,7 +27,6 @@ describe("an invisible character #once", function()
       assert.equal(path .. "\n", assert_warns(warning, { "create", path, "x" }))
       assert_warns(warning, { zkcli = true, "create", path })
       assert_warns("line 2: " .. warning, { stdin = ("ls /\ncreate '%s'\n"):format(path) })
-      assert_warns(warning, { api = "0.3", stdin = ("create '%s'\n"):format(path) })
     end
     assert_warns("argument 1 of lock ends with a no-break", { "lock", "/l" .. NBSP, "--", "true" })
     assert_warns("argument 2 of cp contains a space", { "cp", "/zookeeper/quota", "/a /b" })

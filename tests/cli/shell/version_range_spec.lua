@@ -8,7 +8,7 @@ describe("a version #once", function()
   after_each(function() cli:close() end)
 
   it("that is out of range is a usage error, and nothing is written #heavy", function()
-    for _, line in ipairs({ {}, { api = "0.3" }, { api = "0.3", zkcli = true } }) do
+    for _, line in ipairs({ {} }) do
       for _, command in ipairs({ "set /a new %s", "set -v %s /a new", "delete /a %s", "rm --version=%s /a",
         "setAcl -v %s /a world:anyone:c" }) do
         for _, version in ipairs({ "2147483648", "-2147483649", "99999999999999999999" }) do

@@ -18,16 +18,16 @@ describe("the parents of a command's recipe #once", function()
     server:stop()
   end)
 
-  local function run(text, api)
-    local line = { api = api }
+  local function run(text)
+    local line = {}
     for word in text:gmatch("%S+") do
       line[#line + 1] = word
     end
     return cli:run(line)
   end
 
-  local function succeed(text, api)
-    local result = run(text, api)
+  local function succeed(text)
+    local result = run(text)
     assert.equal(0, result.code, result.stderr)
   end
 
@@ -76,25 +76,6 @@ describe("the parents of a command's recipe #once", function()
       await_removal()
       for option, is_container in pairs(expected) do
         assert.equal(is_container, is_gone("/p" .. i .. option .. (case[3] or "")), option)
-      end
-    end)
-  end
-
-  for _, api in ipairs({ "0.1", "0.3", "0.4" }) do
-    it("are containers with ZKLUA_API=" .. api .. ", unless --no-container is given #heavy", function()
-      local expected = {}
-      for i, lines in ipairs({ "queue put %s a; queue take %s", "lock --dialect kazoo %s -- true",
-        "semaphore --dialect kazoo %s 2 -- true", "elect --dialect kazoo %s -- true" }) do
-        local path = ("/api%s-%d"):format(api, i)
-        for line in lines:gmatch("[^;]+") do
-          succeed(line:format(path), api)
-          succeed(line:format("--no-container " .. path .. "-kept"), api)
-        end
-        expected[path], expected[path .. "-kept"] = true, false
-      end
-      await_removal()
-      for path, is_container in pairs(expected) do
-        assert.equal(is_container, is_gone(path), path)
       end
     end)
   end

@@ -109,7 +109,7 @@ describe("a command #once", function()
 
   local function run_into_full_disk(line, stdin)
     local result = program.run({ "sh", "-c", 'exec "$0" -s "$1" ' .. line .. " >/dev/full", program.zklua(),
-      shell.server }, { stdin = stdin, env = { XDG_CONFIG_HOME = shell.folder, ZKLUA_API = false } })
+      shell.server }, { stdin = stdin, env = { XDG_CONFIG_HOME = shell.folder } })
     assert.equal(1, result.code, line)
     assert.matches("cannot write to standard output: No space left on device", result.stderr, 1, true)
   end

@@ -129,37 +129,35 @@ describe("a forked child", function()
       local function wait() zk.sleep(0.02) end
       %s]]
 
-    local function run(code, api)
+    local function run(code)
       local result = program.run({ LUA, "-" },
-        { stdin = READER:format(package.path, package.cpath, code), env = { ZKLUA_API = api } })
+        { stdin = READER:format(package.path, package.cpath, code) })
       assert.equal(0, result.code, result.stderr)
       return result.stderr:gsub(WARNING, "")
     end
 
-    for _, api in ipairs({ false, "0.5" }) do
-      it("is warned once, whether or not it runs the loop" .. (api and ", with ZKLUA_API=" .. api or ""), function()
-        assert.same({ "", 22 }, { run([[
-          local children = {}
-          for _, read in ipairs({
-            function() assert(live.data) end, function() assert(live:get()) end, function() assert(cache:get("/")) end,
-            function() assert(services:pick("web")) end, function() assert(ids:next()) end,
-            function() assert(partition:mine()) end, function() assert(cache:list()) end,
-          }) do
-            children[#children + 1] = in_child(until_warned(read, block))
-            children[#children + 1] = in_child(until_warned(read, wait))
-          end
-          for _, next in ipairs({
-            function(seconds) return live:wait(nil, seconds) end, function(seconds) return stream:next(seconds) end,
-            function(seconds) return members:next(seconds) end, function(seconds) return leaders:next(seconds) end,
-          }) do
-            children[#children + 1] = in_child(function() next(0.01) end)
-            children[#children + 1] = in_child(function() next(0.01) next(0.01) end)
-          end
-          for _, child in ipairs(children) do
-            assert(host.wait(child) == 1)
-          end]], api) })
-      end)
-    end
+    it("is warned once, whether or not it runs the loop", function()
+      assert.same({ "", 22 }, { run([[
+        local children = {}
+        for _, read in ipairs({
+          function() assert(live.data) end, function() assert(live:get()) end, function() assert(cache:get("/")) end,
+          function() assert(services:pick("web")) end, function() assert(ids:next()) end,
+          function() assert(partition:mine()) end, function() assert(cache:list()) end,
+        }) do
+          children[#children + 1] = in_child(until_warned(read, block))
+          children[#children + 1] = in_child(until_warned(read, wait))
+        end
+        for _, next in ipairs({
+          function(seconds) return live:wait(nil, seconds) end, function(seconds) return stream:next(seconds) end,
+          function(seconds) return members:next(seconds) end, function(seconds) return leaders:next(seconds) end,
+        }) do
+          children[#children + 1] = in_child(function() next(0.01) end)
+          children[#children + 1] = in_child(function() next(0.01) next(0.01) end)
+        end
+        for _, child in ipairs(children) do
+          assert(host.wait(child) == 1)
+        end]]) })
+    end)
 
     it("is not warned about its own client or a closed value, and neither is the parent", function()
       assert.same({ "", 0 }, { run([[

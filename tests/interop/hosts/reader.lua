@@ -2,7 +2,7 @@
 local case, module, servers, zklua = ...
 local zk, uv = require(module), require("luv")
 
-local root = ("/%s-%s%s"):format(case, module, os.getenv("ZKLUA_API") or "")
+local root = ("/%s-%s"):format(case, module)
 local cases = {}
 
 -- Another process runs the command, while this one is blocked.
@@ -357,23 +357,6 @@ function cases.pair_of_two_values()
   split_pairs(2, false)
 end
 
--- With ZKLUA_API=0.7.
-function cases.pair_without_pause()
-  split_pairs(1, true)
-end
-
--- With ZKLUA_API=0.7.
-function cases.stat_first_without_pause()
-  local live = open_live()
-  for version = 1, 2 do
-    command("set ROOT/a " .. version)
-    local deadline = zk.now() + 40
-    repeat
-      assert(zk.now() < deadline and live.exists, "the change was not seen")
-    until read_pair(live, "stat", function() block(0.01) end) == version
-  end
-end
-
 function cases.get()
   local live, c, cache = open_live()
   local data, stat = live:get()
@@ -394,25 +377,6 @@ function cases.get()
   assert(assert(c:live(root .. "/none")):get() == nil)
   data, stat = assert(c:live(root .. "/none", { default = "10" })):get()
   assert(data == "10" and stat == nil)
-end
-
--- With ZKLUA_API=0.5 or lower.
-function cases.old_api()
-  local live, c, cache = open_live()
-  local services = c:discovery(root .. "-services")
-  assert(services:register("web", { address = "127.0.0.1", port = 1, id = "one" }))
-  local changes, states = cache:changes(), services:changes("web")
-  assert(changes:next() and #states:next() == 1)
-  command("set ROOT/a new")
-  command("delete ROOT-services/web/one")
-  for _ = 1, 20 do
-    block(0.1)
-    assert(live.data == "old" and live.stat.version == 0 and not live.stale and live:age() == 0)
-    assert(cache:get("/a") == "old" and cache:list()[2].data == "old" and not cache.stale and cache:age() == 0)
-    assert(services:pick("web") and #services:instances("web") == 1)
-  end
-  assert(live:wait(nil, 40) == "new" and changes:next(40).data == "new" and #states:next(40) == 0)
-  c:close()
 end
 
 function cases.settings()

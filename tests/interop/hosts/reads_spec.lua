@@ -27,8 +27,6 @@ local CASES = {
   { "slow_refresh", PLAIN, "sees one revision in such reads if one of them is slow" },
   { "hidden", PLAIN, "gets a change that such reads have hidden from wait and get" },
   { "pair_of_two_values", PLAIN, "keeps the pairs of two live values through one blocking call" },
-  { "pair_without_pause", PLAIN, "keeps a pair that begins right after the last one, with ZKLUA_API=0.7", "0.7" },
-  { "stat_first_without_pause", PLAIN, "keeps such a pair if stat is first, with ZKLUA_API=0.7", "0.7" },
   { "get", PLAIN, "gets the data and the stat of one revision from get" },
   { "settings", PLAIN, "sees settings through a live value, and through each when it pauses" },
   { "pick", PLAIN, "no longer picks an instance that was removed" },
@@ -55,12 +53,10 @@ local CASES = {
   { "controller", CQUEUES, "sees changes in a coroutine that blocks its controller" },
 }
 
-local OLD_APIS = { ["0.1"] = "zklua", ["0.3"] = "zklua", ["0.4"] = "zklua.cqueues", ["0.5"] = "zklua" }
-
-local function start(case, module, server, api)
+local function start(case, module, server)
   local paths = ("package.path, package.cpath = %q, %q"):format(package.path, package.cpath)
   return program.start({ LUA, "-e", paths, "tests/interop/hosts/reader.lua", case, module, server.connect_string,
-    program.zklua() }, { stdin = true, env = { ZKLUA_API = api } })
+    program.zklua() }, { stdin = true })
 end
 
 local function assert_passes(process)
@@ -77,11 +73,8 @@ describe("a program that only reads", function()
     server = zkserver.start({ tick_time = 250 })
     for _, case in ipairs(CASES) do
       for _, module in ipairs(case[2]) do
-        processes[case[1] .. module] = start(case[1], module, server, case[4])
+        processes[case[1] .. module] = start(case[1], module, server)
       end
-    end
-    for api, module in pairs(OLD_APIS) do
-      processes[api] = start("old_api", module, server, api)
     end
   end)
 
@@ -91,12 +84,6 @@ describe("a program that only reads", function()
     end
     server:stop()
   end)
-
-  for api, module in pairs(OLD_APIS) do
-    it(("sees changes only in waits, and no stale data, with ZKLUA_API=%s (%s)"):format(api, module), function()
-      assert_passes(processes[api])
-    end)
-  end
 
   it("recovers from a restart of its server", function()
     local own = zkserver.start()

@@ -105,27 +105,6 @@ describe("the readers of a cache in a new nginx worker #once", function()
     end)
   end)
 
-  for is_strict, expected in pairs({ [false] = "nil", [true] = "yes" }) do
-    it("wait with ZKLUA_API=0.4 only if `strict` is set; strict = " .. tostring(is_strict), function()
-      zookeeper:pause()
-      nginx.with({ main = "env ZKLUA_API=0.4;", http = ([[
-        lua_shared_dict zklua 1m;
-        init_worker_by_lua_block {
-          local zk = require "resty.zklua"
-          require("zklua.nginx.cache.first_load").WAIT = 3600
-          zk.start{ servers = "%s", cache = { "/flags" }, strict = %s }
-          ngx.timer.at(0, function()
-            ngx.log(ngx.NOTICE, "begins to read")
-            ngx.log(ngx.NOTICE, "has read ", (zk.cache("/flags"):get("/closed")), ";")
-          end)
-        }]]):format(zookeeper.connect_string, is_strict) }, function(server)
-        server:logs("begins to read")
-        zookeeper:resume()
-        assert.equal(expected, server:logs("has read (%a+);"))
-      end)
-    end)
-  end
-
   for column, is_strict in pairs({ [3] = false, [4] = true }) do
     it((is_strict and "fail" or "find no nodes") .. " after a second, with one warning, until the load", function()
       zookeeper:pause()

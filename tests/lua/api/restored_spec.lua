@@ -1,4 +1,4 @@
--- Methods and options of release 0.1 that work without ZKLUA_API. Each option must take effect.
+-- Methods and options of release 0.1. Each option must take effect.
 local zk = require("zklua")
 
 local function code_of(...)

@@ -109,32 +109,6 @@ describe("held:with", function()
   end)
 end)
 
-describe("with an older ZKLUA_API", function()
-  local runtime
-  local function client(api)
-    runtime = require("zklua.runtime").new()
-    return assert(require("zklua.facade").new(runtime, api).connect("memory:"))
-  end
-
-  after_each(function() runtime:close(0) end)
-
-  it("held:with leaves a shared hold to the function that has it", function()
-    local lock = client("0.4"):lock("/l", { reentrant = true })
-    assert(lock:with(function(held)
-      assert(lock:acquire():with(function() end))
-      raises("will release it", held.with, held, never)
-      assert.is_true(held:valid())
-    end))
-  end)
-
-  it("the functions get their arguments unchanged", function()
-    local c = client("0.1")
-    local held = c:lock("/l"):acquire()
-    assert.same({ true, true }, { held:with(function(given) return rawequal(given, held) end) })
-    assert.same({ 1, false }, { c:retry(function(...) return ... end, 1, false) })
-  end)
-end)
-
 describe("c:retry", function()
   -- Returns the number of calls, and the results, of a step that returns `...` twice and then succeeds.
   local function attempts(c, limits, ...)

@@ -92,9 +92,8 @@ describe("zk.run under a hold", function()
     assert.matches("warning\tsh: failed under a hold, so its leftover process " .. one.tree[1], one:finish().stdout)
   end)
 
-  it("leaves the daemon of a failed command with keep_daemons, which ZKLUA_API=0.5 turns on #once #heavy", function()
-    for _, how in ipairs({ { "true", true }, { "nil", true, api = "0.5" }, { "nil", true, api = "0.1" },
-      { "false", false, api = "0.5" }, { "nil", false, api = "0.6" } }) do
+  it("leaves the daemon of a failed command with keep_daemons #once #heavy", function()
+    for _, how in ipairs({ { "true", true }, { "nil", false } }) do
       for last, result in pairs({ ["exit 3"] = "3", ["kill -9 $$"] = "137" }) do
         local one = start(("lock():with(function() run({ keep_daemons = %s }) end)"):format(how[1]),
           'setsid sleep 300 >&- 2>&- & echo "guard $PPID tree $!." >&2; ' .. last, how)
@@ -105,8 +104,8 @@ describe("zk.run under a hold", function()
   end)
 
   it("keeps the daemons of a failed command while the program is blocked, and after it is killed #heavy", function()
-    local one = start("lock():with(function() beside(print) end)",
-      'sleep 300 >&- 2>&- & echo "guard $PPID tree $!." >&2; exit 3', { api = "0.5" })
+    local one = start("lock():with(function() beside(print, { keep_daemons = true }) end)",
+      'sleep 300 >&- 2>&- & echo "guard $PPID tree $!." >&2; exit 3')
     wait_until_gone({ one.guard })
     one:kill("sigkill")
     one:finish()
@@ -115,11 +114,13 @@ describe("zk.run under a hold", function()
 
   it("stops daemons in spite of keep_daemons at a cancellation, at Ctrl-C and when the program is killed", function()
     local script = 'setsid sleep 300 >&- 2>&- & echo "guard $PPID tree $$ $!." >&2; wait'
-    local one = start("lock():with(function() beside(function(task) task:cancel() end) end)", script, { api = "0.5" })
+    local one = start("lock():with(function() beside(function(task) task:cancel() end, "
+      .. "{ keep_daemons = true }) end)", script)
     tell(one)
     returns(one, "CANCELLED")
     for _, signal in ipairs({ "sigint", "sigkill" }) do
-      one = start("lock():with(function() run_in_loop() end)", script, { api = "0.5", host = { program.zklua() } })
+      one = start("lock():with(function() run_in_loop({ keep_daemons = true }) end)", script,
+        { host = { program.zklua() } })
       one:says("looping")
       uv.kill(-one.pid, signal)
       wait_until_gone(one.tree)

@@ -130,15 +130,9 @@ describe("zk.run", function()
       assert.same({ { "pwd", check = true }, { cwd = "/" } }, { argv, options })
     end)
 
-    it("ignores the other keys of the list, with a warning", function()
-      local result = program.run({ child.INTERPRETER, "-e", [[local zk = require "zklua"
-        io.write(zk.run({ "cat", stdin = "a" }).stdout)
-        io.write(zk.run({ "cat", check = true, stdin = "b", tiemout = 1 }).stdout)
-        io.write(zk.run({ "false", check = true }, { check = false }).code)
-        io.write(zk.run({ "false", check = "yes" }).code)]] },
-        { env = { LUA_PATH = package.path, LUA_CPATH = package.cpath } })
-      assert.equal("11", result.stdout)
-      assert.matches("list: stdin\n.*list: stdin, tiemout\n.*list: check\n.*list: check\n", result.stderr)
+    it("rejects the other keys of the list", function()
+      assert.error_matches(function() zk.run({ "cat", stdin = "a" }) end, "pass stdin among the options")
+      assert.has_error(function() zk.run({ "false", check = true }, { check = false }) end)
     end)
   end)
 

@@ -358,14 +358,12 @@ end
 --- run, but there is no leader that they follow. NOAUTH: they do not tell. INCONSISTENT: they serve, but
 --- not one tree. HUNGDISK: they serve, but cannot commit.
 ---@param all zklua.admin.Vitals[]
----@param sh zklua.Shell|nil  of the command that exits with the verdict; with ZKLUA_API=0.3, INCONSISTENT is a warning
+---@param sh zklua.Shell|nil  of the command that exits with the verdict
 function M.verdict(all, sh)
   local records = membership.counted(all)
   local down, hanging = count(records, "down"), count(records, "hangs")
   local unknown, inconsistent = count(records, "unknown"), inconsistency(all)
-  if inconsistent and sh and sh.is_0_3 then
-    sh:note(inconsistent, true)
-  elseif inconsistent then
+  if inconsistent then
     return nil, inconsistent, "INCONSISTENT"
   end
   local learners = count(all, "follower") + count(all, "observer")

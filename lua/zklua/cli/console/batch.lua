@@ -54,7 +54,7 @@ function M.run(shell, verbs)
     line, message, code = input:next()
     -- A lone carriage return ends a line for zkCli, and in a script that has no line feed at all.
     local has_no_line_feed = message == false and input.number == 1
-    line, next_part = line and not shell.is_0_3 and line:gsub("\r$", "") or line, nil
+    line, next_part = line and line:gsub("\r$", ""), nil
     if line and (shell.zkcli or has_no_line_feed) then
       next_part = (line .. "\r"):gmatch("([^\r]*)\r")
       return next_part()

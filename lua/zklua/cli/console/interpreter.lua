@@ -1,6 +1,5 @@
 --- Runs lines of both languages, verbs and Lua, for a person and for a file of commands.
 local compat = require "zklua.base.compat"
-local escapes = require "zklua.cli.console.escapes"
 local invisible = require "zklua.cli.shell.invisible"
 local language = require "zklua.cli.console.language"
 local show = require "zklua.cli.console.show"
@@ -89,7 +88,7 @@ function Interpreter:understand(line)
     if self.shell.zkcli then
       words = zkcli_syntax.split(text)
     else
-      words, problem = language.words(text, self.shell.find, false, self.shell.is_0_3)
+      words, problem = language.words(text, self.shell.find)
     end
     if not words then
       return nil, problem
@@ -97,8 +96,6 @@ function Interpreter:understand(line)
     return function()
       if not words[1] then -- `!` alone is an empty line
         return true
-      elseif not (self.shell.interactive or self.shell.is_0_3) then
-        self.shell:warn(escapes.warning(self.shell, text, words))
       end
       return self.shell:run(words)
     end

@@ -101,7 +101,7 @@ function M.new(client, kinds)
   local rules = {}
   for _, list in ipairs({ kinds.once and JOBS or {}, client.runtime.layouts, MORE, programs, layouts.known }) do
     for _, layout in ipairs(list) do
-      rules[#rules + 1] = not (layout.finder and client.runtime.is_0_3) and rule_of(layout) or nil
+      rules[#rules + 1] = rule_of(layout) or nil
     end
   end
   return setmetatable({ prefix = client:resolve("/"):gsub("/$", ""), kinds = kinds, rules = rules, found = {},
@@ -141,7 +141,7 @@ function Places:add(path, is_ephemeral)
   for _, rule in ipairs(self.rules) do
     local root = self:_match(rule, node)
     if root then
-      local is_candidate = rule.kind == "lock" and not self.runtime.is_0_3 and layouts.is_candidate(node.name)
+      local is_candidate = rule.kind == "lock" and layouts.is_candidate(node.name)
       local kind = is_candidate and "election" or rule.kind
       roots[#roots + 1], is_wanted = root, is_wanted or self.kinds[kind]
       self.kin[kin] = self.kin[kin] and root ~= path

@@ -3,7 +3,6 @@
 ---
 --- It lists names and reads no item. Due times are compared with this host's clock, because reading the server's
 --- clock is a write.
-local api_version = require "zklua.base.api_version"
 local aside = require "zklua.recipes.queue.aside"
 local contents = require "zklua.recipes.queue.contents"
 local core = require "zklua.core"
@@ -195,7 +194,7 @@ local function infer(client, path, dead, is_too_large)
   end
   local names = (claims or is_too_large) and sample(client, path) -- a failure only leaves the node unrecognised
   local dialect = names and names[1] and dialect_of(names[1])
-  if dialect or is_too_large or api_version.before(client.runtime, "0.7") then
+  if dialect or is_too_large then
     return (claims or IS_DIALECT[dialect]) and dialect or false
   end
   -- Without items, only its workers show a queue. Their nodes do not name a dialect, and a prefix names none either.

@@ -20,7 +20,7 @@ local function read(page, body)
   if type(order.line) == "string" then
     local problem
     local line = order.line:gsub("^%s*zklua%s+%f[%S]", "") -- as in a terminal, from where it was pasted
-    list, problem = typed.words(line, page.sh.find, true, page.sh.is_0_3)
+    list, problem = typed.words(line, page.sh.find, true)
     if not list then
       return nil, problem
     end

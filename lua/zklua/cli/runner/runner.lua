@@ -4,11 +4,10 @@
 ---
 --- `host` is what the executable knows: `version`, `wake_fd`, and the functions of src/main/main.c:
 --- `signal` (the first one's number, or nil), `interrupt` and `turned`.
-local api = require "zklua.base.api_version"
+local api_variable = require "zklua.base.api_variable"
 local command_line = require("zklua.cli.runner.command_line")
 local credentials = require("zklua.cli.shell.credentials")
 local escape = require "zklua.base.escape"
-local invisible = require "zklua.cli.shell.invisible"
 local invisible_settings = require("zklua.cli.runner.invisible_settings")
 local log = require "zklua.base.log"
 local lua_source = require "zklua.base.lua_source"
@@ -93,7 +92,7 @@ end
 -- The frames that run a task or a queue's item, below the program's own: of no use to its author.
 local MACHINERY = { "\tzklua/cli/runner/runner.lua:", "\tzklua/task/task.lua:", "\tzklua/runtime.lua:",
   "\tzklua/scheduler/waiting.lua:", "\tzklua/layouts/", "\tzklua/contender/", "\tzklua/recipes/",
-  "[C]: in function 'xpcall'", "[C]: in function 'pcall'", "(...tail calls...)", "\tzklua/api_0_1.lua:" }
+  "[C]: in function 'xpcall'", "[C]: in function 'pcall'", "(...tail calls...)" }
 
 local function is_machinery(line)
   for _, mark in ipairs(MACHINERY) do
@@ -367,24 +366,8 @@ local function run(host, plan)
   if not auth then
     return statuses.USAGE
   end
-  local release = os.getenv("ZKLUA_API") or ""
-  local invalid = api.problem(release)
-  local is_command = plan.action == "verb" or plan.action == "console"
-  if invalid then
-    warn(invisible.warning("ZKLUA_API", release, ""))
-    if not is_command then
-      complain(invalid)
-      return statuses.USAGE
-    end
-    warn("ignored " .. invalid)
-    release = ""
-  elseif release == "0.3" then
-    plan.zkcli = nil -- in that release zkCli.sh had zklua's parsing
-  elseif release == "0.1" and is_command then
-    release = "0.4" -- 0.1 had no commands, and 0.4 ran its own under this value
-  end
   local self = new_run(host, plan, auth)
-  package.loaded["zklua"] = require("zklua.facade").new(self.runtime, release)
+  package.loaded["zklua"] = require("zklua.facade").new(self.runtime)
   local problem = select(2, self:read_settings())
     or select(3, require("zklua.client.acl.default")(self.runtime.scheduler.machine))
   if problem then
@@ -399,7 +382,7 @@ local function run(host, plan)
   rawset(_G, "require", require("zklua.cli.runner.require")(self.runtime))
   self:replace_exit()
   collectgarbage("restart") -- the executable has stopped it: nothing that was loaded is garbage
-  if is_command then
+  if plan.action == "verb" or plan.action == "console" then
     local _, failure, trace, result = self:program(program, { self.runtime, plan, host })
     status = result or self:judge(false, failure, trace)
   else
@@ -418,6 +401,7 @@ end
 function runner.main(host, words)
   local plan, message = command_line.read(words)
   invisible_settings.options(words, plan, warn)
+  local old_api = api_variable()
   if not plan then
     complain(message .. " (see zklua --help)")
     return statuses.USAGE
@@ -427,6 +411,9 @@ function runner.main(host, words)
   elseif plan.action == "version" then
     print(("zklua %s (%s)"):format(host.version, _VERSION))
     return statuses.SUCCESS
+  elseif old_api then
+    complain(old_api)
+    return statuses.USAGE
   end
   return run(host, plan)
 end

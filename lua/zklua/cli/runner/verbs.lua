@@ -70,9 +70,9 @@ local function status_of(plan, verbs, code)
 end
 
 -- Options of a shell, and the verbs that there are.
-local function options_of(runtime, plan)
+local function options_of(plan)
   local screen = screens.of(1)
-  local verbs = plan.settings:over(require("zklua.cli.verbs"), plan.zkcli, runtime.is_0_3)
+  local verbs = plan.settings:over(require("zklua.cli.verbs"), plan.zkcli)
   local can_leaf = screen.tty and uv.guess_handle(0) == "tty"
   return {
     screen = screen, page = can_leaf and require("zklua.cli.display.pager").command(require("zklua")) or nil,
@@ -83,7 +83,7 @@ local function options_of(runtime, plan)
 end
 
 local function new_shell(runtime, plan)
-  local options, verbs = options_of(runtime, plan)
+  local options, verbs = options_of(plan)
   options.ask, options.no_newline, options.say = asker(runtime), plan.no_newline, sayer(runtime, plan)
   return shells.new(runtime, require("zklua"), options), verbs
 end
@@ -91,7 +91,7 @@ end
 --- `zklua` at a terminal.
 ---@param host table  see runner.lua
 function M.run_console(runtime, plan, host)
-  local options, verbs = options_of(runtime, plan)
+  local options, verbs = options_of(plan)
   local consoles = require("zklua.cli.console.console")
   consoles.new(runtime, require("zklua"), { host = host, verbs = verbs, shell = options }):loop()
   return statuses.SUCCESS

@@ -332,7 +332,7 @@ end
 ---@param is_shell boolean|nil  the line is typed in a shell, not in the console: all arguments of the executable
 ---@return zklua.shell.Found|nil
 function M.find(sh, groups, before, is_shell)
-  local list, in_comment = words.split(before, is_shell and "shell" or sh.is_0_3 and "0.3" or nil)
+  local list, in_comment = words.split(before, is_shell)
   local last = list[#list]
   if in_comment then
     return nil

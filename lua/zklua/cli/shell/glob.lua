@@ -48,12 +48,11 @@ end
 ---@param client zklua.Client
 ---@param pattern string  absolute
 ---@param literal string|nil  a path that takes precedence if the pattern has wildcards and this node exists
----@param is_0_3 boolean|nil  use the syntax of release 0.3, and keep the paths whose last component does not exist
 ---@return string[]|nil, string|nil, string|nil
-function M.expand(client, pattern, literal, is_0_3)
+function M.expand(client, pattern, literal)
   local found, has_wildcards, is_listed = { "/" }, false, true
   for _, part in ipairs(paths.split(pattern)) do
-    local name = not part:find(SPECIAL) and part or not is_0_3 and wildcard.literal(part)
+    local name = not part:find(SPECIAL) and part or wildcard.literal(part)
     if name then
       for i, parent in ipairs(found) do
         found[i] = paths.child(parent, name)
@@ -63,7 +62,7 @@ function M.expand(client, pattern, literal, is_0_3)
       if not exact or exact[1] then
         return exact, message, code
       end
-      found, message, code = children_of(client, found, wildcard.matcher(part, is_0_3))
+      found, message, code = children_of(client, found, wildcard.matcher(part))
       if not found then
         return nil, message, code
       end
@@ -71,7 +70,7 @@ function M.expand(client, pattern, literal, is_0_3)
     has_wildcards, is_listed = has_wildcards or not name, not name
   end
   local message, code
-  if has_wildcards and not is_listed and not is_0_3 then
+  if has_wildcards and not is_listed then
     found, message, code = existing(client, found)
   end
   if found and not found[1] then

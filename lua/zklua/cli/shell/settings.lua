@@ -124,8 +124,7 @@ end
 --- zklua.cli.verbs with what is written here.
 ---@param verbs table
 ---@param only_adds boolean|nil  rc.lua replaces no built-in command, as under the name zkCli.sh
----@param is_0_3 boolean|nil  aliases have the quoting of release 0.3
-function Settings:over(verbs, only_adds, is_0_3)
+function Settings:over(verbs, only_adds)
   local own = { title = "From rc.lua", names = {} }
   for _, list in ipairs({ self.verbs, self.aliases }) do
     for name in pairs(list) do
@@ -140,7 +139,7 @@ function Settings:over(verbs, only_adds, is_0_3)
     elseif self.verbs[name] then
       return self.verbs[name], name, {}
     end
-    local list = words.texts(self.aliases[name], is_0_3 and "0.3" or nil)
+    local list = words.texts(self.aliases[name])
     local verb, real, before = verbs.find(list[1])
     for i = 2, verb and #list or 0 do
       before[#before + 1] = list[i]

@@ -40,7 +40,6 @@ local M = {}
 ---@field status integer|nil  what the program ends with, where a verb has run another program
 ---@field exact boolean|nil   paths have no wildcards or escapes: --literal
 ---@field zkcli boolean|nil   the program is called zkCli.sh, and parses commands as Apache's does
----@field is_0_3 boolean|nil  ZKLUA_API=0.3: docs/reference/api-0.3.md lists what that changes
 ---@field verbatim boolean|nil  for one of zkCli's commands: paths are already checked, and are not normalized
 ---@field is_closed boolean|nil  zkCli's `close` was run, and no `connect` since
 ---@field data string|nil     the data directory of the servers, where a person has named it for all verbs
@@ -115,7 +114,7 @@ function M.new(runtime, zk, options)
     readonly = options.readonly or false, interactive = options.interactive or false,
     screen = options.screen or (options.write and screens.new(nowhere) or screens.of(1)),
     find = options.find, near = options.near, groups = options.groups, settings = options.settings,
-    show_progress = options.show_progress, zkcli = options.zkcli, exact = options.exact, is_0_3 = runtime.is_0_3,
+    show_progress = options.show_progress, zkcli = options.zkcli, exact = options.exact,
     _no_newline = options.no_newline, _pending = "", _connect = options.connect or {},
     _take = options.take, _refuse = options.refuse, _warned = {},
     _ask = options.ask, _page = options.page, _write = options.write or to_stdout, _say = options.say or to_stderr,
@@ -230,8 +229,6 @@ end
 local function expand(self, client, word)
   if self.exact or not word:find("[*?[]") then
     return { self:path(word) }
-  elseif self.is_0_3 and not self.cwd:find("[*?[]") then -- that syntax cannot escape the current path
-    return globs.expand(client, self:path(word), self:path(word), true)
   end
   local literal = not word:find("\\[*?[]") and self:path(word) or nil
   return globs.expand(client, resolve(globs.escape(self.cwd), word), literal)

@@ -69,15 +69,14 @@ end
 ---@param line string
 ---@param find (fun(name: string): table|nil)|nil  looks up a command
 ---@param is_last boolean|nil  no more lines can follow, so an open quote ends with this one
----@param is_0_3 boolean|nil  use the quoting of release 0.3, which rejects only operators
 ---@return string[]|nil, string|nil
-function M.words(line, find, is_last, is_0_3)
-  local list = is_0_3 and words.split(line:match("^.*%S") or "", "0.3") or words.split(line)
+function M.words(line, find, is_last)
+  local list = words.split(line)
   local texts, follows_path = {}, false
   if list[1] and list[#list].quote and not is_last then
     return nil
   end
-  local verb = list[1] and find and not is_0_3 and find(list[1].text)
+  local verb = list[1] and find and find(list[1].text)
   local is_guarded, cut = writes_many(verb), cut_value(line, list, verb)
   if cut then
     return nil, ("%s was not run because a space splits the value after %s: put all of it in quotes, as in "

@@ -153,25 +153,10 @@ function M.literal(pattern)
   return table.concat(items)
 end
 
--- Release 0.3 matches bytes, and has no escapes, classes or [^...].
-local function matcher_0_3(text)
-  local pattern = text:gsub("%W", "%%%0"):gsub("%%%*", ".*"):gsub("%%%?", "."):gsub("%%%[(.-)%%%]", function(set)
-    return "[" .. set:gsub("^%%!", "^"):gsub("%%%-", "-") .. "]"
-  end)
-  return function(name)
-    local is_valid, at = pcall(string.find, name, "^" .. pattern .. "$") -- an empty set is not valid
-    return is_valid and at ~= nil
-  end
-end
-
 --- Returns a function that tests names. It backtracks only to the last `*`, so it never takes exponential time.
 ---@param pattern string
----@param is_0_3 boolean|nil  use the syntax and the backtracking of release 0.3 instead
 ---@return fun(name: string): boolean
-function M.matcher(pattern, is_0_3)
-  if is_0_3 then
-    return matcher_0_3(pattern)
-  end
+function M.matcher(pattern)
   local items = compile(pattern)
   return function(name)
     local chars, i, at, star, star_at = characters(name), 1, 1, nil, nil

@@ -46,7 +46,7 @@ end
 ---@field quote string|nil  the quote that is still open at the end of the line
 
 -- Reads a word by a shell's rules. Returns its text, the next position, and the quote that is still open.
-local function quoted_word(line, at, rules)
+local function quoted_word(line, at)
   local parts, quote = {}, nil
   while at <= #line do
     local char, after = character(line, at)
@@ -55,7 +55,7 @@ local function quoted_word(line, at, rules)
       quote = nil
     elseif char == "\\" and (not quote or double) and after <= #line then
       char, after = character(line, after)
-      parts[#parts + 1] = quote and (ESCAPES[char] or rules ~= "0.3" and "\\" .. char) or char
+      parts[#parts + 1] = quote and (ESCAPES[char] or "\\" .. char) or char
     elseif not quote and char:find("^%s") then
       break
     elseif not quote and QUOTES[char] then
@@ -81,22 +81,21 @@ end
 --- whose value does (--at="..."), follows a shell's rules; any other word is taken as typed. A quote that is not closed
 --- ends with the line.
 ---@param line string
----@param rules "shell"|"0.3"|nil  every word follows a shell's rules. Those of release 0.3 also drop each backslash in
----  double quotes, and have no comments after a command
+---@param is_shell boolean|nil  every word follows a shell's rules
 ---@return zklua.Word[], boolean
-function M.split(line, rules)
+function M.split(line, is_shell)
   local words, at, has_options, has_arguments = {}, line:match("^%s*()"), true, false
   while at <= #line do
     local word = { from = at }
-    if line:sub(at, at + 1):find("^#%s?$") and not (rules == "0.3" and words[1]) then
+    if line:sub(at, at + 1):find("^#%s?$") then
       at = line:find("\n", at, true)
       if not at then
         return words, true
       end
     else
       local start = has_options and line:match("^%-%-%a[%w-]*=()", at) or at
-      if rules or QUOTES[character(line, start)] then
-        word.text, at, word.quote = quoted_word(line, at, rules)
+      if is_shell or QUOTES[character(line, start)] then
+        word.text, at, word.quote = quoted_word(line, at)
       else
         word.text, at = plain_word(line, at)
       end
@@ -115,11 +114,10 @@ end
 
 --- The texts alone.
 ---@param line string
----@param rules "shell"|"0.3"|nil
 ---@return string[]
-function M.texts(line, rules)
+function M.texts(line)
   local texts = {}
-  for i, word in ipairs((M.split(line, rules))) do
+  for i, word in ipairs((M.split(line))) do
     texts[i] = word.text
   end
   return texts

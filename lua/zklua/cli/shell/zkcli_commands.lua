@@ -1,7 +1,6 @@
 --- The commands of Apache's zkCli 3.9 with the options and arguments that it accepts. Under the program name zkCli.sh
 --- a command that zkCli accepts changes the same nodes, except that a version after the arguments is honoured.
 --- With an option or an alias that only zklua has, zklua reads the words, but zkCli's rules for paths still apply.
-local api_version = require "zklua.base.api_version"
 local old_forms = require "zklua.cli.shell.old_forms"
 local paths = require "zklua.base.path"
 local shell_word = require "zklua.cli.display.shell_word"
@@ -194,7 +193,7 @@ local function read(sh, name, verb, rest)
   ---@type string|nil, boolean|nil
   local problem, is_fatal = store_options(args, given, known)
   if surplus and command.surplus == "version" and not given.v and not arguments[count + 2]
-    and surplus:find(INTEGER) and not api_version.before(sh.runtime, "0.5") then
+    and surplus:find(INTEGER) then
     args.version, problem = verbs.version((surplus:gsub("^%+", "")))
     problem, surplus = problem and name .. ": " .. problem, nil
   end

@@ -1,7 +1,6 @@
 --- The inner holds of a lock that a task acquires again.
 ---
 --- An inner hold shows the state of the first one and compares equal to it, but counts its own release only once.
-local api_version = require "zklua.base.api_version"
 local colon = require "zklua.base.colon"
 
 local reentry = {}
@@ -68,16 +67,11 @@ local meta = {
   __eq = reentry.is_equal,
 }
 
---- Returns one more hold of `held`. With ZKLUA_API=0.4 or lower that is `held` itself, and each release counts.
+--- Returns one more hold of `held`.
 ---@param held table  the first hold
 ---@return zklua.Held
 function reentry.enter(held)
   held._depth = held._depth + 1
-  local client = held._client ---@type zklua.Client
-  if api_version.before(client.runtime, "0.5") then
-    held._is_shared = true
-    return held
-  end
   local inner = setmetatable({ _outer = held, _released = false, _scoped = false }, meta)
   held._inners = held._inners or {}
   table.insert(held._inners, inner)

@@ -141,10 +141,7 @@ function M.run(held, grace, fn, deadline)
   if not reason and held._over ~= "released" and not was_valid then
     reason = expired(held)
   end
-  -- A shared hold cannot tell whether `fn` has released it, so it keeps one count for each enclosing `with`.
-  if not (held._is_shared and held._depth <= held._scopes) then
-    reentry.release_once(held)
-  end
+  reentry.release_once(held)
   if not results[1] then
     error(results[2], 0)
   end
@@ -212,8 +209,7 @@ function M.with_held(held, options, fn)
     options, fn = nil, options
   end
   local is_released = held._released or held._over == "released"
-  local is_taken = held._scoped and (not held._is_shared or held._depth <= held._scopes)
-  if is_taken and not is_released then -- it would be released under the other's work
+  if held._scoped and not is_released then -- it would be released under the other's work
     wrong(("%s already belongs to a function or multilock that will release it: call fn directly"):format(held:_name()))
   end
   local is_valid, grace, deadline, message, code = pcall(check_with, held, options, fn)

@@ -176,7 +176,7 @@ function siblings.contenders(line, names, view, deadline)
   table.sort(names) -- so that an error names the same child on every server
   for _, name in ipairs(names) do
     local number, excludes, why = dialects.contender(line._excludes, name)
-    if number and not (why and line.ignores and line.ignores(name)) then -- set by api_0_1.lua
+    if number then
       local list = entries
       if why and dialects.shape(name) ~= dialects.OWN then
         return nil, ("FOREIGN: %s %s"):format(paths.child(line.path, name), why), "FOREIGN"

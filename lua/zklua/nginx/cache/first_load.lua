@@ -2,7 +2,6 @@
 ---
 --- During the worker's first second, a read waits where its phase can. Data from the cache file does not end that wait,
 --- because ZooKeeper may be about to send newer data; it serves the reads that cannot wait, and all later ones.
-local api_version = require "zklua.base.api_version"
 local core = require "zklua.core"
 
 local PAUSE = 0.005 -- seconds between a waiting read's checks
@@ -43,8 +42,7 @@ end
 local function inspect(self)
   local now, shelf = core.now(), self.shelf
   local has_data = shelf:known(self.root) ~= nil
-  local waits = self.is_strict or not api_version.before(self.runtime, "0.5")
-  local awaited_until = has_data and (shelf:get("restored" .. self.root) or now) or waits and math.huge or now
+  local awaited_until = has_data and (shelf:get("restored" .. self.root) or now) or math.huge
   local is_awaited = now < math.min(awaited_until, self.deadline or math.huge)
   self.is_over = has_data and not is_awaited
   return has_data, is_awaited

@@ -1,6 +1,5 @@
 --- What nginx adds to service instances: failures that count for all workers, and IP addresses.
 local addresses = require "zklua.nginx.addresses"
-local api_version = require "zklua.base.api_version"
 local core = require "zklua.core"
 local shared_states = require "zklua.nginx.discovery.shared_state"
 
@@ -10,7 +9,6 @@ local REMEMBERED = 90
 
 ---@class zklua.nginx.Instances: zklua.discovery.Host
 ---@field attempts table<string, zklua.discovery.Entry>  by IP address and port, where `balance` has sent requests
----@field private scope string  part of the keys of failures; before release 0.5, each worker counted its own
 ---@field runtime zklua.Runtime
 ---@field private notes zklua.nginx.SharedState
 ---@field private addresses zklua.nginx.Addresses
@@ -28,13 +26,12 @@ M.PROBE = 1
 function M.new(runtime, shelf)
   local shared = shared_states.new(shelf)
   return setmetatable({ runtime = runtime, notes = shared, addresses = addresses.new(runtime.scheduler, shared),
-    scope = api_version.before(runtime, "0.5") and ngx.worker.pid() .. " " or "",
     attempts = setmetatable({}, { __mode = "v" }) }, Instances)
 end
 
 ---@param entry zklua.discovery.Entry
 function Instances:add(entry)
-  entry.failures_key = self.notes:key("failed", ("%s%.0f%s"):format(self.scope, entry.czxid, entry.instance.path))
+  entry.failures_key = self.notes:key("failed", ("%.0f%s"):format(entry.czxid, entry.instance.path))
   self.addresses:add(entry)
 end
 

@@ -4,7 +4,6 @@
 --- these out, so the tasks of a process never compete with each other. A take that leaves early just drops out: an
 --- item that was claimed for it is released. The task ends, and deletes
 --- the client's worker node, when no take has waited and no item was held for IDLE seconds.
-local api_version = require "zklua.base.api_version"
 local claims = require "zklua.recipes.queue.claim"
 local each = require "zklua.task.each"
 local generations = require "zklua.recipes.queue.generation"
@@ -15,7 +14,7 @@ local wrong = require "zklua.base.wrong"
 
 local IDLE = 1 -- seconds
 local SETTLED = 0.1 -- seconds after which a watch is trusted to have reported what was put before a take
-local BATCH_MAX = 32 -- items claimed in one transaction, which is their token; in release 0.4 each had its own
+local BATCH_MAX = 32 -- items claimed in one transaction, which is their token
 
 ---@class zklua.QueueTake
 ---@field number integer  in order of arrival
@@ -45,7 +44,6 @@ local BATCH_MAX = 32 -- items claimed in one transaction, which is their token; 
 ---@field private checked integer  the newest take for which a reading has found nothing
 ---@field private contended integer  the newest take for which a race was lost to another consumer
 ---@field private held integer  items that were handed out and have not ended
----@field private batch_max integer
 ---@field private wake zklua.Event  for the task while no take waits
 ---@field private path string
 local Consumer = {}
@@ -69,8 +67,7 @@ function M.new(place, key)
   return setmetatable({ client = place.client, key = key, supply = Supply.new(place),
     claims = claims.new(place), waiting = handlers.new(), overdue = handlers.new(), arrivals = 0,
     checked = 0, contended = 0, held = 0, path = place.items, wake = place.client.runtime:event(),
-    attempts = { running = {}, ended = place.client.runtime:event() },
-    batch_max = api_version.before(place.client.runtime, "0.5") and 1 or BATCH_MAX }, Consumer)
+    attempts = { running = {}, ended = place.client.runtime:event() } }, Consumer)
 end
 
 --- Called when an item that was handed out is finished, released or lost.
@@ -191,7 +188,7 @@ function Consumer:batch()
   local takes = {}
   for take in self.waiting:each() do
     takes[#takes + 1] = take
-    if #takes == self.batch_max then
+    if #takes == BATCH_MAX then
       break
     end
   end

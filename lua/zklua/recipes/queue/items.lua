@@ -98,7 +98,6 @@ end
 ---@field ids string  the parent of the ids
 ---@field layout table
 ---@field client zklua.Client
----@field ignores_foreign boolean|nil  set by api_0_1.lua
 ---@field cannot_link boolean|nil  the warning of ids.complete was logged
 ---@field on_added fun(prefix: string)|nil  set by the handle; called with the path of a new item, without its number
 

@@ -1,5 +1,4 @@
 --- The tasks of `queue:each`. Each takes items and hands them to worker.lua, until the whole pool is idle.
-local api_version = require "zklua.base.api_version"
 local faulty_items = require "zklua.recipes.queue.worker.faulty_items"
 local flags = require "zklua.task.flag"
 local retry = require "zklua.contender.retry"
@@ -30,7 +29,7 @@ local M = {}
 
 --- As `queue:take`, for a caller that stops working at EMPTY. During a wait, a hung server looks like a queue to which
 --- nothing is added, so the server must answer a read after it. If that takes a reconnection, the queue is read again.
---- An item with a fault is skipped; with ZKLUA_API=0.6 or lower, its error is returned.
+--- An item with a fault is skipped.
 ---@param queue zklua.WorkedQueue
 ---@param wait number|nil  seconds; default: no limit
 ---@return zklua.Item|nil item, string|nil message, string|nil code
@@ -39,7 +38,7 @@ function M.take(queue, wait)
   local began = wait and client.runtime:now()
   local item, message, code = queue:_take(wait or math.huge)
   local fault = code and queue._consumer and queue._consumer.fault
-  if fault and code and fault.message == message and not api_version.before(client.runtime, "0.7") then
+  if fault and code and fault.message == message then
     message, code = select(2, faulty_items.skip(queue, fault.name, "taken", fault.message, code))
     if not code then
       return M.take(queue, wait and wait - (client.runtime:now() - began))

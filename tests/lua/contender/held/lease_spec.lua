@@ -634,21 +634,6 @@ describe("the lease of a hold", function()
       assert.matches("LOST: lock /old", failure)
     end)
 
-    it("does not end a campaign with ZKLUA_API=0.1 if a lapse caused it", function()
-      local terms = 0
-      scene = new_scene({ ZKLUA_API = "0.1" })
-      scene:start("holder", function(c, zk)
-        assert.equal("0.1", zk.runtime.api)
-        c:election("/x"):campaign(function(term)
-          terms = terms + 1
-          must(term:sleep(1000))
-        end)
-      end)
-      scene:outage()
-      scene:run(10)
-      assert.equal(2, terms)
-    end)
-
     for name, fn in pairs({
       NONODE = function(term) assert(term:set("/missing", "")) end,
       TIMEOUT = function(_, zk) assert(zk.timeout(1, zk.sleep, 2)) end,

@@ -1,4 +1,3 @@
-local api_version = require "zklua.base.api_version"
 local connect_string = require "zklua.session.connect_string"
 local data = require "zklua.cli.verbs.ensemble.preflight.data"
 local ipv6 = require "zklua.cli.verbs.ensemble.preflight.ipv6"
@@ -169,7 +168,7 @@ With --json the last object has the keys `safe` and `counts`.]],
     if args.env_file and args.env_file:find("\n") then
       return nil, "preflight: give --env-file only once; that file can source others", "USAGE"
     end
-    local report, directory = reports.new(args.accept, api_version.before(sh.runtime, "0.5")), uv.cwd()
+    local report, directory = reports.new(args.accept), uv.cwd()
     local ok, message, code = check(sh, report, read_installation(args))
     uv.chdir(directory or ".")
     if not ok then

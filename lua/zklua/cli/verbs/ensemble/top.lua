@@ -150,7 +150,7 @@ did not answer `cons` in full, or no server answered `dump`.]],
     if ok then
       ok, message, code = vitals.verdict(self.load.vitals.records, sh)
     end
-    if ok and gap and not sh.is_0_3 then
+    if ok and gap then
       ok, message, code = nil, gap, "INCOMPLETE"
     end
     if advice and advice ~= message then

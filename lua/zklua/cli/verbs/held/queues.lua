@@ -1,4 +1,3 @@
-local api = require "zklua.base.api_version"
 local look = require "zklua.cli.held.look"
 local queues = require "zklua.cli.held.queues"
 local show = require "zklua.cli.verbs.held.show"
@@ -46,8 +45,7 @@ host's clock) and `dead`, and the list `idle`: the workers that hold no item. If
 listed, the message on standard error gives the number of dead letters at PATH.]],
 
   run = function(sh, args)
-    local shows_idle = args.long and not api.before(sh.runtime, "0.7")
-    return (sh.json and run_json or shows_idle and run_long or run_text)(sh, args)
+    return (sh.json and run_json or args.long and run_long or run_text)(sh, args)
   end,
   text = show.text,
 }

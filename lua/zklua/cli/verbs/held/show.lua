@@ -1,6 +1,5 @@
 --- What is held, for the verbs that tell it. They differ in the kinds of `c:inspect` that they show.
 local addresses = require "zklua.cli.held.addresses"
-local api = require "zklua.base.api_version"
 local denials = require "zklua.cli.trees.denied"
 local everybody = require "zklua.cli.held.everybody"
 local inspect = require "zklua.cli.held.inspect"
@@ -23,7 +22,6 @@ local M = {}
 -- Behind "no elections found".
 local ELSEWHERE = { elections = ". Elections of kazoo, Curator's LeaderSelector and zklua before 0.4 look like "
   .. "locks: run `zklua locks`" }
-local ELSEWHERE_0_3 = { elections = ". With ZKLUA_API=0.3, most elections are listed by `zklua locks`" }
 
 local AT_ONCE = 100 -- paths that are inspected, and shown together
 
@@ -90,11 +88,11 @@ local function show_below(self, path)
 end
 
 -- Fails if the result is known to be incomplete. With -w that is a part of the picture, and the command continues.
--- Release 0.3 only warned. So does the search below a group whose own members were all read.
+-- The search below a group whose own members were all read only warns.
 local function conclude(self)
   local sh, denied = self.sh, self.denied:message()
   sh:note(self.advice or "")
-  local only_warns = sh.args.watch or sh.is_0_3 or self.is_nested
+  local only_warns = sh.args.watch or self.is_nested
   if only_warns or denied and self.limit then
     sh:note(denied or "", true)
   end
@@ -176,7 +174,7 @@ local function say_nothing(self, path, things)
     end
   end
   self.sh:note(("no %s found%s%s"):format(self.name, path == "/" and "" or " at or below " .. path,
-    (self.sh.is_0_3 and ELSEWHERE_0_3 or ELSEWHERE)[self.name] or dead_letters(self, path)))
+    ELSEWHERE[self.name] or dead_letters(self, path)))
 end
 
 -- What is at each of the paths that were given, or else below it. `members` lists both, to hide no ephemeral node.
@@ -201,7 +199,7 @@ local function show(sh, name, look, owner)
         if not (things.search_below or self.is_nested) then
           return conclude(self)
         end
-      elseif name == "locks" and not api.before(client.runtime, "0.5") then
+      elseif name == "locks" then
         emit(self, named_elections(sh, path, things))
       end
     end

@@ -1,4 +1,3 @@
-local api = require "zklua.base.api_version"
 local container = require "zklua.cli.verbs.hold.container"
 local dead_letters = require "zklua.cli.verbs.hold.queue.dead_letters"
 local dialect = require "zklua.cli.verbs.hold.dialect"
@@ -374,9 +373,6 @@ uses them, so that the server deletes these nodes.]],
     local action = ACTIONS[args.action]
     if not action then
       return nil, ("queue: unknown action %q: expected %s"):format(args.action, ACTION_NAMES), "USAGE"
-    elseif action == put and args.is_verbatim and table.concat(args.data, " ") == "-"
-      and api.before(sh.runtime, "0.7") then
-      args.data, args.is_verbatim = {}, nil -- the item is standard input
     end
     local wait, problem = nil, read_options(args)
     if problem then

@@ -116,7 +116,7 @@ The deletion is not atomic: other clients see the nodes disappear, children befo
     if args.batch and args.batch < 1 then
       return nil, ("invalid --batch %.0f: expected at least 1"):format(args.batch), "USAGE"
     end
-    for _, word in ipairs(sh.is_0_3 and {} or args.path) do
+    for _, word in ipairs(args.path) do
       if word:find("[^/]//+$") or not sh.exact and word:find("//[^/]*[*?]") then -- /tenants/$empty/*
         return nil, ("the path %q has an empty component, perhaps from an unset variable; nothing was deleted")
           :format(word), "USAGE"
@@ -129,7 +129,7 @@ The deletion is not atomic: other clients see the nodes disappear, children befo
     local what = describe(list, total)
     if sh:only_says(what) then
       return ok, message, code
-    elseif sh.production or not (sh.zkcli or sh.compat and sh.is_0_3) and takes_all(sh, args)
+    elseif sh.production or not sh.zkcli and takes_all(sh, args)
       or not sh.compat and (not total or total > HANDFUL) then
       local may, why, reason = sh:confirm(what)
       if not may then

@@ -5,14 +5,14 @@ local paths = require "zklua.base.path"
 local wildcard = require "zklua.cli.shell.wildcard"
 
 -- The tests that a node has to pass, of the options that were given; or nil, message.
-local function tests_of(sh, args)
+local function tests_of(args)
   local tests = {}
   local function add(wanted, test)
     if wanted then
       tests[#tests + 1] = test
     end
   end
-  local matches = args.name and wildcard.matcher(args.name, sh.is_0_3)
+  local matches = args.name and wildcard.matcher(args.name)
   local age = args.newer and duration.read(args.newer)
   local since = age and { ms = (os.time() - age) * 1000 }
   if args.newer and not since then
@@ -73,7 +73,7 @@ A node is listed only if it matches all of the options. `find /` omits the syste
   end,
 
   run = function(sh, args)
-    local tests, problem = tests_of(sh, args)
+    local tests, problem = tests_of(args)
     if not tests then
       return nil, problem, "USAGE"
     end

@@ -19,7 +19,7 @@ local function condition_of(sh, args, path)
     if not wanted then
       return nil, message, code
     end
-    return (args.exact or sh.is_0_3) and function(data) return data == wanted end or same_value.as(wanted),
+    return args.exact and function(data) return data == wanted end or same_value.as(wanted),
       "does not have the expected value"
   elseif args.children then
     return function(data, stat) return data ~= nil and stat.children_count >= args.children end,

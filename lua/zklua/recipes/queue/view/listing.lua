@@ -61,7 +61,7 @@ local function read_irregular(place, scan, irregular, time)
   local due = {}
   for _, name in ipairs(irregular) do
     local item = items.read(place.layout, name)
-    local theirs = not item and not place.ignores_foreign and items.foreign(name)
+    local theirs = not item and items.foreign(name)
     if theirs then
       return nil, ("FOREIGN: %s/%s is an item in another dialect; use dialect = %s"):format(
         place.items, name, theirs), "FOREIGN"

@@ -28,11 +28,11 @@ function M.check(report, installation)
   end
   local address, names = routable_address(), table.concat(sorted_keys(keys), ", ")
   if address and next(keys) and is_ipv4_jvm then
-    report:add(report.new_difference, "ipv6", ("zklua ignores java.net.preferIPv4Stack, so ports that listen on every "
+    report:add("differs", "ipv6", ("zklua ignores java.net.preferIPv4Stack, so ports that listen on every "
       .. "address also open at %s"):format(address), ("write an IPv4 address in %s%s"):format(names,
       keys["server.N"] and " (not 0.0.0.0 in server.N, and without quorumListenOnAllIPs)" or ""))
   elseif address and next(keys) then
-    report:add(report.new_difference, "ipv6", ("with the address 0.0.0.0 (%s), zklua listens only on IPv4; Apache "
+    report:add("differs", "ipv6", ("with the address 0.0.0.0 (%s), zklua listens only on IPv4; Apache "
       .. "ZooKeeper also accepts connections at %s"):format(names, address),
       "if clients use IPv6, write [::] in its place")
   end

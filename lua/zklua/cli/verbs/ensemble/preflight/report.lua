@@ -21,22 +21,19 @@ local ACCEPTABLE = { differs = true, unsafe = true }
 ---@field setting boolean|nil `check` names a setting
 
 ---@class zklua.preflight.Report
----@field new_difference "differs"|"warning"  the outcome of a difference that release 0.4 did not report
 ---@field private accepted table<string, boolean>
 ---@field private findings zklua.preflight.Finding[]
 local Report = {}
 Report.__index = Report
 
 ---@param accept string|nil  names of findings, separated by commas
----@param is_before_0_5 boolean|nil  by ZKLUA_API
 ---@return zklua.preflight.Report
-function M.new(accept, is_before_0_5)
+function M.new(accept)
   local accepted = {}
   for name in (accept or ""):gmatch("[^,%s]+") do
     accepted[name] = true
   end
-  return setmetatable({ accepted = accepted, findings = {},
-    new_difference = is_before_0_5 and "warning" or "differs" }, Report)
+  return setmetatable({ accepted = accepted, findings = {} }, Report)
 end
 
 ---@param finding zklua.preflight.Finding
@@ -76,7 +73,7 @@ function Report:mark_differs(name, what, advice)
   local finding, index = self:find_applied(name)
   if finding then
     table.remove(self.findings, index)
-    finding.outcome, finding.what, finding.advice = self.new_difference, what, advice
+    finding.outcome, finding.what, finding.advice = "differs", what, advice
     self:insert(finding)
   end
 end

@@ -106,13 +106,12 @@ local function check_credential(report, credential)
   end
 end
 
----@param report zklua.preflight.Report
 ---@param setting zklua.preflight.Setting
 ---@return zklua.preflight.Outcome outcome
 ---@return string why
-local function verdict(report, setting)
+local function verdict(setting)
   if setting.difference and (setting.outcome == "applied" or setting.outcome == "ignored") then
-    return report.new_difference, setting.difference
+    return "differs", setting.difference
   end
   return setting.outcome, setting.why
 end
@@ -145,7 +144,7 @@ local function check_running_flags(report, installation, running)
   end
   for _, setting in ipairs(running and running.settings or {}) do
     if setting.line == 0 and setting.outcome == "ignored" and setting.difference and not reported[setting.name] then
-      report:insert({ outcome = report.new_difference, check = setting.name, setting = true, where = "the running JVM",
+      report:insert({ outcome = "differs", check = setting.name, setting = true, where = "the running JVM",
         what = setting.difference })
     end
   end
@@ -187,7 +186,7 @@ function M.check(report, installation, running)
   end
   for _, setting in ipairs(installation.settings) do
     local is_named = setting.name ~= ""
-    local outcome, why = verdict(report,
+    local outcome, why = verdict(
       is_named and setting.outcome ~= "refused" and lines[place(setting, installation)] or setting)
     report:insert({
       outcome = not is_named and outcome == "applied" and "info" or outcome,
@@ -204,7 +203,6 @@ function M.check(report, installation, running)
     check_credential(report, credential)
   end
   for _, finding in ipairs(installation.certificates) do
-    finding.outcome = finding.outcome == "differs" and report.new_difference or finding.outcome
     report:insert(finding)
   end
   if installation.warning then
