@@ -1,4 +1,4 @@
--- The guides for contributors stay short, and their links work.
+-- The guides for contributors have short table cells and working links. manual_size_spec.lua limits their length.
 local files = require("support.file")
 local mentions = dofile("tools/mentions.lua")
 
@@ -15,15 +15,6 @@ local function at_most(limit, count, what)
 end
 
 describe("the guides for contributors #once", function()
-  it("have at most 17,000 words, and CONTRIBUTING.md at most 1,500", function()
-    local sum = 0
-    for _, page in ipairs(GUIDES) do
-      sum = sum + words(files.read(page))
-    end
-    at_most(1500, words(files.read("CONTRIBUTING.md")), "CONTRIBUTING.md")
-    at_most(17000, sum, table.concat(GUIDES, ", "))
-  end)
-
   it("have no table cell of more than 40 words", function()
     for _, page in ipairs(GUIDES) do
       for row in files.read(page):gmatch("\n(|[^\n]*)") do

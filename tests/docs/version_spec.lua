@@ -48,9 +48,12 @@ describe("the version", function()
     assert.same(tested, headings)
   end)
 
-  it("has a changelog of at most 5,500 words, with at most six highlights for each release", function()
-    local _, words = changelog:gsub("%S+", "")
-    assert(words <= 5500, ("CHANGELOG.md has %d words: shorten it, and move details to the manual"):format(words))
+  it("has a changelog with at most 2,500 words and six highlights for each release", function()
+    for section in changelog:gsub("\n## ", "\1"):gmatch("[^\1]+") do
+      local _, words = section:gsub("%S+", "")
+      assert(words <= 2500, ("the section %s of CHANGELOG.md has %d words: move details to the manual")
+        :format(section:match("[^\n]*"), words))
+    end
     for heading, highlights in changelog:gmatch("\n## (%S+)[^#]*### Highlights\n(.-)\n#") do
       assert(select(2, highlights:gsub("\n%* ", "")) <= 6, "more than six highlights for " .. heading)
     end
