@@ -138,7 +138,7 @@ describe("as a service #once,", function()
   end)
 
   it("the guide's rescue neither overwrites its copy nor kills a server whose data it does not copy", function()
-    local rescue = GUIDE:match("### Move data out.-```sh systemd(.-)```")
+    local rescue = files.read("docs/operating/upgrading.md"):match("### Move data out.-```sh systemd(.-)```")
     sh(serve(PRIVATE_TMP .. with_cfg("dataDir=/var/tmp/zk")) .. " create /a kept")
     assert.equal(1, start(rescue):finish().code)
     rescue = rescue:gsub("/tmp", "/var/tmp")
