@@ -230,7 +230,7 @@ local RC = [[
 
 The client reads `~/.config/zklua/rc.lua`, then `/etc/zklua.conf`. Both contain Lua assignments, such as
 `server = "zk1:2181,zk2:2181"`. Options take precedence over environment variables, these over `rc.lua`, and `rc.lua`
-over `/etc/zklua.conf`. An unknown setting is an error.
+over `/etc/zklua.conf`. An unknown setting is an error, and so is an unknown option of a named server.
 ]]
 
 ---@param text string

@@ -66,6 +66,39 @@ local function address_of(server)
 end
 M.address_of = address_of
 
+local SERVER_KINDS = { production = "boolean", colour = "string" }
+local SERVER_ADVICE = {
+  [2] = 'write all hosts in one string, as in "zk1:2181,zk2:2181"',
+  tls = "write tls: before each host, or set tls outside of servers, for all of them",
+}
+
+-- Returns what is wrong with an entry of `servers`, or nil.
+local function server_problem(server, machine)
+  for key, value in pairs(type(server) == "table" and server or {}) do
+    local kind = SERVER_KINDS[key]
+    if kind and type(value) ~= kind then
+      return ("%s must be a %s, not a %s"):format(key, kind, type(value))
+    elseif not kind and key ~= 1 then
+      return ("unknown %s %s; %s"):format(type(key) == "string" and "option" or "item", tostring(key),
+        SERVER_ADVICE[key] or KINDS[key] and ("set %s outside of servers, for all of them"):format(key)
+          or "a named server has an address, production and colour")
+    end
+  end
+  local place, problem = connect_string.parse(address_of(server), machine)
+  return not place and problem or nil
+end
+
+--- The settings that are tables by name, and for each a function that returns what is wrong with an entry.
+local NAMED = {
+  servers = server_problem,
+  aliases = function(alias)
+    return not (type(alias) == "string" and alias:find("%S")) and 'expected a command line, such as "ls -s"' or nil
+  end,
+  verbs = function(verb)
+    return type(verb) ~= "function" and not (type(verb) == "table" and verb.run) and "expected a function" or nil
+  end,
+}
+
 -- What is wrong with a value, or nil.
 local function problem_of(name, value, machine)
   if not KINDS[name]:find(type(value), 1, true) then
@@ -76,11 +109,14 @@ local function problem_of(name, value, machine)
   elseif name == "server" then
     local place, problem = connect_string.parse(value, machine)
     return not place and "server: " .. problem or nil
-  elseif name == "servers" then
-    for key, server in pairs(value) do
-      local place, problem = connect_string.parse(address_of(server), machine)
-      if not place then
-        return ("servers.%s: %s"):format(tostring(key), problem)
+  elseif NAMED[name] then
+    for key, entry in pairs(value) do
+      if type(key) ~= "string" then
+        return ("each entry of %s needs a name, as in %s = { NAME = ... }"):format(name, name)
+      end
+      local problem = NAMED[name](entry, machine)
+      if problem then
+        return ("%s.%s: %s"):format(name, key, problem)
       end
     end
   elseif name == "request_max" then
@@ -165,6 +201,11 @@ function M.read(name, machine, program)
     end
     if not is_private then
       return nil, why
+    end
+  end
+  for alias in pairs(values.aliases or {}) do
+    if (values.verbs or {})[alias] then
+      return nil, ("%s: %s is in both aliases and verbs; remove one of them"):format(name, alias)
     end
   end
   values.server = address_of((values.servers or {})[values.server]) or values.server

@@ -66,4 +66,28 @@ describe("rc.lua #once", function()
     assert.equal(2, result.code)
     assert.matches("rc.lua:2: unknown setting servrs", result.stderr, 1, true)
   end)
+
+  it("is rejected if an entry has no effect, before a command or script runs", function()
+    for text, message in pairs({
+      ["servers = { shop = { 'memory:', acl = 'creator' } }"] =
+        ":1: servers.shop: unknown option acl; set acl outside of servers, for all of them",
+      ["servers = { shop = { 'memory:', tls = true } }"] = ":1: servers.shop: unknown option tls; write tls: before",
+      ["servers = { shop = { 'memory:', prodution = true } }"] =
+        ":1: servers.shop: unknown option prodution; a named server has an address, production and colour",
+      ["servers = { shop = { 'memory:', production = 'no' } }"] =
+        ":1: servers.shop: production must be a boolean, not a string",
+      ["servers = { shop = { 'zk1:2181', 'zk2:2181' } }"] = ":1: servers.shop: unknown item 2; write all hosts in one",
+      ["servers = { 'zk1:2181', shop = 'memory:' }"] = ":1: each entry of servers needs a name",
+      ["aliases = { 'll = ls -s' }"] = ":1: each entry of aliases needs a name",
+      ["aliases = { ll = { 'ls', '-s' } }"] = ":1: aliases.ll: expected a command line",
+      ["verbs = { ll = 'ls -s' }"] = ":1: verbs.ll: expected a function",
+      ["aliases = { ll = 'ls' } verbs = { ll = function() end }"] = ": ll is in both aliases and verbs",
+    }) do
+      for _, words in ipairs({ { "-s", "shop", "create", "/a" }, { "-s", "shop", "-e", "print(1)" } }) do
+        local result = run(text, words)
+        assert.same({ 2, "" }, { result.code, result.stdout }, text)
+        assert.matches("rc.lua" .. message, result.stderr, 1, true)
+      end
+    end
+  end)
 end)
