@@ -118,6 +118,7 @@ struct zkl_binding {
     unsigned forks;     /* of this process when the client was made */
     bool busy;          /* inside event or output: see check_driver in client.c */
     bool inexact;       /* a number met that this Lua cannot hold: see zkl_push_event */
+    bool rejects_writes;
     size_t request_size_max;
     uint8_t *scratch;   /* multi is encoded here, reused */
     size_t scratch_size;

@@ -1,6 +1,8 @@
 /* One method for each operation: arguments into a struct zkl_request, and submit. */
 #include "lua/binding.h"
 
+#include "client/pending.h"
+
 static const int64_t ANY_VERSION = -1;
 
 /* The two last parameters of every method: deadline, at the index given, and fail_fast. `mark`: of what
@@ -8,6 +10,11 @@ static const int64_t ANY_VERSION = -1;
 static int submit_marked(lua_State *L, struct zkl_binding *binding, enum zkl_slot slot,
                          const struct zkl_request *request, int deadline, uint64_t mark)
 {
+    if (binding->rejects_writes && !zkl_op_is_read(request->op) && request->op != ZKL_OP_AUTH) {
+        lua_pushnil(L);
+        lua_pushliteral(L, "READONLY");
+        return 2;
+    }
     int64_t now_us = zkl_system_now_us(binding->system);
     struct zkl_submit_options options = {
         .deadline_ms = zkl_arg_time_ms(L, ZKL_ARG(deadline, "deadline")),
@@ -348,7 +355,14 @@ static int method_multi_read(lua_State *L)
     return submit_multi(L, ZKL_OP_MULTI_READ, ZKL_SLOT_multi_read, read_kinds);
 }
 
+static int method_reject_writes(lua_State *L)
+{
+    zkl_check_client(L)->rejects_writes = true;
+    return 0;
+}
+
 const luaL_Reg zkl_request_methods[] = {
+    { "reject_writes", method_reject_writes },
     { "create", method_create },
     { "delete", method_delete },
     { "set", method_set },

@@ -49,6 +49,7 @@ local RULES = {
   second_call = true, -- after a cancellation, it can be called again
   views = true,
   acl = true,
+  readonly = true, -- with --readonly it changes nothing, and succeeds or fails at once
 }
 
 local FUNCTIONS = require("support.public_functions")
@@ -135,10 +136,11 @@ local NO_LIMIT = { {} }
 local ENDLESS = "it takes no time limit, and runs through outages until it is cancelled"
 local UNTIL_LOST = "it takes no time limit, and continues after connection loss until the hold is lost"
 local NO_REQUEST = "it sends no request itself, but waits for a watch that outlasts outages"
+local OWN_CHANGE = "the row waits for a change that it makes with the same client"
 local CLEANUP = "it cannot fail or be cancelled; without a connection, it continues in the background"
 
-local function loop()
-  return { limit = ENDLESS, fail_fast = ENDLESS }
+local function loop(readonly)
+  return { limit = ENDLESS, fail_fast = ENDLESS, readonly = readonly }
 end
 
 local function cleanup(fields)
@@ -262,12 +264,13 @@ local function set_node(c) return c:set("/n", "b", { create = true, timeout = 10
 local function stream(class, variant, open, change)
   local function fields(more) return with(more, { before = open, has_company = class == "Changes" }) end
   local function read(_, given, it) return it:next(given.timeout) end
-  local next_fields = fields({ blocked = read, except = { fail_fast = NO_REQUEST } })
+  local next_fields = fields({ blocked = read, except = { fail_fast = NO_REQUEST, readonly = OWN_CHANGE } })
   add(class .. ":next" .. variant, next_fields, function(c, given, it, zk)
     soon(c, zk, function() return change(c) end)
     return read(c, given, it)
   end)
-  add(class .. ":each" .. variant, fields({ except = loop(), again = "CLOSED" }), function(c, _, it, zk, work)
+  add(class .. ":each" .. variant, fields({ except = loop(OWN_CHANGE), again = "CLOSED" }),
+  function(c, _, it, zk, work)
     soon(c, zk, function() return change(c) end)
     return it:each(work)
   end)
@@ -286,13 +289,13 @@ end)
 
 local function live(c) return assert(c:live("/n")) end
 
-add("Live:wait", { before = live, except = { fail_fast = NO_REQUEST },
+add("Live:wait", { before = live, except = { fail_fast = NO_REQUEST, readonly = OWN_CHANGE },
   blocked = function(_, given, value) return value:wait(idle, given.timeout) end,
 }, function(c, given, value, zk)
   soon(c, zk, function() return set_node(c) end)
   return value:wait(function(data) return data end, given.timeout)
 end)
-add("Live:each", { before = live, except = loop() }, function(c, _, value, zk)
+add("Live:each", { before = live, except = loop(OWN_CHANGE) }, function(c, _, value, zk)
   soon(c, zk, function() return set_node(c) end)
   return value:each(function(data) return data end)
 end)
@@ -567,7 +570,7 @@ add("Gate:close", { failover = NO_LIMIT, finish = function(c)
 end }, function(c, given) return c:gate("/top/r"):close(given) end)
 add("Gate:open", { before = create("/g") }, function(c, given) return c:gate("/g"):open(given) end)
 add("Gate:wait", {}, function(c, given) return c:gate("/top/r"):wait(given) end)
-add("Gate:wait until it opens", { before = create("/g"),
+add("Gate:wait until it opens", { before = create("/g"), except = { readonly = OWN_CHANGE },
   blocked = function(c, given) return c:gate("/g"):wait(given) end,
 }, function(c, given, _, zk)
   soon(c, zk, function() return c:gate("/g"):open() end)
@@ -851,7 +854,7 @@ add("Tasks:result", { before = finished(function() return "b" end) },
 add("Tasks:result of a running task #heavy", { before = submit, has_company = true, failover = NO_LIMIT,
   blocked = function(c, given, name) return c:tasks("/t"):result(name, given) end,
   finish = function(_, run) assert(run.result == "b" and run.tasks:close() and run.working:wait()) end,
-  except = { slow_server = "the worker's requests have the client's timeout" },
+  except = { slow_server = "the worker's requests have the client's timeout", readonly = OWN_CHANGE },
 }, function(c, given, name, zk)
   local tasks, working = worker(c, zk, function() return "b" end)
   local result, message, code = tasks:result(name, given)
@@ -880,7 +883,8 @@ end)
 
 local function wait_for_node(c, given) return c:wait_until(given, function(read) return read:exists("/n") end) end
 
-add("Client:wait_until", { except = OUTLASTS, blocked = wait_for_node }, function(c, given, _, zk)
+add("Client:wait_until", { except = with({ readonly = OWN_CHANGE }, OUTLASTS), blocked = wait_for_node,
+}, function(c, given, _, zk)
   soon(c, zk, function() return set_node(c) end)
   return wait_for_node(c, given)
 end)
@@ -900,7 +904,7 @@ add("ProtectedNode:predecessors", { before = protected }, method("predecessors")
 local function wait_for_first(_, given, nodes, zk) return nodes[2]:wait_for(zk.path.name(nodes[1].path), given) end
 
 add("ProtectedNode:wait_for", { before = function(c) return { protected(c), protected(c) } end,
-  blocked = wait_for_first }, function(c, given, nodes, zk)
+  blocked = wait_for_first, except = { readonly = OWN_CHANGE } }, function(c, given, nodes, zk)
     soon(c, zk, function() return nodes[1]:delete() end)
     return wait_for_first(c, given, nodes, zk)
   end)

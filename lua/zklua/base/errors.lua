@@ -10,7 +10,7 @@ local M = {}
 --- Codes that no server sends and the core does not know.
 local OURS = {
   "TIMEOUT", "CANCELLED", "CLOSED", "NOTCONNECTED", "BUSY", "LOST", "EMPTY", "FULL", "FOREIGN",
-  "BADDATA", "LIMIT", "EXHAUSTED", "COMMANDFAILED",
+  "BADDATA", "LIMIT", "EXHAUSTED", "COMMANDFAILED", "READONLY",
 }
 
 --- After these the connection comes back by itself, and the same can be asked again, here or of the
@@ -25,7 +25,7 @@ local WRITES = {
 local UNCERTAINTY = "; the write may have been applied"
 
 --- The advice for UNIMPLEMENTED from `reconfig`.
-M.RECONFIG_SERVERS = "it requires an ensemble whose leader runs Apache ZooKeeper 3.5, zklua 0.4 or later; "
+M.RECONFIG_SERVERS = "it requires an ensemble whose leader runs zklua, or Apache ZooKeeper 3.5 or later; "
   .. "see docs/operating/membership.md"
 
 --- The advice for RECONFIGDISABLED.
@@ -90,6 +90,7 @@ local SENTENCES = {
     return "the reply is too large" .. (limit and ": the client's limit is {detail} bytes" or "")
       .. " ({op} {path}); raise reply_max of zk.connect, the equivalent of a Java client's jute.maxbuffer"
   end,
+  READONLY = "--readonly does not allow writes ({op} {path})",
   NOMEM = "out of memory ({op} {path})",
   THROTTLEDOP = "the server is overloaded ({op} {path}); try again later",
   RECONFIGDISABLED = "dynamic reconfiguration is not available ({op} {path}); " .. M.ENABLE_RECONFIG,
@@ -112,7 +113,7 @@ M.ADVICE = {
 
 -- The codes of a write that was never sent (the first line), or that the server refused.
 local NOT_APPLIED = {
-  NOTCONNECTED = true, LIMIT = true, NOMEM = true,
+  NOTCONNECTED = true, LIMIT = true, NOMEM = true, READONLY = true,
   NONODE = true, NODEEXISTS = true, BADVERSION = true, NOTEMPTY = true, NOCHILDRENFOREPHEMERALS = true,
   NOAUTH = true, INVALIDACL = true, SESSIONCLOSEDREQUIRESASLAUTH = true, QUOTAEXCEEDED = true, BADARGUMENTS = true,
   UNIMPLEMENTED = true, EPHEMERALONLOCALSESSION = true, RUNTIMEINCONSISTENCY = true,

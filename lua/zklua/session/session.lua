@@ -6,6 +6,7 @@ local closed_logins = require "zklua.session.login_rejection"
 local detections = require "zklua.session.old_servers.detection"
 local drivers = require "zklua.session.driver"
 local handlers = require "zklua.base.handlers"
+local readonly = require "zklua.base.readonly"
 local server_lists = require "zklua.session.server_list"
 
 local Session = {}
@@ -49,6 +50,9 @@ end
 ---@param core_options table  for core.client
 function M.new(connection, core_options)
   local core = zkcore.client(core_options)
+  if readonly.is_set then
+    core:reject_writes()
+  end
   local self = setmetatable({
     connection = connection,
     runtime = connection.runtime,

@@ -175,6 +175,25 @@ for _, case in ipairs(CALLS) do
       end)
     end)
 
+    rule("readonly", "changes nothing with --readonly, and fails at once if it needs a write #heavy", function()
+      play(function(zk)
+        local c = assert(zk.connect())
+        local prepared = case.prepare(c, zk)
+        assert(c:sync("/"))
+        c.connection.session.core:reject_writes()
+        local function nodes()
+          local found = {}
+          walk(c, "/", function(path) found[path] = c:exists(path) end)
+          return found
+        end
+        local before, began = nodes(), zk.now()
+        local result, message, code = case.call(c, { timeout = 20 }, prepared, zk)
+        assert(result or code == "READONLY" and zk.now() - began < LIMIT, message)
+        assert.is_nil(not result and message:find("may have", 1, true) or nil, message)
+        assert.same(before, nodes())
+      end)
+    end)
+
     rule("slow_server", "succeeds despite a lost reply, and replies that take longer than the client's timeout",
     function()
       at_each_request(case, (case.limit == "call" or case.limit == "wait") and 1 or 30, function(run)

@@ -12,6 +12,7 @@ local invisible_settings = require("zklua.cli.runner.invisible_settings")
 local log = require "zklua.base.log"
 local lua_source = require "zklua.base.lua_source"
 local messages = require "zklua.session.messages"
+local readonly = require "zklua.base.readonly"
 local reasons = require "zklua.base.reasons"
 local statuses = require("zklua.cli.shell.status")
 local tasks = require("zklua.task.task")
@@ -366,6 +367,7 @@ local function run(host, plan)
   if not auth then
     return statuses.USAGE
   end
+  readonly.is_set = plan.no_writes or false
   local self = new_run(host, plan, auth)
   package.loaded["zklua"] = require("zklua.facade").new(self.runtime)
   local problem = select(2, self:read_settings())

@@ -81,4 +81,5 @@ return {
       .. "elsewhere. For an exhausted counter, use another parent node." },
   COMMANDFAILED = { "A command of `zk.run` with `check = true` had a non-zero exit status, or was killed by a signal.",
     'See its standard error. With `stderr = "capture"`, the message has the end of it.' },
+  READONLY = { "zklua was started with --readonly, so the write was not sent.", "To write, run it without that flag." },
 }
